@@ -12,9 +12,9 @@ from loquet import _wire as wire
 from loquet._core.acquire import Acquire
 from loquet._core.core import Core
 from loquet._core.lease import Lease
-from loquet._core.pool import Config
 from loquet._core.release import Release
-from loquet._core.servers import Endpoint
+from loquet._core.router import Config
+from loquet._core.server_selection import Endpoint
 from loquet.testing._session import Session, State
 
 
@@ -26,7 +26,7 @@ class World(unittest.TestCase):
         endpoints.update({Endpoint(name, 1): None for name in names})
         self.now, self.state, self.sessions, self.frozen, self.sent = 0.0, State(3600), {}, set(), []
         self.core = Core(Config(endpoints, b"test", random.Random(1), os.urandom), self.now, 0.98)
-        self.pool, self.scheduler = self.core.pool, self.core.scheduler
+        self.router, self.scheduler = self.core.router, self.core.scheduler
         self.descriptors = inf
 
     def iterate(self, *actions):
@@ -43,8 +43,8 @@ class World(unittest.TestCase):
         for action in actions:
             action()
         self.scheduler.run()
-        while self.pool.changed:
-            self.carry_out(self.pool.changed.popitem()[0])
+        while self.router.changed:
+            self.carry_out(self.router.changed.popitem()[0])
             self.scheduler.run()
 
     def carry_out(self, connection):
@@ -89,12 +89,12 @@ class Racing(World):
     def test_every_server_gets_a_chance_before_the_deadline(self):
         for wait, latest in ((0, 0.5), (10, 0.5), (0.6, 0.2), (0.06, 0.02)):
             self.start(3)
-            *frozen, healthy = self.pool.servers.rotation
+            *frozen, healthy = self.router.servers.rotation
             self.frozen.update(frozen)
             operation = self.acquire(wait=wait)
             self.run_until(latest + 0.005)
             self.assertEqual((operation.done, operation.error), (True, None), wait)
-            self.assertEqual((self.granter(operation), self.pool.servers.rotation[0]), (healthy, healthy))
+            self.assertEqual((self.granter(operation), self.router.servers.rotation[0]), (healthy, healthy))
 
     def test_a_lookup_that_hangs_delays_nothing(self):
         self.start(1, names=["a", "b", "c"])
@@ -107,7 +107,7 @@ class Racing(World):
         self.core.notice_after = inf
         lease = self.hold()
         self.run_until(5)
-        self.frozen.update(self.pool.servers.rotation)
+        self.frozen.update(self.router.servers.rotation)
         self.sent.clear()
         operations = [self.acquire(key) for key in (b"a", b"b")]
         self.iterate(Release(lease).start)
@@ -120,7 +120,7 @@ class Racing(World):
         self.start(2)
         self.hold()
         self.run_until(5)
-        self.frozen.add(self.pool.servers.rotation[0])
+        self.frozen.add(self.router.servers.rotation[0])
         operation = self.acquire(b"other")
         self.run_until(5.26)
         self.assertEqual((operation.done, operation.error), (True, None))
@@ -128,13 +128,13 @@ class Racing(World):
 
     def test_a_single_attempt_follows_a_name_that_has_moved(self):
         self.start(0, names=["locks"])
-        self.pool.resolved(Endpoint("locks", 1), [(0, ("old",))], None)
+        self.router.resolved(Endpoint("locks", 1), [(0, ("old",))], None)
         self.now = 1
         operation = self.acquire()
-        self.frozen.update(self.pool.servers.rotation)
-        self.iterate(lambda: self.pool.connections[0].lost("Connection refused"))
+        self.frozen.update(self.router.servers.rotation)
+        self.iterate(lambda: self.router.connections[0].lost("Connection refused"))
         self.run_until(1.003)
-        self.iterate(lambda: self.pool.resolved(self.pool.lookups.pop(), [(0, ("new",))], None))
+        self.iterate(lambda: self.router.resolved(self.router.lookups.pop(), [(0, ("new",))], None))
         self.run_until(1.01)
         self.assertEqual((operation.done, operation.error), (True, None))
 
@@ -142,27 +142,27 @@ class Racing(World):
         for names in ("a", "abc"):
             self.start(0, names=names)
             for name in names:
-                self.pool.resolved(Endpoint(name, 1), [(0, ("old",))], None)
-            self.frozen.update(self.pool.servers.rotation)
-            last, operation = self.pool.servers.rotation[-1].endpoint, self.acquire(wait=60)
+                self.router.resolved(Endpoint(name, 1), [(0, ("old",))], None)
+            self.frozen.update(self.router.servers.rotation)
+            last, operation = self.router.servers.rotation[-1].endpoint, self.acquire(wait=60)
             for due, address in ((0.25, "old"), (1.25, "new")):
                 self.run_until(due - 0.001)
-                self.assertFalse(self.pool.lookups)
+                self.assertFalse(self.router.lookups)
                 self.run_until(due + 0.001)
-                self.assertCountEqual([each.host for each in self.pool.lookups], names)
-                while self.pool.lookups:
-                    endpoint = self.pool.lookups.pop()
-                    self.iterate(lambda: self.pool.resolved(endpoint, [(0, (address if endpoint == last else "old",))], None))
+                self.assertCountEqual([each.host for each in self.router.lookups], names)
+                while self.router.lookups:
+                    endpoint = self.router.lookups.pop()
+                    self.iterate(lambda: self.router.resolved(endpoint, [(0, (address if endpoint == last else "old",))], None))
             self.run_until(1.26)
-            self.assertEqual((operation.done, operation.error, len(self.pool.lookups)), (True, None, 0))
+            self.assertEqual((operation.done, operation.error, len(self.router.lookups)), (True, None, 0))
 
     def test_a_new_address_does_not_wait_for_its_turn(self):
         self.start(0, names="abc")
         for name in "abc":
-            self.pool.resolved(Endpoint(name, 1), [(0, ("old",))], None)
-        self.frozen.update(self.pool.servers.rotation)
+            self.router.resolved(Endpoint(name, 1), [(0, ("old",))], None)
+        self.frozen.update(self.router.servers.rotation)
         operation = self.acquire(wait=60)
-        self.iterate(lambda: self.pool.resolved(self.pool.servers.rotation[-1].endpoint, [(0, ("new",))], None))
+        self.iterate(lambda: self.router.resolved(self.router.servers.rotation[-1].endpoint, [(0, ("new",))], None))
         self.run_until(0.01)
         self.assertEqual((operation.done, operation.error), (True, None))
 
@@ -176,7 +176,7 @@ class Stalls(World):
                 self.now += step
                 self.iterate()
                 self.assertIsNone(lease.why_not_held(self.now), (step, self.now))
-            self.assertEqual((len(self.sessions), list(self.pool.events)), (1, []))
+            self.assertEqual((len(self.sessions), list(self.router.events)), (1, []))
 
     def test_a_loss_names_its_cause(self):
         self.start()
@@ -186,7 +186,7 @@ class Stalls(World):
         self.assertRegex(lease.loss, r"this process was blocked for at least 39\.\d s$")
         self.start()
         lease = self.hold()
-        self.frozen.update(self.pool.servers.rotation)
+        self.frozen.update(self.router.servers.rotation)
         self.run_until(29)
         self.assertRegex(lease.loss, "s0:1 did not respond")
 

@@ -81,7 +81,7 @@ class Superseding(Claims):
     def test_a_lost_grant_is_replaced_at_once(self):
         for tls in (False, True):
             self.start()
-            self.pool.config = self.pool.config._replace(tls=tls)
+            self.router.config = self.router.config._replace(tls=tls)
             self.state.faults.append(LOST_RESPONSE)
             operation = self.acquire(wait=60)
             self.wait(0.005)
@@ -162,13 +162,13 @@ class Continuing(Claims):
         self.wait(3 * limits.DAY)
         self.assertEqual((self.waiters(), self.attempts(), self.of("C")), (["test", "later"], list(range(1, 8)), []))
         self.assertEqual({numbers[0] for _, numbers, _ in self.of("Q")[1:]}, {86_400_000})
-        self.assertEqual(([len(each._sent) for each in self.sessions], list(self.pool.events)), ([1], []))
+        self.assertEqual(([len(each._sent) for each in self.sessions], list(self.router.events)), ([1], []))
 
     def test_a_crossing_grant_is_replaced_or_abandoned(self):
         for cancels in (False, True):
             rival, campaign = self.campaign()
             self.run_until(limits.DAY / 2 - 0.001)
-            self.frozen.update(self.pool.servers.rotation)
+            self.frozen.update(self.router.servers.rotation)
             self.state.table.remove(b"k", [rival], 0)
             self.wait(0.01)
             self.iterate(campaign.cancel if cancels else bool)
@@ -195,11 +195,11 @@ class Abandoning(Claims):
         self.start(1)
         self.iterate(Release(self.hold()).start)
         self.wait(0.01)
-        self.frozen.update(self.pool.servers.rotation)
+        self.frozen.update(self.router.servers.rotation)
         for key in b"abcde":
             self.acquire(bytes([key]), lease=20)
         self.wait(24 + limits.RELEASE_GRACE)
-        self.assertEqual((len(self.core.abandons), [each.key for each in self.pool.queue.requests]), (3, [b"c", b"d"]))
+        self.assertEqual((len(self.core.abandons), [each.key for each in self.router.queue.requests]), (3, [b"c", b"d"]))
         self.wait(2)
         self.assertEqual((len(self.core.abandons), self.scheduler.operations), (0, {}))
 
@@ -252,24 +252,24 @@ class Doubting(Claims):
     def test_a_connection_that_recovers_first_keeps_its_attempt(self):
         self.start()
         rival, operation, connection = self.queue_up()
-        self.frozen.update(self.pool.servers.rotation)
+        self.frozen.update(self.router.servers.rotation)
         self.wait(4)
         self.assertEqual(len(self.sessions), 4)
         self.frozen.clear()
         self.state.table.remove(b"k", [rival], 0)
         self.wait(0.01)
         self.assert_granted(operation)
-        self.assertEqual((self.attempts(), self.pool.monitor.doubted), ([1], {}))
+        self.assertEqual((self.attempts(), self.router.monitor.doubted), ([1], {}))
 
     def test_the_race_for_a_release_ends_with_its_attempt_or_when_its_own_server_wins(self):
         for ending in ("response", "cut", "timeout", "own server"):
             self.start(2)
             release = Release(self.hold())
             (connection,) = self.sessions
-            self.frozen.update(self.pool.servers.rotation)
+            self.frozen.update(self.router.servers.rotation)
             self.iterate(release.start)
             self.wait(1.1)
-            self.assertEqual(list(self.pool.monitor.doubted), [connection])
+            self.assertEqual(list(self.router.monitor.doubted), [connection])
             if ending == "cut":
                 self.cut(connection)
             elif ending != "timeout":
@@ -277,7 +277,7 @@ class Doubting(Claims):
             if ending == "own server":
                 self.sessions[connection].output.clear()
             self.wait(0.6 if ending == "timeout" else 0.1)
-            self.assertEqual((self.pool.monitor.doubted, self.pool.monitor.when, len(self.of("R"))), ({}, inf, 1), ending)
+            self.assertEqual((self.router.monitor.doubted, self.router.monitor.when, len(self.of("R"))), ({}, inf, 1), ending)
             self.assertLessEqual(len(self.sessions), 3)
 
     def test_a_server_that_is_not_ready_is_left_after_a_second(self):
@@ -294,12 +294,12 @@ class Doubting(Claims):
     def test_a_slow_link_gets_four_round_trips(self):
         self.start(1)
         self.rival()
-        self.frozen.update(self.pool.servers.rotation)
+        self.frozen.update(self.router.servers.rotation)
         self.acquire(wait=60)
         self.wait(0.5)
         self.frozen.clear()
         self.wait(0.01)
-        self.frozen.update(self.pool.servers.rotation)
+        self.frozen.update(self.router.servers.rotation)
         self.wait(2.9)
         self.assertEqual(len(self.sessions), 1)
         self.wait(0.2)

@@ -40,7 +40,7 @@ class Outages(Watching):
 
     def cut(self):
         self.is_down = True
-        self.iterate(lambda: [each.lost("reset") for each in list(self.pool.connections)])
+        self.iterate(lambda: [each.lost("reset") for each in list(self.router.connections)])
 
     def hold_many(self, count, lease=30):
         acquires = [Acquire(Lease(self.core, b"%d" % number, lease * 1000, True), 0, 1, self.now) for number in range(count)]
@@ -60,7 +60,7 @@ class Outages(Watching):
         return sum(each == op for each, _ in self.handled)
 
     def events(self, kind):
-        return [each for each in self.pool.events if each.kind == kind]
+        return [each for each in self.router.events if each.kind == kind]
 
 
 class BackgroundReleases(Outages):
@@ -134,7 +134,7 @@ class ManyLocks(Outages):
         return {key for session in self.sessions.values() for key in session.watches}
 
     def test_renewals_are_bounded_and_survive_a_failed_or_frozen_server(self):
-        for fault in (lambda: self.pool.connections[0].lost("reset"), lambda: self.frozen.add(self.pool.servers.rotation[0]),
+        for fault in (lambda: self.router.connections[0].lost("reset"), lambda: self.frozen.add(self.router.servers.rotation[0]),
                       lambda: self.core.recover()):
             self.start(2)
             leases = self.hold_many(300)
@@ -151,7 +151,7 @@ class ManyLocks(Outages):
         self.hold_many(100, lease=60)
         self.run_until(15)
         self.hold(lease=18)
-        self.frozen.update(self.pool.servers.rotation)
+        self.frozen.update(self.router.servers.rotation)
         self.run_until(21.5)
         self.handled.clear()
         self.frozen.clear()
@@ -164,7 +164,7 @@ class ManyLocks(Outages):
         self.hold_many(100)
         self.run_until(9.5)
         short = self.hold(lease=2)
-        self.frozen.add(self.pool.servers.rotation[0])
+        self.frozen.add(self.router.servers.rotation[0])
         self.wait(5)
         self.assertIsNone(short.why_not_held(self.now))
 
@@ -180,7 +180,7 @@ class ManyLocks(Outages):
         self.start()
         lease = self.hold()
         self.run_until(9)
-        self.frozen.update(self.pool.servers.rotation)
+        self.frozen.update(self.router.servers.rotation)
         self.run_until(11.5)
         self.assertTrue(lease.attempt)
         self.iterate(Release(lease).start)
@@ -232,7 +232,7 @@ class MaximumHoldTime(Outages):
             lease.max_hold = max_hold
             self.iterate(Acquire(lease, 0, 1, 0).start)
             self.wait(0.01)
-            self.frozen.update(self.pool.servers.rotation if is_frozen else ())
+            self.frozen.update(self.router.servers.rotation if is_frozen else ())
             self.run_until(max_hold)
             self.assertEqual(self.events("lost"), [])
             self.wait(0.01)
@@ -248,7 +248,7 @@ class FirstContact(Outages):
         self.wait(60)
         self.is_down = True
         self.acquire(wait=100)
-        self.iterate(lambda: self.pool.resolved(self.pool.lookups.pop(), [], "unknown name"))
+        self.iterate(lambda: self.router.resolved(self.router.lookups.pop(), [], "unknown name"))
         self.wait(5)
         (event,) = self.events("never_connected")
         for cause in ("s0:1 is unreachable: Connection refused", "s1:1 is unreachable", "'typo': unknown name"):

@@ -48,7 +48,7 @@ class EarlyNotice(Watching):
         self.assertEqual((self.scheduler.due, self.scheduler.operations, self.core.watches), (inf, {}, {}))
 
     def test_the_watch_follows_a_failover_and_an_interruption(self):
-        for fault in (lambda: self.frozen.add(self.pool.servers.rotation[0]), lambda: self.core.recover()):
+        for fault in (lambda: self.frozen.add(self.router.servers.rotation[0]), lambda: self.core.recover()):
             self.start(2)
             lease = self.hold(lease=200)
             self.wait(2)
@@ -74,7 +74,7 @@ class EarlyNotice(Watching):
 class Observing(Watching):
     def test_a_resumed_watch_reports_only_news(self):
         def reconnect():
-            self.iterate(lambda: self.pool.connections[0].lost("reset"))
+            self.iterate(lambda: self.router.connections[0].lost("reset"))
             self.wait(3)
             self.assertEqual(self.watches(), [wire.WATCH_CHANGES])
 
@@ -101,7 +101,7 @@ class Campaigning(Watching):
         self.wait(1)
         self.assertGreater(len(self.state.faults), 3)
         self.wait(600)
-        self.assertEqual((campaign.done, sum(event.kind == "campaign_failed" for event in self.pool.events)), (False, 10))
+        self.assertEqual((campaign.done, sum(event.kind == "campaign_failed" for event in self.router.events)), (False, 10))
         self.state.table.remove(b"k", [rival], 0)
         self.wait(0.1)
         self.assertEqual((campaign.done, campaign.error, campaign.lease.why_not_held(self.now)), (True, None, None))

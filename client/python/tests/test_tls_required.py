@@ -7,7 +7,7 @@ import threading
 from unittest import mock
 
 import loquet
-from loquet._core.pool import Pool
+from loquet._core.router import Router
 from support import TIMEOUT, Case
 
 NEEDS_TLS, NO_LEADER, BROKEN = b"E\x0a\n", b"I\x02\x00\nPloquet?2\n", b"?"
@@ -40,7 +40,7 @@ class Refusals(Case):
             self.assertRaises(loquet.Denied, self.open("locks").lock, "k", wait=TIMEOUT)
 
     def test_leaderless_address_is_awaited_without_resubmitting(self):
-        with self.name_for(NEEDS_TLS, NO_LEADER), mock.patch.object(Pool, "submit", autospec=True, side_effect=Pool.submit) as submit:
+        with self.name_for(NEEDS_TLS, NO_LEADER), mock.patch.object(Router, "submit", autospec=True, side_effect=Router.submit) as submit:
             self.assertRaises(loquet.Unavailable, self.open("locks").lock, "k", wait=0.5)
         self.assertEqual(submit.call_count, 1)
 

@@ -12,9 +12,9 @@ from math import inf
 from typing import Union
 
 from . import _limits as limits
-from ._core.servers import Endpoint
+from ._core.server_selection import Endpoint
+from ._credentials import Credentials
 from ._errors import Invalid
-from ._tls import Tls
 from ._wire import KEY_MAX, VALUE_MAX
 
 SHARED = 65535  #: The `limit` of a read lock: admits any number of readers, but no exclusive holder (limit 1).
@@ -179,7 +179,7 @@ class Settings:
         if tls is False and any(files):
             raise Invalid("tls is False, but cert, key or ca is set")
         self._files = [None if tls is False else _path(*each) for each in zip(files, ("cert", "key", "ca"))]
-        self.tls = Tls(*self._files) if (_tls_variable() if tls is None else tls) or any(self._files) else None
+        self.tls = Credentials(*self._files) if (_tls_variable() if tls is None else tls) or any(self._files) else None
 
     def arguments(self) -> dict[str, object]:
         """Returns the constructor arguments of a client with the same configuration."""

@@ -14,7 +14,7 @@ from .. import _limits as limits
 from .._errors import Busy, Closed, Denied, Held, Invalid, LoquetError, Unavailable, Unknown
 from .._holder import Holder, parse_status, quoted
 from .._wire import ATTEMPTS, LIMITS, encode
-from .idempotent import IdempotentRequest
+from .idempotent_request import IdempotentRequest
 from .instance_conflict import INSTANCE_CONFLICT, check_instances
 from .lease import Lease, fits_basic_frame
 from .refusals import NEEDS_LIST
@@ -69,7 +69,7 @@ class Acquire(Operation):
             if lease.slots:
                 request.slots, request.sends_list = lease.slots, self._sends_list
             self._request = request
-            core.pool.submit(request)
+            core.router.submit(request)
             if self.is_endless and (yield from self._give_up_halfway(request)):
                 claim, self._deadline = request.claim, scheduler.now + self._wait_ms / 1000
                 continue
@@ -100,7 +100,7 @@ class Acquire(Operation):
 
         This renews token 0, which never holds a lock.
         """
-        call = IdempotentRequest(self.lease.core.pool, "L", 0, self.lease.key, self.lease.lease_ms)
+        call = IdempotentRequest(self.lease.core.router, "L", 0, self.lease.key, self.lease.lease_ms)
         call.policy, call.deadline = _UNLESS_DENIED if self._wait_ms else _ONE_ROUND, self._deadline
         yield from call.run(self, self._deadline - self.scheduler.now)
 
@@ -109,20 +109,20 @@ class Acquire(Operation):
 
         The next attempt takes over its position, or replaces a grant that is on its way.
         """
-        pool, halfway = self.lease.core.pool, self._deadline - self._wait_ms / 2000
+        router, halfway = self.lease.core.router, self._deadline - self._wait_ms / 2000
         while request.is_open and self.scheduler.now < halfway:
             yield halfway
-        if not request.is_open or not (request.op in ATTEMPTS or (not request.connection and pool.level >= 4)):
+        if not request.is_open or not (request.op in ATTEMPTS or (not request.connection and router.level >= 4)):
             return False
         if request.claim and request.connection:
             request.claim.unknown = request.connection.describe("may have granted an earlier attempt")
-        pool.withdraw(request)
+        router.withdraw(request)
         return True
 
     def _handle_deadline(self, request: Request) -> Steps:
         """Handles an acquire that is still pending at its deadline (the "cancel at the deadline" rule)."""
         if not request.connection:
-            self.lease.core.pool.withdraw(request)
+            self.lease.core.router.withdraw(request)
             return
         if request.waits:
             request.connection.write(encode("C", request.key, request.number))
@@ -142,7 +142,7 @@ class Acquire(Operation):
             return
         if failure is INSTANCE_CONFLICT:
             try:
-                yield from check_instances(self.scheduler, self.lease.core.pool.connections, self._deadline)
+                yield from check_instances(self.scheduler, self.lease.core.router.connections, self._deadline)
             except Unavailable as error:
                 raise _error(request, Unavailable, str(error)) from None
             return
@@ -152,9 +152,9 @@ class Acquire(Operation):
         if not (may_retry and self._wait_ms and self.scheduler.now < self._deadline):
             raise _error(request, failure.error, failure.text)
         if request.connection and request.connection.usable:
-            # The pool backs off only from servers that have failed, so one that ends every attempt would be flooded.
+            # The router backs off only from servers that have failed, so one that ends every attempt would be flooded.
             if self.scheduler.now < self._requeued_at + limits.STABLE:
-                self._backoff = self._backoff or Backoff(self.scheduler, self.lease.core.pool.config.rng)
+                self._backoff = self._backoff or Backoff(self.scheduler, self.lease.core.router.config.rng)
                 yield from self._backoff.sleep(self._deadline)
             self._requeued_at = self.scheduler.now
 
@@ -185,7 +185,7 @@ class Acquire(Operation):
             while request.is_open and self.scheduler.now < request.deadline:
                 yield request.deadline
         finally:
-            self.lease.core.pool.withdraw(request)
+            self.lease.core.router.withdraw(request)
         return parse_status(request.response).holder if request.response else None
 
     def _confirm(self, lease_ms: int) -> Steps:
@@ -228,7 +228,7 @@ class Acquire(Operation):
             elif request.connection and request.is_open:
                 _Withdrawal(lease.core, request).start()
             else:
-                lease.core.pool.withdraw(request)
+                lease.core.router.withdraw(request)
                 if request.claim and request.claim.unknown:
                     lease.core.abandon_in_background(request.key, request.claim, request.lease_ms)
             self._cancelled = True
@@ -252,7 +252,7 @@ class _Withdrawal(Operation):
                 yield from _wait(request, limits.RESPONSE_MIN)
             if request.is_open and not claim.unknown:
                 claim.unknown = request.connection.describe("did not respond in time")
-                self._core.pool.monitor.suspect(request.connection.server)
+                self._core.router.monitor.suspect(request.connection.server)
             if claim.unknown:
                 self._core.abandon_in_background(request.key, claim, request.lease_ms)
         yield from _wait(request, limits.REQUEST_TIMEOUT)

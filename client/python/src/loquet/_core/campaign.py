@@ -22,11 +22,11 @@ class Campaign(Acquire):
         self.value, self._lease_ms, self._holder = value, lease.lease_ms, lease.holder
 
     def steps(self) -> Steps:
-        scheduler, pool = self.scheduler, self.lease.core.pool
-        backoff = Backoff(scheduler, pool.config.rng)
+        scheduler, router = self.scheduler, self.lease.core.router
+        backoff = Backoff(scheduler, router.config.rng)
         self._forget_attempt()
         while True:
-            if pool.level >= 2:
+            if router.level >= 2:
                 self._wait_ms = _LONGEST_MS
             self._deadline = scheduler.now + self._wait_ms / 1000
             try:
@@ -35,12 +35,12 @@ class Campaign(Acquire):
             except Held:
                 pass
             except Invalid:
-                if self.value or pool.level >= 2 or self._wait_ms < _LONGEST_MS:
+                if self.value or router.level >= 2 or self._wait_ms < _LONGEST_MS:
                     raise
                 self._wait_ms = limits.BASIC_MAX_MS  # Every server version supports this wait.
             except (Busy, Unavailable, Unknown) as error:
                 error.key = self.lease.key.decode()
-                pool.events.append(Event("campaign_failed", error.key, error=error.with_traceback(None)))
+                router.events.append(Event("campaign_failed", error.key, error=error.with_traceback(None)))
             self._forget_attempt()
             yield from backoff.sleep()
 

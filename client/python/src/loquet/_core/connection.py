@@ -16,10 +16,10 @@ from .claim import Claim
 from .instance_conflict import INSTANCE_CONFLICT, OTHER_INSTANCE, are_unrelated, conflict
 from .refusals import CLOSE_REASONS, NOT_READY, REASONS, pool_mismatch, request_failure
 from .request import Failure, Request, RetryPolicy, WatchRequest
-from .servers import Server
+from .server_selection import Server
 
 if TYPE_CHECKING:
-    from .pool import Pool
+    from .router import Router
 
 _REQUEST_OPS_BY_RESPONSE = {"A": wire.ACQUIRES, "T": wire.ACQUIRES, "B": wire.ACQUIRES,
                             "R": "R", "K": "KLX", "X": "X", "N": "RKLX", "W": "W", "O": "O", "Z": "Z", "G": "Q", "H": "H",
@@ -42,8 +42,8 @@ def _checked(request: Request, response: wire.Response) -> wire.Response:
 
 
 class Connection:
-    def __init__(self, pool: Pool, server: Server) -> None:
-        self._pool, self._scheduler = pool, pool.scheduler
+    def __init__(self, router: Router, server: Server) -> None:
+        self._router, self._scheduler = router, router.scheduler
         self.server: Server = server
         self.input, self.output = bytearray(), bytearray()
         # Pending requests, oldest first, indexed by the number (such as an owner or token) and key that a response echoes.
@@ -89,7 +89,7 @@ class Connection:
 
     def connected(self) -> None:
         """Reports that the TCP connection is open. A TLS handshake may follow."""
-        self.opens_by = self._scheduler.running + (limits.HANDSHAKE if self._pool.config.tls else limits.PING_TIMEOUT)
+        self.opens_by = self._scheduler.running + (limits.HANDSHAKE if self._router.config.tls else limits.PING_TIMEOUT)
 
     def opened(self, identity: str | None) -> None:
         """Reports that the transport can carry frames. `identity` is the name in the client's certificate."""
@@ -108,12 +108,12 @@ class Connection:
         text = f"{'dropped the connection' if self.established else 'is unreachable'}: {cause}" if cause else "closed the connection"
         if self.established and self.ready and not self.load and not self.retired:
             self.close()  # Losing an idle connection does not mean that the server has failed.
-            self._pool.report_idle_loss(self, self.describe(text))
+            self._router.report_idle_loss(self, self.describe(text))
         else:
             self.fail(text)
 
     def out_of_descriptors(self, cause: str) -> None:
-        self._pool.share_connections()
+        self._router.share_connections()
         self._end(Failure(Unavailable, f"cannot open a connection to {self.server.endpoint}: {cause}"))
 
     def receive(self) -> None:
@@ -134,7 +134,7 @@ class Connection:
                     self._handle_notification(response)
                 elif op == "D":
                     self.instance = response.numbers[0]
-                    self._pool.may_conflict = conflict(self._pool.connections) is not None
+                    self._router.may_conflict = conflict(self._router.connections) is not None
                 elif self._querying_reason and op in "FN":
                     self._handle_not_ready_reason(response.numbers[1] if op == "F" else 0)
                 else:
@@ -145,9 +145,9 @@ class Connection:
             self.fail(f"sent {error}: is this the client port of a Loquet server?")
         if self.retired:
             self.retire()
-        self._pool.monitor.review_doubts()
-        if self._pool.queue.requests:
-            self._pool.dispatch()
+        self._router.monitor.review_doubts()
+        if self._router.queue.requests:
+            self._router.dispatch()
 
     # Closing.
 
@@ -160,10 +160,10 @@ class Connection:
             was_retired = self.retired
             self.close(failure)
             if not was_retired:
-                self._pool.report_failure(self, failure)
+                self._router.report_failure(self, failure)
 
     def close(self, failure: Failure = Failure(Unknown, "the connection was closed before a response arrived")) -> None:
-        if self not in self._pool.connections:
+        if self not in self._router.connections:
             return
         self.usable, self.retired, self.closed = False, True, True
         for requests in self._sent.values():
@@ -172,9 +172,9 @@ class Connection:
         self._sent.clear()
         self.end_watches()
         self.server.dials -= not self.established
-        self._pool.changed[self] = None
-        self._pool.monitor.review_doubts()
-        self._pool.connections.remove(self)
+        self._router.changed[self] = None
+        self._router.monitor.review_doubts()
+        self._router.connections.remove(self)
 
     def retire(self) -> None:
         self.usable, self.retired = False, True
@@ -186,7 +186,7 @@ class Connection:
         """Retires the connection after an interruption. Its pending requests still get their responses."""
         self._interrupted = True
         self.load = sum(request.is_open and not request.abandoned for requests in self._sent.values() for request in requests)
-        self._pool.changed[self] = None
+        self._router.changed[self] = None
         if self.closed:
             self.close()
         else:
@@ -199,7 +199,7 @@ class Connection:
         if self.pinged_at == inf or again:
             self.pinged_at = min(self.pinged_at, self._scheduler.running)
             self.write(wire.encode("P", b"", 1))
-            self._pool.sweep_soon()
+            self._router.sweep_soon()
 
     def distrust(self) -> None:
         """Accepts no new requests until the server has responded to a ping."""
@@ -222,10 +222,10 @@ class Connection:
 
     def _expect_input(self) -> None:
         """Schedules the early ping, if there is another server to move to."""
-        if len(self._pool.servers.rotation) > 1:
+        if len(self._router.servers.rotation) > 1:
             if self.early_ping_at == inf:
                 self.early_ping_at = self._scheduler.running + limits.EARLY_PING
-            self._pool.monitor.check_in(limits.EARLY_PING)
+            self._router.monitor.check_in(limits.EARLY_PING)
 
     def watch(self, silence: float, timeout: float) -> None:
         """Pings the server after `silence` seconds without data, and fails the connection if no reply arrives within `timeout`."""
@@ -240,9 +240,9 @@ class Connection:
     # Sending requests.
 
     def send(self, request: Request) -> None:
-        pool, scheduler = self._pool, self._scheduler
+        router, scheduler = self._router, self._scheduler
         if scheduler.now >= request.deadline:
-            request.fail(pool.servers.explain())
+            request.fail(router.servers.explain())
         elif request.claim and request.claim.unknown and (obstacle := request.claim.obstacle(self)):
             request.fail(Failure(Invalid, obstacle))
         elif request.granted_by and are_unrelated(self, request.granted_by):
@@ -253,7 +253,7 @@ class Connection:
             self._refuse_as_too_old(request)
         elif self.level < 3 and request.op in ("VO" if self.has_info else "VOSLW"):
             self._refuse_as_too_old(request)
-        elif pool.may_conflict and request.op in wire.ACQUIRES + "H" and conflict(pool.connections):
+        elif router.may_conflict and request.op in wire.ACQUIRES + "H" and conflict(router.connections):
             request.fail(INSTANCE_CONFLICT)
         elif request.streams:
             self._start_watch(cast(WatchRequest, request))
@@ -268,7 +268,7 @@ class Connection:
                 self._expect_input()
             if not self.load:
                 self.silent_since = scheduler.running
-                pool.sweep_soon()
+                router.sweep_soon()
             self.load += 1
             request.sent_at = self.written_at = scheduler.now
             request.sent_running = scheduler.running
@@ -276,20 +276,20 @@ class Connection:
             self._sent.setdefault((request.number, request.key), []).append(request)
             request.connection = self
             self.output += frame
-            pool.changed[self] = None
+            router.changed[self] = None
 
     def _make_attempt(self, request: Request) -> None:
         """Turns an acquire into the next attempt of its claim (the "claim each acquisition" rule)."""
         claim = request.claim
         if not claim:
             if not self._random:
-                self._random = wire.split_claims(self._pool.config.urandom(limits.CLAIMS_PER_DRAW * wire.CLAIM_BYTES))
+                self._random = wire.split_claims(self._router.config.urandom(limits.CLAIMS_PER_DRAW * wire.CLAIM_BYTES))
             claim = request.claim = Claim(self._random.pop(), self)
         claim.attempt += 1
         claim.connection, request.op = self, "J" if request.slots and self.level >= 5 else "Q"
         if request.waits:
             self._expect_input()
-            self._pool.monitor.check_in(limits.WAIT_PING)
+            self._router.monitor.check_in(limits.WAIT_PING)
 
     def _refuse_as_too_old(self, request: Request) -> None:
         if request.slots and request.slots.wanted > 1:
@@ -300,20 +300,20 @@ class Connection:
             text = "does not support values and watches, which require feature level 3: upgrade all servers, then raise the level"
         else:
             text = "is too old: shared locks, holder queries, fractional leases and times above 255 s require Loquet 0.2.0"
-        self._pool.level = self.level
+        self._router.level = self.level
         request.fail(Failure(Invalid, self.describe(text), too_old=True))
 
     def write(self, frame: bytes) -> None:
         self.output += frame
         self.written_at = self._scheduler.now
-        self._pool.changed[self] = None
+        self._router.changed[self] = None
 
     def abandon(self, request: Request) -> None:
         """Stops waiting for the response to `request`. A late response is still matched to the request."""
         if request.is_open and not request.abandoned:
             request.abandoned = True
             self.load -= 1
-            self._pool.monitor.review_doubts()
+            self._router.monitor.review_doubts()
             if self.retired:
                 self.retire()
 
@@ -322,7 +322,7 @@ class Connection:
     def _start_watch(self, request: WatchRequest) -> None:
         if not self.load and not self.watches:
             self.silent_since = self._scheduler.running
-        self._pool.sweep_soon()
+        self._router.sweep_soon()
         self.watches[request.number] = request
         request.connection = self
         self.write(request.frame())
@@ -365,7 +365,7 @@ class Connection:
             return
         elif response.numbers[0] != wire.PROBE:
             raise wire.ProtocolError("an unexpected pong")
-        elif not self.ready and self.level >= 3 and (key := self._pool.queued_key()):
+        elif not self.ready and self.level >= 3 and (key := self._router.queued_key()):
             self._querying_reason = True
             # Ask why the server is not ready. Renewing token 0 changes nothing, and the FAILED response has the reason.
             self.write(wire.encode("X", key, 0, 0))
@@ -374,8 +374,8 @@ class Connection:
         self._report_state()
 
     def _finish_handshake(self) -> None:
-        if self.has_info and self._pool.config.name:
-            self.write(wire.encode("I", self._pool.config.name))
+        if self.has_info and self._router.config.name:
+            self.write(wire.encode("I", self._router.config.name))
         self.established, self._querying_reason = True, False
         self._slow_pong = limits.DOUBT_TRIPS * self.round_trip
         self.server.dials -= 1
@@ -383,9 +383,9 @@ class Connection:
     def _report_state(self, why_not_ready: str = NOT_READY) -> None:
         self._update_usable()
         if self.usable:
-            self._pool.report_ready(self)
+            self._router.report_ready(self)
         elif self.established and not self.retired:
-            self._pool.report_failure(self, Failure(Unavailable, self.describe(why_not_ready), reached=True))
+            self._router.report_failure(self, Failure(Unavailable, self.describe(why_not_ready), reached=True))
 
     def _handle_not_ready_reason(self, reason: int) -> None:
         """Completes the handshake with a server that was not ready. If the cluster may be in quarantine, sends queued
@@ -395,7 +395,7 @@ class Connection:
         """
         self._finish_handshake()
         if not self.ready and reason not in (wire.F_NO_LEADER, wire.F_STOPPING):
-            self._pool.send_releases(self)
+            self._router.send_releases(self)
         if reason == wire.F_QUARANTINE:
             self._report_state(REASONS[reason])
         else:
@@ -408,7 +408,7 @@ class Connection:
         # On such a server, the requests that are still pending were not executed.
         elif code in CLOSE_REASONS:
             if code == wire.E_CONNECTION_QUOTA:
-                self._pool.share_connections()
+                self._router.share_connections()
             self._end(Failure(Unavailable if self.has_info else Unknown, self.describe(CLOSE_REASONS[code]), reached=True))
         else:
             self.fail(f"closed the connection with error {code}: {text}")
@@ -441,7 +441,7 @@ class Connection:
             request.fail(pool_mismatch(key, response.name))
         else:
             if request.unwanted and op == "A":
-                self._pool.release_unwanted(key, numbers[0], request.lease_ms, self)
+                self._router.release_unwanted(key, numbers[0], request.lease_ms, self)
             self.server.backoff = limits.BACKOFF_MIN
             request.response = response
             request.is_open = False
@@ -461,4 +461,4 @@ class Connection:
         if request.policy is not RetryPolicy.ONE_ROUND and not is_hint and self.usable:
             # Stop using this connection until the server reports that it is ready. The caller retries the request.
             self.ready = self.usable = False
-            self._pool.report_failure(self, failure)
+            self._router.report_failure(self, failure)

@@ -8,11 +8,11 @@ from typing import Any
 
 from .. import _limits as limits
 from .claim import Claim
+from .early_notice import EarlyNotices
 from .lease import Lease
-from .notices import Notices
-from .pool import Config, Pool
 from .release import BackgroundReleases
-from .renewal import Renewer
+from .renewal import RenewalQueue
+from .router import Config, Router
 from .scheduler import Alarm, Operation, Scheduler
 
 
@@ -21,8 +21,8 @@ class Core:
         """`trusted_fraction` is the part of a lease that can be relied on, given the error of the driver's clock."""
         self.trusted_fraction = trusted_fraction
         self.scheduler = Scheduler(now, Alarm(self._disconnect))
-        self.renewer, self.notices, self.releases = Renewer(self), Notices(self), BackgroundReleases(self)
-        self.pool = Pool(config, self.scheduler, self.releases.add)
+        self.renewal_queue, self.notices, self.releases = RenewalQueue(self), EarlyNotices(self), BackgroundReleases(self)
+        self.router = Router(config, self.scheduler, self.releases.add)
         self.owners = itertools.count(config.rng.getrandbits(62))
         self.leases: dict[bytes, dict[Lease, None]] = {}  # the monitored leases, by key
         self.losses: deque[tuple[Any, Lease]] = deque()  # Output for the driver: each lease that was lost, after its `holder`.
@@ -42,7 +42,7 @@ class Core:
 
     def _disconnect(self) -> None:
         if self.is_finished():
-            self.pool.close()
+            self.router.close()
 
     def abandon_in_background(self, key: bytes, claim: Claim, lease_ms: int) -> None:
         """Ends whatever the unknown attempts of a claim have obtained (the "abandon what stays unknown" rule)."""
@@ -56,11 +56,11 @@ class Core:
         Only an operation whose body was running fails. Counters and timers are rebuilt, and connections are replaced
         once their pending requests have been answered.
         """
-        self.pool.recover()
+        self.router.recover()
         for operation in list(self.scheduler.operations):
             operation.recover()
         self.abandons.recover()
-        self.renewer.recover()
+        self.renewal_queue.recover()
         self.notices.recover()
         self.releases.recover()
         for lease in self.all_leases():

@@ -9,13 +9,13 @@ from .. import _limits as limits
 from .._errors import Unavailable
 from .._event import NEVER_CONNECTED, Event
 from .scheduler import Scheduler, Timer
-from .servers import Servers
+from .server_selection import ServerSelection
 
 
 class FirstContact(Timer):
     _is_over = False
 
-    def __init__(self, scheduler: Scheduler, servers: Servers, events: deque[Event]) -> None:
+    def __init__(self, scheduler: Scheduler, servers: ServerSelection, events: deque[Event]) -> None:
         self.scheduler, self._servers, self._events = scheduler, servers, events
 
     def expect(self) -> None:

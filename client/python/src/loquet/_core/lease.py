@@ -20,7 +20,7 @@ from .. import _limits as limits
 from .._errors import LoquetError, Lost, Unknown
 from .._event import LEAKED, Event
 from .._holder import quoted
-from .idempotent import IdempotentRequest
+from .idempotent_request import IdempotentRequest
 from .request import Request
 from .scheduler import Operation, Steps, Timer
 from .slots import Slots
@@ -146,7 +146,7 @@ class Lease(Timer):
         self.monitored = True
         core.leases.setdefault(self.key, {})[self] = None
         if self.renews:
-            core.pool.renewing[self] = None
+            core.router.renewing[self] = None
             when = self._notice_at = core.scheduler.now + core.notice_after
             if self.renew_at < when:  # A renewal is always due before `until`.
                 when = self.renew_at
@@ -158,7 +158,7 @@ class Lease(Timer):
 
     def stop_renewing(self) -> None:
         self.renews, self._notice_at = False, inf
-        self.core.pool.renewing.pop(self, None)
+        self.core.router.renewing.pop(self, None)
         self.core.notices.remove(self)
 
     def renew_soon(self) -> None:
@@ -173,10 +173,10 @@ class Lease(Timer):
             leases.pop(self, None)
             if not leases:
                 del self.core.leases[self.key]
-        self.core.pool.renewing.pop(self, None)
+        self.core.router.renewing.pop(self, None)
         self.core.notices.remove(self)
         if self.attempt or self.renewal:
-            self.core.renewer.cancel(self)
+            self.core.renewal_queue.cancel(self)
 
     def lose(self, why: str) -> None:
         self.loss = self.loss or why
@@ -191,11 +191,11 @@ class Lease(Timer):
     def report(self, kind: str, duration: float | None = None, error: LoquetError | None = None) -> None:
         if error:
             error.key = self.key.decode()
-        self.core.pool.events.append(Event(kind, self.key.decode(), self.token, self.server(), duration, error))
+        self.core.router.events.append(Event(kind, self.key.decode(), self.token, self.server(), duration, error))
 
     def fire(self) -> None:
         if self.attempt and not self.attempt.is_open:
-            self.core.renewer.conclude(self, self.attempt)
+            self.core.renewal_queue.conclude(self, self.attempt)
         if not self.monitored:
             return
         now = self.scheduler.now
@@ -216,7 +216,7 @@ class Lease(Timer):
                 self.handle = None
                 self.report(LEAKED)
         else:
-            self.core.renewer.renew(self)
+            self.core.renewal_queue.renew(self)
 
     def release_in_background(self) -> None:
         """Releases the lock without waiting for the response."""
@@ -233,7 +233,7 @@ class Lease(Timer):
 
     def renewal_request(self, lease_ms: int) -> IdempotentRequest:
         requested_ms = 0 if self.capped and lease_ms == self.lease_ms else lease_ms
-        call = IdempotentRequest(self.core.pool, renewal_op(requested_ms), self.token, self.key, requested_ms)
+        call = IdempotentRequest(self.core.router, renewal_op(requested_ms), self.token, self.key, requested_ms)
         call.extend_ms = lease_ms
         return call
 

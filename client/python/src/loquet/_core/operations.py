@@ -9,7 +9,7 @@ from .. import _limits as limits
 from .._errors import Closed, LoquetError
 from .._holder import ElectionState, Status, TokenCheck, parse_state, parse_status
 from .._wire import NO_SLOT
-from .idempotent import IdempotentRequest
+from .idempotent_request import IdempotentRequest
 from .renewal import Renewal
 from .scheduler import Operation, Steps
 
@@ -45,7 +45,7 @@ class Query(Operation):
     status: Status
 
     def __init__(self, core: Core, key: bytes, index: int) -> None:
-        self.scheduler, self._call = core.scheduler, IdempotentRequest(core.pool, "W", index, key)
+        self.scheduler, self._call = core.scheduler, IdempotentRequest(core.router, "W", index, key)
 
     def steps(self) -> Steps:
         self.status = parse_status((yield from self._call.run(self, limits.REQUEST_TIMEOUT)))
@@ -60,7 +60,7 @@ class CheckToken(Operation):
     result: TokenCheck
 
     def __init__(self, core: Core, key: bytes, token: int) -> None:
-        self.scheduler, self._call = core.scheduler, IdempotentRequest(core.pool, "H", next(core.owners), key)
+        self.scheduler, self._call = core.scheduler, IdempotentRequest(core.router, "H", next(core.owners), key)
         self._call.token, self._trusted_fraction = token, core.trusted_fraction
 
     def steps(self) -> Steps:
@@ -76,7 +76,7 @@ class ReadState(Operation):
     state: ElectionState
 
     def __init__(self, core: Core, key: bytes) -> None:
-        self.scheduler, self._call = core.scheduler, IdempotentRequest(core.pool, "O", next(core.owners), key)
+        self.scheduler, self._call = core.scheduler, IdempotentRequest(core.router, "O", next(core.owners), key)
 
     def steps(self) -> Steps:
         self.state = parse_state((yield from self._call.run(self, limits.REQUEST_TIMEOUT)))
@@ -120,7 +120,7 @@ class Close(Drain):
         self._core.closed = self.scheduler.stopped = True
         for lease in self._core.all_leases():
             lease.lose("the client was closed")
-        self._core.pool.close()
+        self._core.router.close()
 
 
 class CloseDropped(Close):

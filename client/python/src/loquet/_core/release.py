@@ -4,7 +4,7 @@
     late grant, lost lock ----+--> waiting --> in flight --answer, another instance, or long after the lease--> ended
 
 Only a few background releases are in flight, so that a server that returns is not flooded and renewals are not delayed.
-The pool paces their attempts with the backoff of each server.
+The router paces their attempts with the backoff of each server.
 
 Closing the client ends the releases that were in the background before. All others continue, and later ones connect again.
 """
@@ -19,7 +19,7 @@ from .._errors import Closed, LoquetError, TlsError, Unavailable, Unknown
 from .._event import NOT_RELEASED, Event
 from .claim import Claim
 from .connection import Connection
-from .idempotent import IdempotentRequest
+from .idempotent_request import IdempotentRequest
 from .lease import HELD_TOO_LONG, NOT_HELD, Lease
 from .request import RetryPolicy
 from .scheduler import Alarm, Operation, Steps
@@ -63,7 +63,7 @@ class Release(Operation):
         lease = self._lease
         lease.released = True
         lease.stop()
-        call = IdempotentRequest(lease.core.pool, "R", lease.token, lease.key)
+        call = IdempotentRequest(lease.core.router, "R", lease.token, lease.key)
         if lease.loss and lease.confirmed_by:  # The lease may have ended long ago, and another instance may reuse its token.
             call.granted_by = lease.confirmed_by.connection
         try:
@@ -142,12 +142,12 @@ class _BackgroundRelease(Operation):
 
     def steps(self) -> Steps:
         key, number = self._grant
-        call = IdempotentRequest(self._core.pool, "Z" if self._terms.claim else "R", number, key)
+        call = IdempotentRequest(self._core.router, "Z" if self._terms.claim else "R", number, key)
         call.policy, (call.deadline, call.granted_by, call.claim, _) = RetryPolicy.ENDLESS, self._terms
         yield from call.run(self, call.deadline - self.scheduler.now)
 
     def finish(self, error: LoquetError | None) -> None:
         if error and not self.done and not isinstance(error, Closed) and not self._terms.claim:
-            self._core.pool.events.append(Event(NOT_RELEASED, self._grant[0].decode(), error=error))
+            self._core.router.events.append(Event(NOT_RELEASED, self._grant[0].decode(), error=error))
         super().finish(error)
         self._backlog.end(self._grant)

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from .. import _limits as limits
 from .._errors import Invalid, LoquetError
-from .idempotent import response_timeout
+from .idempotent_request import response_timeout
 from .lease import RELEASED, Lease, renewal_op
 from .request import Request, RetryPolicy
 from .scheduler import Alarm, Operation, Steps
@@ -36,7 +36,7 @@ class Renewal(Operation):
 
     def steps(self) -> Steps:
         lease, self._began = self.lease, self.scheduler.now
-        lease.core.renewer.take_over(lease)
+        lease.core.renewal_queue.take_over(lease)
         # Wait for a pending renewal: cancelling it would leave an unanswered renewal in flight.
         while isinstance(lease.renewal, Renewal) and not lease.renewal.done:
             lease.renewal._successors.append(self)
@@ -57,7 +57,7 @@ class Renewal(Operation):
         if lease.renewal is self:
             lease.renewal = None
         if lease.monitored and not was_done:
-            if error or lease.core.pool.config.all_events:
+            if error or lease.core.router.config.all_events:
                 lease.report("renew_failed" if error else "renewed", self.scheduler.now - self._began, error)
             self.scheduler.set(lease, self.scheduler.now)
 
@@ -98,10 +98,10 @@ class _Retry(Renewal):
 
     def finish(self, error: LoquetError | None) -> None:
         super().finish(error)
-        self.lease.core.renewer.vacate(self.lease)
+        self.lease.core.renewal_queue.vacate(self.lease)
 
 
-class Renewer:
+class RenewalQueue:
     """Runs a bounded number of automatic renewals at a time, so that a failover repeats only those."""
 
     def __init__(self, core: Core) -> None:
@@ -131,7 +131,7 @@ class Renewer:
     def _admit(self) -> None:
         scheduler, waiting = self._scheduler, self._waiting
         # An application that blocks the runtime in long steps leaves too few iterations to take turns.
-        is_blocked = scheduler.last_stall >= limits.LONG_STALL and any(each.usable for each in self._core.pool.connections)
+        is_blocked = scheduler.last_stall >= limits.LONG_STALL and any(each.usable for each in self._core.router.connections)
         self._is_admitting = True
         while waiting and (is_blocked or len(self._running) < limits.RENEWALS_MAX):
             heappop(waiting)[2].fire()
@@ -154,7 +154,7 @@ class Renewer:
             scheduler.set(self._sweeper, slow_at)
         if lease.hold_until < slow_at:
             scheduler.set(lease, lease.hold_until)
-        self._core.pool.submit(request)
+        self._core.router.submit(request)
 
     def conclude(self, lease: Lease, request: Request) -> None:
         """Handles the outcome of a first attempt."""
@@ -164,7 +164,7 @@ class Renewer:
         lease.last_error, request.operation = "", self._core.nobody
         lease.count_from(request)
         lease.attempt = request.response = None  # The lease keeps the request until its next renewal.
-        if self._core.pool.config.all_events:
+        if self._core.router.config.all_events:
             lease.report("renewed", self._scheduler.now - self._running[lease].began)
         self.vacate(lease)
 
@@ -178,7 +178,7 @@ class Renewer:
 
     def cancel(self, lease: Lease) -> None:
         if request := lease.attempt:
-            self._core.pool.withdraw(request)
+            self._core.router.withdraw(request)
             lease.attempt, request.operation = None, self._core.nobody
             self.vacate(lease)
         elif isinstance(lease.renewal, _Retry):

@@ -1,6 +1,6 @@
 """A single request frame and its outcome.
 
-    queued in the pool --> sent on a connection --> response
+    queued in the router --> sent on a connection --> response
             |                       |
             +--> failure            +--> failure, or abandoned
 

@@ -4,7 +4,7 @@
              ^                                       |
              +---------------recovers----------------+
 
-The pool dials while any connection is in doubt. Closing one makes its attempts unknown, and their calls supersede them.
+The router dials while any connection is in doubt. Closing one makes its attempts unknown, and their calls supersede them.
 With several addresses, a new claim or a release also causes one early ping, with a shorter timeout, unless some input
 arrives first. A release moves only to another server, and its connection stays open for other pending requests.
 One timer serves all connections, so that a short wait costs no timer.
@@ -20,16 +20,16 @@ from .._errors import Unknown
 from .refusals import NOT_READY
 from .request import Failure
 from .scheduler import Timer
-from .servers import Server
+from .server_selection import Server
 
 if TYPE_CHECKING:
     from .connection import Connection
-    from .pool import Pool
+    from .router import Router
 
 
 class WaitMonitor(Timer):
-    def __init__(self, pool: Pool) -> None:
-        self._pool, self._scheduler = pool, pool.scheduler
+    def __init__(self, router: Router) -> None:
+        self._router, self._scheduler = router, router.scheduler
         self.doubted: dict[Connection, float] = {}  # since when each connection has been in doubt
 
     def check_in(self, seconds: float) -> None:
@@ -43,16 +43,16 @@ class WaitMonitor(Timer):
 
     def suspect(self, server: Server) -> None:
         """Sends nothing more on the connections to `server` until they respond to a ping, and dials the others first."""
-        for connection in self._pool.connections:
+        for connection in self._router.connections:
             if connection.server is server and connection.usable:
                 connection.distrust()
-        if server is self._pool.servers.rotation[0]:
-            self._pool.servers.rotate_to(server, 1)
+        if server is self._router.servers.rotation[0]:
+            self._router.servers.rotate_to(server, 1)
 
     def fire(self) -> None:
         now, running = self._scheduler.now, self._scheduler.running
         before, self.doubted, soonest = self.doubted, {}, inf
-        for connection in list(self._pool.connections):
+        for connection in list(self._router.connections):
             soonest = min(soonest, self._ping_early(connection))
             if connection.has_waiting_claim():
                 # The server counts a client's silence in real time, but only running time counts against the server.
@@ -71,7 +71,7 @@ class WaitMonitor(Timer):
         self.check_in(max(soonest, limits.WAIT_CHECK_MIN))
         if before or self.doubted:
             self._replace_doubted()
-            self._pool.dispatch()
+            self._router.dispatch()
 
     def _ping_early(self, connection: Connection) -> float:
         """Sends the early ping if it is due. Returns how long it is until then, or infinity if there is none to send."""
@@ -82,14 +82,14 @@ class WaitMonitor(Timer):
 
     def _start_race(self, doubted: Connection) -> None:
         self.suspect(doubted.server)
-        self._pool.look_up(doubted.server.endpoint)
-        for connection in self._pool.connections:
+        self._router.look_up(doubted.server.endpoint)
+        for connection in self._router.connections:
             if connection.usable:
                 connection.ping()
 
     def _replace_doubted(self) -> None:
         for connection, since in list(self.doubted.items()):
-            winner = next((each for each in self._pool.connections
+            winner = next((each for each in self._router.connections
                            if each.usable and each.received_at >= since and each not in self.doubted), None)
             if not winner:
                 continue
@@ -112,4 +112,4 @@ class WaitMonitor(Timer):
             request.fail(failure)
         if not connection.retired:
             connection.retire()
-            self._pool.report_failure(connection, failure)
+            self._router.report_failure(connection, failure)

@@ -32,7 +32,7 @@ class Watch(Operation):
 
     def __init__(self, core: Core, key: bytes, mode: int) -> None:
         self.scheduler, self._core, self._key, self._mode = core.scheduler, core, key, mode
-        self._backoff = Backoff(core.scheduler, core.pool.config.rng)
+        self._backoff = Backoff(core.scheduler, core.router.config.rng)
 
     def _attempt(self, policy: RetryPolicy) -> Generator[float, None, Failure]:
         """Runs one watch on one connection, and returns why it ended."""
@@ -42,7 +42,7 @@ class Watch(Operation):
         self._core.watches[self] = None
         request = self._request = WatchRequest(self, next(self._core.owners), self._key, self._mode, self._on_event)
         request.policy = policy
-        self._core.pool.submit(request)
+        self._core.router.submit(request)
         while request.is_open:
             yield from self._wait(request)
         assert request.failure
@@ -59,7 +59,7 @@ class Watch(Operation):
             if request.connection:
                 request.connection.unwatch(request)
             else:
-                self._core.pool.withdraw(request)
+                self._core.router.withdraw(request)
             self._request = None
 
     def finish(self, error: LoquetError | None) -> None:
@@ -102,7 +102,7 @@ class Observation(Watch):
             yield inf
             return
         try:
-            yield from check_instances(self.scheduler, self._core.pool.connections, inf)
+            yield from check_instances(self.scheduler, self._core.router.connections, inf)
         except Unavailable:
             if request.is_open:
                 yield self.scheduler.now + limits.INSTANCE_RECHECK
@@ -111,9 +111,9 @@ class Observation(Watch):
                 self._on_event(*self._withheld)
 
     def _on_event(self, event: wire.Response, is_first: bool) -> None:
-        pool = self._core.pool
+        router = self._core.router
         is_first = is_first or bool(self._withheld and self._withheld[1])
-        if pool.may_conflict and conflict(pool.connections):
+        if router.may_conflict and conflict(router.connections):
             if not self._withheld:
                 self.scheduler.ready.append(self)
             self._withheld = event, is_first

@@ -110,11 +110,11 @@ class AsyncDriver(Driver):
         self._timer_due, self._is_flush_pending, self._damaged = inf, False, False
 
     def _write(self, later: bool) -> None:
-        """Carries out the pool's outputs, or leaves them until the other tasks of this loop iteration have added theirs."""
-        pool, scheduler = self.core.pool, self.core.scheduler
+        """Carries out the router's outputs, or leaves them until the other tasks of this loop iteration have added theirs."""
+        router, scheduler = self.core.router, self.core.scheduler
         if not later:
             self._is_flush_pending = False
-            while pool.changed or pool.lookups:
+            while router.changed or router.lookups:
                 self.network.sync(True)
                 if scheduler.ready:
                     scheduler.run()
@@ -137,7 +137,7 @@ class AsyncDriver(Driver):
             if listener := losses[0][0]:
                 listener.notify()
             losses.popleft()
-        if self.core.pool.events:
+        if self.core.router.events:
             self.loop.call_soon(self.deliver_events, context=self._context)
         while finished:
             if not (waiter := finished[0].waiter).done():

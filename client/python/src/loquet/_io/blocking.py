@@ -142,7 +142,7 @@ class BlockingDriver(Driver):
         try:
             if thread != self._main_thread:
                 self._other_thread_at = self.core.scheduler.now
-            elif len(self.core.pool.renewing) > own_leases or self._active or now() < self._other_thread_at + _RECHECK:
+            elif len(self.core.router.renewing) > own_leases or self._active or now() < self._other_thread_at + _RECHECK:
                 gate = me[1]
             if gate and (self._has_thread(thread) or self._is_shut_down):
                 self._passive[me] = None
@@ -302,7 +302,7 @@ class BlockingDriver(Driver):
 
     def _run(self, me: Caller, ready: Ready | None) -> None:
         core, network, inbox = self.core, self.network, self._inbox
-        scheduler, pool = core.scheduler, core.pool
+        scheduler, router = core.scheduler, core.router
         interruptible, watched, time = me[0] == self._main_thread, network.watched, now()
         if time > scheduler.due + limits.STALL or (not ready and not self._poller and time > scheduler.now + _FRESH):
             ready = None  # Read what has arrived before judging any server, or sending it a request.
@@ -319,11 +319,11 @@ class BlockingDriver(Driver):
                 inbox[0]()
                 inbox.popleft()
         scheduler.run()
-        while pool.changed or pool.lookups:
+        while router.changed or router.lookups:
             network.sync(interruptible)
             if scheduler.ready:
                 scheduler.run()
-        if core.losses or pool.events:
+        if core.losses or router.events:
             self._notify()
         if scheduler.finished:
             self._wake_callers(me)
@@ -372,7 +372,7 @@ class BlockingDriver(Driver):
                 self._wake_thread()
             losses.popleft()
         ticket = object()
-        if self.core.pool.events and self._notifier.setdefault(0, ticket) is ticket:
+        if self.core.router.events and self._notifier.setdefault(0, ticket) is ticket:
             try:
                 is_started = self._spawn(self._deliver)
             except BaseException:
@@ -389,7 +389,7 @@ class BlockingDriver(Driver):
             finally:
                 self._notifier.clear()
             ticket = object()
-            if self.disowned or not self.core.pool.events or self._notifier.setdefault(0, ticket) is not ticket:
+            if self.disowned or not self.core.router.events or self._notifier.setdefault(0, ticket) is not ticket:
                 return
 
     def _spawn(self, function: Callable[[], object]) -> bool:

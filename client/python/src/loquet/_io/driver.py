@@ -11,10 +11,10 @@ from typing import Protocol
 from .._arguments import Settings
 from .._clock import TRUSTED_FRACTION, now
 from .._core.core import Core
-from .._core.pool import Config, Pool
-from .._core.servers import Address, Endpoint
+from .._core.router import Config, Router
+from .._core.server_selection import Address, Endpoint
+from .._credentials import Credentials
 from .._reporter import Reporter, in_hook
-from .._tls import Tls
 from .native import Registry
 from .network import Network, Post
 
@@ -23,7 +23,7 @@ drivers = Registry()
 
 
 class NetworkFactory(Protocol):
-    def __call__(self, pool: Pool, tls: Tls | None, post: Post) -> Network:
+    def __call__(self, router: Router, tls: Credentials | None, post: Post) -> Network:
         ...
 
     def numeric_address(self, endpoint: Endpoint) -> Address | None:
@@ -41,7 +41,7 @@ class Driver:
             config = config._replace(tls=True, reload_tls=settings.tls.refresh)
         self.pid = os.getpid()
         self.core = Core(config, now(), TRUSTED_FRACTION)
-        self.network = network(self.core.pool, settings.tls, self.post)
+        self.network = network(self.core.router, settings.tls, self.post)
         self.reporter = reporter
         self.disowned: str | None = None  # why this driver can no longer run
         # The limit of each lock whose block is running, by its key and by the thread or task that entered the block.
@@ -60,7 +60,7 @@ class Driver:
         """Repairs the core after an exception has interrupted an iteration, and handles the input that was left unread."""
         self.core.recover()
         self.network.update_watched()
-        for connection in list(self.core.pool.connections):
+        for connection in list(self.core.router.connections):
             if connection.input:
                 connection.receive()
 
@@ -80,7 +80,7 @@ class Driver:
         return self.disowned is not None
 
     def deliver_events(self) -> None:
-        events = self.core.pool.events
+        events = self.core.router.events
         while events and not in_hook.get():  # The call that is running the hook, or a later one, delivers the rest.
             try:
                 event = events.popleft()

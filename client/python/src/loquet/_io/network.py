@@ -1,4 +1,4 @@
-"""Carries out the pool's outputs: opens, flushes and closes transports, and resolves names."""
+"""Carries out the router's outputs: opens, flushes and closes transports, and resolves names."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from typing import Any, Protocol
 
 from .. import _limits as limits
 from .._core.connection import Connection
-from .._core.pool import Pool
-from .._core.servers import Address, Endpoint
-from .._tls import Tls
+from .._core.router import Router
+from .._core.server_selection import Address, Endpoint
+from .._credentials import Credentials
 from . import forks, green, native
 from .transport import Transport, error_text, host_argument
 
@@ -31,8 +31,8 @@ class Wakeup(Protocol):
 class Network:
     """The real network. `loquet.testing` substitutes one in memory. Only `wait` may be called outside an iteration."""
 
-    def __init__(self, pool: Pool, tls: Tls | None, post: Post) -> None:
-        self._pool, self._tls, self._post = pool, tls, post
+    def __init__(self, router: Router, tls: Credentials | None, post: Post) -> None:
+        self._router, self._tls, self._post = router, tls, post
         self._transports: dict[Connection, Transport] = {}
         self._by_descriptor: dict[int, Transport] = {}
         self.watched: tuple[tuple[int, int], ...] = ()  # (descriptor, events) pairs; replaced whenever they change
@@ -70,8 +70,8 @@ class Network:
                     break
 
     def sync(self, interruptible: bool) -> None:
-        """Carries out `Pool.changed` and `Pool.lookups`. A failure may make operations ready."""
-        changed = self._pool.changed
+        """Carries out `Router.changed` and `Router.lookups`. A failure may make operations ready."""
+        changed = self._router.changed
         while changed:
             for connection in list(changed):
                 transport = self._transports.get(connection)
@@ -87,8 +87,8 @@ class Network:
                         self.update_watched()
                 if connection.closed or not transport or not connection.output or transport.events != native.READ:
                     del changed[connection]
-        while self._pool.lookups:
-            self._look_up(self._pool.lookups.popleft())
+        while self._router.lookups:
+            self._look_up(self._router.lookups.popleft())
 
     def _open(self, connection: Connection, interruptible: bool) -> Transport | None:
         try:
@@ -126,7 +126,7 @@ class Network:
                 addresses, problem = forks.guarded(forks.LOOKUP, _addresses, getaddrinfo, host, endpoint.port, 0), None
             except (OSError, UnicodeError) as error:
                 addresses, problem = [], getattr(error, "strerror", None) or str(error)
-            self._post(lambda: self._pool.resolved(endpoint, addresses, problem))
+            self._post(lambda: self._router.resolved(endpoint, addresses, problem))
 
         # Prefer the socket module's function, which applications may wrap. A green one cannot run in a native thread.
         getaddrinfo: Callable[..., Any] = _socket.getaddrinfo if green.library() or sys.is_finalizing() else socket.getaddrinfo

@@ -13,7 +13,7 @@ import ssl
 from typing import Any
 
 from .._core.connection import Connection
-from .._tls import Tls, refusal
+from .._credentials import Credentials, refusal
 from . import forks, native
 
 _READ_SIZE = (16384,)
@@ -27,7 +27,7 @@ class Transport:
     _incoming: ssl.MemoryBIO
     _outgoing: ssl.MemoryBIO
 
-    def __init__(self, connection: Connection, tls: Tls | None) -> None:
+    def __init__(self, connection: Connection, tls: Credentials | None) -> None:
         assert connection.server.address
         self.connection, self._tls = connection, tls
         self._socket = _socket.socket(connection.server.address[0])
@@ -104,7 +104,7 @@ class Transport:
             self.connection.opened(None)
         return True
 
-    def _start_handshake(self, tls: Tls) -> None:
+    def _start_handshake(self, tls: Credentials) -> None:
         tls.refresh()
         self._incoming, self._outgoing, self._name = ssl.MemoryBIO(), ssl.MemoryBIO(), tls.name
         host = self.connection.server.endpoint.host.partition("%")[0].rstrip(".")

@@ -191,7 +191,7 @@ class MasterDriver(BlockingDriver):
 
     def _warn_once(self) -> None:
         # The main thread of a master runs no Python code after it has loaded the application.
-        if not self._has_warned and self.core.pool.renewing and self._main_thread not in sys._current_frames():
+        if not self._has_warned and self.core.router.renewing and self._main_thread not in sys._current_frames():
             self._has_warned = True
             self.reporter.warn("the uWSGI master holds a lock, and a worker that is forked during a renewal can hang: "
                                "set the uWSGI option %s or lazy-apps", _OPTION)

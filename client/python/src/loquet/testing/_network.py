@@ -6,12 +6,12 @@ from collections.abc import Sequence
 from typing import Any
 
 from .._core.connection import Connection
-from .._core.pool import Pool
+from .._core.router import Router
 from .._core.scheduler import Alarm
-from .._core.servers import Address, Endpoint
+from .._core.server_selection import Address, Endpoint
+from .._credentials import Credentials
 from .._io import native
 from .._io.network import Network, Post, Wakeup
-from .._tls import Tls
 from ._session import Session, State
 
 _EXPIRY_INTERVAL = 0.02  # The server has no thread, so a client with waits or watches checks for expired holders.
@@ -29,8 +29,8 @@ class _Wakeup:
 
 
 class MemoryNetwork(Network):
-    def __init__(self, pool: Pool, post: Post, state: State) -> None:
-        super().__init__(pool, None, post)
+    def __init__(self, router: Router, post: Post, state: State) -> None:
+        super().__init__(router, None, post)
         self.state = state
         self._sessions: dict[Connection, Session] = {}
         self._expiry = Alarm(self._expire)
@@ -52,7 +52,7 @@ class MemoryNetwork(Network):
                     connection.lost(None)
 
     def sync(self, interruptible: bool) -> None:
-        changed = self._pool.changed
+        changed = self._router.changed
         while changed:
             connection, _ = changed.popitem()
             with self.state.mutex:
@@ -72,13 +72,13 @@ class MemoryNetwork(Network):
 
     def forget_failures(self) -> None:
         """Ends the backoff, so that the server is usable as soon as it is available again."""
-        for server in self._pool.servers.rotation:
+        for server in self._router.servers.rotation:
             server.clear_failure()
-        self._pool.dispatch()
+        self._router.dispatch()
 
     def _schedule_expiry(self) -> None:
         if self._expiry.when == float("inf") and any(session.waits or session.watches for session in self._sessions.values()):
-            self._pool.scheduler.set(self._expiry, self._pool.scheduler.now + _EXPIRY_INTERVAL)
+            self._router.scheduler.set(self._expiry, self._router.scheduler.now + _EXPIRY_INTERVAL)
 
     def _expire(self) -> None:
         with self.state.mutex:
@@ -91,8 +91,8 @@ class MemoryNetworkFactory:
     def __init__(self, state: State) -> None:
         self._state = state
 
-    def __call__(self, pool: Pool, tls: Tls | None, post: Post) -> Network:
-        return MemoryNetwork(pool, post, self._state)
+    def __call__(self, router: Router, tls: Credentials | None, post: Post) -> Network:
+        return MemoryNetwork(router, post, self._state)
 
     def numeric_address(self, endpoint: Endpoint) -> Address:
         return 0, ()

@@ -11,7 +11,7 @@ from .._wire import ACQUIRES
 from .request import Request
 
 
-class Queue:
+class RequestQueue:
     def __init__(self) -> None:
         self.requests: dict[Request, None] = {}
         # Each kind of request needs a different kind of connection, so each has a lane of its own.

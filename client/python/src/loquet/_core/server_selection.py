@@ -48,7 +48,7 @@ class Server:
         self.failed_at = self.not_before = -inf
 
 
-class Servers:
+class ServerSelection:
     """`rotation` lists the servers in the order in which they are tried, starting at a random server."""
 
     def __init__(self, endpoints: dict[Endpoint, Address | None], rng: random.Random) -> None:

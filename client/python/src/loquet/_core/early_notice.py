@@ -22,10 +22,10 @@ if TYPE_CHECKING:
     from .core import Core
 
 
-class Notices:
+class EarlyNotices:
     def __init__(self, core: Core) -> None:
         self._scheduler = core.scheduler
-        self._active: dict[Lease, LossNotice] = {}
+        self._active: dict[Lease, EarlyNotice] = {}
         self._waiting: OrderedDict[Lease, None] = OrderedDict()
         self._limit = limits.NOTICES_MAX
         self._filler, self._restorer = Alarm(self._fill), Alarm(self._restore)
@@ -76,7 +76,7 @@ class Notices:
     def _fill(self) -> None:
         while self._waiting and len(self._active) < self._limit:
             lease = next(iter(self._waiting))
-            self._active.setdefault(lease, LossNotice(lease)).start()
+            self._active.setdefault(lease, EarlyNotice(lease)).start()
             self._waiting.pop(lease, None)
 
     def recover(self) -> None:
@@ -85,7 +85,7 @@ class Notices:
             self._scheduler.set(self._restorer, min(self._restorer.when, self._scheduler.now + limits.NOTICES_LOWERED))
 
 
-class LossNotice(Watch):
+class EarlyNotice(Watch):
     """Has a lease renewed whenever its key may have changed hands."""
 
     def __init__(self, lease: Lease) -> None:
@@ -93,11 +93,11 @@ class LossNotice(Watch):
         self._lease = lease
 
     def steps(self) -> Steps:
-        pool = self._core.pool
+        router = self._core.router
         self._core.watches[self] = None
         while self.is_wanted and self._lease.monitored:
-            if pool.level < 3:
-                pool.awaiting_level[self] = None
+            if router.level < 3:
+                router.awaiting_level[self] = None
                 yield inf
                 continue
             failure = yield from self._attempt(RetryPolicy.ENDLESS)
@@ -110,5 +110,5 @@ class LossNotice(Watch):
         self._lease.renew_soon()
 
     def finish(self, error: LoquetError | None) -> None:
-        self._core.pool.awaiting_level.pop(self, None)
+        self._core.router.awaiting_level.pop(self, None)
         super().finish(error)

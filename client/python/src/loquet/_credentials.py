@@ -74,7 +74,7 @@ def certificate_name(pem: bytes) -> str | None:
         return None
 
 
-class Tls:
+class Credentials:
     """The TLS configuration. `context` and `name` come from the most recent set of files that loaded successfully."""
 
     def __init__(self, cert: str | None, key: str | None, ca: str | None) -> None:

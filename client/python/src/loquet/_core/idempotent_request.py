@@ -12,8 +12,8 @@ from .._holder import quoted
 from .._wire import Response
 from .claim import Claim
 from .instance_conflict import INSTANCE_CONFLICT, OTHER_INSTANCE, check_instances
-from .pool import Pool
 from .request import Failure, Request, RetryPolicy
+from .router import Router
 from .scheduler import Operation, Steps
 
 if TYPE_CHECKING:
@@ -48,11 +48,11 @@ class IdempotentRequest:
     first: Request | None = None
     began = 0.0
 
-    def __init__(self, pool: Pool, op: str, number: int, key: bytes, lease_ms: int = 0) -> None:
-        self._pool, self._op, self._number, self._key, self._lease_ms = pool, op, number, key, lease_ms
+    def __init__(self, router: Router, op: str, number: int, key: bytes, lease_ms: int = 0) -> None:
+        self._router, self._op, self._number, self._key, self._lease_ms = router, op, number, key, lease_ms
 
     def run(self, operation: Operation, seconds: float) -> Generator[float, None, Response]:
-        pool, scheduler, shortens = self._pool, self._pool.scheduler, False
+        router, scheduler, shortens = self._router, self._router.scheduler, False
         first, timeout = self.first, response_timeout(seconds)
         self._ends = (self.began if first else scheduler.running) + seconds
         while True:
@@ -61,7 +61,7 @@ class IdempotentRequest:
                 if first:
                     first = None
                 else:
-                    pool.submit(request)
+                    router.submit(request)
                     if request.is_open:
                         slow_at = scheduler.now + timeout
                         yield slow_at if slow_at < request.deadline else request.deadline
@@ -69,12 +69,12 @@ class IdempotentRequest:
                     yield from self._wait(request, inf if shortens else timeout)
             finally:
                 if not request.response:
-                    pool.withdraw(request)
+                    router.withdraw(request)
                     if request.failure is None or request.failure.error is Unknown:
                         self.unanswered = True
                         self.may_shorten |= request.op in "KL" and request.lease_ms > 0
             if request.failure is INSTANCE_CONFLICT:
-                yield from check_instances(scheduler, pool.connections, self._real_deadline())
+                yield from check_instances(scheduler, router.connections, self._real_deadline())
             elif not request.response:
                 self._check_retry(request.failure or self._too_slow(request), shortens)
             elif self.must_shorten and request.response.op == "X":
@@ -90,7 +90,7 @@ class IdempotentRequest:
         return request
 
     def _real_deadline(self) -> float:
-        deadline = self._ends + self._pool.scheduler.stalled
+        deadline = self._ends + self._router.scheduler.stalled
         return deadline if deadline < self.deadline else self.deadline
 
     def _check_retry(self, failure: Failure, shortens: bool) -> None:
@@ -98,7 +98,7 @@ class IdempotentRequest:
         if failure is OTHER_INSTANCE:
             raise failure.error(failure.text)
         again = not shortens if failure.error is Unknown else failure.error is Unavailable and self.policy is not RetryPolicy.ONE_ROUND
-        if again and self._pool.scheduler.now < self._real_deadline():
+        if again and self._router.scheduler.now < self._real_deadline():
             return
         if self.unanswered and self._op in _VERBS and self._number:
             raise Unknown(f"it is unknown whether {quoted(self._key)} was {_VERBS[self._op]}: {failure.text}")
@@ -109,12 +109,12 @@ class IdempotentRequest:
 
         If there is another server to try, also stops waiting `timeout` after the request was sent.
         """
-        scheduler = self._pool.scheduler
+        scheduler = self._router.scheduler
         while request.is_open and scheduler.now < (deadline := self._real_deadline()):
             request.deadline = deadline
             left = min(request.sent_running - scheduler.running, 0) + timeout
             if request.connection and left <= limits.EPSILON:
-                if len(self._pool.servers.rotation) > 1:
+                if len(self._router.servers.rotation) > 1:
                     return
                 # There is no other server to try, so keep waiting, but ping in case this connection is dead.
                 request.connection.watch(limits.RESPONSE_MIN, limits.RESPONSE_MIN)
@@ -125,7 +125,7 @@ class IdempotentRequest:
         connection = request.connection
         assert connection
         failure = Failure(Unknown, connection.describe("did not respond in time"))
-        if not connection.retired and self._pool.scheduler.running >= request.sent_running + limits.RESPONSE_MIN - limits.EPSILON:
+        if not connection.retired and self._router.scheduler.running >= request.sent_running + limits.RESPONSE_MIN - limits.EPSILON:
             connection.retire()
-            self._pool.report_failure(connection, failure)
+            self._router.report_failure(connection, failure)
         return failure

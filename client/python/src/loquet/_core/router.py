@@ -1,4 +1,4 @@
-"""The connection pool, which routes requests to a ready server.
+"""Holds the connections, and routes requests to a ready server.
 
 Waiting acquires use dedicated connections, a few per connection. All other requests and all watches share one
 connection. A request is queued if no connection is available, and servers are dialed as long as anything is queued.
@@ -25,10 +25,10 @@ from .._wire import ACQUIRES
 from .connection import Connection
 from .first_contact import FirstContact
 from .instance_conflict import are_unrelated
-from .queue import Queue
 from .request import Failure, Request, RetryPolicy
+from .request_queue import RequestQueue
 from .scheduler import Alarm, Operation, Scheduler
-from .servers import Address, Endpoint, Server, Servers
+from .server_selection import Address, Endpoint, Server, ServerSelection
 from .wait_monitor import WaitMonitor
 
 _CLOSED = Failure(Closed, str(Closed()))
@@ -45,13 +45,13 @@ class Config(NamedTuple):
     all_events: bool = False  # Whether to report routine events too, which only a hook needs.
 
 
-class Pool:
+class Router:
     def __init__(self, config: Config, scheduler: Scheduler, release_unwanted: Callable[[bytes, int, int, Connection], None]) -> None:
         """`release_unwanted` is called with the key, token, lease and connection of a grant that no caller is waiting for."""
         self.config, self.scheduler, self.release_unwanted = config, scheduler, release_unwanted
-        self.servers = Servers(config.endpoints, config.rng)
+        self.servers = ServerSelection(config.endpoints, config.rng)
         self.connections: list[Connection] = []
-        self.queue = Queue()
+        self.queue = RequestQueue()
         self.monitor = WaitMonitor(self)
         self.renewing: dict[object, None] = {}  # the leases that will need a connection for their renewals
         self.level = 0  # the feature level that a ready server reported last
