@@ -4,7 +4,7 @@ import json
 import unittest
 
 from loquet import _wire as wire
-from loquet._pool_arguments import limit_and_slots
+from loquet._pool_arguments import limit_and_pool
 from doc_examples import ROOT
 
 ORDER = ("failed reason number code level ready mode kind id instance revision wait wait_ms lease lease_ms index holders limit waiters "
@@ -43,8 +43,8 @@ class Golden(unittest.TestCase):
         pools = files("requests")[-1]["pools"]
         self.assertTrue(pools)
         for each in pools:
-            limit, slots = limit_and_slots(None, each["items"] or each["limit"])
-            self.assertEqual((limit, slots.digest), (each["limit"], int(each["pool"], 16)), each["name"])
+            limit, pool = limit_and_pool(None, each["items"] or each["limit"])
+            self.assertEqual((limit, pool.digest), (each["limit"], int(each["pool"], 16)), each["name"])
 
     def test_parts_that_are_too_long_or_incomplete(self):
         for op, last in (("J", "0082"), ("J", "0001006b0a"), ("M", "0401"), ("Y", "4081"), ("Y", "000200006b0a"),

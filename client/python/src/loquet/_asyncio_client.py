@@ -23,7 +23,7 @@ from ._decorator import Key, KeySource, as_current, refuse_generator
 from ._errors import Closed, Held, LoquetError
 from ._holder import Holder, Status, TokenCheck
 from ._io.aio import AsyncDriver
-from ._pool_arguments import Items, frozen, limit_and_slots
+from ._pool_arguments import Items, frozen, limit_and_pool
 
 F = TypeVar("F", bound=Callable[..., Awaitable[Any]])
 Op = TypeVar("Op", bound=Operation)
@@ -75,9 +75,9 @@ class AsyncClient(BaseClient):
                  value: Value | None, max_hold: Seconds | None) -> tuple[AsyncLock, Acquire, float]:
         try:
             began, wait_ms = now(), milliseconds("wait", wait, 0)
-            limit, slots = limit_and_slots(limit, pool, count)
+            limit, checked_pool = limit_and_pool(limit, pool, count)
             lock = AsyncLock(self, key, lease, limit, renew, max_hold)
-            lock._lease.slots = slots
+            lock._lease.pool = checked_pool
             acquire = Acquire(lock._lease, wait_ms, limit, began)
             if value is not None:
                 acquire.value = value_of(value)

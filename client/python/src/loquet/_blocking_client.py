@@ -24,7 +24,7 @@ from ._errors import Closed, Held, Invalid, LoquetError
 from ._holder import Holder, Status, TokenCheck
 from ._io.blocking import BlockingDriver
 from ._io.uwsgi import driver_class
-from ._pool_arguments import Items, frozen, limit_and_slots
+from ._pool_arguments import Items, frozen, limit_and_pool
 
 F = TypeVar("F", bound=Callable[..., Any])
 Op = TypeVar("Op", bound=Operation)
@@ -95,9 +95,9 @@ class Client(BaseClient):
                  on_lost: OnLost, value: Value | None, max_hold: Seconds | None) -> tuple[Lock, Acquire, float]:
         try:
             began, wait_ms = now(), milliseconds("wait", wait, 0)
-            limit, slots = limit_and_slots(limit, pool, count)
+            limit, checked_pool = limit_and_pool(limit, pool, count)
             lock = Lock(self, key, lease, limit, renew, on_lost, max_hold)
-            lock._lease.slots = slots
+            lock._lease.pool = checked_pool
             acquire = Acquire(lock._lease, wait_ms, limit, began)
             if value is not None:
                 acquire.value = value_of(value)

@@ -62,7 +62,7 @@ class BaseLock:
     @property
     def items(self) -> tuple[str, ...]:
         """The pool's items for `slots`. Empty unless the pool is a list."""
-        return self._lease.slots.items_of(self._lease.granted) if self._lease.slots else ()
+        return self._lease.pool.items_of(self._lease.granted) if self._lease.pool else ()
 
     @property
     def slot(self) -> int | None:

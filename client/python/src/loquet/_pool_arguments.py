@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from typing import Union
 
 from ._arguments import SHARED, checked_int
-from ._core.slots import Slots
+from ._core.pool import Pool
 from ._errors import Invalid
 from ._wire import COUNT_MAX, ITEM_MAX, LIST_ITEMS_MAX, LIST_MAX
 
@@ -19,7 +19,7 @@ _SIZE_MAX = 65535
 _FORBIDDEN = re.compile(r"[\x00-\x1f\x7f-\x9f\ud800-\udfff]")  # control characters, and what UTF-8 cannot encode
 
 
-def limit_and_slots(limit: int | None, pool: Items, count: int | None = None) -> tuple[int, Slots | None]:
+def limit_and_pool(limit: int | None, pool: Items, count: int | None = None) -> tuple[int, Pool | None]:
     """Validates the `limit`, `pool` and `count` of an acquire."""
     if pool is None:
         if count is not None:
@@ -34,13 +34,13 @@ def limit_and_slots(limit: int | None, pool: Items, count: int | None = None) ->
     if limit is not None and (checked_int("limit", limit, 1, SHARED) != size or limit == SHARED):
         raise Invalid(f"a pool of {size} sets the limit to {size}: remove limit={limit}")
     wanted = 1 if count is None else checked_int("count", count, 1, min(size, COUNT_MAX))
-    return size, Slots(size, items, digest, encoded, wanted)
+    return size, Pool(size, items, digest, encoded, wanted)
 
 
 def frozen(limit: int | None, pool: Items, count: int | None) -> Items:
     """Validates the arguments of a decorator. Returns a pool for all its calls, since an iterator can be read only once."""
-    _, slots = limit_and_slots(limit, pool, count)
-    return (slots.items or slots.size) if slots else None
+    _, checked = limit_and_pool(limit, pool, count)
+    return (checked.items or checked.size) if checked else None
 
 
 def _items_of(pool: Iterable[str]) -> tuple[str, ...]:

@@ -66,8 +66,8 @@ class Acquire(Operation):
             request = Request(self, op, next(core.owners), lease.key, self._deadline)
             request.lease_ms, request.limit, request.waits, request.value = lease_ms, self._limit, waits, self.value
             request.policy, request.claim = _UNLESS_DENIED if waits else _ONE_ROUND, claim
-            if lease.slots:
-                request.slots, request.sends_list = lease.slots, self._sends_list
+            if lease.pool:
+                request.pool, request.sends_list = lease.pool, self._sends_list
             self._request = request
             core.router.submit(request)
             if self.is_endless and (yield from self._give_up_halfway(request)):
@@ -85,7 +85,7 @@ class Acquire(Operation):
             raise (yield from self._refusal(request))
         wanted_ms = lease.lease_ms
         lease.token, lease.lease_ms = request.response.numbers[0], lease_ms
-        if lease.slots:
+        if lease.pool:
             lease.granted = request.response.slots
         lease.count_from(request)
         if wanted_ms > lease_ms or scheduler.now - request.sent_at > lease_ms / 2000:

@@ -30,7 +30,7 @@ _MOVED = Failure(Unavailable, "the watch is moving to another connection")
 
 def _checked(request: Request, response: wire.Response) -> wire.Response:
     """Raises ProtocolError if the response does not fit the pool. Returns G and J as an A with `slots`."""
-    op, numbers, pool = response.op, response.numbers, request.slots
+    op, numbers, pool = response.op, response.numbers, request.pool
     if op in "AGJ":
         slots = numbers[2:] if op == "G" else response.slots
         if not pool or len(slots) != pool.wanted or slots[-1] >= pool.size or list(slots) != sorted(set(slots)):
@@ -247,9 +247,9 @@ class Connection:
             request.fail(Failure(Invalid, obstacle))
         elif request.granted_by and are_unrelated(self, request.granted_by):
             request.fail(OTHER_INSTANCE)
-        elif self.level < 5 and request.slots and request.slots.wanted > 1:
+        elif self.level < 5 and request.pool and request.pool.wanted > 1:
             self._refuse_as_too_old(request)
-        elif self.level < 4 and (request.slots or request.op == "H"):
+        elif self.level < 4 and (request.pool or request.op == "H"):
             self._refuse_as_too_old(request)
         elif self.level < 3 and request.op in ("VO" if self.has_info else "VOSLW"):
             self._refuse_as_too_old(request)
@@ -286,15 +286,15 @@ class Connection:
                 self._random = wire.split_claims(self._router.config.urandom(limits.CLAIMS_PER_DRAW * wire.CLAIM_BYTES))
             claim = request.claim = Claim(self._random.pop(), self)
         claim.attempt += 1
-        claim.connection, request.op = self, "J" if request.slots and self.level >= 5 else "Q"
+        claim.connection, request.op = self, "J" if request.pool and self.level >= 5 else "Q"
         if request.waits:
             self._expect_input()
             self._router.monitor.check_in(limits.WAIT_PING)
 
     def _refuse_as_too_old(self, request: Request) -> None:
-        if request.slots and request.slots.wanted > 1:
+        if request.pool and request.pool.wanted > 1:
             text = "does not support a count above 1, which requires feature level 5: upgrade all servers, then raise the level"
-        elif request.slots or request.op == "H":
+        elif request.pool or request.op == "H":
             text = "does not support pools and token checks, which require feature level 4: upgrade all servers, then raise the level"
         elif request.op in "VO":
             text = "does not support values and watches, which require feature level 3: upgrade all servers, then raise the level"
@@ -427,7 +427,7 @@ class Connection:
             elif not self._interrupted:
                 raise wire.ProtocolError("a response that matches no request")
             return
-        if request.slots or op == "G":
+        if request.pool or op == "G":
             response = _checked(request, response)
             op = response.op
         if request.is_open and not request.abandoned:

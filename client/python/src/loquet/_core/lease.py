@@ -21,9 +21,9 @@ from .._errors import LoquetError, Lost, Unknown
 from .._event import LEAKED, Event
 from .._holder import quoted
 from .idempotent_request import IdempotentRequest
+from .pool import Pool
 from .request import Request
 from .scheduler import Operation, Steps, Timer
-from .slots import Slots
 
 if TYPE_CHECKING:
     from .core import Core
@@ -46,7 +46,7 @@ def renewal_op(lease_ms: int) -> str:
 class Lease(Timer):
     __slots__ = ("core", "scheduler", "key", "lease_ms", "renews", "token", "holder", "handle", "group", "limit", "max_hold", "when",
                  "until", "renew_at", "hold_until", "_notice_at", "confirmed_by", "loss", "released", "settled", "monitored",
-                 "renewal", "attempt", "unanswered_ms", "capped", "hinted", "last_error", "slots", "granted")
+                 "renewal", "attempt", "unanswered_ms", "capped", "hinted", "last_error", "pool", "granted")
 
     def __init__(self, core: Core, key: bytes, lease_ms: int, renews: bool) -> None:
         self.core, self.scheduler = core, core.scheduler
@@ -58,7 +58,7 @@ class Lease(Timer):
         self.handle: Callable[[], object] | None = None  # a weak reference to the application's lock, until a leak is reported
         self.group: LeaseSet | None = None
         self.limit = 1  # the limit of the grant, or more if it is unknown
-        self.slots: Slots | None = None  # the pool that the acquire asks for
+        self.pool: Pool | None = None  # what the acquire asks for
         self.granted: tuple[int, ...] = ()  # the slots of the grant
         self.max_hold = inf  # in seconds
         self.when = self.renew_at = inf

@@ -17,8 +17,8 @@ from typing import TYPE_CHECKING, NamedTuple
 from .._errors import LoquetError, Unknown
 from .._wire import ATTEMPTS, WATCH_ONCE, Response, encode, encode_acquire, encode_release, pack_attempt
 from .claim import Claim
+from .pool import Pool
 from .scheduler import Timer
-from .slots import Slots
 
 if TYPE_CHECKING:
     from .connection import Connection
@@ -45,7 +45,7 @@ class RetryPolicy(enum.Enum):
 class Request:
     __slots__ = ("operation", "op", "number", "key", "deadline", "lease_ms", "limit", "extend_ms", "waits", "policy", "queued_at",
                  "sent_at", "sent_running", "connection", "response", "failure", "is_open", "unwanted", "abandoned", "value", "claim",
-                 "granted_by", "slots", "sends_list", "token")
+                 "granted_by", "pool", "sends_list", "token")
     value: bytes  # set only for acquires
     sends_list: bool  # set only for acquires; whether a server has asked for the pool's list
     token: int  # set only for idempotent requests; the token that a check asks about
@@ -61,7 +61,7 @@ class Request:
         # Parameters. The creator sets those that apply to the opcode.
         self.lease_ms = 0
         self.limit = 1
-        self.slots: Slots | None = None  # an acquire's pool
+        self.pool: Pool | None = None  # set only for acquires
         # The lease to request in an EXTEND_ONLY frame. If set, a renewal uses that frame on servers at feature level 3.
         self.extend_ms: int | None = None
         self.waits = False
@@ -84,13 +84,13 @@ class Request:
         # Send only the part of the wait that is left now (the "recompute the wait" rule).
         left_ms = max(1, ceil((self.deadline - self.sent_at) * 1000 - 0.001)) if self.waits else 0
         if claim and op == "Q":
-            digest = self.slots.digest if self.slots else 0
+            digest = self.pool.digest if self.pool else 0
             header = pack_attempt(left_ms, self.lease_ms, self.limit, self.number, claim.bits, claim.attempt, digest, len(self.value))
             return b"Q" + header + self.value + self.key + b"\n"
-        if claim and op == "J" and (slots := self.slots):
-            items = slots.encoded if self.sends_list else b""
+        if claim and op == "J" and (pool := self.pool):
+            items = pool.encoded if self.sends_list else b""
             return encode(op, items + self.value + self.key, left_ms, self.lease_ms, self.limit, self.number, claim.bits, claim.attempt,
-                          slots.digest, slots.wanted, bool(slots.encoded), len(items), len(self.value))
+                          pool.digest, pool.wanted, bool(pool.encoded), len(items), len(self.value))
         if claim and op == "Z":
             return encode(op, self.key, self.number, claim.bits, claim.attempt)
         if op == "A":

@@ -23,16 +23,16 @@ from .._client import BaseClient
 from .._clock import now
 from .._core.lease import NOT_HELD, Lease
 from .._core.operations import Close
-from .._core.slots import Slots
+from .._core.pool import Pool
 from .._errors import Busy, Held, Invalid, LoquetError, PoolMismatch, Unknown
 from .._holder import quoted
 from .._io.aio import AsyncDriver
 from .._io.driver import Driver, drivers
-from .._pool_arguments import Items, limit_and_slots
+from .._pool_arguments import Items, limit_and_pool
 from .._reporter import OnEvent
 from ._network import MemoryNetwork, MemoryNetworkFactory
 from ._session import LOST_RESPONSE, State
-from ._table import Acquisition, Pool
+from ._table import Acquisition, FakePool
 
 __all__ = ["FakeServer", "FakeHolder", "Hold"]
 
@@ -52,10 +52,10 @@ class FakeHolder:
 class Hold:
     """A lock that a simulated other client holds. `with` releases it on exit."""
 
-    def __init__(self, state: State, key: bytes, acquisition: Acquisition, slots: Slots | None) -> None:
+    def __init__(self, state: State, key: bytes, acquisition: Acquisition, pool: Pool | None) -> None:
         self._state, self._key, self._acquisition = state, key, acquisition
         self.token, self.slots = acquisition.token, acquisition.slots
-        self.items = slots.items_of(self.slots) if slots else ()
+        self.items = pool.items_of(self.slots) if pool else ()
         self.slot, self.item = next(iter(self.slots), None), next(iter(self.items), None)
 
     def release(self) -> None:
@@ -104,16 +104,16 @@ class FakeServer:
              lease: Seconds | None = None, value: Value | None = None) -> Hold:
         """Acquires the key as another client, or raises Held or PoolMismatch. Without `lease`, the lock lasts until it is released."""
         data, seconds = key_of(key), inf if lease is None else milliseconds("lease", lease, 0) / 1000
-        limit, slots = limit_and_slots(limit, pool, count)
+        limit, checked = limit_and_pool(limit, pool, count)
         acquisition = Acquisition(name, limit, seconds, bool, value_of(value))
-        if slots:
-            acquisition.pool = Pool(slots.digest, None if slots.items and not slots.encoded else slots.items)
-            acquisition.count = slots.wanted
+        if checked:
+            acquisition.pool = FakePool(checked.digest, None if checked.items and not checked.encoded else checked.items)
+            acquisition.count = checked.wanted
         with self._state.mutex:
             if not self._state.table.entry(data, now()).accepts(acquisition.pool):
                 error: LoquetError = PoolMismatch(f"cannot hold {quoted(data)}: other clients use a different pool")
             elif self._state.table.acquire(data, acquisition, False, now()):
-                return Hold(self._state, data, acquisition, slots)
+                return Hold(self._state, data, acquisition, checked)
             else:
                 error = Held(f"cannot hold {quoted(data)}: it is already held")
         error.key = key

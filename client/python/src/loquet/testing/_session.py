@@ -12,7 +12,7 @@ from .. import _wire as wire
 from .._clock import now
 from .._errors import Busy, Unknown
 from .._pool_arguments import digest_and_list
-from ._table import Acquisition, Entry, Pool, Table
+from ._table import Acquisition, Entry, FakePool, Table
 
 _LEVEL = 5
 IDENTITY = "127.0.0.1"
@@ -149,7 +149,7 @@ class Session:
         wait, lease_ms, limit, owner = (numbers[0], numbers[1] * 1000, 1, numbers[2]) if op == "A" else numbers[:4]
         claim, attempt = numbers[4:6] if op in wire.ATTEMPTS else (b"", 0)
         digest, count, has_list = numbers[6:9] if op == "J" else (0, 1, 0)
-        pool = Pool(digest, () if digest == digest_and_list(limit, ())[0] else state.lists.get(digest)) if digest else None
+        pool = FakePool(digest, () if digest == digest_and_list(limit, ())[0] else state.lists.get(digest)) if digest else None
         new = Acquisition(self._name, limit, lease_ms / 1000, grant, value, claim, attempt, lambda: fail(wire.F_SUPERSEDED), pool, count)
         if new.lease > state.max_lease:
             fail(wire.F_RANGE)

@@ -11,11 +11,11 @@ from typing import NamedTuple
 _RECORD_SECONDS, _RECORDS_MAX = 300, 16_384  # the limits of a real server for one identity
 
 
-class Pool(NamedTuple):
+class FakePool(NamedTuple):
     digest: int
     items: tuple[str, ...] | None  # empty for a size; None if the list is too large for the server to know
 
-    def agrees(self, other: Pool) -> bool:
+    def agrees(self, other: FakePool) -> bool:
         if self.digest == other.digest or self.items == other.items == ():
             return True
         return bool(self.items and other.items and all(mine == theirs for mine, theirs in zip(self.items, other.items)))
@@ -33,7 +33,7 @@ class Acquisition:
     claim: bytes = field(default=b"", repr=False)  # empty if the acquire was no Q or J
     attempt: int = 0
     on_superseded: Callable[[], object] = bool  # called when a later attempt or an abandon removes the waiter
-    pool: Pool | None = None
+    pool: FakePool | None = None
     count: int = 1
     slots: tuple[int, ...] = ()
     arrival: int = 0  # Waiters are ordered by this number.
@@ -80,7 +80,7 @@ class Entry:
         slots = tuple(itertools.islice(free, new.count))
         return slots if len(slots) == new.count else None
 
-    def accepts(self, pool: Pool | None) -> bool:
+    def accepts(self, pool: FakePool | None) -> bool:
         """Returns False if the pool of a holder or waiter does not agree."""
         return not pool or all(pool.agrees(other) for other in {each.pool for each in self.holders + self.waiters} if other)
 

@@ -1,11 +1,11 @@
-"""The pool of an acquire. (The module `pool` has the connections.)"""
+"""The validated pool of an acquire (docs/protocol.md, "Pools")."""
 
 from __future__ import annotations
 
 from typing import NamedTuple
 
 
-class Slots(NamedTuple):
+class Pool(NamedTuple):
     size: int
     items: tuple[str, ...]  # empty if the pool is only a size
     digest: int
