@@ -9,9 +9,9 @@ from loquet import _wire as wire
 from loquet._core.acquire import Acquire
 from loquet._core.lease import HELD_TOO_LONG, NOT_HELD, Lease
 from loquet._core.lease_set import AcquireAll, LeaseSet
+from loquet._core.observer import Observation
 from loquet._core.operations import Close, CloseDropped
 from loquet._core.release import Release
-from loquet._core.watch import Observation
 from loquet.testing._session import Session
 from test_core_watches import Watching
 

@@ -8,8 +8,8 @@ from loquet import _wire as wire
 from loquet._core.campaign import Campaign
 from loquet._core.lease import NOT_HELD, Lease
 from loquet._core.lease_set import AcquireAll, LeaseSet
+from loquet._core.observer import Observation
 from loquet._core.release import Release
-from loquet._core.watch import Observation
 from loquet.testing._session import Session
 from loquet.testing._table import Acquisition
 from test_core import World

@@ -7,7 +7,7 @@ import dataclasses
 from typing import NoReturn
 
 from ._arguments import Seconds, hold_seconds, key_of, milliseconds
-from ._core.watch import AwaitState, Observation
+from ._core.observer import AwaitState, Observation
 from ._errors import Closed, LoquetError, Lost
 from ._holder import ElectionState, quoted
 from ._io.driver import Driver

@@ -7,11 +7,11 @@ from collections import deque
 from typing import Any
 
 from .. import _limits as limits
+from .background_release import BackgroundReleases
 from .claim import Claim
 from .early_notice import EarlyNotices
 from .lease import Lease
-from .release import BackgroundReleases
-from .renewal import RenewalQueue
+from .renewal_queue import RenewalQueue
 from .router import Config, Router
 from .scheduler import Alarm, Operation, Scheduler
 
