@@ -38,7 +38,7 @@ class Threads(Case):
         lock = self.other.lock("k", limit=loquet.SHARED)
         self.client.lock("k", limit=2)
         self.assertIsNone(self.client.try_lock("k"))
-        with mock.patch("loquet._limits.HOLDER_QUERY", TIMEOUT), \
+        with mock.patch("loquet._limits.HOLDER_QUERY_TIMEOUT", TIMEOUT), \
                 self.assertRaisesRegex(loquet.Held, "by other for .* and by 1 other") as caught:
             self.client.lock("k")
         holder = pickle.loads(pickle.dumps(caught.exception)).holder
@@ -149,7 +149,7 @@ class Threads(Case):
 
         server, done = self.server, threading.Event()
         self.addCleanup(done.set)
-        with mock.patch("socket.getaddrinfo", resolve), mock.patch("loquet._limits.NEXT_SERVER", 0.05):
+        with mock.patch("socket.getaddrinfo", resolve), mock.patch("loquet._limits.TLS_STAGGER_MAX", 0.05):
             self.assertRaisesRegex(loquet.Unavailable, "cannot resolve host 'missing'", self.open("missing").lock, "k")
             client = self.open("hangs,missing,moves")
             client.lock("k").release()

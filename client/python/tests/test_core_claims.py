@@ -147,7 +147,7 @@ class Superseding(Claims):
         self.assertIn(len(self.attempts()), range(5, 16))
 
 
-@mock.patch.multiple(limits, HEARTBEAT=3600, WAIT_PING=3600, PING_AFTER=7200, SWEEP=3600, PROBE_AFTER=inf)
+@mock.patch.multiple(limits, TIMER_DELAY_MAX=3600, WAIT_PING_AFTER=3600, PING_AFTER=7200, SWEEP_INTERVAL=3600, PROBE_AFTER=inf)
 class Continuing(Claims):
     def campaign(self):
         self.start(1)
@@ -221,7 +221,7 @@ class Abandoning(Claims):
         self.wait(0.6)
         self.assertEqual(self.holders(), [])
         self.assertNotIn(connection.server, [server for server, _, _ in self.of("Z")])
-        self.wait(limits.CLOSE)
+        self.wait(limits.CLOSE_TIMEOUT)
         self.assertEqual((type(operation.error), close.done), (loquet.Closed, True))
 
 
@@ -231,7 +231,7 @@ class Doubting(Claims):
         self.queue_up()
         self.frames.clear()
         self.wait(10)
-        self.assertEqual([round(time - limits.EARLY_PING, 1) for _, _, time in self.of("P")], list(range(10)))
+        self.assertEqual([round(time - limits.EARLY_PING_AFTER, 1) for _, _, time in self.of("P")], list(range(10)))
         self.assertEqual(len(self.sessions), 1)
 
     def test_a_frozen_server_is_left_after_the_early_ping_with_all_its_connections(self):

@@ -118,7 +118,7 @@ class BackgroundReleases(Outages):
         self.cut()
         releases, close = [Release(each) for each in leases], Close(self.core)
         self.iterate(releases[0].start, close.start, releases[1].start)
-        self.wait(limits.CLOSE + 0.01)
+        self.wait(limits.CLOSE_TIMEOUT + 0.01)
         self.assertTrue(close.done)
         self.iterate(releases[2].start)
         self.wait(5.001)
@@ -128,7 +128,7 @@ class BackgroundReleases(Outages):
         self.assertEqual((self.count("R"), self.sessions, self.scheduler.due, self.core.is_finished()), (4, {}, inf, True))
 
 
-@mock.patch.multiple(limits, RENEWALS_MAX=20, NOTICES_MAX=8)
+@mock.patch.multiple(limits, RENEWALS_MAX=20, EARLY_NOTICES_MAX=8)
 class ManyLocks(Outages):
     def watched(self):
         return {key for session in self.sessions.values() for key in session.watches}
@@ -217,7 +217,7 @@ class ManyLocks(Outages):
         for action in (observation.start, observation.abandon):
             self.wait(2)
             self.iterate(action)
-        self.wait(limits.NOTICES_LOWERED - 3)
+        self.wait(limits.EARLY_NOTICES_LOWERED - 3)
         self.assertEqual(self.watched(), set())
         self.wait(2)
         self.assertEqual(self.watched(), {lease.key})

@@ -220,7 +220,7 @@ class Player:
 
 
 class Differential(Case):
-    @mock.patch("loquet._limits.NOTICE_AFTER", 0.01)
+    @mock.patch("loquet._limits.EARLY_NOTICE_AFTER", 0.01)
     def test_same_early_notice_as_a_real_server(self):
         with FakeServer() as fake:
             for holder, thief in ((self.open(), self.other), (fake.client(), fake.client())):
@@ -229,7 +229,7 @@ class Differential(Case):
                 thief.adopt("k", lock.token, lease=200).release()
                 self.assertTrue(lock.lost.wait(TIMEOUT))
 
-    @mock.patch("loquet._limits.NOTICE_AFTER", float("inf"))  # The step at which a holder notices a theft would depend on timing.
+    @mock.patch("loquet._limits.EARLY_NOTICE_AFTER", float("inf"))  # The step at which a holder notices a theft would depend on timing.
     def test_same_outcomes_as_a_real_server(self):
         mismatches = 0
         for seed in range(int(os.environ.get("LQ_SEEDS", 3))):

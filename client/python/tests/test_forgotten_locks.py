@@ -58,7 +58,7 @@ class MaximumHoldTime(Fake):
                 self.assertRaisesRegex(loquet.Invalid, "max_hold", call, "k", max_hold=time)
 
 
-@mock.patch("loquet._limits.NOTICE_AFTER", 0.05)
+@mock.patch("loquet._limits.EARLY_NOTICE_AFTER", 0.05)
 class Leaks(Fake):
     def test_a_dropped_lock_is_logged_once_and_still_renewed_and_reported_lost(self):
         events, losses = [], queue.SimpleQueue()
@@ -94,7 +94,7 @@ class Releases(Fake):
         until(lambda: not self.server.holders("a") + self.server.holders("b"))
         locks.release()
 
-    @mock.patch("loquet._limits.CLOSE", 0.01)
+    @mock.patch("loquet._limits.CLOSE_TIMEOUT", 0.01)
     def test_the_release_of_a_dropped_client_continues(self):
         async def main():
             async with self.server.async_client().lock("k", wait=TIMEOUT, lease=200):

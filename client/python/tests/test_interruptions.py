@@ -53,7 +53,7 @@ class Interruptions(Case):
     def setUp(self):
         super().setUp()
         warnings.simplefilter("ignore", ResourceWarning)  # An interrupted constructor leaves its socket to the collector.
-        patch = mock.patch("loquet._limits.CLOSE", 0.05)  # An interrupted request may never be sent, so closing would wait.
+        patch = mock.patch("loquet._limits.CLOSE_TIMEOUT", 0.05)  # An interrupted request may never be sent, so closing would wait.
         patch.start()
         self.addCleanup(patch.stop)
 
@@ -112,7 +112,7 @@ class Interruptions(Case):
                     self.assert_freed("k", place)
             self.assertGreater(number, 50)
 
-    @mock.patch.multiple("loquet._limits", RETRY_MIN=0.001, RETRY_LONGEST=0.001)
+    @mock.patch.multiple("loquet._limits", RESTART_DELAY_MIN=0.001, RESTART_DELAY_MAX=0.001)
     def test_observers_and_campaigns_outlast_the_interruption_of_another_call(self):
         async def follow():
             async for state in election.observe():

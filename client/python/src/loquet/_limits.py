@@ -1,57 +1,58 @@
 """Timeouts, in seconds, and size limits. Those shared with the C client are explained in client/c/core/lq_client_limits.h."""
 
 REQUEST_TIMEOUT = 5.0  # timeout of a release, a renewal, or an acquire without a wait
-CANCEL_MARGIN = 1.25  # how long to wait for the response to a cancel
-RESPONSE_MIN = 0.5  # minimum wait before a server counts as slow; a lost packet costs at least 0.2 s
-HOLDER_QUERY = 0.25  # timeout for finding out who holds a key after a failed acquire
-ROLLBACK = 0.25  # how long a failed acquire of several keys waits for the releases of those that it got
-CLOSE = 2.0  # how long close() waits for pending requests
+DEADLINE_MARGIN = 1.25  # how long to wait for the response to a cancel
+RESPONSE_TIMEOUT_MIN = 0.5  # minimum wait before a server counts as slow; a lost packet costs at least 0.2 s
+HOLDER_QUERY_TIMEOUT = 0.25  # timeout for finding out who holds a key after a failed acquire
+ROLLBACK_TIMEOUT = 0.25  # how long a failed acquire of several keys waits for the releases of those that it got
+CLOSE_TIMEOUT = 2.0  # how long close() waits for pending requests
 
-DIAL = 2.0  # connect timeout; allows for one lost SYN
+DIAL_TIMEOUT = 2.0  # connect timeout; allows for one lost SYN
 # If a server takes longer than the stagger to answer, the next one is dialed in parallel. Short deadlines reduce it.
-STAGGER, STAGGER_MIN = 0.25, 0.005
-NEXT_SERVER = 1.0  # the stagger for TLS handshakes; longer, so that a reconnect storm does not multiply
+STAGGER_MAX, STAGGER_MIN = 0.25, 0.005
+TLS_STAGGER_MAX = 1.0  # the stagger for TLS handshakes; longer, so that a reconnect storm does not multiply
 LOOKUP_GAP = 1.0  # While a dial is overdue, the host names are resolved again at this interval.
 PROBE_AFTER = 1.0  # A connection that was silent for this long must answer a ping before it carries an acquire.
-HANDSHAKE = 10.0  # TLS handshake timeout; servers allow this long when thousands of clients connect at once
-DIALS = 16  # maximum number of concurrent dials to a healthy server
+HANDSHAKE_TIMEOUT = 10.0  # TLS handshake timeout; servers allow this long when thousands of clients connect at once
+DIALS_MAX = 16  # maximum number of concurrent dials to a healthy server
 BACKOFF_MIN, BACKOFF_MAX = 0.02, 1.0  # delay before a failed server is dialed again
 RECONNECT_JITTER = 0.25  # After a server fails, waiting acquires spread their new TLS handshakes over this time.
 
 # A silent server is pinged after PING_AFTER, and considered dead after a further PING_TIMEOUT.
 PING_AFTER, PING_TIMEOUT = 2.0, 5.0
-# A connection with a waiting claim is pinged after WAIT_PING without output. It is in doubt after DOUBT without a pong, or
-# DOUBT_TRIPS round trips if that is longer, and once its server has not been ready for DOUBT.
-WAIT_PING, DOUBT, DOUBT_TRIPS = 1.0, 1.0, 4
-# The first ping after a waiting claim or a release follows EARLY_PING without input, and gets EARLY_DOUBT instead of DOUBT.
-EARLY_PING, EARLY_DOUBT = 0.25, 0.5
+# A connection with a waiting claim is pinged after WAIT_PING_AFTER without output. It is in doubt after DOUBT_AFTER without a pong, or
+# DOUBT_ROUND_TRIPS round trips if that is longer, and once its server has not been ready for DOUBT_AFTER.
+WAIT_PING_AFTER, DOUBT_AFTER, DOUBT_ROUND_TRIPS = 1.0, 1.0, 4
+# The first ping after a waiting claim or a release follows EARLY_PING_AFTER without input, and gets EARLY_DOUBT_AFTER instead of
+# DOUBT_AFTER.
+EARLY_PING_AFTER, EARLY_DOUBT_AFTER = 0.25, 0.5
 WAIT_CHECK_MIN = 0.05  # the shortest interval between those checks, so that many connections share one
-INSTANCE_CHECK = 2.0  # If servers report different cluster instance IDs, each has this long to answer a ping.
-INSTANCE_RECHECK = 0.5  # how often an observer repeats that check while it withholds an event
-RETRY_MIN, RETRY_LONGEST = 0.05, 1.0  # delay before a watch or campaign starts again
+INSTANCE_CHECK_TIMEOUT = 2.0  # If servers report different cluster instance IDs, each has this long to answer a ping.
+CONFLICT_POLL = 0.5  # how often an observer repeats that check while it withholds an event
+RESTART_DELAY_MIN, RESTART_DELAY_MAX = 0.05, 1.0  # delay before a watch or campaign starts again
 STABLE = 2.0  # An attempt that lasted this long resets that delay.
-NOTICE_AFTER = 1.0  # A lock is watched once it has been held this long, so that short locks cause no extra traffic.
-SWEEP = 0.25  # interval between checks for silent servers and idle connections
+EARLY_NOTICE_AFTER = 1.0  # A lock is watched once it has been held this long, so that short locks cause no extra traffic.
+SWEEP_INTERVAL = 0.25  # interval between checks for silent servers and idle connections
 # Maximum waiting acquires per connection. Closing a connection to abort one wait aborts all waits on it.
 WAITS_PER_CONNECTION = 8
-WAIT_CONNECTIONS = 64  # Beyond this many connections for waits, each carries more waits, to save file descriptors.
-SHARE = 1.0  # how long to make do with the existing connections when descriptors or the connection quota run out
-IDLE, IDLE_MAX = 10.0, 2  # how long an idle connection stays open for reuse, and how many may be idle
+WAIT_CONNECTIONS_MAX = 64  # Beyond this many connections for waits, each carries more waits, to save file descriptors.
+SHORTAGE_PAUSE = 1.0  # how long to make do with the existing connections when descriptors or the connection quota run out
+IDLE_TIMEOUT, IDLE_CONNECTIONS_MAX = 10.0, 2  # how long an idle connection stays open for reuse, and how many may be idle
 
-STALL = 0.05  # An iteration that starts later than this counts as a stall of this process.
-HEARTBEAT = 1.0  # the longest time between iterations while a timer is set; timers stop while the machine is suspended
+STALL_MIN = 0.05  # An iteration that starts later than this counts as a stall of this process.
+TIMER_DELAY_MAX = 1.0  # the longest time between iterations while a timer is set; timers stop while the machine is suspended
 RECHECK = 0.005  # the polling interval for rare conditions that have no notification
 EPSILON = 1e-6  # A remaining time below this counts as over, so that rounding cannot cause a busy loop.
 EVENTS_MAX = 10_000  # If a hook falls this far behind, the oldest events are dropped.
 ABANDONS_MAX = 4096  # Beyond this many pending abandons, the oldest is dropped, and its key may stay blocked for a lease.
 RENEWALS_MAX = 4096  # automatic renewals in flight; enough for 100,000 leases of 30 s if a response takes a second
 LONG_STALL = 1.0  # After a stall of this length, that limit does not apply.
-MANY_LEASES, BATCHES = 256, 200  # With more leases, renewals are sent in this many batches per interval, to save wakeups.
-NOTICES_MAX = 512  # watches for held locks; a server may allow an identity as few as 1,000 watches
-NOTICES_LOWERED = 60.0  # how long fewer locks are watched after a server has refused a watch
+MANY_LOCKS, RENEW_BATCHES = 256, 200  # With more leases, renewals are sent in this many batches per interval, to save wakeups.
+EARLY_NOTICES_MAX = 512  # watches for held locks; a server may allow an identity as few as 1,000 watches
+EARLY_NOTICES_LOWERED = 60.0  # how long fewer locks are watched after a server has refused a watch
 RELEASES_MAX = 256  # background releases in flight, and as many abandons, and thus ahead of a renewal
 RELEASE_GRACE = 3600.0  # how long a release or abandon continues after the lease, which stands still while there is no leader
-FIRST_CONTACT = 3.0  # A client that has reached no ready server by then says why. It exceeds DIAL, to name a timeout.
+FIRST_CONTACT_TIMEOUT = 3.0  # A client that has reached no ready server by then says why. It exceeds DIAL_TIMEOUT, to name a timeout.
 CLAIMS_PER_DRAW = 64  # Each draw from the system's generator costs a system call, and releases the GIL.
 
 ENDPOINTS_MAX, ADDRESSES_MAX = 16, 32
@@ -62,4 +63,4 @@ HOLD_MAX = 366 * DAY  # upper limit of max_hold
 # for FIRST_LEASE_MS and then extended.
 BASIC_MAX_MS = 255_000
 FIRST_LEASE_MS = 60_000  # the initial lease of an acquire that wants more than BASIC_MAX_MS
-RENEW_MAX, RETRY_MAX = 60.0, 10.0  # maximum interval between renewals, and maximum delay after a failed renewal
+RENEW_INTERVAL_MAX, RENEW_RETRY_MAX = 60.0, 10.0  # maximum interval between renewals, and maximum delay after a failed renewal

@@ -107,7 +107,7 @@ class BaseLock:
         if driver.pid != os.getpid() or driver.disowned:
             if driver.is_disowned() and not lease.released:
                 lease.loss = lease.loss or driver.disowned
-        elif (time >= lease.held_until() or time > driver.core.scheduler.due + limits.STALL) and lease.monitored and not lease.loss:
+        elif (time >= lease.held_until() or time > driver.core.scheduler.due + limits.STALL_MIN) and lease.monitored and not lease.loss:
             # This process was stalled. A renewal may be overdue, or its confirmation may be waiting to be read.
             driver.catch_up()
             time = now()

@@ -11,7 +11,7 @@ from typing import Union
 from ._arguments import SHARED, checked_int
 from ._core.pool import Pool
 from ._errors import Invalid
-from ._wire import COUNT_MAX, ITEM_MAX, LIST_ITEMS_MAX, LIST_MAX
+from ._wire import COUNT_MAX, ITEM_MAX, LIST_ITEMS_MAX, LIST_BYTES_MAX
 
 Items = Union[Iterable[str], int, None]
 
@@ -74,4 +74,4 @@ def digest_and_list(size: int, items: tuple[str, ...]) -> tuple[int, bytes]:
     digest = 0xCBF29CE484222325  # FNV-1a
     for byte in size.to_bytes(2, "big") + encoded:
         digest = (digest ^ byte) * 0x100000001B3 & 0xFFFFFFFFFFFFFFFF
-    return digest or 1, encoded if size <= LIST_ITEMS_MAX and len(encoded) <= LIST_MAX else b""
+    return digest or 1, encoded if size <= LIST_ITEMS_MAX and len(encoded) <= LIST_BYTES_MAX else b""

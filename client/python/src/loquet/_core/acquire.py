@@ -126,10 +126,10 @@ class Acquire(Operation):
             return
         if request.waits:
             request.connection.write(encode("C", request.key, request.number))
-            yield from _wait(request, limits.CANCEL_MARGIN)
+            yield from _wait(request, limits.DEADLINE_MARGIN)
         else:
             # A stall may have used up the deadline. The server still gets its time, so that it is not blamed.
-            yield from _wait(request, request.sent_running + limits.RESPONSE_MIN - self.scheduler.running)
+            yield from _wait(request, request.sent_running + limits.RESPONSE_TIMEOUT_MIN - self.scheduler.running)
         if request.is_open:
             request.connection.fail("did not respond in time")
 
@@ -178,7 +178,7 @@ class Acquire(Operation):
         """Asks the server that refused an acquire who holds the key. Returns None if there is no prompt response."""
         if not refused.connection or refused.connection.closed or refused.connection.expired:
             return None
-        request = Request(self, "W", 0, refused.key, self.scheduler.now + limits.HOLDER_QUERY)
+        request = Request(self, "W", 0, refused.key, self.scheduler.now + limits.HOLDER_QUERY_TIMEOUT)
         request.policy = _ONE_ROUND
         try:
             refused.connection.send(request)
@@ -200,7 +200,7 @@ class Acquire(Operation):
             if left > 0:
                 call = lease.renewal_request(lease_ms)
                 call.deadline = self._deadline
-                yield from lease.extend(self, call, min(left, limits.REQUEST_TIMEOUT if is_long else limits.CANCEL_MARGIN))
+                yield from lease.extend(self, call, min(left, limits.REQUEST_TIMEOUT if is_long else limits.DEADLINE_MARGIN))
         except LoquetError as error:
             if is_long or lease.why_not_held(self.scheduler.now):
                 kind = type(error) if isinstance(error, (Denied, Invalid, Closed)) else Unknown
@@ -249,7 +249,7 @@ class _Withdrawal(Operation):
         if (claim := request.claim) and request.op in ATTEMPTS:
             # An abandon works through any server, and closing the client leaves little time for it.
             if not claim.unknown:
-                yield from _wait(request, limits.RESPONSE_MIN)
+                yield from _wait(request, limits.RESPONSE_TIMEOUT_MIN)
             if request.is_open and not claim.unknown:
                 claim.unknown = request.connection.describe("did not respond in time")
                 self._core.router.monitor.suspect(request.connection.server)

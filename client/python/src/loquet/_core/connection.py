@@ -62,7 +62,7 @@ class Connection:
         self._not_ready_since = inf  # since when the server has reported `ready` 0
         self.pinged_at = inf  # when the unanswered ping was sent
         self.silent_since = self._scheduler.running  # when data last arrived, or when the connection last went from idle to busy
-        self.opens_by = self._scheduler.running + limits.DIAL  # the end of the current stage of connecting
+        self.opens_by = self._scheduler.running + limits.DIAL_TIMEOUT  # the end of the current stage of connecting
         self.instance: int = 0  # the cluster's instance ID; 0 if absent or not yet known
         self.level: int = 0
         self._querying_reason = False  # True while the handshake waits for the server to say why it is not ready.
@@ -89,7 +89,7 @@ class Connection:
 
     def connected(self) -> None:
         """Reports that the TCP connection is open. A TLS handshake may follow."""
-        self.opens_by = self._scheduler.running + (limits.HANDSHAKE if self._router.config.tls else limits.PING_TIMEOUT)
+        self.opens_by = self._scheduler.running + (limits.HANDSHAKE_TIMEOUT if self._router.config.tls else limits.PING_TIMEOUT)
 
     def opened(self, identity: str | None) -> None:
         """Reports that the transport can carry frames. `identity` is the name in the client's certificate."""
@@ -211,11 +211,13 @@ class Connection:
 
     def doubtful_at(self) -> float:
         """Returns when a waiting claim should look for another connection, by the running clock."""
-        return min(self.pinged_at + max(limits.DOUBT, self._slow_pong), self._not_ready_since + limits.DOUBT, self.unresponsive_at())
+        return min(self.pinged_at + max(limits.DOUBT_AFTER, self._slow_pong), self._not_ready_since + limits.DOUBT_AFTER,
+                   self.unresponsive_at())
 
     def unresponsive_at(self) -> float:
         """Returns when the early ping is overdue, by the running clock."""
-        return max(self.early_ping_at, self.pinged_at + max(limits.EARLY_DOUBT, self._slow_pong, limits.DOUBT_TRIPS * self.round_trip))
+        return max(self.early_ping_at,
+                   self.pinged_at + max(limits.EARLY_DOUBT_AFTER, self._slow_pong, limits.DOUBT_ROUND_TRIPS * self.round_trip))
 
     def pending_releases(self) -> list[Request]:
         return [each for requests in self._sent.values() for each in requests if each.op == "R" and not each.abandoned]
@@ -224,8 +226,8 @@ class Connection:
         """Schedules the early ping, if there is another server to move to."""
         if len(self._router.servers.rotation) > 1:
             if self.early_ping_at == inf:
-                self.early_ping_at = self._scheduler.running + limits.EARLY_PING
-            self._router.monitor.check_in(limits.EARLY_PING)
+                self.early_ping_at = self._scheduler.running + limits.EARLY_PING_AFTER
+            self._router.monitor.check_in(limits.EARLY_PING_AFTER)
 
     def watch(self, silence: float, timeout: float) -> None:
         """Pings the server after `silence` seconds without data, and fails the connection if no reply arrives within `timeout`."""
@@ -289,7 +291,7 @@ class Connection:
         claim.connection, request.op = self, "J" if request.pool and self.level >= 5 else "Q"
         if request.waits:
             self._expect_input()
-            self._router.monitor.check_in(limits.WAIT_PING)
+            self._router.monitor.check_in(limits.WAIT_PING_AFTER)
 
     def _refuse_as_too_old(self, request: Request) -> None:
         if request.pool and request.pool.wanted > 1:
@@ -377,7 +379,7 @@ class Connection:
         if self.has_info and self._router.config.name:
             self.write(wire.encode("I", self._router.config.name))
         self.established, self._querying_reason = True, False
-        self._slow_pong = limits.DOUBT_TRIPS * self.round_trip
+        self._slow_pong = limits.DOUBT_ROUND_TRIPS * self.round_trip
         self.server.dials -= 1
 
     def _report_state(self, why_not_ready: str = NOT_READY) -> None:

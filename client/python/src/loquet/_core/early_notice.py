@@ -27,7 +27,7 @@ class EarlyNotices:
         self._scheduler = core.scheduler
         self._active: dict[Lease, EarlyNotice] = {}
         self._waiting: OrderedDict[Lease, None] = OrderedDict()
-        self._limit = limits.NOTICES_MAX
+        self._limit = limits.EARLY_NOTICES_MAX
         self._filler, self._restorer = Alarm(self._fill), Alarm(self._restore)
 
     def add(self, lease: Lease) -> None:
@@ -61,17 +61,17 @@ class EarlyNotices:
         return bool(leases)
 
     def _lower(self, limit: int) -> None:
-        self._scheduler.set(self._restorer, self._scheduler.now + limits.NOTICES_LOWERED)
+        self._scheduler.set(self._restorer, self._scheduler.now + limits.EARLY_NOTICES_LOWERED)
         self._limit = limit
 
     def _restore(self) -> None:
-        self._limit = limits.NOTICES_MAX
+        self._limit = limits.EARLY_NOTICES_MAX
         self._fill()
 
     def _fill_soon(self) -> None:
         # An application that releases many locks in a row should not start a watch for each of them.
         if self._waiting and self._filler.when == inf:
-            self._scheduler.set(self._filler, self._scheduler.now + limits.SWEEP)
+            self._scheduler.set(self._filler, self._scheduler.now + limits.SWEEP_INTERVAL)
 
     def _fill(self) -> None:
         while self._waiting and len(self._active) < self._limit:
@@ -81,8 +81,8 @@ class EarlyNotices:
 
     def recover(self) -> None:
         self._scheduler.set(self._filler, self._scheduler.now)
-        if self._limit < limits.NOTICES_MAX:
-            self._scheduler.set(self._restorer, min(self._restorer.when, self._scheduler.now + limits.NOTICES_LOWERED))
+        if self._limit < limits.EARLY_NOTICES_MAX:
+            self._scheduler.set(self._restorer, min(self._restorer.when, self._scheduler.now + limits.EARLY_NOTICES_LOWERED))
 
 
 class EarlyNotice(Watch):

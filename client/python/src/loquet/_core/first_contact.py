@@ -20,7 +20,7 @@ class FirstContact(Timer):
 
     def expect(self) -> None:
         if not self._is_over and self.when == inf:
-            self._ends = self.scheduler.running + limits.FIRST_CONTACT
+            self._ends = self.scheduler.running + limits.FIRST_CONTACT_TIMEOUT
             self.fire()
 
     def cancel(self) -> None:

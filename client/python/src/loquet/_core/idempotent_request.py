@@ -25,7 +25,7 @@ _VERBS = {"R": "released", "K": "renewed", "L": "renewed"}
 def response_timeout(seconds: float) -> float:
     """Returns how long one server gets to respond to a request that may take `seconds` in all."""
     timeout = (seconds if seconds < limits.REQUEST_TIMEOUT else limits.REQUEST_TIMEOUT) / 3  # min() and max() are slow.
-    return timeout if timeout > limits.RESPONSE_MIN else limits.RESPONSE_MIN
+    return timeout if timeout > limits.RESPONSE_TIMEOUT_MIN else limits.RESPONSE_TIMEOUT_MIN
 
 
 class IdempotentRequest:
@@ -117,15 +117,15 @@ class IdempotentRequest:
                 if len(self._router.servers.rotation) > 1:
                     return
                 # There is no other server to try, so keep waiting, but ping in case this connection is dead.
-                request.connection.watch(limits.RESPONSE_MIN, limits.RESPONSE_MIN)
-                left = max((deadline - scheduler.now) / 3, limits.RESPONSE_MIN)
+                request.connection.watch(limits.RESPONSE_TIMEOUT_MIN, limits.RESPONSE_TIMEOUT_MIN)
+                left = max((deadline - scheduler.now) / 3, limits.RESPONSE_TIMEOUT_MIN)
             yield min(scheduler.now + left, deadline)
 
     def _too_slow(self, request: Request) -> Failure:
         connection = request.connection
         assert connection
         failure = Failure(Unknown, connection.describe("did not respond in time"))
-        if not connection.retired and self._router.scheduler.running >= request.sent_running + limits.RESPONSE_MIN - limits.EPSILON:
+        if not connection.retired and self._router.scheduler.running >= request.sent_running + limits.RESPONSE_TIMEOUT_MIN - limits.EPSILON:
             connection.retire()
             self._router.report_failure(connection, failure)
         return failure

@@ -48,5 +48,5 @@ def check_instances(scheduler: Scheduler, connections: list[Connection], deadlin
             raise Unavailable(live or text)
         for connection in list(connections):
             if connection.instance and connection.received_at <= began:
-                connection.watch(0, limits.INSTANCE_CHECK)
+                connection.watch(0, limits.INSTANCE_CHECK_TIMEOUT)
         yield scheduler.now + limits.RECHECK

@@ -99,10 +99,10 @@ class Lease(Timer):
         lease_ms = self.lease_ms if self.lease_ms < self.unanswered_ms else self.unanswered_ms
         self.confirmed_by = request
         self.until = request.sent_at + self._valid_seconds(lease_ms)
-        interval = lease_ms / 3000 if lease_ms < 3000 * limits.RENEW_MAX else limits.RENEW_MAX
+        interval = lease_ms / 3000 if lease_ms < 3000 * limits.RENEW_INTERVAL_MAX else limits.RENEW_INTERVAL_MAX
         self.renew_at = request.sent_at + interval
-        if len(self.core.leases) > limits.MANY_LEASES:
-            self.renew_at -= self.renew_at % (interval / limits.BATCHES)
+        if len(self.core.leases) > limits.MANY_LOCKS:
+            self.renew_at -= self.renew_at % (interval / limits.RENEW_BATCHES)
 
     def held_until(self) -> float:
         return self.until if self.until < self.hold_until else self.hold_until

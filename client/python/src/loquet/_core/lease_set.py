@@ -125,7 +125,7 @@ class AcquireAll(Operation):
             self._withdraw()
             # Wait briefly, so that the keys are normally free by the time the caller learns of the failure.
             releases = [Release(member) for member in leases.parts() if member.token and not member.released]
-            yield from _run_all(self, releases, self.scheduler.now + limits.ROLLBACK)
+            yield from _run_all(self, releases, self.scheduler.now + limits.ROLLBACK_TIMEOUT)
             raise
         leases.monitor()
 

@@ -50,7 +50,7 @@ class Observation(Watch):
             yield from check_instances(self.scheduler, self._core.router.connections, inf)
         except Unavailable:
             if request.is_open:
-                yield self.scheduler.now + limits.INSTANCE_RECHECK
+                yield self.scheduler.now + limits.CONFLICT_POLL
         else:
             if request.is_open and self._withheld:
                 self._on_event(*self._withheld)

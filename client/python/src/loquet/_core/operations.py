@@ -95,7 +95,7 @@ class Drain(Operation):
         self.scheduler, self._core = core.scheduler, core
 
     def steps(self) -> Steps:
-        core, deadline = self._core, self.scheduler.now + limits.CLOSE
+        core, deadline = self._core, self.scheduler.now + limits.CLOSE_TIMEOUT
         while self.scheduler.now < deadline and (core.releases or core.abandons
                                                  or any(each.delays_close for each in self.scheduler.operations)):
             yield self.scheduler.now + limits.RECHECK
@@ -128,5 +128,5 @@ class CloseDropped(Close):
 
     def steps(self) -> Steps:
         while self._core.releases or self._core.abandons:
-            yield self.scheduler.now + limits.HEARTBEAT
+            yield self.scheduler.now + limits.TIMER_DELAY_MAX
         yield from super().steps()

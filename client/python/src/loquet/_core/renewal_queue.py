@@ -58,7 +58,7 @@ class _Retry(Renewal):
             if isinstance(error, Invalid) and not lease.capped:
                 lease.capped = True
             else:
-                lease.renew_at = scheduler.now + min(lease.lease_ms / 10_000, limits.RETRY_MAX)
+                lease.renew_at = scheduler.now + min(lease.lease_ms / 10_000, limits.RENEW_RETRY_MAX)
             raise
 
     def finish(self, error: LoquetError | None) -> None:

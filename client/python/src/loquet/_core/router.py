@@ -154,7 +154,7 @@ class Router:
 
     def _room_for_waits(self) -> int:
         """Returns how many more connections may be opened for waits."""
-        return limits.WAIT_CONNECTIONS - sum((each.usable or each.suspect) and each is not self._shared for each in self.connections)
+        return limits.WAIT_CONNECTIONS_MAX - sum((each.usable or each.suspect) and each is not self._shared for each in self.connections)
 
     def _find_for_wait(self) -> Connection | None:
         candidates, now, idle = [each for each in self.connections if each.usable and each is not self._shared], self.scheduler.now, None
@@ -169,7 +169,7 @@ class Router:
 
     def share_connections(self) -> None:
         """Reports that no further connection can be opened. For a while, all requests use the existing ones."""
-        self._share_until = self.scheduler.now + limits.SHARE
+        self._share_until = self.scheduler.now + limits.SHORTAGE_PAUSE
 
     def dispatch(self) -> None:
         """Sends queued requests on the available connections, and dials new connections for any that are left."""
@@ -236,7 +236,7 @@ class Router:
         if not pending:
             self._probing_since = inf
             return 0
-        left = self._probing_since + self._stagger(limits.STAGGER) - self.scheduler.running
+        left = self._probing_since + self._stagger(limits.STAGGER_MAX) - self.scheduler.running
         if left > limits.EPSILON:
             return left
         for connection in self.connections:
@@ -260,8 +260,8 @@ class Router:
         if not immediate and now < self._waits_not_before:
             return self._waits_not_before
         room = max(self._room_for_waits(), 1)
-        wanted = min(immediate + min(ceil(len(queue.waits) / limits.WAITS_PER_CONNECTION), room), limits.DIALS)
-        stagger = self._stagger(limits.NEXT_SERVER if self.config.tls else limits.STAGGER)
+        wanted = min(immediate + min(ceil(len(queue.waits) / limits.WAITS_PER_CONNECTION), room), limits.DIALS_MAX)
+        stagger = self._stagger(limits.TLS_STAGGER_MAX if self.config.tls else limits.STAGGER_MAX)
         for server in self.servers.rotation if wanted else ():
             if now < server.not_before:
                 again = min(again, server.not_before)
@@ -376,7 +376,7 @@ class Router:
 
     def sweep_soon(self) -> None:
         if self._sweeper.when == inf:
-            self.scheduler.set(self._sweeper, self.scheduler.now + limits.SWEEP)
+            self.scheduler.set(self._sweeper, self.scheduler.now + limits.SWEEP_INTERVAL)
 
     def _sweep(self) -> None:
         spares, running = 0, self.scheduler.running
@@ -392,7 +392,7 @@ class Router:
                 continue
             else:
                 spares += connection.ready
-                if (connection.ready and spares > limits.IDLE_MAX) or running >= connection.silent_since + limits.IDLE:
+                if (connection.ready and spares > limits.IDLE_CONNECTIONS_MAX) or running >= connection.silent_since + limits.IDLE_TIMEOUT:
                     connection.close()
             self.sweep_soon()
         self.dispatch()

@@ -123,12 +123,12 @@ class Backoff:
 
     def __init__(self, scheduler: Scheduler, rng: random.Random) -> None:
         self._scheduler, self._rng = scheduler, rng
-        self._delay, self._ended_at = limits.RETRY_MIN, -inf
+        self._delay, self._ended_at = limits.RESTART_DELAY_MIN, -inf
 
     def sleep(self, deadline: float = inf) -> Steps:
         scheduler = self._scheduler
         is_stable = scheduler.now >= self._ended_at + limits.STABLE
-        self._delay = limits.RETRY_MIN if is_stable else min(2 * self._delay, limits.RETRY_LONGEST)
+        self._delay = limits.RESTART_DELAY_MIN if is_stable else min(2 * self._delay, limits.RESTART_DELAY_MAX)
         self._ended_at = min(scheduler.now + self._delay * self._rng.uniform(0.5, 1), deadline)
         while scheduler.now < self._ended_at:
             yield self._ended_at
@@ -152,7 +152,7 @@ class Scheduler:
     def advance(self, now: float) -> None:
         if now > self.now:
             self.last_stall = 0.0
-            if now > self.due + limits.STALL:
+            if now > self.due + limits.STALL_MIN:
                 self.last_stall = now - self.due
                 self.stalled += self.last_stall
                 self.due = now
@@ -167,7 +167,7 @@ class Scheduler:
         if when != inf:
             heappush(self._heap, (when, next(self._order), timer))
             if when < self.due:
-                self.due = max(self.now, min(when, self.now + limits.HEARTBEAT))
+                self.due = max(self.now, min(when, self.now + limits.TIMER_DELAY_MAX))
 
     def run_ready(self) -> None:
         ready = self.ready
@@ -192,7 +192,7 @@ class Scheduler:
                 timer.fire()
             else:
                 break
-        self.due = when if when < now + limits.HEARTBEAT else now + limits.HEARTBEAT
+        self.due = when if when < now + limits.TIMER_DELAY_MAX else now + limits.TIMER_DELAY_MAX
         if len(heap) > self._compact_at:
             live = [entry for entry in heap if entry[0] == entry[2].when]
             heapify(live)

@@ -56,9 +56,9 @@ class WaitMonitor(Timer):
             soonest = min(soonest, self._ping_early(connection))
             if connection.has_waiting_claim():
                 # The server counts a client's silence in real time, but only running time counts against the server.
-                if now >= connection.written_at + limits.WAIT_PING - limits.EPSILON:
+                if now >= connection.written_at + limits.WAIT_PING_AFTER - limits.EPSILON:
                     connection.ping(again=True)
-                soonest = min(soonest, connection.written_at + limits.WAIT_PING - now)
+                soonest = min(soonest, connection.written_at + limits.WAIT_PING_AFTER - now)
                 left = connection.doubtful_at() - running
             else:
                 left = connection.unresponsive_at() - running if connection.pending_releases() else inf

@@ -83,7 +83,7 @@ class AsyncDriver(Driver):
         scheduler, time = self.core.scheduler, now()
         try:
             self._is_running = True
-            if time > scheduler.due + limits.STALL or (function and time > scheduler.now + limits.STALL):
+            if time > scheduler.due + limits.STALL_MIN or (function and time > scheduler.now + limits.STALL_MIN):
                 ready, may_batch = None, False  # Read what has arrived before judging any server, or sending it a request.
             scheduler.advance(time)
             if self._damaged:
@@ -125,7 +125,7 @@ class AsyncDriver(Driver):
             self.loop.call_soon(self._iterate, (), context=self._context)
         due = min(scheduler.due, scheduler.now + limits.RECHECK) if self._must_poll and self._watched else scheduler.due
         # An overdue timer may have been lost to KeyboardInterrupt.
-        if due < self._timer_due or (self._timer_due < scheduler.now - limits.STALL and due != inf):
+        if due < self._timer_due or (self._timer_due < scheduler.now - limits.STALL_MIN and due != inf):
             self._set_timer(due)
         elif self._timer and self.core.is_finished():
             self._timer.cancel()

@@ -304,7 +304,7 @@ class BlockingDriver(Driver):
         core, network, inbox = self.core, self.network, self._inbox
         scheduler, router = core.scheduler, core.router
         interruptible, watched, time = me[0] == self._main_thread, network.watched, now()
-        if time > scheduler.due + limits.STALL or (not ready and not self._poller and time > scheduler.now + _FRESH):
+        if time > scheduler.due + limits.STALL_MIN or (not ready and not self._poller and time > scheduler.now + _FRESH):
             ready = None  # Read what has arrived before judging any server, or sending it a request.
         scheduler.advance(time)
         if self._damaged:

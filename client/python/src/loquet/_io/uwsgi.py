@@ -172,7 +172,7 @@ class MasterDriver(BlockingDriver):
         me, scheduler = (native.thread_id(), native.closed_gate()), self.core.scheduler
         while (when := self._next_work()) < inf:
             if not is_master():
-                self.core.notice_after = limits.NOTICE_AFTER
+                self.core.notice_after = limits.EARLY_NOTICE_AFTER
                 self._serve()
                 break
             if when > now():
