@@ -7,15 +7,15 @@
 'use strict';
 
 const { randomBytes } = require('./builtins').builtins().crypto;
-const { anyAborted, sendIdempotent, errorOf, renew, retryPolicy } = require('./idempotent');
+const { Backoff, now, pause, stalledTime } = require('./clock');
 const { BusyError, UnknownError } = require('./errors');
 const failures = require('./failures');
+const { anyAborted, sendIdempotent, errorOf, renew, retryPolicy } = require('./idempotent-request');
 const { checkInstances } = require('./instance-conflict');
-const { BACKOFF_MAX_MS, LEASE_AT_ONCE_MS, LEASE_FIRST_MS, MARGIN_MS, REQUEST_MS, RESPONSE_MIN_MS } = require('./limits');
 const { Lease } = require('./lease');
+const { BACKOFF_MAX_MS, LEASE_AT_ONCE_MS, LEASE_FIRST_MS, MARGIN_MS, REQUEST_MS, RESPONSE_MIN_MS } = require('./limits');
 const { endOfLease } = require('./loss');
 const { Request } = require('./request');
-const { Backoff, now, pause, stalledTime } = require('./time');
 const { acquireFrame, renewFrame } = require('./wire');
 
 /** @import {Connection} from './connection' */
@@ -30,7 +30,7 @@ class Acquisition {
   /** @type {Request | undefined} the last attempt */ #request;
   #stalledBefore = stalledTime();
   #startedAt = now();
-  #pool;
+  #router;
   #params;
   #deadline;
   #signals;
@@ -43,21 +43,21 @@ class Acquisition {
   #requeuedAt = -Infinity;
   /** @type {Backoff | undefined} */ #backoff;
 
-  /** @param {import('./pool').Pool} pool @param {import('./arguments').AcquireParams} params */
-  constructor(pool, params) {
-    this.#pool = pool;
+  /** @param {import('./router').Router} router @param {import('./arguments').AcquireParams} params */
+  constructor(router, params) {
+    this.#router = router;
     this.#params = params;
     // One deadline covers the whole call (the "one deadline" rule). A non-waiting acquire makes a single attempt, with
     // the default timeout (the "one attempt without a wait" rule).
     this.#deadline = this.#startedAt + (params.wait || REQUEST_MS);
-    this.#signals = params.signal ? [params.signal, pool.closing] : [pool.closing];
+    this.#signals = params.signal ? [params.signal, router.closing] : [router.closing];
     this.#isLong = params.lease > LEASE_AT_ONCE_MS;
   }
 
   /** Resolves to the lock, or to null if others hold the key. */
   run() {
     const { wait } = this.#params;
-    const { simulation } = this.#pool;
+    const { simulation } = this.#router;
     if (!simulation || wait === 0 || this.isEndless) return this.#acquire();
     const cancel = simulation.afterFakeTime(() => this.expire(), wait);
     return this.#acquire().finally(cancel);
@@ -77,12 +77,12 @@ class Acquisition {
     const { response, sentAt } = await this.#requestGrant();
     if (response.op !== 'A') return null;
     try {
-      if (this.#params.wait > 0 && this.#params.renew) this.#pool.prepareForRenewals();
+      if (this.#params.wait > 0 && this.#params.renew) this.#router.prepareForRenewals();
       this.#throwIfLate(Infinity);
       const since = this.#mustConfirm(response.token, sentAt) ? await this.#renew(response.token, sentAt) : sentAt;
       this.#throwIfLate(endOfLease(since, lease));
       const { token, slots } = response;
-      return new Lease(this.#pool, this.#params,
+      return new Lease(this.#router, this.#params,
         { token, slots, sentAt: since, mayShorten: this.#mayShorten, connection: this.connection });
     } catch (error) {
       this.#releaseInBackground(response.token);
@@ -99,12 +99,12 @@ class Acquisition {
   #mustConfirm(token, sentAt) {
     const { key, lease, renew: renews } = this.#params;
     return this.#isLong || now() - sentAt > lease * (renews ? 0.4 : 0.5)
-      || this.#pool.simulation?.holds(key, token) === false;
+      || this.#router.simulation?.holds(key, token) === false;
   }
 
   #throwIfAborted() {
     this.#params.signal?.throwIfAborted();
-    if (this.#pool.closing.aborted) throw errorOf(this.#params.key, 'acquired', { failure: failures.CLOSED });
+    if (this.#router.closing.aborted) throw errorOf(this.#params.key, 'acquired', { failure: failures.CLOSED });
   }
 
   /**
@@ -147,14 +147,14 @@ class Acquisition {
 
   /** @param {import('./claim').Claim} claim */
   #abandonInBackground(claim) {
-    const pool = this.#pool;
-    pool.track(pool.releases.abandon(claim, { key: this.#params.key, lease: this.#firstLease, owner: newOwner() }));
+    const router = this.#router;
+    router.track(router.releases.abandon(claim, { key: this.#params.key, lease: this.#firstLease, owner: newOwner() }));
   }
 
   /** @param {bigint} token */
   #releaseInBackground(token) {
     const { key, lease } = this.#params;
-    this.#pool.releases.release({ key, token, lease, grantedBy: this.connection });
+    this.#router.releases.release({ key, token, lease, grantedBy: this.connection });
   }
 
   /**
@@ -163,7 +163,7 @@ class Acquisition {
    */
   async #checkLength() {
     const { key, lease, wait } = this.#params;
-    const { failure } = await sendIdempotent(this.#pool, renewFrame(key, 0n, lease),
+    const { failure } = await sendIdempotent(this.#router, renewFrame(key, 0n, lease),
       { deadline: this.#deadline, signals: this.#signals, kind: wait > 0 ? 'persistent' : 'once' });
     this.#throwIfAborted();
     if (failure) throw this.#errorOf({ failure });
@@ -171,7 +171,7 @@ class Acquisition {
 
   /** Makes attempts until the response is a grant or a definite timeout. */
   async #requestGrant() {
-    const mayRetry = retryPolicy(this.#pool);
+    const mayRetry = retryPolicy(this.#router);
     try {
       for (;;) {
         const owner = newOwner();
@@ -218,7 +218,7 @@ class Acquisition {
       this.#deadline, wait > 0 ? 'wait' : 'once', 'acquire');
     request.claim = this.#request?.claim;
     this.#request = request;
-    this.#pool.submit(request);
+    this.#router.submit(request);
     return request;
   }
 
@@ -232,7 +232,7 @@ class Acquisition {
     const { outcome, connection, claim } = request;
     if (outcome || anyAborted(this.#signals)) return false;
     if (!connection) {
-      this.#pool.withdraw(request);
+      this.#router.withdraw(request);
       return true;
     }
     if (!claim || !request.isAttempt) return false;
@@ -255,7 +255,7 @@ class Acquisition {
     throw this.#errorOf({ failure: { type: BusyError, retry: 'never', text } });
   }
 
-  /** The pool backs off only from servers that have failed, so one that ends every attempt would be flooded. */
+  /** The router backs off only from servers that have failed, so one that ends every attempt would be flooded. */
   async #slowDown() {
     if (now() < this.#requeuedAt + BACKOFF_MAX_MS) {
       this.#backoff ??= new Backoff();
@@ -267,7 +267,7 @@ class Acquisition {
   }
 
   async #checkInstances() {
-    const failure = await checkInstances(this.#pool, () => now() >= this.#deadline || anyAborted(this.#signals));
+    const failure = await checkInstances(this.#router, () => now() >= this.#deadline || anyAborted(this.#signals));
     this.#throwIfAborted();
     if (failure) throw this.#errorOf({ failure });
   }
@@ -280,14 +280,14 @@ class Acquisition {
    */
   async #cancel(request, owner) {
     const { connection } = request;
-    if (!connection) return { failure: this.#pool.withdraw(request) };
+    if (!connection) return { failure: this.#router.withdraw(request) };
     const failure = failures.timedOut(connection.label);
     if (request.kind === 'wait') {
       connection.write({ op: 'C', text: this.#params.key, id: owner });
       await request.until(now() + MARGIN_MS, this.#signals);
     }
     if (request.outcome) return request.outcome;
-    if (anyAborted(this.#signals)) this.#pool.track(this.#cleanUp(request, connection));
+    if (anyAborted(this.#signals)) this.#router.track(this.#cleanUp(request, connection));
     else connection.fail(failure);
     return { failure, uncertain: true };
   }
@@ -303,7 +303,7 @@ class Acquisition {
     // An abandon works through any server, and closing the client leaves little time for it.
     if (claim && request.isAttempt && !claim.unknown) {
       await request.until(now() + RESPONSE_MIN_MS);
-      if (!request.outcome) this.#pool.leave(connection.server);
+      if (!request.outcome) this.#router.leave(connection.server);
       if (!request.outcome || request.outcome.uncertain) {
         claim.unknown = failures.timedOut(connection.label);
         this.#abandonInBackground(claim);
@@ -316,7 +316,7 @@ class Acquisition {
     if (request.outcome) {
       request.onSettled();
     } else {
-      this.#pool.failOver(connection);
+      this.#router.failOver(connection);
       connection.abandon(request);
     }
   }
@@ -330,7 +330,7 @@ class Acquisition {
   async #renew(token, sentAt) {
     const { key, lease } = this.#params;
     const deadline = Math.min(this.#deadline, now() + (this.#isLong ? REQUEST_MS : MARGIN_MS));
-    const result = await renew(this.#pool, { key, token, lease }, { deadline, signals: this.#signals });
+    const result = await renew(this.#router, { key, token, lease }, { deadline, signals: this.#signals });
     this.#throwIfAborted();
     this.#mayShorten = result.mayShorten;
     if (!result.failure && result.response.op !== 'N') return result.sentAt;

@@ -5,7 +5,7 @@
 const { randomBytes } = require('./builtins').builtins().crypto;
 const { InvalidError } = require('./errors');
 const { otherInstance } = require('./failures');
-const { CLAIM_BYTES, CLAIMS_PER_DRAW } = require('./limits');
+const { CLAIMS_PER_DRAW, CLAIM_BYTES } = require('./limits');
 
 /**
  * @import {Connection} from './connection'
@@ -46,7 +46,7 @@ class Claim {
 }
 
 /** Random bits for claims. Each connection has its own, because no copy of this process can use that connection. */
-class ClaimSource {
+class ClaimBatch {
   /** @type {Uint8Array} */ #random = new Uint8Array(0);
   #used = 0;
 
@@ -59,4 +59,4 @@ class ClaimSource {
   }
 }
 
-module.exports = { Claim, ClaimSource };
+module.exports = { Claim, ClaimBatch };

@@ -4,20 +4,20 @@
 const { os, path, util: { inspect } } = require('./builtins').builtins();
 const { Acquisition, newOwner } = require('./acquire');
 const args = require('./arguments');
-const { sendIdempotent, errorOf, renew, unansweredRenewalError } = require('./idempotent');
+const { now } = require('./clock');
 const { Credentials } = require('./credentials');
 const { Election } = require('./election');
 const { InvalidError, LostError } = require('./errors');
-const { Events } = require('./events');
 const { CLOSED } = require('./failures');
 const { heldError, queryHolder, stateOf } = require('./holder');
+const { sendIdempotent, errorOf, renew, unansweredRenewalError } = require('./idempotent-request');
 const { Lease, asyncDispose } = require('./lease');
 const { INDEX_MAX, LEASE_SHARE, LIMIT_MAX } = require('./limits');
 const { Lock, guard, watchForLeak } = require('./lock');
 const { acquireAll } = require('./lock-set');
 const { trackNesting, warnIfNested } = require('./nesting');
-const { Pool } = require('./pool');
-const { now } = require('./time');
+const { Reporter } = require('./reporter');
+const { Router } = require('./router');
 const { NO_SLOT, whoFrame } = require('./wire');
 
 /** @import * as api from '../index' */
@@ -35,7 +35,7 @@ function defaultName() {
 }
 
 class Client {
-  #pool;
+  #router;
   #endpoints;
   /** @type {Promise<void> | undefined} */ #closed;
 
@@ -49,10 +49,10 @@ class Client {
       endpoints = env.LOQUET_ENDPOINTS?.trim() || '127.0.0.1', name = env.LOQUET_NAME || defaultName(), tls,
     } = options;
     this.#endpoints = args.parseEndpoints(endpoints);
-    this.#pool = new Pool(this.#endpoints, {
+    this.#router = new Router(this.#endpoints, {
       name: args.checkName(name),
       credentials: Credentials.from(tls, env),
-      events: new Events(options),
+      events: new Reporter(options),
       simulation: Reflect.get(options, SIMULATION),
     });
   }
@@ -73,7 +73,7 @@ class Client {
     const keys = args.checkKeys(given);
     const params = args.checkParams(keys[0], options);
     if (params.slots) throw new InvalidError('a pool cannot be combined with a set of keys');
-    return this.#pool.track(acquireAll(this.#pool, keys, params,
+    return this.#router.track(acquireAll(this.#router, keys, params,
       (key, each, onStart) => /** @type {Promise<Lease>} */ (this.#acquire(key, each, true, onStart))));
   }
 
@@ -82,7 +82,7 @@ class Client {
     checked(key, () => args.checkOptions(options, ['lease', 'maxHold']));
     const { lease } = checked(key, () => args.checkParams(key, options));
     const { maxHold } = options;
-    return new Election(this.#pool, key, (campaign) => (
+    return new Election(this.#router, key, (campaign) => (
       this.#acquire(key, { ...campaign, lease, maxHold }, false, (acquisition) => (acquisition.isEndless = true))));
   }
 
@@ -93,17 +93,17 @@ class Client {
    * @param {(acquisition: Acquisition) => void} [onStart]
    */
   async #acquire(key, options, heldIsError, onStart) {
-    const pool = this.#pool;
+    const router = this.#router;
     const startedAt = now();
     const params = checked(key, () => args.checkParams(key, options));
-    const acquisition = new Acquisition(pool, params);
+    const acquisition = new Acquisition(router, params);
     onStart?.(acquisition);
-    warnIfNested(pool, params);
+    warnIfNested(router, params);
     try {
-      const lock = await pool.track(acquisition.run());
-      if (!lock && heldIsError) throw heldError(pool, key, await queryHolder(key, acquisition.connection));
-      if (pool.events.wanted) {
-        this.#reportAcquire(key, startedAt, acquisition.connection?.label, lock ?? heldError(pool, key));
+      const lock = await router.track(acquisition.run());
+      if (!lock && heldIsError) throw heldError(router, key, await queryHolder(key, acquisition.connection));
+      if (router.events.wanted) {
+        this.#reportAcquire(key, startedAt, acquisition.connection?.label, lock ?? heldError(router, key));
       }
       return lock;
     } catch (error) {
@@ -114,7 +114,7 @@ class Client {
 
   /** @param {string} key @param {number} startedAt @param {string | undefined} server @param {unknown} lockOrError */
   #reportAcquire(key, startedAt, server, lockOrError) {
-    const { events } = this.#pool;
+    const { events } = this.#router;
     const duration = now() - startedAt;
     if (lockOrError instanceof Lease) events.emit('acquired', { key, token: lockOrError.token, server, duration });
     else events.emit('acquire_failed', { key, server, duration, error: lockOrError });
@@ -132,7 +132,7 @@ class Client {
     const run = checked(key, () => args.checkWork(options, work));
     const given = /** @type {api.AcquireOptions | undefined} */ (options);
     const lease = /** @type {Lease} */ (await this.#acquire(key, given === undefined ? {} : given, true));
-    return guard(lease, trackNesting(this.#pool, lease, run), given?.signal);
+    return guard(lease, trackNesting(this.#router, lease, run), given?.signal);
   }
 
   /** @param {string} key @param {bigint | string} given @param {api.AdoptOptions} options */
@@ -141,7 +141,7 @@ class Client {
     const params = checked(key, () => args.checkParams(key, options));
     const token = checked(key, () => args.checkToken(given));
     const startedAt = now();
-    const result = await renew(this.#pool, { key, token, lease: params.lease, shorten: true });
+    const result = await renew(this.#router, { key, token, lease: params.lease, shorten: true });
     try {
       const lease = this.#leaseOf(params, token, result);
       this.#reportAcquire(key, startedAt, result.server, lease);
@@ -156,7 +156,7 @@ class Client {
    * Returns the lease for a token that `adopt` has tried to renew.
    * @param {args.AcquireParams} params
    * @param {bigint} token
-   * @param {import('./idempotent').Result} result
+   * @param {import('./idempotent-request').Result} result
    */
   #leaseOf(params, token, result) {
     const { key } = params;
@@ -167,7 +167,7 @@ class Client {
     // token would not know about that risk.
     if (result.mayShorten) throw unansweredRenewalError(key, 'was renewed, but not adopted');
     // The token may be a reader's, which must not be renewed whenever another reader comes or goes.
-    const lock = new Lease(this.#pool, { ...params, limit: LIMIT_MAX }, { token, ...result });
+    const lock = new Lease(this.#router, { ...params, limit: LIMIT_MAX }, { token, ...result });
     lock.check();
     return lock;
   }
@@ -176,9 +176,9 @@ class Client {
   async release(key, given) {
     checked(key, () => args.checkKey(key));
     const token = checked(key, () => args.checkToken(given));
-    if (this.#pool.isClosed) throw errorOf(key, 'released', { failure: CLOSED });
+    if (this.#router.isClosed) throw errorOf(key, 'released', { failure: CLOSED });
     // The grant is unknown, so assume that it came from the cluster instance that this client has seen last.
-    const result = await this.#pool.releases.release({ key, token, lease: 0, grantedBy: this.#pool.lastReady });
+    const result = await this.#router.releases.release({ key, token, lease: 0, grantedBy: this.#router.lastReady });
     if (result.failure) throw errorOf(key, 'released', result);
     return result.response.op === 'R';
   }
@@ -191,7 +191,7 @@ class Client {
   async check(key, given) {
     checked(key, () => args.checkKey(key));
     const token = checked(key, () => args.checkToken(given));
-    const result = await sendIdempotent(this.#pool, { op: 'H', text: key, id: newOwner(), token });
+    const result = await sendIdempotent(this.#router, { op: 'H', text: key, id: newOwner(), token });
     if (result.failure) throw errorOf(key, 'checked', { failure: result.failure });
     const { isHeld, left, slot } = /** @type {import('./wire').Response & {op: 'H'}} */ (result.response);
     const remaining = Math.max(0, Math.floor(result.sentAt + left * LEASE_SHARE - now()));
@@ -202,18 +202,18 @@ class Client {
   async who(key, index = 0) {
     checked(key, () => args.checkKey(key));
     const id = BigInt(checked(key, () => args.checkCount('index', index, 0, INDEX_MAX)));
-    const { response, failure } = await sendIdempotent(this.#pool, (level) => whoFrame(key, id, level));
+    const { response, failure } = await sendIdempotent(this.#router, (level) => whoFrame(key, id, level));
     if (failure) throw errorOf(key, 'looked up', { failure });
     return stateOf(response);
   }
 
   async ping() {
-    const { failure } = await sendIdempotent(this.#pool, { op: 'P', text: '', id: 0n }, { kind: 'once' });
+    const { failure } = await sendIdempotent(this.#router, { op: 'P', text: '', id: 0n }, { kind: 'once' });
     if (failure) throw new failure.type(failure.text, { cause: failure.cause });
   }
 
   close() {
-    this.#closed ??= this.#pool.close();
+    this.#closed ??= this.#router.close();
     return this.#closed;
   }
 
@@ -222,7 +222,7 @@ class Client {
   }
 
   toJSON() {
-    return { endpoints: this.#endpoints.map(({ label }) => label), name: this.#pool.name };
+    return { endpoints: this.#endpoints.map(({ label }) => label), name: this.#router.name };
   }
 
   /** @param {number} _ @param {import('node:util').InspectOptions} options */

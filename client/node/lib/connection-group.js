@@ -2,8 +2,8 @@
 // many connections are needed.
 'use strict';
 
-const { DIALS_MAX, WAIT_CONNECTIONS_MAX, WAITS_MAX } = require('./limits');
-const { now } = require('./time');
+const { now } = require('./clock');
+const { DIALS_MAX, WAITS_MAX, WAIT_CONNECTIONS_MAX } = require('./limits');
 
 /**
  * @import {Connection} from './connection'

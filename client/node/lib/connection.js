@@ -15,13 +15,13 @@
 'use strict';
 
 const { buffer: { Buffer }, net } = require('./builtins').builtins();
-const { Claim, ClaimSource } = require('./claim');
+const { Claim, ClaimBatch } = require('./claim');
+const { Alarm, now, runningTime } = require('./clock');
 const { withoutContext } = require('./context');
 const failures = require('./failures');
 const limits = require('./limits');
 const { PendingRequests } = require('./pending-requests');
 const { withRealTicks } = require('./real-timers');
-const { Alarm, now, runningTime } = require('./time');
 const wire = require('./wire');
 
 /**
@@ -71,7 +71,7 @@ class Connection {
   /** @type {Buffer | undefined} */ #unread;
   /** @type {Buffer[]} */ #unwritten = [];
   #alarm = new Alarm(() => (this.established ? this.#watch() : this.#watchOpening()));
-  #claims = new ClaimSource();
+  #claims = new ClaimBatch();
   /** On a slow link, a ping may be unanswered for this long before the server is in doubt. */
   #pongAllowance = 0;
   /** How long the latest ping took. It shows that a link has become slow since the handshake. */
@@ -82,18 +82,18 @@ class Connection {
   #quietSince = 0;
   /** @type {number | undefined} when a ping or the probe was sent, unless something has been received since */ #pingedAt;
   #openingTimeout = limits.DIAL_MS;
-  #pool;
+  #router;
   #socket;
   #identity;
 
   /**
-   * @param {import('./pool').Pool} pool
+   * @param {import('./router').Router} router
    * @param {import('./server-selection').Server} server
    * @param {import('./connection-group').ConnectionGroup} group
    */
-  constructor(pool, server, group) {
-    const { credentials, servers } = pool;
-    this.#pool = pool;
+  constructor(router, server, group) {
+    const { credentials, servers } = router;
+    this.#router = router;
     this.server = server;
     this.group = group;
     this.label = server.endpoint.label;
@@ -107,9 +107,9 @@ class Connection {
 
   #connect() {
     const { server } = this;
-    const { credentials, simulation } = this.#pool;
+    const { credentials, simulation } = this.#router;
     /** @type {import('node:net').Socket} */
-    const socket = simulation?.connect(this.#pool, this) ?? credentials?.connect(server)
+    const socket = simulation?.connect(this.#router, this) ?? credentials?.connect(server)
       ?? net.connect(server.endpoint.port, server.address);
     socket.unref(); // Pending calls keep the process alive; idle connections must not.
     socket.on('connect', () => {
@@ -157,7 +157,7 @@ class Connection {
     return runningTime() >= this.earlyDoubtAt && this.releases.length > 0;
   }
 
-  /** The running time at which a waiting claim is in doubt even without an early ping, and the pool leaves the server. */
+  /** The running time at which a waiting claim is in doubt even without an early ping, and the router leaves the server. */
   get doubtfulAt() {
     return Math.min(this.#pongDueAt(limits.DOUBT_MS), this.#notReadySince + limits.DOUBT_MS);
   }
@@ -183,7 +183,7 @@ class Connection {
   }
 
   get isInTlsHandshake() {
-    return this.#pool.credentials !== undefined && !this.established && !this.isConnecting;
+    return this.#router.credentials !== undefined && !this.established && !this.isConnecting;
   }
 
   /**
@@ -195,7 +195,7 @@ class Connection {
     return !this.isVerifying && (time - this.receivedAt < limits.UNVERIFIED_MS || deadline - time < 3 * this.roundTrip);
   }
 
-  /** Pings an idle or doubted connection. The pool is notified of the pong. */
+  /** Pings an idle or doubted connection. The router is notified of the pong. */
   verify() {
     if (this.isVerifying) return;
     this.attemptStart = this.ping();
@@ -235,11 +235,11 @@ class Connection {
     if (this.level < 4 && 'QH'.includes(op)) return failures.belowLevel(this.label, 4, 'pools and token checks');
     if (!this.hasInfo && 'SLW'.includes(op)) return failures.tooOld(this.label);
     if (this.level < 3 && 'VO'.includes(op)) {
-      this.#pool.onLevel(this.level);
+      this.#router.onLevel(this.level);
       return failures.belowLevel(this.label, 3, 'values and watches');
     }
     const needsOneInstance = op === 'H' || wire.ACQUIRES.includes(op);
-    return needsOneInstance && this.#pool.hasConflict() ? failures.INSTANCE_CONFLICT : undefined;
+    return needsOneInstance && this.#router.hasConflict() ? failures.INSTANCE_CONFLICT : undefined;
   }
 
   /**
@@ -251,14 +251,14 @@ class Connection {
     request.claim ??= new Claim(this.#claims.draw(), this);
     request.claim.attempt++;
     request.claim.connection = this;
-    if (request.kind === 'wait') this.#pool.monitor.checkBy(time + limits.WAIT_PING_MS);
+    if (request.kind === 'wait') this.#router.monitor.checkBy(time + limits.WAIT_PING_MS);
   }
 
   /** @param {Request} request With only one server, an early doubt could only do harm. */
   #startEarlyCheck({ sentAt, sentAtRunning }) {
-    if (this.#pool.servers.count === 1) return;
+    if (this.#router.servers.count === 1) return;
     this.earlyPingAt = Math.min(this.earlyPingAt, sentAtRunning + limits.EARLY_PING_MS);
-    this.#pool.monitor.checkBy(sentAt + limits.EARLY_PING_MS);
+    this.#router.monitor.checkBy(sentAt + limits.EARLY_PING_MS);
   }
 
   flush() {
@@ -322,20 +322,20 @@ class Connection {
   }
 
   /**
-   * Closes the connection and reports the failure to the pool.
+   * Closes the connection and reports the failure to the router.
    * @param {Failure} failure
    */
   fail(failure, { uncertain = true } = {}) {
     if (this.state === 'closed') return;
     const wasRetired = this.state === 'retired';
     this.close(failure, { uncertain, failed: true });
-    if (!wasRetired) this.#pool.onFailure(this, failure);
+    if (!wasRetired) this.#router.onFailure(this, failure);
   }
 
   /** @param {Failure} failure the outcome of all unanswered requests */
   close(failure, { uncertain = true, failed = false } = {}) {
     this.state = 'closed';
-    if (this.reported) this.#pool.events.disconnected(this.label, failed ? failure : undefined);
+    if (this.reported) this.#router.events.disconnected(this.label, failed ? failure : undefined);
     this.group.connections.delete(this);
     this.#alarm.clear();
     this.#socket.destroy();
@@ -373,7 +373,7 @@ class Connection {
   #read(chunk) {
     const bytes = this.#unread ? Buffer.concat([this.#unread, chunk]) : chunk;
     this.receivedAt = now();
-    if (this.established) this.#pool.receivedAt = this.receivedAt;
+    if (this.established) this.#router.receivedAt = this.receivedAt;
     this.#quietSince = runningTime(this.receivedAt);
     if (this.#pingedAt !== undefined) {
       this.#latestTrip = this.#quietSince - this.#pingedAt;
@@ -394,7 +394,7 @@ class Connection {
       }
     }
     this.#unread = at < bytes.length ? bytes.subarray(at) : undefined;
-    this.#pool.monitor.onInput(this.receivedAt);
+    this.#router.monitor.onInput(this.receivedAt);
     this.#closeIfDone();
   }
 
@@ -412,13 +412,13 @@ class Connection {
       this.#notReadySince = this.ready ? Infinity : Math.min(this.#notReadySince, this.#quietSince);
       if (frame.ready === READY_EXPIRED && this.established) {
         this.retire();
-        this.#pool.dispatchSoon();
+        this.#router.dispatchSoon();
       }
       if (changed && this.state === 'open') this.#reportState();
-      else if (this.usable) this.#pool.onLevel(this.level);
+      else if (this.usable) this.#router.onLevel(this.level);
     } else if (frame.op === 'D') {
       this.instance = frame.id;
-      this.#pool.onInstance();
+      this.#router.onInstance();
     } else if (frame.op === 'P' && !this.established && [wire.PROBE, wire.PROBE_3].includes(frame.id)) {
       if (frame.id === wire.PROBE) this.#handlePong();
     } else if (this.#reasonQuery && wire.isResponseTo(frame, this.#reasonQuery)) {
@@ -429,14 +429,14 @@ class Connection {
       this.#match(frame);
     } else if (this.isVerifying) {
       this.#endAttempt();
-      if (this.usable) this.#pool.onVerified(this);
+      if (this.usable) this.#router.onVerified(this);
     } else if (this.usable && this.hasWaitingClaim) {
-      this.#pool.servers.succeeded(); // Otherwise the backoff would grow with each failover during a long wait.
+      this.#router.servers.succeeded(); // Otherwise the backoff would grow with each failover during a long wait.
     }
   }
 
   #handlePong() {
-    const key = !this.ready && this.level >= 3 ? this.#pool.queuedKey() : '';
+    const key = !this.ready && this.level >= 3 ? this.#router.queuedKey() : '';
     if (key) {
       this.#reasonQuery = { op: 'X', text: key, id: 0n, lease: 0 };
       this.write(this.#reasonQuery);
@@ -451,7 +451,7 @@ class Connection {
     const failure = response.op === 'F' ? failures.ofReason(response.reason, query, this.label, this.#identity) : undefined;
     this.#reasonQuery = undefined;
     this.#open();
-    if (!this.ready && (failure?.quarantined || !failure?.leaderless)) this.#pool.onQuarantine(this);
+    if (!this.ready && (failure?.quarantined || !failure?.leaderless)) this.#router.onQuarantine(this);
     this.#reportState(failure?.quarantined ? failure : undefined);
   }
 
@@ -466,16 +466,16 @@ class Connection {
     this.established = true;
     this.#pongAllowance = limits.DOUBT_TRIPS * this.roundTrip;
     this.#alarm.set(now() + limits.PING_AFTER_MS);
-    if (this.hasInfo && this.#pool.name) this.write({ op: 'I', text: this.#pool.name });
+    if (this.hasInfo && this.#router.name) this.write({ op: 'I', text: this.#router.name });
   }
 
   #reportState(whyNotReady = failures.noLeader(this.label)) {
     if (this.ready) {
-      this.#pool.onReady(this);
-      this.#pool.onLevel(this.level);
+      this.#router.onReady(this);
+      this.#router.onLevel(this.level);
     } else {
       this.#endWatches(whyNotReady);
-      this.#pool.onFailure(this, whyNotReady);
+      this.#router.onFailure(this, whyNotReady);
     }
   }
 
@@ -489,7 +489,7 @@ class Connection {
       this.fail(failures.unreachable(`${this.label} sent a response that matches no request`));
     } else if (response.op === 'O') {
       this.hasResponded = true;
-      this.#pool.onResponse(this);
+      this.#router.onResponse(this);
       request.onEvent?.(response);
     } else if (response.op === 'F') {
       const failure = failures.ofReason(response.reason, request.frame, this.label, this.#identity);
@@ -497,7 +497,7 @@ class Connection {
       request.settle({ failure });
       if (request.purpose === 'hint') return;
       if (failure.leaderless) this.#suspend(failure);
-      else if (failure.retry === 'elsewhere' && this.#pool.servers.count > 1) this.#pool.failOver(this);
+      else if (failure.retry === 'elsewhere' && this.#router.servers.count > 1) this.#router.failOver(this);
     }
   }
 
@@ -526,7 +526,7 @@ class Connection {
     }
     if (response.op !== 'F' || (wire.ACQUIRES.includes(frame.op) && failures.LIMITS.has(response.reason))) {
       this.hasResponded = true;
-      this.#pool.onResponse(this);
+      this.#router.onResponse(this);
       request.settle(response.op === 'M' ? { failure: failures.poolMismatch(response.name) } : { response });
       return;
     }

@@ -1,10 +1,10 @@
-// Decides when the pool opens connections for its queued requests, and to which server.
+// Decides when the router opens connections for its queued requests, and to which server.
 'use strict';
 
+const { now } = require('./clock');
 const { Connection } = require('./connection');
+const { race } = require('./dial-race');
 const limits = require('./limits');
-const { race } = require('./race');
-const { now } = require('./time');
 
 /**
  * @import {ConnectionGroup} from './connection-group'
@@ -15,16 +15,16 @@ const { now } = require('./time');
 const isBackground = ({ onEvent, purpose }) => onEvent !== undefined || purpose === 'hint';
 
 class Dialer {
-  #pool;
+  #router;
   #onServerChange;
   /** Whether only watches and hints were waiting for a connection when the last dial failed. */
   #dialedForWatches = false;
   /** Until this time, nothing is dialed for hints alone. */
   #hintsPausedUntil = 0;
 
-  /** @param {import('./pool').Pool} pool @param {() => void} onServerChange called after skipping a server */
-  constructor(pool, onServerChange) {
-    this.#pool = pool;
+  /** @param {import('./router').Router} router @param {() => void} onServerChange called after skipping a server */
+  constructor(router, onServerChange) {
+    this.#router = router;
     this.#onServerChange = onServerChange;
   }
 
@@ -32,7 +32,7 @@ class Dialer {
   onRequest(request) {
     if (!this.#dialedForWatches || isBackground(request)) return;
     this.#dialedForWatches = false;
-    this.#pool.servers.pausedUntil = 0;
+    this.#router.servers.pausedUntil = 0;
   }
 
   /** @param {import('./failures').Failure} failure why a dial has failed @param {Request[]} queued */
@@ -48,7 +48,7 @@ class Dialer {
    */
   dial(group, needsOne) {
     if (!group.waits && this.#mustAllowExit(group)) return now() + limits.STAGGER_MS;
-    return Math.min(this.#dialCurrent(group, needsOne), race(this.#pool, group));
+    return Math.min(this.#dialCurrent(group, needsOne), race(this.#router, group));
   }
 
   /**
@@ -57,7 +57,7 @@ class Dialer {
    * @param {ConnectionGroup} group
    */
   #mustAllowExit({ queue, connections }) {
-    if (this.#pool.closing.aborted) return false;
+    if (this.#router.closing.aborted) return false;
     if (now() >= this.#hintsPausedUntil && ![...connections].some(({ isConnecting }) => isConnecting)) return false;
     for (const { purpose } of queue) if (purpose !== 'hint') return false;
     return true;
@@ -69,7 +69,7 @@ class Dialer {
    * @param {boolean} needsOne
    */
   #dialCurrent(group, needsOne) {
-    const { servers } = this.#pool;
+    const { servers } = this.#router;
     const server = servers.current;
     const time = now();
     const isUrgent = group.timeLeft(time) < 4 * limits.JITTER_MS;
@@ -83,7 +83,7 @@ class Dialer {
     }
     const missing = group.missingConnections(server, servers.confirmed, needsOne);
     for (let count = 0; count < missing; count++) {
-      group.connections.add(new Connection(this.#pool, server, group));
+      group.connections.add(new Connection(this.#router, server, group));
     }
     return Infinity;
   }

@@ -3,14 +3,14 @@
 
 const { inspect } = require('./builtins').builtins().util;
 const args = require('./arguments');
+const { Backoff, pause } = require('./clock');
 const { BusyError, InvalidError, UnavailableError, UnknownError } = require('./errors');
-const { errorOf, sendIdempotent } = require('./idempotent');
+const { errorOf, sendIdempotent } = require('./idempotent-request');
 const { asyncDispose } = require('./lease');
 const { BASIC_MAX_MS, DAY_MS } = require('./limits');
 const { watchForLeak } = require('./lock');
 const { Observer } = require('./observer');
 const { ElectionState } = require('./state');
-const { Backoff, pause } = require('./time');
 const { WATCH_ONCE, watchFrame } = require('./wire');
 
 /**
@@ -60,16 +60,16 @@ class Leadership {
 }
 
 class Election {
-  #pool;
+  #router;
   #tryAcquire;
 
   /**
-   * @param {import('./pool').Pool} pool
+   * @param {import('./router').Router} router
    * @param {string} key
    * @param {(options: api.AcquireOptions) => Promise<Lease | null>} tryAcquire acquires the key with the election's options
    */
-  constructor(pool, key, tryAcquire) {
-    this.#pool = pool;
+  constructor(router, key, tryAcquire) {
+    this.#router = router;
     this.#tryAcquire = tryAcquire;
     this.key = key;
   }
@@ -110,7 +110,7 @@ class Election {
     const { key } = this;
     const signal = this.#signalOf(options);
     signal?.throwIfAborted();
-    const { response, failure } = await sendIdempotent(this.#pool, () => watchFrame(key, WATCH_ONCE),
+    const { response, failure } = await sendIdempotent(this.#router, () => watchFrame(key, WATCH_ONCE),
       { signals: signal && [signal] });
     signal?.throwIfAborted();
     if (failure) throw errorOf(key, 'looked up', { failure });
@@ -119,7 +119,7 @@ class Election {
 
   /** @param {api.SignalOptions} options */
   observe(options = {}) {
-    return new Observer(this.#pool, this.key, this.#signalOf(options));
+    return new Observer(this.#router, this.key, this.#signalOf(options));
   }
 
   /** @param {api.SignalOptions} options */
@@ -132,17 +132,17 @@ class Election {
 
   /** @param {Uint8Array | undefined} value @param {AbortSignal | undefined} signal */
   async #win(value, signal) {
-    const signals = signal ? [signal, this.#pool.closing] : [this.#pool.closing];
+    const signals = signal ? [signal, this.#router.closing] : [this.#router.closing];
     let wait = DAY_MS;
     for (const backoff = new Backoff(); ; await pause(backoff.next(), signals, { keepsProcess: true })) {
-      if (this.#pool.level >= 2) wait = DAY_MS;
+      if (this.#router.level >= 2) wait = DAY_MS;
       try {
         const lock = await this.#tryAcquire({ wait, value, signal });
         if (lock) return lock;
       } catch (error) {
         signal?.throwIfAborted();
         // Below feature level 2, a campaign without a value works if it rejoins the queue more often.
-        if (error instanceof InvalidError && !value && this.#pool.level < 2 && wait > BASIC_MAX_MS) wait = BASIC_MAX_MS;
+        if (error instanceof InvalidError && !value && this.#router.level < 2 && wait > BASIC_MAX_MS) wait = BASIC_MAX_MS;
         else if (!TRANSIENT.some((type) => error instanceof type)) throw error;
       }
     }

@@ -1,23 +1,23 @@
 // Warns once if a client has never reached a ready server. A call that waits would otherwise hide a wrong endpoint.
 'use strict';
 
+const { Alarm, now, runningTime } = require('./clock');
 const { timedOut } = require('./failures');
 const { FIRST_CONTACT_MS } = require('./limits');
-const { Alarm, now, runningTime } = require('./time');
 
 class FirstContact {
-  #pool;
+  #router;
   #isSettled = false;
   #endsAt = 0;
   #alarm = new Alarm(() => this.#check());
 
-  /** @param {import('./pool').Pool} pool */
-  constructor(pool) {
-    this.#pool = pool;
+  /** @param {import('./router').Router} router */
+  constructor(router) {
+    this.#router = router;
   }
 
   expect() {
-    if (this.#isSettled || !this.#pool.events.logs) return;
+    if (this.#isSettled || !this.#router.events.logs) return;
     this.#isSettled = true;
     this.#endsAt = runningTime() + FIRST_CONTACT_MS;
     this.#check();
@@ -34,15 +34,15 @@ class FirstContact {
       this.#alarm.set(now() + left);
       return;
     }
-    const dialed = new Set(this.#pool.connections().map(({ server }) => server));
-    const causes = this.#pool.servers.inOrder().map((server) => {
+    const dialed = new Set(this.#router.connections().map(({ server }) => server));
+    const causes = this.#router.servers.inOrder().map((server) => {
       const { failure, address, endpoint: { label } } = server;
       if (failure) return address ? failure.text : `${label}: ${failure.text}`;
       if (!address) return `${label} has not been resolved yet`;
       return dialed.has(server) ? timedOut(label).text : `${label} has not been tried yet`;
     });
     const text = `the client has never connected to a ready server: ${[...new Set(causes)].join('; ')}`;
-    this.#pool.events.log('warn', text, 'first contact');
+    this.#router.events.log('warn', text, 'first contact');
   }
 }
 

@@ -1,10 +1,10 @@
 // The leases that one client holds. One timer serves them all, and no event visits more of them than are due.
 'use strict';
 
+const { Alarm, beatListeners, checkForStall, lastStall, now, onAbort } = require('./clock');
 const { Heap } = require('./heap');
 const { WAKE_MS } = require('./limits');
 const { immediately } = require('./real-timers');
-const { Alarm, beatListeners, checkForStall, lastStall, now, onAbort } = require('./time');
 
 /**
  * @import {Entry} from './heap'

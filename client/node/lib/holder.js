@@ -1,11 +1,11 @@
 // Decodes holder information, and formats it for error messages.
 'use strict';
 
+const { now } = require('./clock');
 const { HeldError } = require('./errors');
 const { printable } = require('./failures');
 const { HOLDER_QUERY_MS } = require('./limits');
 const { Request } = require('./request');
-const { now } = require('./time');
 const { whoFrame } = require('./wire');
 
 /** @import {KeyState} from '../index' */
@@ -53,12 +53,12 @@ function describe({ holder, holders, waiters }) {
 }
 
 /**
- * @param {import('./pool').Pool} pool
+ * @param {import('./router').Router} router
  * @param {string} key
  * @param {KeyState} state
  */
-function heldError(pool, key, state = stateOf(undefined)) {
-  const isOurs = pool.locks.of(key).some(({ held }) => held);
+function heldError(router, key, state = stateOf(undefined)) {
+  const isOurs = router.locks.of(key).some(({ held }) => held);
   const before = state.holder ? `${describe(state)}. It is held by ` : '';
   const holder = isOurs ? `${before}this client; locks are not reentrant` : describe(state);
   return new HeldError(`'${key}' is held by ${holder}`, { key, holder: state.holder });

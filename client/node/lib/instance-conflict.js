@@ -3,9 +3,9 @@
 // connections, because the conflict may come from a dead connection to a cluster that has been replaced.
 'use strict';
 
+const { now, sleep } = require('./clock');
 const failures = require('./failures');
 const { INSTANCE_CHECK_MS } = require('./limits');
-const { now, sleep } = require('./time');
 
 /** @import {Connection} from './connection' */
 
@@ -37,13 +37,13 @@ function conflict(connections) {
 /**
  * Pings all connections and closes the dead ones. Resolves to undefined once the instance IDs agree, or else to the
  * failure that prevents acquires and checks.
- * @param {import('./pool').Pool} pool
+ * @param {import('./router').Router} router
  * @param {() => boolean} isOver returns true when the caller has run out of time
  */
-async function checkInstances(pool, isOver) {
+async function checkInstances(router, isOver) {
   const began = now();
   for (;;) {
-    const connections = pool.connections();
+    const connections = router.connections();
     const suspected = conflict(connections);
     const confirmed = conflict(connections.filter(({ receivedAt }) => receivedAt > began));
     if (!suspected || confirmed || isOver()) return confirmed ?? suspected;

@@ -5,18 +5,18 @@
 'use strict';
 
 const { checkLease, checkOptions } = require('./arguments');
+const { lastStall, now, onAbort } = require('./clock');
 const { currentContext } = require('./context');
-const { FirstAttempt, errorOf, renew, unansweredRenewalError } = require('./idempotent');
 const { LostError } = require('./errors');
 const { CLOSED } = require('./failures');
 const { Entry } = require('./heap');
+const { FirstAttempt, errorOf, renew, unansweredRenewalError } = require('./idempotent-request');
+const { LeaseValidity } = require('./lease-validity');
 const { REQUEST_MS, RESPONSE_MIN_MS, WATCH_AFTER_MS } = require('./limits');
 const { HELD_TOO_LONG, NOT_HELD, endOfLease, lossError } = require('./loss');
 const { soon } = require('./real-timers');
-const { lastStall, now, onAbort } = require('./time');
-const { Validity } = require('./validity');
 
-/** @import {Result} from './idempotent' */
+/** @import {Result} from './idempotent-request' */
 
 /** @type {typeof Symbol.asyncDispose} Node.js before 18.18 lacks it, so fall back to the symbol that transpilers use */
 const asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
@@ -36,7 +36,7 @@ const placeInPool = ({ slots, items }) => ({
 });
 
 class Lease {
-  #pool;
+  #router;
   #validity;
   #renews;
   /** @type {ReturnType<typeof currentContext> | undefined} that of the acquiring call, until the lease ends */
@@ -65,22 +65,22 @@ class Lease {
   /** @type {Entry<Lease>} */ #timer = new Entry(this);
 
   /**
-   * @param {import('./pool').Pool} pool
+   * @param {import('./router').Router} router
    * @param {{key: string, lease: number, limit: number, renew: boolean, maxHold: number,
    *   slots?: import('./arguments').Slots}} params
    * @param {{token: bigint, slots?: number[], sentAt: number, mayShorten: boolean,
    *   connection?: import('./connection').Connection}} grant
    */
-  constructor(pool, { key, lease, limit, renew: renews, maxHold, slots }, grant) {
+  constructor(router, { key, lease, limit, renew: renews, maxHold, slots }, grant) {
     this.key = key;
     this.token = grant.token;
     this.slots = grant.slots ? Object.freeze(grant.slots) : NONE;
     this.items = slots?.items.length ? Object.freeze(this.slots.map((slot) => slots.items[slot])) : NONE;
-    this.#pool = pool;
+    this.#router = router;
     this.#renews = renews;
     this.isExclusive = limit === 1;
-    pool.locks.add(this);
-    this.#validity = new Validity(pool.locks, lease, grant);
+    router.locks.add(this);
+    this.#validity = new LeaseValidity(router.locks, lease, grant);
     this.#schedule();
     this.limitHold(maxHold);
   }
@@ -113,7 +113,7 @@ class Lease {
 
   /** Whether dropping the lock would be worth a warning. */
   get canLeak() {
-    return this.#renews && !this.#ended && this.#pool.events.logs;
+    return this.#renews && !this.#ended && this.#router.events.logs;
   }
 
   check() {
@@ -184,7 +184,7 @@ class Lease {
    * @param {AbortSignal | undefined} signal
    */
   attend(signal) {
-    if (!this.#ended) this.#pool.locks.attend(this);
+    if (!this.#ended) this.#router.locks.attend(this);
     const forward = () => (this.#work ??= new AbortController()).abort(signal?.reason);
     return signal && onAbort(signal, () => this.#inContext(forward));
   }
@@ -193,7 +193,7 @@ class Lease {
   limitHold(ms) {
     if (ms === Infinity || this.#ended) return;
     this.#holdUntil = now() + ms;
-    this.#cancelFakeHold = this.#pool.simulation?.afterFakeTime(() => this.#lose(HELD_TOO_LONG, { certain: false }), ms);
+    this.#cancelFakeHold = this.#router.simulation?.afterFakeTime(() => this.#lose(HELD_TOO_LONG, { certain: false }), ms);
     this.#schedule();
   }
 
@@ -201,8 +201,8 @@ class Lease {
   stopRenewing() {
     if (!this.#renews || this.#ended) return;
     this.#renews = false;
-    this.#pool.notices.delete(this);
-    this.#pool.simulation?.onLockEnd(this.key, this.token);
+    this.#router.notices.delete(this);
+    this.#router.simulation?.onLockEnd(this.key, this.token);
   }
 
   /** Has the lease renewed, because a watch has reported that the key may have changed hands. */
@@ -213,7 +213,7 @@ class Lease {
 
   reportLeak() {
     if (!this.canLeak) return;
-    this.#pool.events.log('warn', `lock '${this.key}' was leaked: the application dropped it without releasing it, `
+    this.#router.events.log('warn', `lock '${this.key}' was leaked: the application dropped it without releasing it, `
       + 'and it is still being renewed', 'leak', LEAKS_LOGGED);
   }
 
@@ -237,8 +237,8 @@ class Lease {
     if (!this.#release) {
       const onReleased = () => (this.#mayBeReleased = true);
       const { lease, confirmedBy: grantedBy } = this.#validity;
-      this.#release = this.#pool.releases.release({ key: this.key, token: this.token, lease, grantedBy, onReleased });
-      if (this.#pool.events.wanted) this.#release.then((result) => this.#reportRelease(result));
+      this.#release = this.#router.releases.release({ key: this.key, token: this.token, lease, grantedBy, onReleased });
+      if (this.#router.events.wanted) this.#release.then((result) => this.#reportRelease(result));
     }
     return this.#release;
   }
@@ -254,7 +254,7 @@ class Lease {
   #reportEnd(kind, server, error) {
     if (this.#endReported) return;
     this.#endReported = true;
-    this.#pool.events.emit(kind, { key: this.key, token: this.token, server, duration: now() - this.#grantedAt, error });
+    this.#router.events.emit(kind, { key: this.key, token: this.token, server, duration: now() - this.#grantedAt, error });
   }
 
   #end() {
@@ -262,9 +262,9 @@ class Lease {
     this.#context = undefined;
     this.#cancelFakeHold?.();
     this.#continueRenewal()?.stop.abort();
-    this.#pool.notices.delete(this);
-    this.#pool.locks.delete(this.#timer);
-    this.#pool.simulation?.onLockEnd(this.key, this.token);
+    this.#router.notices.delete(this);
+    this.#router.locks.delete(this.#timer);
+    this.#router.simulation?.onLockEnd(this.key, this.token);
   }
 
   /** @param {string} why @param {{certain: boolean}} details */
@@ -296,14 +296,14 @@ class Lease {
     if (this.#ended) return;
     const watchAt = this.#renews ? this.#watchAt : Infinity;
     const renewalAt = this.#first ? this.#first.startedAt + RESPONSE_MIN_MS : this.#nextRenewal;
-    this.#pool.locks.schedule(this.#timer, Math.min(this.#heldUntil, renewalAt, watchAt));
+    this.#router.locks.schedule(this.#timer, Math.min(this.#heldUntil, renewalAt, watchAt));
   }
 
   /** @param {number} readAt a time after which the sockets were read */
   tick(readAt) {
     if (this.#renews && !this.#ended && now() >= this.#watchAt) {
       this.#watchAt = Infinity;
-      this.#pool.notices.add(this);
+      this.#router.notices.add(this);
     }
     // The lease may have ended during a stall after `readAt`. Read the socket again before giving up on a renewal.
     if (this.#continueRenewal() && readAt < this.#heldUntil) this.#schedule();
@@ -314,13 +314,13 @@ class Lease {
   renewIfDue({ hasTurn = false } = {}) {
     const earliest = this.#isInDoubt ? 0 : this.#validity.earliestRenewal;
     if (now() < Math.max(earliest, this.#nextRenewal - lastStall()) || !this.held) return false;
-    if (hasTurn || this.#pool.renewals.admits(this.#validity.endsAt)) {
+    if (hasTurn || this.#router.renewals.admits(this.#validity.endsAt)) {
       this.#startRenewal();
       return true;
     }
     this.#awaitsTurn = true;
     this.#schedule();
-    this.#pool.renewals.wait(this.#validity.endsAt, () => {
+    this.#router.renewals.wait(this.#validity.endsAt, () => {
       this.#awaitsTurn = false;
       if (!this.renewIfDue({ hasTurn: true })) this.#schedule();
     });
@@ -332,8 +332,8 @@ class Lease {
     first.request.onSettled = () => soon(() => this.#concludeFirst(first));
     this.#first = first;
     this.#isInDoubt = false;
-    this.#pool.renewals.enter();
-    this.#pool.submit(first.request);
+    this.#router.renewals.enter();
+    this.#router.submit(first.request);
     this.#schedule();
   }
 
@@ -373,13 +373,13 @@ class Lease {
       this.#isInDoubt = false;
       // A shorter lease may apply before the response.
       this.#validity.endsAt = Math.min(before, endOfLease(startedAt, lease));
-      this.#pool.renewals.enter();
+      this.#router.renewals.enter();
     }
     const stop = new AbortController();
     // An explicit renewal has a caller and therefore a deadline. An automatic one outlasts stalls while the lease does.
     const deadline = Math.min(this.#validity.endsAt, first ? Infinity : startedAt + REQUEST_MS);
     const limits = { deadline, timeout: REQUEST_MS, signals: [stop.signal], onFailure: this.#onFailure(startedAt), first };
-    const done = renew(this.#pool, this.#termsFor(lease, !first), limits).then((result) => {
+    const done = renew(this.#router, this.#termsFor(lease, !first), limits).then((result) => {
       const isAwaited = !first || this.#renewal?.isAwaited;
       this.#renewal = undefined;
       if (result.failure && !result.mayShorten) this.#validity.endsAt = before;
@@ -394,7 +394,7 @@ class Lease {
 
   /** @param {number} lease @param {Result} result @param {number} startedAt */
   #conclude(lease, result, startedAt) {
-    const { events, renewals } = this.#pool;
+    const { events, renewals } = this.#router;
     this.#validity.failure = result.failure;
     // A confirmation counts even if a stall kept it unread past #endsAt: it proves that the lease never expired.
     if (!this.#ended && !this.#validity.update(lease, result)) this.#lose(NOT_HELD, { certain: true });
@@ -409,7 +409,7 @@ class Lease {
    */
   #onFailure(startedAt) {
     const { key, token } = this;
-    const { events } = this.#pool;
+    const { events } = this.#router;
     let reported = false;
     return (/** @type {import('./failures').Failure} */ failure) => {
       this.#validity.failure = failure;

@@ -3,13 +3,13 @@
 'use strict';
 
 const { inspect } = require('./builtins').builtins().util;
+const { now, onAbort, pause } = require('./clock');
 const { LostError } = require('./errors');
 const { CLOSED } = require('./failures');
-const { errorOf } = require('./idempotent');
+const { errorOf } = require('./idempotent-request');
 const { asyncDispose } = require('./lease');
 const { RESPONSE_MIN_MS } = require('./limits');
 const { watchForLeak } = require('./lock');
-const { now, onAbort, pause } = require('./time');
 
 /**
  * @import {AcquireOptions} from '../index'
@@ -111,19 +111,19 @@ async function releaseAll(locks) {
 }
 
 /**
- * @param {import('./pool').Pool} pool
+ * @param {import('./router').Router} router
  * @param {string[]} keys sorted, without duplicates
  * @param {import('./arguments').AcquireParams} params
  * @param {(key: string, options: AcquireOptions, onStart: (started: Acquisition) => void) => Promise<Lease>} acquire
  */
-async function acquireAll(pool, keys, { wait, lease, limit, value, renew, signal, maxHold }, acquire) {
+async function acquireAll(router, keys, { wait, lease, limit, value, renew, signal, maxHold }, acquire) {
   /** @type {Lease[]} */ const locks = [];
   /** @type {Acquisition | undefined} */ let current;
   let deadline = now() + wait;
   const stop = new AbortController();
   const cleanUps = [
     signal && onAbort(signal, () => stop.abort(signal.reason)),
-    pool.simulation?.afterFakeTime(() => {
+    router.simulation?.afterFakeTime(() => {
       current?.expire();
       deadline = 0;
     }, wait),
@@ -145,7 +145,7 @@ async function acquireAll(pool, keys, { wait, lease, limit, value, renew, signal
     }
     return watchForLeak(new LockSet(locks), locks[0]);
   } catch (error) {
-    const wasClosed = error instanceof LostError && pool.closing.aborted;
+    const wasClosed = error instanceof LostError && router.closing.aborted;
     await releaseAll(locks);
     throw wasClosed ? errorOf(keys[locks.length] ?? keys[0], 'acquired', { failure: CLOSED }) : error;
   } finally {

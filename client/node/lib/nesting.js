@@ -9,7 +9,7 @@ const { AsyncLocalStorage } = require('./builtins').builtins().asyncHooks;
 /**
  * @import {Lock} from '../index'
  * @import {Lease} from './lease'
- * @import {Pool} from './pool'
+ * @import {Router} from './router'
  */
 
 /** @type {import('node:async_hooks').AsyncLocalStorage<Lease[]>} the enclosing calls */
@@ -18,18 +18,18 @@ const enclosing = new AsyncLocalStorage();
 /**
  * Wraps `work` so that the acquires that it makes know about its lock.
  * @template T
- * @param {Pool} pool
+ * @param {Router} router
  * @param {Lease} lease
  * @param {(lock: Lock) => T} work
  * @returns {(lock: Lock) => T}
  */
-function trackNesting(pool, lease, work) {
-  if (!pool.events.logs) return work;
+function trackNesting(router, lease, work) {
+  if (!router.events.logs) return work;
   const outer = enclosing.getStore()?.filter(({ held }) => held) ?? [];
   return (lock) => enclosing.run([...outer, lease], work, lock);
 }
 
-/** @param {Pool} pool @param {import('./arguments').AcquireParams} params */
+/** @param {Router} router @param {import('./arguments').AcquireParams} params */
 function warnIfNested({ events, locks }, { key, wait, limit }) {
   if (wait === 0 || !events.logs) return;
   const ours = locks.of(key);

@@ -2,14 +2,14 @@
 // backward, and keeps only the latest state for a slow application (the "resume watches" rule in docs/protocol.md).
 'use strict';
 
+const { keepAlive, onAbort, pause } = require('./clock');
 const { withoutContext } = require('./context');
 const { CLOSED } = require('./failures');
-const { errorOf } = require('./idempotent');
+const { errorOf } = require('./idempotent-request');
 const { checkInstances } = require('./instance-conflict');
-const { CONFLICT_POLL_MS } = require('./limits');
 const { asyncDispose } = require('./lease');
+const { CONFLICT_POLL_MS } = require('./limits');
 const { ElectionState } = require('./state');
-const { keepAlive, onAbort, pause } = require('./time');
 const { keepWatching } = require('./watch');
 const { WATCH_CHANGES } = require('./wire');
 
@@ -23,7 +23,7 @@ const { WATCH_CHANGES } = require('./wire');
 const isSameState = (a, b) => a.holders === b.holders && a.name === b.name && a.value.equals(b.value);
 
 class Observer {
-  #pool;
+  #router;
   #key;
   #signal;
   #stop = new AbortController();
@@ -37,9 +37,9 @@ class Observer {
   /** @type {{resolve: (step: Step) => void, reject: (error: unknown) => void}[]} pending calls of next() */ #readers = [];
   /** @type {(() => void) | undefined} */ #allowExit;
 
-  /** @param {import('./pool').Pool} pool @param {string} key @param {AbortSignal | undefined} signal */
-  constructor(pool, key, signal) {
-    this.#pool = pool;
+  /** @param {import('./router').Router} router @param {string} key @param {AbortSignal | undefined} signal */
+  constructor(router, key, signal) {
+    this.#router = router;
     this.#key = key;
     this.#signal = signal;
   }
@@ -79,7 +79,7 @@ class Observer {
     this.#started = true;
     if (signal?.aborted) abort();
     const forget = signal && onAbort(signal, abort);
-    const failure = await keepWatching(this.#pool, {
+    const failure = await keepWatching(this.#router, {
       key, mode: WATCH_CHANGES, signal: this.#stop.signal, onEvent: (event, request) => this.#onEvent(event, request),
     });
     forget?.();
@@ -119,7 +119,7 @@ class Observer {
   #onEvent(event, request) {
     const isFirst = request !== this.#request || this.#withheld?.isFirst === true;
     this.#request = request;
-    this.#withheld = this.#pool.hasConflict() ? { event, isFirst } : undefined;
+    this.#withheld = this.#router.hasConflict() ? { event, isFirst } : undefined;
     if (!this.#withheld) this.#accept(event, isFirst);
     else if (!this.#isResolving) this.#resolveConflict();
   }
@@ -129,7 +129,7 @@ class Observer {
     const { signal } = this.#stop;
     const isOver = () => signal.aborted || !this.#withheld;
     this.#isResolving = true;
-    while (await checkInstances(this.#pool, isOver) && !isOver()) await pause(CONFLICT_POLL_MS, [signal]);
+    while (await checkInstances(this.#router, isOver) && !isOver()) await pause(CONFLICT_POLL_MS, [signal]);
     this.#isResolving = false;
     if (this.#withheld && !this.#request?.outcome) this.#accept(this.#withheld.event, this.#withheld.isFirst);
     this.#withheld = undefined;

@@ -1,10 +1,10 @@
-// One attempt to send a frame and get its response. The request is queued in the pool, is sent on a connection, and is
+// One attempt to send a frame and get its response. The request is queued in the router, is sent on a connection, and is
 // then settled with a response or a failure.
 'use strict';
 
+const { Alarm, now, onAbort } = require('./clock');
 const { otherInstance } = require('./failures');
 const { areUnrelated } = require('./instance-conflict');
-const { Alarm, now, onAbort } = require('./time');
 const { ATTEMPTS } = require('./wire');
 
 /**

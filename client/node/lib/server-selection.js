@@ -4,11 +4,11 @@
 'use strict';
 
 const { dns, net } = require('./builtins').builtins();
+const { now, runningTime } = require('./clock');
 const { withoutContext } = require('./context');
 const { TlsError } = require('./errors');
 const failures = require('./failures');
 const { BACKOFF_MIN_MS, ENDPOINTS_MAX, LOOKUP_GAP_MS, LOOKUP_MS, REFUSED_MS } = require('./limits');
-const { now, runningTime } = require('./time');
 
 /**
  * @import {Endpoint} from './arguments'
@@ -32,7 +32,7 @@ const newServer = (endpoint, address) => ({ endpoint, address, failureNumber: 0,
 /** @param {Server[]} servers */
 const anyOf = (servers) => servers[Math.floor(Math.random() * servers.length)];
 
-class Servers {
+class ServerSelection {
   /**
    * Incremented whenever the current server changes, so that connections that fail together cause only one failover.
    */
@@ -193,4 +193,4 @@ class Servers {
   }
 }
 
-module.exports = { Servers };
+module.exports = { ServerSelection };

@@ -5,16 +5,16 @@
 //            ^                                       |
 //            +---------------recovers----------------+
 //
-// The pool dials while any connection is in doubt. Closing one makes its attempts unknown, and their calls supersede
+// The router dials while any connection is in doubt. Closing one makes its attempts unknown, and their calls supersede
 // them. One alarm serves all connections, so that a short wait costs no timer.
 //
 // Silence after a new wait or a release causes one early ping, with a shorter timeout. A connection that is in doubt
 // only for that ping stays in use until it loses the race. A release is then resent, if the winner is another server.
 'use strict';
 
+const { Alarm, now, runningTime } = require('./clock');
 const failures = require('./failures');
 const { WAIT_CHECK_MIN_MS, WAIT_PING_MS } = require('./limits');
-const { Alarm, now, runningTime } = require('./time');
 
 /** @import {Connection} from './connection' */
 
@@ -22,11 +22,11 @@ class WaitMonitor {
   /** @type {Map<Connection, number>} since when each connection has been in doubt */ #doubted = new Map();
   #alarm = new Alarm(() => this.#check());
   #checkAt = Infinity;
-  #pool;
+  #router;
 
-  /** @param {import('./pool').Pool} pool */
-  constructor(pool) {
-    this.#pool = pool;
+  /** @param {import('./router').Router} router */
+  constructor(router) {
+    this.#router = router;
   }
 
   /**
@@ -61,7 +61,7 @@ class WaitMonitor {
 
   /** @param {Connection} doubted @param {number} since */
   #hasWinner(doubted, since) {
-    return this.#pool.connections().some(({ usable, receivedAt, server }) => (
+    return this.#router.connections().some(({ usable, receivedAt, server }) => (
       usable && receivedAt >= since && (server !== doubted.server || doubted.hasWaitingClaim)));
   }
 
@@ -71,7 +71,7 @@ class WaitMonitor {
     let soonest = Infinity;
     this.#doubted = new Map();
     this.#checkAt = Infinity;
-    for (const connection of this.#pool.connections()) {
+    for (const connection of this.#router.connections()) {
       soonest = Math.min(soonest, this.#checkEarly(connection, runningTime(time)));
       if (!connection.hasWaitingClaim) {
         if (connection.hasDoubtedRelease) this.#doubt(connection, before.get(connection), time);
@@ -82,7 +82,7 @@ class WaitMonitor {
       soonest = Math.min(soonest, connection.writtenAt + WAIT_PING_MS - time);
       const left = connection.doubtfulAt - runningTime(time);
       if (left > 0) soonest = Math.min(soonest, left);
-      else if (connection.usable) this.#pool.leave(connection.server); // It has already left one that is not ready.
+      else if (connection.usable) this.#router.leave(connection.server); // It has already left one that is not ready.
       if (left <= 0 || runningTime(time) >= connection.earlyDoubtAt) this.#doubt(connection, before.get(connection), time);
     }
     this.checkBy(time + Math.max(soonest, WAIT_CHECK_MIN_MS));
@@ -111,16 +111,16 @@ class WaitMonitor {
     this.#doubted.set(connection, since ?? time);
     if (since !== undefined) return;
     // Verifying enters a connection in the race, and keeps acquires off it.
-    for (const other of this.#pool.connections()) {
+    for (const other of this.#router.connections()) {
       if (other.usable && other.server === connection.server) other.verify();
       else if (other.usable) other.ping();
     }
-    this.#pool.dispatchSoon();
+    this.#router.dispatchSoon();
   }
 
   /** @param {Connection} connection */
   #resendReleases(connection) {
-    this.#pool.failOver(connection);
+    this.#router.failOver(connection);
     for (const request of connection.releases) {
       connection.abandon(request);
       request.settle({ failure: failures.timedOut(connection.label), uncertain: true });

@@ -2,15 +2,15 @@
 // in this file keeps the process alive.
 'use strict';
 
+const { Backoff, now, pause } = require('./clock');
 const { BusyError, TlsError, UnavailableError } = require('./errors');
 const { DAY_MS } = require('./limits');
 const { Request } = require('./request');
-const { Backoff, now, pause } = require('./time');
 const { watchFrame } = require('./wire');
 
 /**
  * @import {Failure} from './failures'
- * @import {Pool} from './pool'
+ * @import {Router} from './router'
  */
 
 /**
@@ -19,54 +19,55 @@ const { watchFrame } = require('./wire');
  * @property {number} mode
  * @property {AbortSignal} signal ends the watch
  * @property {(event: import('./wire').WatchEvent, request: Request) => void} onEvent `request` is new after each resume
- * @property {boolean} [isHint] The watch only serves to notice a loss early, so it must not affect any call. It waits for
+ * @property {boolean} [isEarlyNotice] The watch only serves to notice a loss early, so it must not affect any call. It
+ * waits for
  *   feature level 3 instead of failing.
  */
 
 /**
  * Runs a watch on one connection. Resolves to the failure that ended it, if any.
- * @param {Pool} pool
+ * @param {Router} router
  * @param {Watch} watch
  * @returns {Promise<Failure | undefined>}
  */
-async function attempt(pool, { key, mode, signal, onEvent, isHint }) {
-  const signals = [signal, pool.closing];
-  const request = new Request(() => watchFrame(key, mode), Infinity, 'persistent', isHint ? 'hint' : 'watch');
+async function attempt(router, { key, mode, signal, onEvent, isEarlyNotice }) {
+  const signals = [signal, router.closing];
+  const request = new Request(() => watchFrame(key, mode), Infinity, 'persistent', isEarlyNotice ? 'hint' : 'watch');
   request.onEvent = (event) => onEvent(event, request);
-  pool.submit(request);
+  router.submit(request);
   while (!signals.some(({ aborted }) => aborted)) {
     await request.until(now() + DAY_MS, signals, { keepsProcess: false });
     if (request.outcome) return request.outcome.failure;
   }
   request.connection?.unwatch(request);
-  pool.withdraw(request);
+  router.withdraw(request);
   return undefined;
 }
 
 /**
  * Runs a watch until its signal is aborted or the client is closed. If it cannot continue, resolves to the reason. Never
  * rejects.
- * @param {Pool} pool
+ * @param {Router} router
  * @param {Watch} watch
  * @returns {Promise<Failure | undefined>}
  */
-async function keepWatching(pool, watch) {
-  const { isHint } = watch;
-  const signals = [watch.signal, pool.closing];
-  const isOver = () => watch.signal.aborted || pool.closing.aborted;
+async function keepWatching(router, watch) {
+  const { isEarlyNotice } = watch;
+  const signals = [watch.signal, router.closing];
+  const isOver = () => watch.signal.aborted || router.closing.aborted;
   const backoff = new Backoff();
   while (!isOver()) {
-    if (isHint && pool.level < 3) {
-      await pause(DAY_MS, signals, { wakers: pool.readyListeners });
+    if (isEarlyNotice && router.level < 3) {
+      await pause(DAY_MS, signals, { wakers: router.readyListeners });
       continue;
     }
-    const failure = await attempt(pool, watch);
+    const failure = await attempt(router, watch);
     if (!failure || isOver()) break;
     const isTransient = failure.type === UnavailableError || failure.retry === 'again'
-      || (isHint ? failure.type === TlsError || failure.unsent : failure.type === BusyError && pool.notices.makeRoom());
+      || (isEarlyNotice ? failure.type === TlsError || failure.unsent : failure.type === BusyError && router.notices.makeRoom());
     if (!isTransient) return failure;
     // If no server could take the watch, the next one that becomes ready ends the pause.
-    const wakers = failure.unsent || failure.retry === 'never' ? pool.readyListeners : undefined;
+    const wakers = failure.unsent || failure.retry === 'never' ? router.readyListeners : undefined;
     await pause(backoff.next(), signals, { wakers });
   }
   return undefined;

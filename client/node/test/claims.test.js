@@ -11,7 +11,7 @@ const { inspect } = require('node:util');
 const { Claim } = require('../lib/claim');
 const { noLeader } = require('../lib/failures');
 const { ABANDONS_MAX, RELEASES_MAX } = require('../lib/limits');
-const { Pool } = require('../lib/pool');
+const { Router } = require('../lib/router');
 const { Table } = require('../lib/testing/table');
 const { FakeServer } = require('../testing');
 const { ROOT, open, serve, start, until } = require('./helpers');
@@ -109,13 +109,13 @@ for (const isReachable of [true, false]) {
 }
 
 test('abandons take turns in an outage, the oldest are dropped, and a claim cannot be inspected', async () => {
-  const pool = new Pool([{ host: '127.0.0.1', port: 1, label: 'unused' }], { name: '', events: {} });
+  const router = new Router([{ host: '127.0.0.1', port: 1, label: 'unused' }], { name: '', events: {} });
   const claim = new Claim(Buffer.alloc(16, 0xab), {});
   const inBackground = [];
-  pool.submit = (request) => (request.purpose === 'hint' ? inBackground.push(request)
+  router.submit = (request) => (request.purpose === 'hint' ? inBackground.push(request)
     : request.settle({ failure: noLeader('unused') }));
   for (let owner = 0n; owner < ABANDONS_MAX + 1000; owner++) {
-    await pool.releases.abandon(claim, { key: 'k', lease: HOUR, owner });
+    await router.releases.abandon(claim, { key: 'k', lease: HOUR, owner });
   }
   await turn();
   inBackground.splice(0, inBackground.length - RELEASES_MAX); // These were dropped while they had their turn.

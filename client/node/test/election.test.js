@@ -80,11 +80,11 @@ test('a campaign outlasts failures and an outage', async (t) => {
 });
 
 test('a campaign without a value waits for 255 s at a time only until the level is raised', async () => {
-  const pool = { level: 1, closing: new AbortController().signal };
+  const router = { level: 1, closing: new AbortController().signal };
   const waits = [];
-  await new Election(pool, 'k', async ({ wait }) => {
+  await new Election(router, 'k', async ({ wait }) => {
     if (waits.push(wait / 1000) === 1) throw new InvalidError('too old');
-    if (waits.length === 3) pool.level = 2;
+    if (waits.length === 3) router.level = 2;
     return waits.length === 4 ? {} : null;
   }).campaign('');
   assert.deepEqual(waits, [86_400, 255, 255, 86_400]);

@@ -6,9 +6,9 @@ const { once } = require('node:events');
 const test = require('node:test');
 const { Entry, Heap } = require('../lib/heap');
 const { RENEWALS_MAX } = require('../lib/limits');
-const { RenewalWindow } = require('../lib/renewal-window');
+const { RenewalQueue } = require('../lib/renewal-queue');
 const { Session } = require('../lib/testing/session');
-const { now } = require('../lib/time');
+const { now } = require('../lib/clock');
 const { FakeServer } = require('../testing');
 const { open, serve, start, until } = require('./helpers');
 
@@ -18,16 +18,16 @@ function fake(t) {
   return server;
 }
 
-// This comes first, because the window has no limit after a stall, which the other tests may cause.
-test('renewals beyond the window wait, and the earliest expiry goes first', () => {
-  const window = new RenewalWindow();
+// This comes first, because the queue has no limit after a stall, which the other tests may cause.
+test('renewals beyond the limit wait, and the earliest expiry goes first', () => {
+  const queue = new RenewalQueue();
   const later = now() + 20_000;
   const turns = [];
-  for (let i = 0; i < RENEWALS_MAX; i++) window.enter();
-  assert.deepEqual([window.admits(later), window.admits(now() + 1000)], [false, true]);
-  for (const delay of [2, 0, 1]) window.wait(later + delay, () => turns.push(delay) && window.enter());
-  window.leave();
-  window.leave();
+  for (let i = 0; i < RENEWALS_MAX; i++) queue.enter();
+  assert.deepEqual([queue.admits(later), queue.admits(now() + 1000)], [false, true]);
+  for (const delay of [2, 0, 1]) queue.wait(later + delay, () => turns.push(delay) && queue.enter());
+  queue.leave();
+  queue.leave();
   assert.deepEqual(turns, [0, 1]);
 });
 

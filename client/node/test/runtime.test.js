@@ -9,7 +9,7 @@ const test = require('node:test');
 const { setImmediate: turn, setTimeout: sleep } = require('node:timers/promises');
 const { Connection } = require('../lib/connection');
 const { Session } = require('../lib/testing/session');
-const { Alarm } = require('../lib/time');
+const { Alarm } = require('../lib/clock');
 const { FakeServer } = require('../testing');
 const { block, open, serve, start, until } = require('./helpers');
 

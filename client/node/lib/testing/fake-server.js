@@ -12,7 +12,7 @@ const { settledAfterFakeTime } = require('./timers');
 
 /**
  * @import * as api from '../../testing'
- * @import {Pool} from '../pool'
+ * @import {Router} from '../router'
  * @import {Grant} from './table'
  */
 
@@ -24,7 +24,7 @@ class FakeServer {
     (change) => this.#sessions.forEach((session) => session.notify(change)));
   /** @type {import('./session').State} */ #state;
   /** @type {Set<Session>} */ #sessions = new Set();
-  /** @type {Set<Pool>} */ #pools = new Set();
+  /** @type {Set<Router>} */ #routers = new Set();
   /** @type {Client[]} */ #clients = [];
 
   /** @param {api.FakeServerOptions} options */
@@ -40,9 +40,9 @@ class FakeServer {
   /** @param {import('../../index').ClientOptions} options */
   client(options = {}) {
     args.checkOptions(options, ['endpoints', 'name', 'tls', 'logger', 'onEvent']);
-    /** @type {import('../pool').Simulation} */
+    /** @type {import('../router').Simulation} */
     const simulation = {
-      connect: (pool, connection) => this.#connect(pool, connection),
+      connect: (router, connection) => this.#connect(router, connection),
       afterFakeTime: settledAfterFakeTime,
       holds: (key, token) => this.#table.find(key, token) !== undefined,
       onLockEnd: (key, token) => {
@@ -127,15 +127,15 @@ class FakeServer {
 
   async close() {
     await Promise.all(this.#clients.splice(0).map((client) => client.close()));
-    await Promise.all([...this.#pools].map((pool) => pool.close())); // Ends the releases that have outlasted their clients.
-    this.#pools.clear();
+    await Promise.all([...this.#routers].map((router) => router.close())); // Ends the releases that have outlasted their clients.
+    this.#routers.clear();
     for (const grant of this.#table.allHolders()) this.#table.remove(grant);
   }
 
-  /** @param {Pool} pool @param {import('../connection').Connection} connection */
-  #connect(pool, connection) {
+  /** @param {Router} router @param {import('../connection').Connection} connection */
+  #connect(router, connection) {
     const session = new Session(this.#state, connection);
-    this.#pools.add(pool);
+    this.#routers.add(router);
     this.#sessions.add(session);
     session.once('close', () => this.#sessions.delete(session));
     return /** @type {import('node:net').Socket} */ (/** @type {unknown} */ (session));
@@ -143,7 +143,7 @@ class FakeServer {
 
   /** @param {Grant} grant Returns the clients' locks for a grant. There are several if the token was adopted. */
   #locksOf({ key, token }) {
-    return [...this.#pools].flatMap(({ locks }) => locks.of(key)).filter((lock) => lock.token === token);
+    return [...this.#routers].flatMap(({ locks }) => locks.of(key)).filter((lock) => lock.token === token);
   }
 
   /** @param {Grant} grant Clients renew in real time, so a jump in fake time must not expire a lock that they renew. */

@@ -3,10 +3,10 @@
 'use strict';
 
 const { buffer: { Buffer }, events: { EventEmitter } } = require('../builtins').builtins();
+const { now } = require('../clock');
 const failures = require('../failures');
 const { digestOf } = require('../pool-digest');
 const { soon } = require('../real-timers');
-const { now } = require('../time');
 const wire = require('../wire');
 
 /**

@@ -1,8 +1,8 @@
 // The lock table of a FakeServer. It follows docs/protocol.md, and expires leases exactly, as a cluster does.
 'use strict';
 
+const { now } = require('../clock');
 const { soon } = require('../real-timers');
-const { now } = require('../time');
 const { afterAnyTime } = require('./timers');
 
 /**

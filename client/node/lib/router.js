@@ -1,4 +1,4 @@
-// The connection pool, which routes requests to a ready server.
+// Holds the connections, and routes requests to a ready server.
 //
 // Acquires that wait have their own group of connections. All other requests are pipelined on one connection. The groups
 // share connections only if no more can be opened, or if a renewal would otherwise have to wait for a new connection.
@@ -9,21 +9,21 @@
 // immediately.
 'use strict';
 
+const { BackgroundReleases } = require('./background-release');
+const { Alarm, now, onAbort } = require('./clock');
 const { Connection } = require('./connection');
 const { ConnectionGroup } = require('./connection-group');
 const { Dialer } = require('./dialer');
+const { EarlyNotices } = require('./early-notice');
 const { TlsError } = require('./errors');
 const failures = require('./failures');
 const { FirstContact } = require('./first-contact');
 const { HeldLocks } = require('./held-locks');
 const { conflict } = require('./instance-conflict');
 const limits = require('./limits');
-const { Notices } = require('./notices');
 const { after, immediately, soon } = require('./real-timers');
-const { Releases } = require('./releases');
-const { RenewalWindow } = require('./renewal-window');
-const { Servers } = require('./server-selection');
-const { Alarm, now, onAbort } = require('./time');
+const { RenewalQueue } = require('./renewal-queue');
+const { ServerSelection } = require('./server-selection');
 const { WaitMonitor } = require('./wait-monitor');
 
 /**
@@ -34,14 +34,14 @@ const { WaitMonitor } = require('./wait-monitor');
 /**
  * What a FakeServer substitutes for the network.
  * @typedef {object} Simulation
- * @property {(pool: Pool, connection: Connection) => import('node:net').Socket} connect
+ * @property {(router: Router, connection: Connection) => import('node:net').Socket} connect
  * @property {(callback: () => void, ms: number) => () => void} afterFakeTime calls `callback` once the test has advanced
  *   its fake timers by `ms`, and returns a function that cancels the call
  * @property {(key: string, token: bigint) => boolean} holds false if the test has revoked a grant that was on its way
  * @property {(key: string, token: bigint) => void} onLockEnd called when the client stops renewing a grant
  */
 
-class Pool {
+class Router {
   /** When an established connection last received input. */
   receivedAt = -Infinity;
   /** The feature level that a ready server reported last. */
@@ -52,9 +52,9 @@ class Pool {
   readyListeners = new Set();
   monitor = new WaitMonitor(this);
   /** @type {Connection | undefined} the connection that became ready last */ lastReady;
-  renewals = new RenewalWindow();
-  notices = new Notices(this);
-  releases = new Releases(this);
+  renewals = new RenewalQueue();
+  notices = new EarlyNotices(this);
+  releases = new BackgroundReleases(this);
   #firstContact = new FirstContact(this);
   #dialer = new Dialer(this, () => this.#onServerChange());
   #immediate = new ConnectionGroup(false);
@@ -65,7 +65,7 @@ class Pool {
   #scheduled = false;
   #closer = new AbortController();
   #endpoints;
-  /** @type {Pool | undefined} */ #successor;
+  /** @type {Router | undefined} */ #successor;
   #mayConflict = false;
   /** The number of unsettled promises that close() waits for. */
   #inFlight = 0;
@@ -74,12 +74,12 @@ class Pool {
 
   /**
    * @param {import('./arguments').Endpoint[]} endpoints
-   * @param {{name: string, events: import('./events').Events, credentials?: import('./credentials').Credentials,
+   * @param {{name: string, events: import('./reporter').Reporter, credentials?: import('./credentials').Credentials,
    *   simulation?: Simulation}} options
    */
   constructor(endpoints, { name, events, credentials, simulation }) {
     const maxBackoff = simulation ? limits.BACKOFF_MIN_MS : limits.BACKOFF_MAX_MS;
-    this.servers = new Servers(endpoints, maxBackoff, () => this.dispatchSoon());
+    this.servers = new ServerSelection(endpoints, maxBackoff, () => this.dispatchSoon());
     this.#endpoints = endpoints;
     this.name = name;
     this.events = events;
@@ -187,14 +187,14 @@ class Pool {
     this.#end();
   }
 
-  /** Returns the pool for the releases that outlast close(). It closes itself once it has nothing left to do. */
+  /** Returns the router for the releases that outlast close(). It closes itself once it has nothing left to do. */
   successor() {
     if (this.#successor?.isClosed === false) return this.#successor;
-    const pool = this.#successor = new Pool(this.#endpoints, this);
-    pool.#firstContact.cancel();
+    const router = this.#successor = new Router(this.#endpoints, this);
+    router.#firstContact.cancel();
     // Releases that follow each other without a pause share a connection.
-    pool.#onDrained = () => immediately(() => pool.#inFlight === 0 && pool.#end());
-    return pool;
+    router.#onDrained = () => immediately(() => router.#inFlight === 0 && router.#end());
+    return router;
   }
 
   #end() {
@@ -419,4 +419,4 @@ class Pool {
   }
 }
 
-module.exports = { Pool };
+module.exports = { Router };

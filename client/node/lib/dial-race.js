@@ -1,14 +1,14 @@
 // Dials further servers while the attempts so far have no result (the "race connections" rule in docs/protocol.md).
-// An attempt is a connection that is opening, or an open one that is being verified. The pool picks the winner.
+// An attempt is a connection that is opening, or an open one that is being verified. The router picks the winner.
 'use strict';
 
+const { now, runningTime } = require('./clock');
 const { Connection } = require('./connection');
 const { REDIAL_MS, STAGGER_MIN_MS, STAGGER_MS, STAGGER_TLS_MS } = require('./limits');
-const { now, runningTime } = require('./time');
 
 /**
  * @import {ConnectionGroup} from './connection-group'
- * @import {Pool} from './pool'
+ * @import {Router} from './router'
  */
 
 /** @param {Connection} attempt */
@@ -16,7 +16,7 @@ const startOf = ({ attemptStart }) => attemptStart ?? 0;
 
 /**
  * Returns how much of the stagger remains for an attempt.
- * @param {Pool} pool
+ * @param {Router} router
  * @param {Connection} attempt
  * @param {number} time
  */
@@ -31,7 +31,7 @@ function staggerLeft({ servers, receivedAt }, attempt, time) {
 
 /**
  * Returns the next server that is worth dialing. The current server comes last: only its idle connection may be dead.
- * @param {Pool} pool
+ * @param {Router} router
  * @param {Connection[]} attempts oldest first
  * @param {number} time
  */
@@ -43,7 +43,7 @@ function nextServer({ servers }, attempts, time) {
 
 /**
  * Returns an address that a name has gained during the race, unless such an address is being dialed already.
- * @param {Pool} pool
+ * @param {Router} router
  * @param {Connection[]} attempts oldest first
  */
 function movedServer({ servers }, attempts) {
@@ -53,33 +53,33 @@ function movedServer({ servers }, attempts) {
 
 /**
  * Starts another attempt if the stagger has passed or a name has moved. Returns when to call this again.
- * @param {Pool} pool
+ * @param {Router} router
  * @param {ConnectionGroup} group a group that needs a connection
  */
-function race(pool, group) {
+function race(router, group) {
   const time = now();
   const attempts = [...group.connections]
     .filter((other) => other.state === 'opening' || (other.usable && other.isVerifying))
     .sort((a, b) => startOf(a) - startOf(b));
   if (attempts.length === 0) return Infinity;
   const latest = attempts.filter(({ isRacer, state }) => isRacer && state === 'opening').at(-1) ?? attempts[0];
-  const left = staggerLeft(pool, latest, time);
-  const moved = movedServer(pool, attempts);
+  const left = staggerLeft(router, latest, time);
+  const moved = movedServer(router, attempts);
   if (left > 0 && !moved) return time + left;
 
-  if (!moved) pool.servers.refresh();
+  if (!moved) router.servers.refresh();
   for (const attempt of attempts) {
-    if (attempt.slow || staggerLeft(pool, attempt, time) > 0) continue;
+    if (attempt.slow || staggerLeft(router, attempt, time) > 0) continue;
     attempt.slow = true;
-    pool.dispatchSoon(); // Waits that were kept for this connection may now share another.
+    router.dispatchSoon(); // Waits that were kept for this connection may now share another.
   }
-  const server = moved ?? nextServer(pool, attempts, time);
+  const server = moved ?? nextServer(router, attempts, time);
   if (!server) return time + STAGGER_MS;
   server.movedAt = undefined;
-  const racer = new Connection(pool, server, group);
+  const racer = new Connection(router, server, group);
   racer.isRacer = true;
   group.connections.add(racer);
-  return time + staggerLeft(pool, racer, time);
+  return time + staggerLeft(router, racer, time);
 }
 
 module.exports = { race };

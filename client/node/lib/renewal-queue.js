@@ -1,11 +1,11 @@
 // Bounds the automatic renewals in flight, so that a failover repeats only those. The others wait, earliest expiry first.
 'use strict';
 
+const { lastStall, now } = require('./clock');
 const { Entry, Heap } = require('./heap');
 const { LONG_STALL_MS, RENEWALS_MAX, REQUEST_MS } = require('./limits');
-const { lastStall, now } = require('./time');
 
-class RenewalWindow {
+class RenewalQueue {
   #running = 0;
   /** @type {Heap<() => void>} */ #waiting = new Heap();
 
@@ -35,4 +35,4 @@ class RenewalWindow {
   }
 }
 
-module.exports = { RenewalWindow };
+module.exports = { RenewalQueue };

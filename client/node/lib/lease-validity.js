@@ -1,14 +1,14 @@
 // How long a lock may be relied on, and when it is due for renewal, given the results of its renewals. Performs no I/O.
 'use strict';
 
+const { now, stalledTime } = require('./clock');
 const { InvalidError } = require('./errors');
 const { MANY_LOCKS, RENEW_BATCHES, RENEW_MAX_MS, RENEW_RETRY_MAX_MS } = require('./limits');
 const { endOfLease, whyExpired } = require('./loss');
-const { now, stalledTime } = require('./time');
 
 /** @import {Connection} from './connection' */
 
-class Validity {
+class LeaseValidity {
   #locks;
   endsAt = 0;
   renewAt = 0;
@@ -49,7 +49,7 @@ class Validity {
   /**
    * Applies the result of a renewal. Returns false if the server no longer holds the lock.
    * @param {number} lease
-   * @param {import('./idempotent').Result} result
+   * @param {import('./idempotent-request').Result} result
    */
   update(lease, result) {
     if (result.mayShorten) this.unansweredLease = Math.min(this.unansweredLease, lease);
@@ -79,4 +79,4 @@ class Validity {
   }
 }
 
-module.exports = { Validity };
+module.exports = { LeaseValidity };

@@ -13,17 +13,17 @@ const { WATCH_CHANGES, WATCH_FORCED } = require('./wire');
 
 /** @import {Lease} from './lease' */
 
-class Notices {
-  #pool;
+class EarlyNotices {
+  #router;
   /** @type {Map<Lease, AbortController>} */ #active = new Map();
   /** @type {Set<Lease>} */ #waiting = new Set();
   #limit = NOTICES_MAX;
   #isFillPending = false;
   /** @type {(() => void) | undefined} */ #cancelRestore;
 
-  /** @param {import('./pool').Pool} pool */
-  constructor(pool) {
-    this.#pool = pool;
+  /** @param {import('./router').Router} router */
+  constructor(router) {
+    this.#router = router;
   }
 
   /** @param {Lease} lease */
@@ -85,12 +85,12 @@ class Notices {
     const stop = new AbortController();
     const mode = lease.isExclusive ? WATCH_CHANGES : WATCH_FORCED;
     this.#active.set(lease, stop);
-    const refusal = await keepWatching(this.#pool,
-      { key: lease.key, mode, signal: stop.signal, isHint: true, onEvent: () => lease.doubt() });
+    const refusal = await keepWatching(this.#router,
+      { key: lease.key, mode, signal: stop.signal, isEarlyNotice: true, onEvent: () => lease.doubt() });
     if (!refusal || stop.signal.aborted) return;
     this.delete(lease);
     if (refusal.type === BusyError) this.#lower(Math.min(this.#limit, Math.max(this.#active.size, 1)));
   }
 }
 
-module.exports = { Notices };
+module.exports = { EarlyNotices };

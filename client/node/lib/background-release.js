@@ -4,19 +4,19 @@
 // Only a few of them are in flight, so that a server that returns is not flooded and renewals are not delayed. Each release
 // stands for a grant, so their number cannot grow during an outage. That of abandons is limited.
 //
-// A release that closing interrupts, or that follows it, moves to the pool's successor.
+// A release that closing interrupts, or that follows it, moves to the router's successor.
 'use strict';
 
+const { Backoff, now, pause, sleep } = require('./clock');
 const { withoutContext } = require('./context');
 const { ClosedError, TlsError, UnavailableError } = require('./errors');
-const { anyAborted, errorOf, sendIdempotent } = require('./idempotent');
+const { anyAborted, errorOf, sendIdempotent } = require('./idempotent-request');
 const { ABANDONS_MAX, BACKOFF_MIN_MS, CLOSE_MS, RELEASES_MAX, RELEASE_GRACE_MS, REQUEST_MS } = require('./limits');
-const { Backoff, now, pause, sleep } = require('./time');
 
 /**
  * @import {Claim} from './claim'
  * @import {Connection} from './connection'
- * @import {Result} from './idempotent'
+ * @import {Result} from './idempotent-request'
  */
 
 /**
@@ -43,15 +43,15 @@ const deadlineFor = (lease) => now() + lease + RELEASE_GRACE_MS;
 /** @param {Result} result */
 const isUnanswered = ({ failure }) => failure?.type === UnavailableError || failure?.type === TlsError;
 
-class Releases {
-  #pool;
+class BackgroundReleases {
+  #router;
   /** @type {Map<string, Task>} those that wait for their turn, oldest first */ #waiting = new Map();
   /** @type {Set<string>} */ #running = new Set();
   /** @type {Map<string, AbortController>} the pending abandons, oldest first */ #abandons = new Map();
 
-  /** @param {import('./pool').Pool} pool */
-  constructor(pool) {
-    this.#pool = pool;
+  /** @param {import('./router').Router} router */
+  constructor(router) {
+    this.#router = router;
   }
 
   /**
@@ -60,15 +60,15 @@ class Releases {
    * @returns {Promise<Result>}
    */
   async release(grant, deadline = now() + REQUEST_MS) {
-    const pool = this.#pool;
+    const router = this.#router;
     const frame = { op: 'R', text: grant.key, id: grant.token };
-    const result = await pool.track(sendIdempotent(pool, frame, { deadline }));
+    const result = await router.track(sendIdempotent(router, frame, { deadline }));
     if (result.failure?.type === ClosedError) {
-      const next = await pool.successor().releases.release(grant, deadline);
+      const next = await router.successor().releases.release(grant, deadline);
       return { ...next, uncertain: result.uncertain || next.uncertain };
     }
     if (!result.failure || !isUnanswered(result)) return result;
-    (pool.closing.aborted ? pool.successor().releases : this).#continue(`${grant.token} ${grant.key}`, {
+    (router.closing.aborted ? router.successor().releases : this).#continue(`${grant.token} ${grant.key}`, {
       frame,
       deadline: deadlineFor(grant.lease),
       options: { grantedBy: grant.grantedBy },
@@ -91,7 +91,7 @@ class Releases {
     const options = { claim, signals: [stop.signal] };
     const onEnd = () => this.#abandons.delete(id);
     if (this.#abandons.set(id, stop).size > ABANDONS_MAX) this.#dropOldestAbandon();
-    const result = await sendIdempotent(this.#pool, frame, { ...options, deadline: now() + CLOSE_MS });
+    const result = await sendIdempotent(this.#router, frame, { ...options, deadline: now() + CLOSE_MS });
     if (!isUnanswered(result) || stop.signal.aborted) onEnd();
     else this.#continue(id, { frame, deadline: deadlineFor(lease), options, onEnd });
   }
@@ -107,13 +107,13 @@ class Releases {
   #reportRelease(grant, result) {
     if (result.response?.op === 'R') grant.onReleased?.();
     if (!result.failure || result.failure.type === ClosedError) return;
-    this.#pool.events.log('warn', errorOf(grant.key, 'released', result).message, 'release');
+    this.#router.events.log('warn', errorOf(grant.key, 'released', result).message, 'release');
   }
 
   /** @param {string} id @param {Task} task */
   #continue(id, task) {
     if (!this.#running.has(id)) this.#waiting.set(id, task);
-    if (this.#running.size < RELEASES_MAX) withoutContext(() => this.#pool.track(this.#work()));
+    if (this.#running.size < RELEASES_MAX) withoutContext(() => this.#router.track(this.#work()));
   }
 
   /** Takes one task after the other, until none is waiting. */
@@ -129,16 +129,16 @@ class Releases {
 
   /** @param {Task} task */
   async #retry({ frame, deadline, options }) {
-    const pool = this.#pool;
+    const router = this.#router;
     for (const backoff = new Backoff(); ;) {
       // A test should not have to sit out the time that close() allows while its FakeServer is unavailable.
-      const isLast = pool.closing.aborted && pool.simulation;
-      const result = await sendIdempotent(pool, frame, { ...options, deadline, purpose: 'hint' });
+      const isLast = router.closing.aborted && router.simulation;
+      const result = await sendIdempotent(router, frame, { ...options, deadline, purpose: 'hint' });
       if (!isUnanswered(result) || isLast || now() >= deadline || anyAborted(options.signals ?? [])) return result;
-      if (pool.closing.aborted) await sleep(BACKOFF_MIN_MS);
-      else await pause(backoff.next(), [pool.closing], { wakers: pool.simulation && pool.readyListeners });
+      if (router.closing.aborted) await sleep(BACKOFF_MIN_MS);
+      else await pause(backoff.next(), [router.closing], { wakers: router.simulation && router.readyListeners });
     }
   }
 }
 
-module.exports = { Releases };
+module.exports = { BackgroundReleases };

@@ -1,19 +1,19 @@
 // Idempotent requests, which are safe to resend: releases, renewals, abandons, queries and checks.
 'use strict';
 
+const { now, runningTime } = require('./clock');
 const { UnknownError } = require('./errors');
 const failures = require('./failures');
 const { checkInstances } = require('./instance-conflict');
-const { RESPONSE_MIN_MS, REQUEST_MS } = require('./limits');
+const { REQUEST_MS, RESPONSE_MIN_MS } = require('./limits');
 const { Request } = require('./request');
-const { now, runningTime } = require('./time');
 const { renewFrame } = require('./wire');
 
 /**
  * @import {Claim} from './claim'
  * @import {Connection} from './connection'
  * @import {Failure} from './failures'
- * @import {Pool} from './pool'
+ * @import {Router} from './router'
  * @import {Outcome} from './request'
  * @import {Response, Frame} from './wire'
  */
@@ -32,15 +32,15 @@ const anyAborted = (signals) => signals.some((signal) => signal.aborted);
 
 /**
  * Returns a function that decides whether one call may retry after a failure.
- * @param {Pool} pool
+ * @param {Router} router
  */
-function retryPolicy(pool) {
+function retryPolicy(router) {
   let refusals = 0;
   return (/** @type {Request} */ { connection, deadline }, /** @type {Failure} */ { retry }) => {
     if (retry === 'never' || !connection || now() >= deadline) return false;
     if (retry === 'again') return true;
-    if (++refusals >= pool.servers.count) return false;
-    pool.failOver(connection);
+    if (++refusals >= router.servers.count) return false;
+    router.failOver(connection);
     return true;
   };
 }
@@ -68,13 +68,13 @@ function isOverdue({ sentAt, sentAtRunning, deadline }, timeout, readAt) {
 /**
  * Sends a request once. The response timeout is a third of the time left. If the client has only one server, it keeps
  * waiting past that timeout for as long as the server responds to pings.
- * @param {Pool} pool
+ * @param {Router} router
  * @param {Request} request
  * @param {{giveUpAt: number, signals: AbortSignal[], resend: boolean, onFailure: Limits['onFailure'],
  *   first: Limits['first']}} options `giveUpAt` is a running time. If `resend` is false, there is no response timeout.
  * @returns {Promise<Outcome>}
  */
-async function attempt(pool, request, { giveUpAt, signals, resend, onFailure, first }) {
+async function attempt(router, request, { giveUpAt, signals, resend, onFailure, first }) {
   const { deadline } = request;
   let time = now();
   const began = first?.startedAtRunning ?? runningTime(time);
@@ -84,7 +84,7 @@ async function attempt(pool, request, { giveUpAt, signals, resend, onFailure, fi
   let pingedAt = 0;
   if (!first) {
     request.wantedBy = time + left;
-    pool.submit(request);
+    router.submit(request);
   }
   for (;; time = now()) {
     const wakeAt = Math.min(deadline, time + Math.min(checkAt, giveUpAt) - runningTime(time));
@@ -94,14 +94,14 @@ async function attempt(pool, request, { giveUpAt, signals, resend, onFailure, fi
     const running = runningTime();
     const over = readAt >= deadline || running >= giveUpAt || anyAborted(signals);
     if (!connection) {
-      if (over) return { failure: pool.withdraw(request) };
+      if (over) return { failure: router.withdraw(request) };
       if (running < checkAt) continue;
-      onFailure?.(pool.servers.explain());
+      onFailure?.(router.servers.explain());
       checkAt = running + timeout;
     } else if (!over && !isOverdue(request, timeout, readAt)) {
       checkAt = sentAtRunning + timeout;
-    } else if (over || pool.servers.count > 1 || (running >= checkAt && connection.receivedAt < pingedAt)) {
-      if (!over || running - sentAtRunning >= RESPONSE_MIN_MS) pool.failOver(connection);
+    } else if (over || router.servers.count > 1 || (running >= checkAt && connection.receivedAt < pingedAt)) {
+      if (!over || running - sentAtRunning >= RESPONSE_MIN_MS) router.failOver(connection);
       connection.abandon(request);
       return { failure: failures.timedOut(connection.label), uncertain: true };
     } else if (running >= checkAt || pingedAt === 0) {
@@ -114,17 +114,17 @@ async function attempt(pool, request, { giveUpAt, signals, resend, onFailure, fi
 
 /**
  * Sends a frame, retrying until it gets a response, fails permanently, or times out. Never rejects.
- * @param {Pool} pool
+ * @param {Router} router
  * @param {Frame | ((level: number) => Frame)} frame
  * @param {Limits & {kind?: 'once' | 'persistent', purpose?: 'renewal' | 'hint', resend?: boolean, claim?: Claim,
  *   grantedBy?: Connection}} options `resend`: whether to retry after an attempt that may have been executed
  * @returns {Promise<Result>}
  */
-async function sendIdempotent(pool, frame, {
+async function sendIdempotent(router, frame, {
   deadline = now() + REQUEST_MS, timeout = Infinity, signals = [], onFailure, first,
   kind = 'persistent', purpose, resend = true, claim, grantedBy,
 } = {}) {
-  const mayRetry = retryPolicy(pool);
+  const mayRetry = retryPolicy(router);
   const giveUpAt = (first?.startedAtRunning ?? runningTime()) + timeout;
   let uncertain = false;
   let mayShorten = false;
@@ -133,12 +133,12 @@ async function sendIdempotent(pool, frame, {
       deadline, kind, purpose);
     request.claim = claim;
     request.grantedBy = grantedBy;
-    const outcome = await attempt(pool, request, { giveUpAt, signals, resend, onFailure, first });
+    const outcome = await attempt(router, request, { giveUpAt, signals, resend, onFailure, first });
     const { connection, sentAt } = request;
     const server = connection?.label;
     if (outcome.response) return { response: outcome.response, sentAt, connection, server, uncertain, mayShorten };
     if (outcome.failure === failures.INSTANCE_CONFLICT) {
-      const failure = await checkInstances(pool, () => now() >= deadline);
+      const failure = await checkInstances(router, () => now() >= deadline);
       if (failure) return { failure, server, uncertain, mayShorten };
       continue;
     }
@@ -184,17 +184,17 @@ class FirstAttempt {
  *
  * If `capped` is set, a server below feature level 3 is asked to reuse the current lease length instead of `lease`.
  * Other servers are not affected.
- * @param {Pool} pool
+ * @param {Router} router
  * @param {Terms} terms
  * @param {Limits} given
  * @returns {Promise<Result>}
  */
-async function renew(pool, terms, given = {}) {
+async function renew(router, terms, given = {}) {
   const { key, token, lease, shorten } = terms;
   const limits = { deadline: now() + REQUEST_MS, ...given, purpose: /** @type {const} */ ('renewal') };
-  const first = await sendIdempotent(pool, (level) => renewalFrame(terms, level), limits);
+  const first = await sendIdempotent(router, (level) => renewalFrame(terms, level), limits);
   if (first.response?.op !== 'X' || !shorten) return first;
-  const second = await sendIdempotent(pool, renewFrame(key, token, lease), { ...limits, resend: false });
+  const second = await sendIdempotent(router, renewFrame(key, token, lease), { ...limits, resend: false });
   return { ...second, uncertain: first.uncertain || second.uncertain, mayShorten: first.mayShorten || second.mayShorten };
 }
 

@@ -3,9 +3,9 @@
 
 const { diagnostics, util } = require('./builtins').builtins();
 const { invalid } = require('./arguments');
+const { now } = require('./clock');
 const { printable } = require('./errors');
 const { soon } = require('./real-timers');
-const { now } = require('./time');
 
 /**
  * @import * as api from '../index'
@@ -49,7 +49,7 @@ function callSafely(call, onError) {
   }
 }
 
-class Events {
+class Reporter {
   #hook;
   /** @type {api.Logger | undefined} */ #logger;
   /** @type {Map<string, {since: number, count: number}>} the current period of each topic */ #periods = new Map();
@@ -90,7 +90,7 @@ class Events {
     });
   }
 
-  // Connection events are deferred, so that a hook cannot call the pool while the pool is changing its state.
+  // Connection events are deferred, so that a hook cannot call the router while the router is changing its state.
 
   /** @param {string} server */
   connected(server) {
@@ -141,4 +141,4 @@ class Events {
   }
 }
 
-module.exports = { Events };
+module.exports = { Reporter };
