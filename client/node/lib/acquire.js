@@ -207,14 +207,14 @@ class Acquisition {
 
   /** @param {bigint} owner */
   #submit(owner) {
-    const { key, wait, limit, value, slots, count } = this.#params;
+    const { key, wait, limit, value, pool, count } = this.#params;
     const lease = this.#firstLease;
     const sendsList = this.#sendsList;
     if (this.isEndless) this.#deadline = now() + wait;
     const request = new Request(
       // Send only the part of the wait that is left at send time (the "recompute the wait" rule).
       (time, level) => acquireFrame(key, owner,
-        { wait: Math.min(wait, this.#deadline - time), lease, limit, value, slots, count, sendsList }, level),
+        { wait: Math.min(wait, this.#deadline - time), lease, limit, value, pool, count, sendsList }, level),
       this.#deadline, wait > 0 ? 'wait' : 'once', 'acquire');
     request.claim = this.#request?.claim;
     this.#request = request;

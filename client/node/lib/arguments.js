@@ -6,18 +6,18 @@ const { InvalidError, LoquetError } = require('./errors');
 const {
   COUNT_MAX, DAY_MS, ENDPOINTS_MAX, HOLD_MAX_MS, ITEM_MAX, KEYS_MAX, LEASE_MIN_MS, LIMIT_MAX, TEXT_MAX, VALUE_MAX,
 } = require('./limits');
-const { digestOf, listOf } = require('./pool-digest');
+const { digestOf, listOf } = require('./pool');
 
 /**
  * @typedef {{host: string, port: number, label: string}} Endpoint
  * @typedef {ReturnType<typeof checkParams>} AcquireParams
- * @typedef {{size: number, items: string[], digest: bigint, list: string}} Slots a pool; `items` is empty if it is only a
+ * @typedef {{size: number, items: string[], digest: bigint, list: string}} Pool `items` is empty if it is only a
  *   size, and `list` unless a server can keep it
  */
 
-/** @type {WeakMap<object, Slots>} Validating and hashing a long list takes much longer than an acquire. */
+/** @type {WeakMap<object, Pool>} Validating and hashing a long list takes much longer than an acquire. */
 const knownPools = new WeakMap();
-/** @type {Slots | undefined} for callers that build an equal array for each acquire */
+/** @type {Pool | undefined} for callers that build an equal array for each acquire */
 let lastPool;
 
 /** @param {string} name @param {string} rule @param {unknown} value */
@@ -157,7 +157,7 @@ function checkItems(items) {
   return [...seen];
 }
 
-/** @param {unknown} pool @returns {Slots} */
+/** @param {unknown} pool @returns {Pool} */
 function checkPool(pool) {
   if (typeof pool === 'number') {
     const size = checkCount('the size of a pool', pool, 1, LIMIT_MAX);
@@ -168,13 +168,13 @@ function checkPool(pool) {
     throw invalid('pool', `an array of strings or a number (${hint})`, pool);
   }
   if (!Array.isArray(pool)) throw invalid('pool', 'an array of strings or a number', pool);
-  let slots = knownPools.get(pool) ?? lastPool;
-  if (slots?.size !== pool.length || slots.items.some((item, index) => item !== pool[index])) {
+  let known = knownPools.get(pool) ?? lastPool;
+  if (known?.size !== pool.length || known.items.some((item, index) => item !== pool[index])) {
     const items = checkItems(pool);
-    slots = { size: items.length, items, digest: digestOf(items.length, items), list: listOf(items) };
-    knownPools.set(pool, lastPool = slots);
+    known = { size: items.length, items, digest: digestOf(items.length, items), list: listOf(items) };
+    knownPools.set(pool, lastPool = known);
   }
-  return slots;
+  return known;
 }
 
 /** @param {string} key @param {import('../index').AcquireOptions} options */
@@ -185,18 +185,18 @@ function checkParams(key, options) {
   if (typeof renew !== 'boolean') throw invalid('renew', 'true or false', renew);
   if (shared && limit !== undefined) throw new InvalidError('set either shared or limit, not both');
   if (shared && pool !== undefined) throw new InvalidError('set either shared or pool, not both');
-  const slots = pool === undefined ? undefined : checkPool(pool);
-  if (slots && (limit === LIMIT_MAX || (limit ?? slots.size) !== slots.size)) { // LIMIT_MAX is a read lock.
-    throw new InvalidError(`a pool of ${slots.size} sets the limit to ${slots.size}: remove the limit option`);
+  const checkedPool = pool === undefined ? undefined : checkPool(pool);
+  if (checkedPool && (limit === LIMIT_MAX || (limit ?? checkedPool.size) !== checkedPool.size)) { // LIMIT_MAX is a read lock.
+    throw new InvalidError(`a pool of ${checkedPool.size} sets the limit to ${checkedPool.size}: remove the limit option`);
   }
-  if (!slots && count !== undefined) throw new InvalidError('count needs a pool: set pool to a list of items or a size');
+  if (!checkedPool && count !== undefined) throw new InvalidError('count needs a pool: set pool to a list of items or a size');
   return {
     key: checkKey(key),
     wait: checkTime('wait', wait, 0),
     lease: checkLease(lease),
-    limit: shared ? LIMIT_MAX : checkCount('limit', limit ?? slots?.size ?? 1, 1, LIMIT_MAX),
-    slots,
-    count: slots && count !== undefined ? checkCount('count', count, 1, Math.min(slots.size, COUNT_MAX)) : 1,
+    limit: shared ? LIMIT_MAX : checkCount('limit', limit ?? checkedPool?.size ?? 1, 1, LIMIT_MAX),
+    pool: checkedPool,
+    count: checkedPool && count !== undefined ? checkCount('count', count, 1, Math.min(checkedPool.size, COUNT_MAX)) : 1,
     renew,
     signal: checkSignal(signal),
     value: checkValue(value),

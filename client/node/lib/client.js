@@ -72,7 +72,7 @@ class Client {
   async lockAll(given, options = {}) {
     const keys = args.checkKeys(given);
     const params = args.checkParams(keys[0], options);
-    if (params.slots) throw new InvalidError('a pool cannot be combined with a set of keys');
+    if (params.pool) throw new InvalidError('a pool cannot be combined with a set of keys');
     return this.#router.track(acquireAll(this.#router, keys, params,
       (key, each, onStart) => /** @type {Promise<Lease>} */ (this.#acquire(key, each, true, onStart))));
   }

@@ -67,15 +67,15 @@ class Lease {
   /**
    * @param {import('./router').Router} router
    * @param {{key: string, lease: number, limit: number, renew: boolean, maxHold: number,
-   *   slots?: import('./arguments').Slots}} params
+   *   pool?: import('./arguments').Pool}} params
    * @param {{token: bigint, slots?: number[], sentAt: number, mayShorten: boolean,
    *   connection?: import('./connection').Connection}} grant
    */
-  constructor(router, { key, lease, limit, renew: renews, maxHold, slots }, grant) {
+  constructor(router, { key, lease, limit, renew: renews, maxHold, pool }, grant) {
     this.key = key;
     this.token = grant.token;
     this.slots = grant.slots ? Object.freeze(grant.slots) : NONE;
-    this.items = slots?.items.length ? Object.freeze(this.slots.map((slot) => slots.items[slot])) : NONE;
+    this.items = pool?.items.length ? Object.freeze(this.slots.map((slot) => pool.items[slot])) : NONE;
     this.#router = router;
     this.#renews = renews;
     this.isExclusive = limit === 1;

@@ -237,19 +237,19 @@ const fitsByte = (ms) => ms > 0 && ms <= BASIC_MAX_MS && ms % 1000 === 0;
 /**
  * @param {string} text
  * @param {bigint} id
- * @param {{wait: number, lease: number, limit: number, value?: Uint8Array, slots?: import('./arguments').Slots,
+ * @param {{wait: number, lease: number, limit: number, value?: Uint8Array, pool?: import('./arguments').Pool,
  *   count: number, sendsList: boolean}} params times in ms
  * @param {number} level the server's feature level; the connection fills in the claim of a Q or J
  */
-function acquireFrame(text, id, { wait, lease, limit, value, slots, count, sendsList }, level) {
-  const pool = slots?.digest ?? 0n;
-  if (slots && (level >= 5 || count > 1)) {
-    const list = sendsList ? slots.list : '';
-    const hasList = slots.list ? 1 : 0;
-    return { op: 'J', text, id, wait: Math.ceil(wait), lease, limit, value, pool, count, hasList, list };
+function acquireFrame(text, id, { wait, lease, limit, value, pool, count, sendsList }, level) {
+  const digest = pool?.digest ?? 0n;
+  if (pool && (level >= 5 || count > 1)) {
+    const list = sendsList ? pool.list : '';
+    const hasList = pool.list ? 1 : 0;
+    return { op: 'J', text, id, wait: Math.ceil(wait), lease, limit, value, pool: digest, count, hasList, list };
   }
-  if (level >= 4 || pool) {
-    return { op: 'Q', text, id, wait: Math.ceil(wait), lease, limit, value, claim: undefined, attempt: 0, pool };
+  if (level >= 4 || digest) {
+    return { op: 'Q', text, id, wait: Math.ceil(wait), lease, limit, value, claim: undefined, attempt: 0, pool: digest };
   }
   if (value) return { op: 'V', text, id, wait: Math.ceil(wait), lease, limit, value };
   return limit === 1 && fitsByte(lease) && wait <= BASIC_MAX_MS

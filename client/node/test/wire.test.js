@@ -3,7 +3,7 @@
 
 const assert = require('node:assert/strict');
 const test = require('node:test');
-const { digestOf } = require('../lib/pool-digest');
+const { digestOf } = require('../lib/pool');
 const { decode, encode } = require('../lib/wire');
 const { ROOT } = require('./helpers');
 

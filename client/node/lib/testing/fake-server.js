@@ -61,9 +61,9 @@ class FakeServer {
   hold(key, options = {}) {
     args.checkOptions(options, ['name', 'lease', 'limit', 'shared', 'value', 'pool', 'count']);
     const { name = 'another client', ...rest } = options;
-    const { limit, lease, value, slots, count } = args.checkParams(key, rest);
-    const isTooLarge = slots?.items.length && !slots.list;
-    const pool = slots && { digest: slots.digest, items: isTooLarge ? undefined : slots.items };
+    const { limit, lease, value, pool: checked, count } = args.checkParams(key, rest);
+    const isTooLarge = checked?.items.length && !checked.list;
+    const pool = checked && { digest: checked.digest, items: isTooLarge ? undefined : checked.items };
     if (!this.#table.accepts({ key, pool })) {
       throw new PoolMismatchError(`cannot hold '${key}': other clients use a different pool`, { key });
     }
@@ -71,7 +71,7 @@ class FakeServer {
       key, name: args.checkName(name), limit, value, pool, count, lease: rest.lease ? lease : Infinity,
     });
     if (!grant) throw new HeldError(`cannot hold '${key}': it is already held`, { key });
-    const items = slots?.items.length ? grant.slots.map((slot) => slots.items[slot]) : [];
+    const items = checked?.items.length ? grant.slots.map((slot) => checked.items[slot]) : [];
     const release = () => this.#table.remove(grant);
     return { token: grant.token, ...placeInPool({ slots: [...grant.slots], items }), release };
   }

@@ -5,7 +5,7 @@
 const { buffer: { Buffer }, events: { EventEmitter } } = require('../builtins').builtins();
 const { now } = require('../clock');
 const failures = require('../failures');
-const { digestOf } = require('../pool-digest');
+const { digestOf } = require('../pool');
 const { soon } = require('../real-timers');
 const wire = require('../wire');
 
