@@ -13,7 +13,9 @@ const failures = require('./failures');
 const { anyAborted, sendIdempotent, errorOf, renew, retryPolicy } = require('./idempotent-request');
 const { checkInstances } = require('./instance-conflict');
 const { Lease } = require('./lease');
-const { BACKOFF_MAX_MS, LEASE_AT_ONCE_MS, LEASE_FIRST_MS, MARGIN_MS, REQUEST_MS, RESPONSE_MIN_MS } = require('./limits');
+const {
+  BACKOFF_MAX_MS, DEADLINE_MARGIN_MS, FIRST_LEASE_MS, LEASE_DIRECT_MAX_MS, REQUEST_TIMEOUT_MS, RESPONSE_TIMEOUT_MIN_MS,
+} = require('./limits');
 const { endOfLease } = require('./loss');
 const { Request } = require('./request');
 const { acquireFrame, renewFrame } = require('./wire');
@@ -49,9 +51,9 @@ class Acquisition {
     this.#params = params;
     // One deadline covers the whole call (the "one deadline" rule). A non-waiting acquire makes a single attempt, with
     // the default timeout (the "one attempt without a wait" rule).
-    this.#deadline = this.#startedAt + (params.wait || REQUEST_MS);
+    this.#deadline = this.#startedAt + (params.wait || REQUEST_TIMEOUT_MS);
     this.#signals = params.signal ? [params.signal, router.closing] : [router.closing];
-    this.#isLong = params.lease > LEASE_AT_ONCE_MS;
+    this.#isLong = params.lease > LEASE_DIRECT_MAX_MS;
   }
 
   /** Resolves to the lock, or to null if others hold the key. */
@@ -142,7 +144,7 @@ class Acquisition {
    * a short lease" rule).
    */
   get #firstLease() {
-    return this.#isLong ? LEASE_FIRST_MS : this.#params.lease;
+    return this.#isLong ? FIRST_LEASE_MS : this.#params.lease;
   }
 
   /** @param {import('./claim').Claim} claim */
@@ -284,7 +286,7 @@ class Acquisition {
     const failure = failures.timedOut(connection.label);
     if (request.kind === 'wait') {
       connection.write({ op: 'C', text: this.#params.key, id: owner });
-      await request.until(now() + MARGIN_MS, this.#signals);
+      await request.until(now() + DEADLINE_MARGIN_MS, this.#signals);
     }
     if (request.outcome) return request.outcome;
     if (anyAborted(this.#signals)) this.#router.track(this.#cleanUp(request, connection));
@@ -298,11 +300,11 @@ class Acquisition {
    * @param {Connection} connection
    */
   async #cleanUp(request, connection) {
-    const giveUpAt = request.kind === 'wait' ? now() + MARGIN_MS : this.#deadline;
+    const giveUpAt = request.kind === 'wait' ? now() + DEADLINE_MARGIN_MS : this.#deadline;
     const { claim } = request;
     // An abandon works through any server, and closing the client leaves little time for it.
     if (claim && request.isAttempt && !claim.unknown) {
-      await request.until(now() + RESPONSE_MIN_MS);
+      await request.until(now() + RESPONSE_TIMEOUT_MIN_MS);
       if (!request.outcome) this.#router.leave(connection.server);
       if (!request.outcome || request.outcome.uncertain) {
         claim.unknown = failures.timedOut(connection.label);
@@ -329,7 +331,7 @@ class Acquisition {
    */
   async #renew(token, sentAt) {
     const { key, lease } = this.#params;
-    const deadline = Math.min(this.#deadline, now() + (this.#isLong ? REQUEST_MS : MARGIN_MS));
+    const deadline = Math.min(this.#deadline, now() + (this.#isLong ? REQUEST_TIMEOUT_MS : DEADLINE_MARGIN_MS));
     const result = await renew(this.#router, { key, token, lease }, { deadline, signals: this.#signals });
     this.#throwIfAborted();
     this.#mayShorten = result.mayShorten;

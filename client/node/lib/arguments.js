@@ -11,8 +11,8 @@ const { digestOf, listOf } = require('./pool');
 /**
  * @typedef {{host: string, port: number, label: string}} Endpoint
  * @typedef {ReturnType<typeof checkParams>} AcquireParams
- * @typedef {{size: number, items: string[], digest: bigint, list: string}} Pool `items` is empty if it is only a
- *   size, and `list` unless a server can keep it
+ * @typedef {{size: number, items: string[], digest: bigint, list: string}} Pool `items` is empty if it is only a size,
+ *   and `list` unless a server can keep it
  */
 
 /** @type {WeakMap<object, Pool>} Validating and hashing a long list takes much longer than an acquire. */
@@ -180,23 +180,24 @@ function checkPool(pool) {
 /** @param {string} key @param {import('../index').AcquireOptions} options */
 function checkParams(key, options) {
   checkOptions(options, ['wait', 'lease', 'limit', 'shared', 'renew', 'signal', 'value', 'maxHold', 'pool', 'count']);
-  const { wait = 0, lease = 30_000, limit, shared = false, renew = true, signal, value, maxHold, pool, count } = options;
+  const { wait = 0, lease = 30_000, limit, shared = false, renew = true, signal, value, maxHold, count } = options;
+  const givenPool = options.pool;
   if (typeof shared !== 'boolean') throw invalid('shared', 'true or false', shared);
   if (typeof renew !== 'boolean') throw invalid('renew', 'true or false', renew);
   if (shared && limit !== undefined) throw new InvalidError('set either shared or limit, not both');
-  if (shared && pool !== undefined) throw new InvalidError('set either shared or pool, not both');
-  const checkedPool = pool === undefined ? undefined : checkPool(pool);
-  if (checkedPool && (limit === LIMIT_MAX || (limit ?? checkedPool.size) !== checkedPool.size)) { // LIMIT_MAX is a read lock.
-    throw new InvalidError(`a pool of ${checkedPool.size} sets the limit to ${checkedPool.size}: remove the limit option`);
+  if (shared && givenPool !== undefined) throw new InvalidError('set either shared or pool, not both');
+  const pool = givenPool === undefined ? undefined : checkPool(givenPool);
+  if (pool && (limit === LIMIT_MAX || (limit ?? pool.size) !== pool.size)) { // LIMIT_MAX is a read lock.
+    throw new InvalidError(`a pool of ${pool.size} sets the limit to ${pool.size}: remove the limit option`);
   }
-  if (!checkedPool && count !== undefined) throw new InvalidError('count needs a pool: set pool to a list of items or a size');
+  if (!pool && count !== undefined) throw new InvalidError('count needs a pool: set pool to a list of items or a size');
   return {
     key: checkKey(key),
     wait: checkTime('wait', wait, 0),
     lease: checkLease(lease),
-    limit: shared ? LIMIT_MAX : checkCount('limit', limit ?? checkedPool?.size ?? 1, 1, LIMIT_MAX),
-    pool: checkedPool,
-    count: checkedPool && count !== undefined ? checkCount('count', count, 1, Math.min(checkedPool.size, COUNT_MAX)) : 1,
+    limit: shared ? LIMIT_MAX : checkCount('limit', limit ?? pool?.size ?? 1, 1, LIMIT_MAX),
+    pool,
+    count: pool && count !== undefined ? checkCount('count', count, 1, Math.min(pool.size, COUNT_MAX)) : 1,
     renew,
     signal: checkSignal(signal),
     value: checkValue(value),

@@ -11,7 +11,9 @@ const { Backoff, now, pause, sleep } = require('./clock');
 const { withoutContext } = require('./context');
 const { ClosedError, TlsError, UnavailableError } = require('./errors');
 const { anyAborted, errorOf, sendIdempotent } = require('./idempotent-request');
-const { ABANDONS_MAX, BACKOFF_MIN_MS, CLOSE_MS, RELEASES_MAX, RELEASE_GRACE_MS, REQUEST_MS } = require('./limits');
+const {
+  ABANDONS_MAX, BACKOFF_MIN_MS, CLOSE_TIMEOUT_MS, RELEASES_MAX, RELEASE_GRACE_MS, REQUEST_TIMEOUT_MS,
+} = require('./limits');
 
 /**
  * @import {Claim} from './claim'
@@ -59,7 +61,7 @@ class BackgroundReleases {
    * @param {Grant} grant
    * @returns {Promise<Result>}
    */
-  async release(grant, deadline = now() + REQUEST_MS) {
+  async release(grant, deadline = now() + REQUEST_TIMEOUT_MS) {
     const router = this.#router;
     const frame = { op: 'R', text: grant.key, id: grant.token };
     const result = await router.track(sendIdempotent(router, frame, { deadline }));
@@ -91,7 +93,7 @@ class BackgroundReleases {
     const options = { claim, signals: [stop.signal] };
     const onEnd = () => this.#abandons.delete(id);
     if (this.#abandons.set(id, stop).size > ABANDONS_MAX) this.#dropOldestAbandon();
-    const result = await sendIdempotent(this.#router, frame, { ...options, deadline: now() + CLOSE_MS });
+    const result = await sendIdempotent(this.#router, frame, { ...options, deadline: now() + CLOSE_TIMEOUT_MS });
     if (!isUnanswered(result) || stop.signal.aborted) onEnd();
     else this.#continue(id, { frame, deadline: deadlineFor(lease), options, onEnd });
   }

@@ -12,7 +12,7 @@ const { CLOSED } = require('./failures');
 const { heldError, queryHolder, stateOf } = require('./holder');
 const { sendIdempotent, errorOf, renew, unansweredRenewalError } = require('./idempotent-request');
 const { Lease, asyncDispose } = require('./lease');
-const { INDEX_MAX, LEASE_SHARE, LIMIT_MAX } = require('./limits');
+const { INDEX_MAX, LIMIT_MAX, TRUSTED_FRACTION } = require('./limits');
 const { Lock, guard, watchForLeak } = require('./lock');
 const { acquireAll } = require('./lock-set');
 const { trackNesting, warnIfNested } = require('./nesting');
@@ -194,7 +194,7 @@ class Client {
     const result = await sendIdempotent(this.#router, { op: 'H', text: key, id: newOwner(), token });
     if (result.failure) throw errorOf(key, 'checked', { failure: result.failure });
     const { isHeld, left, slot } = /** @type {import('./wire').Response & {op: 'H'}} */ (result.response);
-    const remaining = Math.max(0, Math.floor(result.sentAt + left * LEASE_SHARE - now()));
+    const remaining = Math.max(0, Math.floor(result.sentAt + left * TRUSTED_FRACTION - now()));
     return isHeld ? { remaining, ...(slot !== NO_SLOT && { slot }) } : null;
   }
 

@@ -5,7 +5,7 @@
 'use strict';
 
 const { os, perfHooks: { performance } } = require('./builtins').builtins();
-const { BACKOFF_MAX_MS, BACKOFF_MIN_MS, DAY_MS } = require('./limits');
+const { BACKOFF_MAX_MS, BACKOFF_MIN_MS, DAY_MS, STALL_MIN_MS } = require('./limits');
 const { after, immediately } = require('./real-timers');
 
 /** Bound now, so that a later mock of performance.now has no effect. */
@@ -13,8 +13,6 @@ const monotonic = performance.now.bind(performance);
 
 /** While any alarm is set, a heartbeat runs at this interval. A late heartbeat reveals a stall. */
 const BEAT_MS = 100;
-/** A heartbeat may be this late without counting as a stall, so that a busy machine does not stretch every timeout. */
-const LATE_MS = 100;
 /** The system uptime may have a resolution of one second. */
 const UPTIME_STEP_MS = 1000;
 /** Smaller differences between two clocks are treated as noise. */
@@ -64,7 +62,7 @@ let lastStep = 0;
 const beatListeners = new Set();
 
 /** @param {number} time */
-const lateness = (time) => (cancelBeat ? Math.max(0, time - beatAt - BEAT_MS - LATE_MS) : 0);
+const lateness = (time) => (cancelBeat ? Math.max(0, time - beatAt - BEAT_MS - STALL_MIN_MS) : 0);
 
 /** Returns the total length of all stalls so far, including one that is in progress. */
 const stalledTime = (time = now()) => stalled + lateness(time);

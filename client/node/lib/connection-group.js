@@ -3,7 +3,7 @@
 'use strict';
 
 const { now } = require('./clock');
-const { DIALS_MAX, WAITS_MAX, WAIT_CONNECTIONS_MAX } = require('./limits');
+const { DIALS_MAX, WAITS_PER_CONNECTION, WAIT_CONNECTIONS_MAX } = require('./limits');
 
 /**
  * @import {Connection} from './connection'
@@ -17,7 +17,7 @@ const RESCAN_MS = 50;
 const leastLoaded = (connections) => connections.reduce((a, b) => (b.awaited.size < a.awaited.size ? b : a));
 
 /** @param {Connection} connection */
-const roomOf = ({ awaited }) => Math.max(0, WAITS_MAX - awaited.size);
+const roomOf = ({ awaited }) => Math.max(0, WAITS_PER_CONNECTION - awaited.size);
 
 class ConnectionGroup {
   /** @type {Set<Request>} */ queue = new Set();
@@ -106,7 +106,7 @@ class ConnectionGroup {
     const usable = this.usable();
     if (!this.waits) return opening + usable.length > 0 ? 0 : 1;
     const room = usable.reduce((sum, other) => sum + (other.isVerifying ? roomOf(other) : 0), 0);
-    const wanted = Math.min(Math.ceil((this.queue.size - room) / WAITS_MAX), confirmed ? DIALS_MAX : 1);
+    const wanted = Math.min(Math.ceil((this.queue.size - room) / WAITS_PER_CONNECTION), confirmed ? DIALS_MAX : 1);
     // Retired connections count toward the limit, but must not leave the group without any connection.
     const allowed = Math.max(WAIT_CONNECTIONS_MAX - all.length, opening + usable.length > 0 ? 0 : 1);
     return Math.min(Math.max(wanted, Number(needsOne)) - opening, allowed);
@@ -116,7 +116,7 @@ class ConnectionGroup {
   #sendWaits(connections, time) {
     const earliest = time + this.timeLeft(time);
     for (const connection of connections) {
-      if (connection.mayAcquire(earliest, time)) this.#fill(connection, WAITS_MAX, time);
+      if (connection.mayAcquire(earliest, time)) this.#fill(connection, WAITS_PER_CONNECTION, time);
     }
     let unplaced = this.queue.size;
     for (const connection of connections) {

@@ -81,7 +81,7 @@ class Connection {
   /** @type {wire.Frame | undefined} the unanswered request that asks why the server is not ready */ #reasonQuery;
   #quietSince = 0;
   /** @type {number | undefined} when a ping or the probe was sent, unless something has been received since */ #pingedAt;
-  #openingTimeout = limits.DIAL_MS;
+  #openingTimeout = limits.DIAL_TIMEOUT_MS;
   #router;
   #socket;
   #identity;
@@ -102,7 +102,7 @@ class Connection {
     this.attemptStart = this.#quietSince = runningTime();
     this.#socket = withoutContext(() => withRealTicks(() => this.#connect()));
     this.#identity = credentials?.identity ?? 'this client';
-    this.#alarm.set(now() + limits.DIAL_MS);
+    this.#alarm.set(now() + limits.DIAL_TIMEOUT_MS);
   }
 
   #connect() {
@@ -115,7 +115,7 @@ class Connection {
     socket.on('connect', () => {
       socket.setNoDelay(true).setKeepAlive(true, limits.PING_TIMEOUT_MS);
       this.#quietSince = runningTime();
-      this.#openingTimeout = credentials ? limits.STAGGER_TLS_MS + limits.HANDSHAKE_MS : limits.PING_TIMEOUT_MS;
+      this.#openingTimeout = credentials ? limits.TLS_STAGGER_MAX_MS + limits.HANDSHAKE_TIMEOUT_MS : limits.PING_TIMEOUT_MS;
     });
     socket.on(credentials ? 'secureConnect' : 'connect', () => {
       this.#pingedAt = runningTime();
@@ -159,12 +159,12 @@ class Connection {
 
   /** The running time at which a waiting claim is in doubt even without an early ping, and the router leaves the server. */
   get doubtfulAt() {
-    return Math.min(this.#pongDueAt(limits.DOUBT_MS), this.#notReadySince + limits.DOUBT_MS);
+    return Math.min(this.#pongDueAt(limits.DOUBT_AFTER_MS), this.#notReadySince + limits.DOUBT_AFTER_MS);
   }
 
   /** The running time at which the early ping, or an earlier one that is unanswered, puts the server in doubt. */
   get earlyDoubtAt() {
-    const timeout = Math.max(limits.EARLY_DOUBT_MS, limits.DOUBT_TRIPS * this.#latestTrip);
+    const timeout = Math.max(limits.EARLY_DOUBT_AFTER_MS, limits.DOUBT_ROUND_TRIPS * this.#latestTrip);
     return Math.max(this.earlyPingAt, this.#pongDueAt(timeout));
   }
 
@@ -192,7 +192,7 @@ class Connection {
    * @param {number} time the current time
    */
   mayAcquire(deadline, time) {
-    return !this.isVerifying && (time - this.receivedAt < limits.UNVERIFIED_MS || deadline - time < 3 * this.roundTrip);
+    return !this.isVerifying && (time - this.receivedAt < limits.PROBE_AFTER_MS || deadline - time < 3 * this.roundTrip);
   }
 
   /** Pings an idle or doubted connection. The router is notified of the pong. */
@@ -251,14 +251,14 @@ class Connection {
     request.claim ??= new Claim(this.#claims.draw(), this);
     request.claim.attempt++;
     request.claim.connection = this;
-    if (request.kind === 'wait') this.#router.monitor.checkBy(time + limits.WAIT_PING_MS);
+    if (request.kind === 'wait') this.#router.monitor.checkBy(time + limits.WAIT_PING_AFTER_MS);
   }
 
   /** @param {Request} request With only one server, an early doubt could only do harm. */
   #startEarlyCheck({ sentAt, sentAtRunning }) {
     if (this.#router.servers.count === 1) return;
-    this.earlyPingAt = Math.min(this.earlyPingAt, sentAtRunning + limits.EARLY_PING_MS);
-    this.#router.monitor.checkBy(sentAt + limits.EARLY_PING_MS);
+    this.earlyPingAt = Math.min(this.earlyPingAt, sentAtRunning + limits.EARLY_PING_AFTER_MS);
+    this.#router.monitor.checkBy(sentAt + limits.EARLY_PING_AFTER_MS);
   }
 
   flush() {
@@ -358,7 +358,7 @@ class Connection {
     const quiet = runningTime(time) - this.#quietSince;
     if (!this.#isBusy && !this.isVerifying) {
       if (this.usable && !this.group.waits) return;
-      if (quiet >= limits.IDLE_MS) this.retire();
+      if (quiet >= limits.IDLE_TIMEOUT_MS) this.retire();
       else this.#alarm.set(time + limits.PING_AFTER_MS);
     } else if (quiet < limits.PING_AFTER_MS) {
       this.#alarm.set(time + limits.PING_AFTER_MS - quiet);
@@ -464,7 +464,7 @@ class Connection {
     this.#endAttempt();
     this.state = 'open';
     this.established = true;
-    this.#pongAllowance = limits.DOUBT_TRIPS * this.roundTrip;
+    this.#pongAllowance = limits.DOUBT_ROUND_TRIPS * this.roundTrip;
     this.#alarm.set(now() + limits.PING_AFTER_MS);
     if (this.hasInfo && this.#router.name) this.write({ op: 'I', text: this.#router.name });
   }

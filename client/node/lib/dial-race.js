@@ -4,7 +4,7 @@
 
 const { now, runningTime } = require('./clock');
 const { Connection } = require('./connection');
-const { REDIAL_MS, STAGGER_MIN_MS, STAGGER_MS, STAGGER_TLS_MS } = require('./limits');
+const { REDIAL_MS, STAGGER_MAX_MS, STAGGER_MIN_MS, TLS_STAGGER_MAX_MS } = require('./limits');
 
 /**
  * @import {ConnectionGroup} from './connection-group'
@@ -23,10 +23,10 @@ const startOf = ({ attemptStart }) => attemptStart ?? 0;
 function staggerLeft({ servers, receivedAt }, attempt, time) {
   const elapsed = runningTime(time) - startOf(attempt);
   const share = Math.max(STAGGER_MIN_MS, attempt.group.timeLeft(time) / (2 * servers.count));
-  if (!attempt.isInTlsHandshake) return Math.min(share, STAGGER_MS) - elapsed;
+  if (!attempt.isInTlsHandshake) return Math.min(share, STAGGER_MAX_MS) - elapsed;
   // A server that still responds on other connections is only busy with handshakes. More of them would not help.
   const silence = servers.confirmed ? Math.min(elapsed, time - receivedAt) : elapsed;
-  return Math.min(share - elapsed, STAGGER_TLS_MS - silence);
+  return Math.min(share - elapsed, TLS_STAGGER_MAX_MS - silence);
 }
 
 /**
@@ -74,7 +74,7 @@ function race(router, group) {
     router.dispatchSoon(); // Waits that were kept for this connection may now share another.
   }
   const server = moved ?? nextServer(router, attempts, time);
-  if (!server) return time + STAGGER_MS;
+  if (!server) return time + STAGGER_MAX_MS;
   server.movedAt = undefined;
   const racer = new Connection(router, server, group);
   racer.isRacer = true;

@@ -37,7 +37,7 @@ class Dialer {
 
   /** @param {import('./failures').Failure} failure why a dial has failed @param {Request[]} queued */
   onFailure(failure, queued) {
-    if (failure.silent) this.#hintsPausedUntil = now() + limits.STAGGER_MS;
+    if (failure.silent) this.#hintsPausedUntil = now() + limits.STAGGER_MAX_MS;
     this.#dialedForWatches = queued.length > 0 && queued.every(isBackground);
   }
 
@@ -47,7 +47,7 @@ class Dialer {
    * @param {boolean} needsOne whether a connection is needed even if nothing is queued
    */
   dial(group, needsOne) {
-    if (!group.waits && this.#mustAllowExit(group)) return now() + limits.STAGGER_MS;
+    if (!group.waits && this.#mustAllowExit(group)) return now() + limits.STAGGER_MAX_MS;
     return Math.min(this.#dialCurrent(group, needsOne), race(this.#router, group));
   }
 
@@ -72,7 +72,7 @@ class Dialer {
     const { servers } = this.#router;
     const server = servers.current;
     const time = now();
-    const isUrgent = group.timeLeft(time) < 4 * limits.JITTER_MS;
+    const isUrgent = group.timeLeft(time) < 4 * limits.RECONNECT_JITTER_MS;
     const notBefore = Math.max(servers.pausedUntil, isUrgent ? 0 : group.notBefore);
     if (time < notBefore) return notBefore;
     if (!server.address) servers.lookUp(server.endpoint);

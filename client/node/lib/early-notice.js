@@ -6,7 +6,7 @@
 'use strict';
 
 const { BusyError } = require('./errors');
-const { NOTICES_LOWERED_MS, NOTICES_MAX, NOTICE_REFILL_MS } = require('./limits');
+const { EARLY_NOTICES_LOWERED_MS, EARLY_NOTICES_MAX, EARLY_NOTICE_REFILL_MS } = require('./limits');
 const { after } = require('./real-timers');
 const { keepWatching } = require('./watch');
 const { WATCH_CHANGES, WATCH_FORCED } = require('./wire');
@@ -17,7 +17,7 @@ class EarlyNotices {
   #router;
   /** @type {Map<Lease, AbortController>} */ #active = new Map();
   /** @type {Set<Lease>} */ #waiting = new Set();
-  #limit = NOTICES_MAX;
+  #limit = EARLY_NOTICES_MAX;
   #isFillPending = false;
   /** @type {(() => void) | undefined} */ #cancelRestore;
 
@@ -56,9 +56,9 @@ class EarlyNotices {
     this.#limit = limit;
     this.#cancelRestore?.();
     this.#cancelRestore = after(() => {
-      this.#limit = NOTICES_MAX;
+      this.#limit = EARLY_NOTICES_MAX;
       this.#fill();
-    }, NOTICES_LOWERED_MS, false);
+    }, EARLY_NOTICES_LOWERED_MS, false);
   }
 
   /** An application that releases many locks in a row should not start a watch for each of them. */
@@ -68,7 +68,7 @@ class EarlyNotices {
     after(() => {
       this.#isFillPending = false;
       this.#fill();
-    }, NOTICE_REFILL_MS, false);
+    }, EARLY_NOTICE_REFILL_MS, false);
   }
 
   #fill() {

@@ -3,7 +3,7 @@
 
 const { Alarm, now, runningTime } = require('./clock');
 const { timedOut } = require('./failures');
-const { FIRST_CONTACT_MS } = require('./limits');
+const { FIRST_CONTACT_TIMEOUT_MS } = require('./limits');
 
 class FirstContact {
   #router;
@@ -19,7 +19,7 @@ class FirstContact {
   expect() {
     if (this.#isSettled || !this.#router.events.logs) return;
     this.#isSettled = true;
-    this.#endsAt = runningTime() + FIRST_CONTACT_MS;
+    this.#endsAt = runningTime() + FIRST_CONTACT_TIMEOUT_MS;
     this.#check();
   }
 

@@ -3,7 +3,7 @@
 
 const { Alarm, beatListeners, checkForStall, lastStall, now, onAbort } = require('./clock');
 const { Heap } = require('./heap');
-const { WAKE_MS } = require('./limits');
+const { TIMER_DELAY_MAX_MS } = require('./limits');
 const { immediately } = require('./real-timers');
 
 /**
@@ -79,7 +79,7 @@ class HeldLocks {
 
   #setAlarm() {
     const { first } = this.#timers;
-    this.#alarmAt = first ? Math.min(first.at, now() + WAKE_MS) : Infinity;
+    this.#alarmAt = first ? Math.min(first.at, now() + TIMER_DELAY_MAX_MS) : Infinity;
     this.#alarm.keepsProcess = this.#attended.size > 0;
     if (first) this.#alarm.set(this.#alarmAt);
     else this.#alarm.clear();

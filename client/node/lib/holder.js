@@ -4,7 +4,7 @@
 const { now } = require('./clock');
 const { HeldError } = require('./errors');
 const { printable } = require('./failures');
-const { HOLDER_QUERY_MS } = require('./limits');
+const { HOLDER_QUERY_TIMEOUT_MS } = require('./limits');
 const { Request } = require('./request');
 const { whoFrame } = require('./wire');
 
@@ -70,7 +70,7 @@ function heldError(router, key, state = stateOf(undefined)) {
  * @param {import('./connection').Connection | undefined} connection
  */
 async function queryHolder(key, connection) {
-  const request = new Request((_, level) => whoFrame(key, 0n, level), now() + HOLDER_QUERY_MS, 'once');
+  const request = new Request((_, level) => whoFrame(key, 0n, level), now() + HOLDER_QUERY_TIMEOUT_MS, 'once');
   if (connection?.usable) {
     connection.put(request, now());
     connection.flush();

@@ -5,7 +5,7 @@ const { now, runningTime } = require('./clock');
 const { UnknownError } = require('./errors');
 const failures = require('./failures');
 const { checkInstances } = require('./instance-conflict');
-const { REQUEST_MS, RESPONSE_MIN_MS } = require('./limits');
+const { REQUEST_TIMEOUT_MS, RESPONSE_TIMEOUT_MIN_MS } = require('./limits');
 const { Request } = require('./request');
 const { renewFrame } = require('./wire');
 
@@ -46,7 +46,7 @@ function retryPolicy(router) {
 }
 
 /**
- * `deadline` is a real time, by default REQUEST_MS from now. `timeout` is a further limit, in running time.
+ * `deadline` is a real time, by default REQUEST_TIMEOUT_MS from now. `timeout` is a further limit, in running time.
  * `onFailure` is called for each attempt that fails or cannot be sent in time. `first` is already submitted.
  * @typedef {{deadline?: number, timeout?: number, signals?: AbortSignal[], onFailure?: (failure: Failure) => void,
  *   first?: FirstAttempt}} Limits
@@ -62,7 +62,7 @@ function retryPolicy(router) {
 function isOverdue({ sentAt, sentAtRunning, deadline }, timeout, readAt) {
   const silence = runningTime() - sentAtRunning;
   return silence >= timeout
-    || (silence >= RESPONSE_MIN_MS / 2 && readAt - sentAt >= Math.max(timeout, (deadline - sentAt) / 3));
+    || (silence >= RESPONSE_TIMEOUT_MIN_MS / 2 && readAt - sentAt >= Math.max(timeout, (deadline - sentAt) / 3));
 }
 
 /**
@@ -79,7 +79,7 @@ async function attempt(router, request, { giveUpAt, signals, resend, onFailure, 
   let time = now();
   const began = first?.startedAtRunning ?? runningTime(time);
   const left = Math.min(deadline - (first?.startedAt ?? time), giveUpAt - began);
-  const timeout = !resend ? Infinity : Math.max(RESPONSE_MIN_MS, Math.min(left, REQUEST_MS) / 3);
+  const timeout = !resend ? Infinity : Math.max(RESPONSE_TIMEOUT_MIN_MS, Math.min(left, REQUEST_TIMEOUT_MS) / 3);
   let checkAt = began + timeout;
   let pingedAt = 0;
   if (!first) {
@@ -101,7 +101,7 @@ async function attempt(router, request, { giveUpAt, signals, resend, onFailure, 
     } else if (!over && !isOverdue(request, timeout, readAt)) {
       checkAt = sentAtRunning + timeout;
     } else if (over || router.servers.count > 1 || (running >= checkAt && connection.receivedAt < pingedAt)) {
-      if (!over || running - sentAtRunning >= RESPONSE_MIN_MS) router.failOver(connection);
+      if (!over || running - sentAtRunning >= RESPONSE_TIMEOUT_MIN_MS) router.failOver(connection);
       connection.abandon(request);
       return { failure: failures.timedOut(connection.label), uncertain: true };
     } else if (running >= checkAt || pingedAt === 0) {
@@ -121,7 +121,7 @@ async function attempt(router, request, { giveUpAt, signals, resend, onFailure, 
  * @returns {Promise<Result>}
  */
 async function sendIdempotent(router, frame, {
-  deadline = now() + REQUEST_MS, timeout = Infinity, signals = [], onFailure, first,
+  deadline = now() + REQUEST_TIMEOUT_MS, timeout = Infinity, signals = [], onFailure, first,
   kind = 'persistent', purpose, resend = true, claim, grantedBy,
 } = {}) {
   const mayRetry = retryPolicy(router);
@@ -171,7 +171,7 @@ class FirstAttempt {
   /** @param {Terms} terms @param {number} deadline */
   constructor(terms, deadline) {
     this.request = new Request((_, level) => renewalFrame(terms, level), deadline, 'persistent', 'renewal');
-    this.request.wantedBy = Math.min(deadline, this.startedAt + REQUEST_MS);
+    this.request.wantedBy = Math.min(deadline, this.startedAt + REQUEST_TIMEOUT_MS);
   }
 }
 
@@ -191,7 +191,7 @@ class FirstAttempt {
  */
 async function renew(router, terms, given = {}) {
   const { key, token, lease, shorten } = terms;
-  const limits = { deadline: now() + REQUEST_MS, ...given, purpose: /** @type {const} */ ('renewal') };
+  const limits = { deadline: now() + REQUEST_TIMEOUT_MS, ...given, purpose: /** @type {const} */ ('renewal') };
   const first = await sendIdempotent(router, (level) => renewalFrame(terms, level), limits);
   if (first.response?.op !== 'X' || !shorten) return first;
   const second = await sendIdempotent(router, renewFrame(key, token, lease), { ...limits, resend: false });

@@ -5,7 +5,7 @@
 
 const { now, sleep } = require('./clock');
 const failures = require('./failures');
-const { INSTANCE_CHECK_MS } = require('./limits');
+const { INSTANCE_CHECK_TIMEOUT_MS } = require('./limits');
 
 /** @import {Connection} from './connection' */
 
@@ -48,7 +48,7 @@ async function checkInstances(router, isOver) {
     const confirmed = conflict(connections.filter(({ receivedAt }) => receivedAt > began));
     if (!suspected || confirmed || isOver()) return confirmed ?? suspected;
     for (const connection of connections) {
-      if (connection.instance !== 0n && connection.receivedAt <= began) connection.challenge(INSTANCE_CHECK_MS);
+      if (connection.instance !== 0n && connection.receivedAt <= began) connection.challenge(INSTANCE_CHECK_TIMEOUT_MS);
     }
     await sleep(POLL_MS);
   }

@@ -3,7 +3,7 @@
 
 const { now, stalledTime } = require('./clock');
 const { InvalidError } = require('./errors');
-const { MANY_LOCKS, RENEW_BATCHES, RENEW_MAX_MS, RENEW_RETRY_MAX_MS } = require('./limits');
+const { MANY_LOCKS, RENEW_BATCHES, RENEW_INTERVAL_MAX_MS, RENEW_RETRY_MAX_MS } = require('./limits');
 const { endOfLease, whyExpired } = require('./loss');
 
 /** @import {Connection} from './connection' */
@@ -70,7 +70,7 @@ class LeaseValidity {
   /** @param {number} sentAt */
   #countFrom(sentAt) {
     const lease = Math.min(this.lease, this.unansweredLease);
-    const interval = Math.min(lease / 3, RENEW_MAX_MS);
+    const interval = Math.min(lease / 3, RENEW_INTERVAL_MAX_MS);
     this.endsAt = endOfLease(sentAt, lease);
     this.renewAt = sentAt + interval;
     if (this.#locks.size > MANY_LOCKS) this.renewAt -= this.renewAt % (interval / RENEW_BATCHES);

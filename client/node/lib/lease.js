@@ -12,7 +12,7 @@ const { CLOSED } = require('./failures');
 const { Entry } = require('./heap');
 const { FirstAttempt, errorOf, renew, unansweredRenewalError } = require('./idempotent-request');
 const { LeaseValidity } = require('./lease-validity');
-const { REQUEST_MS, RESPONSE_MIN_MS, WATCH_AFTER_MS } = require('./limits');
+const { EARLY_NOTICE_AFTER_MS, REQUEST_TIMEOUT_MS, RESPONSE_TIMEOUT_MIN_MS } = require('./limits');
 const { HELD_TOO_LONG, NOT_HELD, endOfLease, lossError } = require('./loss');
 const { soon } = require('./real-timers');
 
@@ -42,7 +42,7 @@ class Lease {
   /** @type {ReturnType<typeof currentContext> | undefined} that of the acquiring call, until the lease ends */
   #context = currentContext();
   #grantedAt = now();
-  #watchAt = this.#grantedAt + WATCH_AFTER_MS;
+  #watchAt = this.#grantedAt + EARLY_NOTICE_AFTER_MS;
   #holdUntil = Infinity;
   /** @type {(() => void) | undefined} */ #cancelFakeHold;
   /** Whether the 'released' or 'lost' event was emitted. */
@@ -295,7 +295,7 @@ class Lease {
   #schedule() {
     if (this.#ended) return;
     const watchAt = this.#renews ? this.#watchAt : Infinity;
-    const renewalAt = this.#first ? this.#first.startedAt + RESPONSE_MIN_MS : this.#nextRenewal;
+    const renewalAt = this.#first ? this.#first.startedAt + RESPONSE_TIMEOUT_MIN_MS : this.#nextRenewal;
     this.#router.locks.schedule(this.#timer, Math.min(this.#heldUntil, renewalAt, watchAt));
   }
 
@@ -377,8 +377,9 @@ class Lease {
     }
     const stop = new AbortController();
     // An explicit renewal has a caller and therefore a deadline. An automatic one outlasts stalls while the lease does.
-    const deadline = Math.min(this.#validity.endsAt, first ? Infinity : startedAt + REQUEST_MS);
-    const limits = { deadline, timeout: REQUEST_MS, signals: [stop.signal], onFailure: this.#onFailure(startedAt), first };
+    const deadline = Math.min(this.#validity.endsAt, first ? Infinity : startedAt + REQUEST_TIMEOUT_MS);
+    const onFailure = this.#onFailure(startedAt);
+    const limits = { deadline, timeout: REQUEST_TIMEOUT_MS, signals: [stop.signal], onFailure, first };
     const done = renew(this.#router, this.#termsFor(lease, !first), limits).then((result) => {
       const isAwaited = !first || this.#renewal?.isAwaited;
       this.#renewal = undefined;

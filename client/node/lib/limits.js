@@ -11,7 +11,7 @@ module.exports = {
   COUNT_MAX: 64,
   /** The longest list that a server keeps, in items and bytes. */
   LIST_ITEMS_MAX: 256,
-  LIST_MAX: 16_384,
+  LIST_BYTES_MAX: 16_384,
   INDEX_MAX: 999,
   LEASE_MIN_MS: 1000,
   /** The longest wait or lease of the frames that every server supports. */
@@ -21,24 +21,24 @@ module.exports = {
   HOLD_MAX_MS: 366 * 86_400_000,
 
   /** Timeout of every request that does not wait in a queue: a single attempt, release, renewal or query. */
-  REQUEST_MS: 5000,
+  REQUEST_TIMEOUT_MS: 5000,
   /** How long to wait for the response to a cancel (the "cancel at the deadline" rule). */
-  MARGIN_MS: 1250,
+  DEADLINE_MARGIN_MS: 1250,
   /** Minimum wait before a request is retried on another server. One lost packet costs at least 200 ms. */
-  RESPONSE_MIN_MS: 500,
+  RESPONSE_TIMEOUT_MIN_MS: 500,
   /** Timeout for finding the holder after a failed acquire. A healthy server needs a few ms. */
-  HOLDER_QUERY_MS: 250,
+  HOLDER_QUERY_TIMEOUT_MS: 250,
   /** How long close() waits for pending requests. */
-  CLOSE_MS: 2000,
+  CLOSE_TIMEOUT_MS: 2000,
 
   /** Connect timeout. It allows for one lost SYN. */
-  DIAL_MS: 2000,
+  DIAL_TIMEOUT_MS: 2000,
   /**
    * If a connection attempt has no result after the stagger, the next server is dialed as well (the "race connections"
    * rule). The stagger is shorter if a request's deadline is near.
    */
-  STAGGER_MS: 250,
-  STAGGER_TLS_MS: 1000,
+  STAGGER_MAX_MS: 250,
+  TLS_STAGGER_MAX_MS: 1000,
   STAGGER_MIN_MS: 5,
   /** A race dials a server that has failed again after this long. */
   REDIAL_MS: 500,
@@ -47,9 +47,9 @@ module.exports = {
   /** While an attempt is overdue, the host names are resolved again at this interval. */
   LOOKUP_GAP_MS: 1000,
   /** After this long without input, a connection must respond to a ping before it carries an acquire. */
-  UNVERIFIED_MS: 1000,
+  PROBE_AFTER_MS: 1000,
   /** How long an overloaded server may queue a TLS handshake. Reconnecting sooner would only lengthen its queue. */
-  HANDSHAKE_MS: 10_000,
+  HANDSHAKE_TIMEOUT_MS: 10_000,
   /**
    * While responses are pending, a silent server is pinged after PING_AFTER_MS. The connection is closed if nothing
    * arrives within a further PING_TIMEOUT_MS. A new connection has the same time to respond to the probe.
@@ -57,29 +57,30 @@ module.exports = {
   PING_AFTER_MS: 2000,
   PING_TIMEOUT_MS: 5000,
   /**
-   * A connection with a waiting claim is pinged after WAIT_PING_MS without output. It is in doubt after DOUBT_MS without a
-   * pong, or DOUBT_TRIPS round trips if that is longer, and once its server has not been ready for DOUBT_MS.
+   * A connection with a waiting claim is pinged after WAIT_PING_AFTER_MS without output. It is in doubt after
+   * DOUBT_AFTER_MS without a pong, or DOUBT_ROUND_TRIPS round trips if that is longer, and once its server has not been
+   * ready for DOUBT_AFTER_MS.
    */
-  WAIT_PING_MS: 1000,
-  DOUBT_MS: 1000,
-  DOUBT_TRIPS: 4,
+  WAIT_PING_AFTER_MS: 1000,
+  DOUBT_AFTER_MS: 1000,
+  DOUBT_ROUND_TRIPS: 4,
   /**
-   * A connection that has received nothing for EARLY_PING_MS since a waiting claim or a release was written is pinged at
-   * once, and EARLY_DOUBT_MS then takes the place of DOUBT_MS.
+   * A connection that has received nothing for EARLY_PING_AFTER_MS since a waiting claim or a release was written is pinged
+   * at once, and EARLY_DOUBT_AFTER_MS then takes the place of DOUBT_AFTER_MS.
    */
-  EARLY_PING_MS: 250,
-  EARLY_DOUBT_MS: 500,
+  EARLY_PING_AFTER_MS: 250,
+  EARLY_DOUBT_AFTER_MS: 500,
   /** The shortest interval between those checks, so that many connections share one. */
   WAIT_CHECK_MIN_MS: 50,
   /** If servers report different cluster instance IDs, each server has this long to respond to a ping. */
-  INSTANCE_CHECK_MS: 2000,
+  INSTANCE_CHECK_TIMEOUT_MS: 2000,
   /** How often an observer checks whether such a conflict has ended. */
   CONFLICT_POLL_MS: 250,
   /**
    * A connection that is idle for this long is closed. The shared connection, which carries all requests except waiting
    * acquires, stays open.
    */
-  IDLE_MS: 10_000,
+  IDLE_TIMEOUT_MS: 10_000,
   /**
    * After this long without input, the client polls its sockets before it sends an acquire. The poll detects
    * connections that the server has closed.
@@ -89,22 +90,22 @@ module.exports = {
   BACKOFF_MIN_MS: 20,
   BACKOFF_MAX_MS: 1000,
   /** Average backoff before redialing a server after a TLS failure. */
-  REFUSED_MS: 1000,
+  TLS_BACKOFF_MS: 1000,
   /**
    * After a server fails, connections for waiting acquires delay their TLS handshakes by a random time up to this long,
    * so that the connection for renewals is restored first.
    */
-  JITTER_MS: 250,
+  RECONNECT_JITTER_MS: 250,
 
   /**
    * Waiting acquires per connection, as long as more connections can be opened. If the connection is closed to abort one
    * of them, the outcomes of all of them become unknown.
    */
-  WAITS_MAX: 8,
+  WAITS_PER_CONNECTION: 8,
   /** Maximum connections for waiting acquires (the "bound the connections" rule). */
   WAIT_CONNECTIONS_MAX: 64,
   /** After running out of file descriptors or reaching the connection quota, the client opens no more for this long. */
-  SHORTAGE_MS: 1000,
+  SHORTAGE_PAUSE_MS: 1000,
   /** Beyond this many pending abandons, the oldest is dropped, and its key may stay blocked for a lease. */
   ABANDONS_MAX: 4096,
   /** A draw from the random generator takes microseconds, whatever its size. */
@@ -113,26 +114,27 @@ module.exports = {
   DIALS_MAX: 16,
   /** Maximum number of endpoints, and of addresses per endpoint. A cluster has at most nine members. */
   ENDPOINTS_MAX: 16,
+  ADDRESSES_MAX: 16,
 
   /** The fraction of a lease that can be relied on. NTP may slow the clock of Node.js by up to 10%. */
-  LEASE_SHARE: 0.9,
+  TRUSTED_FRACTION: 0.9,
   /**
-   * A lease above LEASE_AT_ONCE_MS is first acquired for LEASE_FIRST_MS and then extended, because a lost grant would
+   * A lease above LEASE_DIRECT_MAX_MS is first acquired for FIRST_LEASE_MS and then extended, because a lost grant would
    * block the key for the whole lease (the "start with a short lease" rule).
    */
-  LEASE_AT_ONCE_MS: 255_000,
-  LEASE_FIRST_MS: 60_000,
+  LEASE_DIRECT_MAX_MS: 255_000,
+  FIRST_LEASE_MS: 60_000,
   /** Maximum renewal interval, which bounds how long a forced release goes unnoticed. */
-  RENEW_MAX_MS: 60_000,
+  RENEW_INTERVAL_MAX_MS: 60_000,
   RENEW_RETRY_MAX_MS: 10_000,
   /** An automatically renewed lock watches its key once it has been held this long (the "notice a loss early" rule). */
-  WATCH_AFTER_MS: 1000,
+  EARLY_NOTICE_AFTER_MS: 1000,
   /** Maximum watches for held locks. A server may allow an identity as few as 1,000 watches. */
-  NOTICES_MAX: 512,
+  EARLY_NOTICES_MAX: 512,
   /** How long fewer locks are watched after a server has refused a watch. */
-  NOTICES_LOWERED_MS: 60_000,
+  EARLY_NOTICES_LOWERED_MS: 60_000,
   /** How long a place among them stays free. */
-  NOTICE_REFILL_MS: 250,
+  EARLY_NOTICE_REFILL_MS: 250,
   /** Maximum automatic renewals in flight; enough for 100,000 leases of 30 s if a response takes half a second. */
   RENEWALS_MAX: 2048,
   /** After a stall of this length, that limit does not apply. */
@@ -144,10 +146,12 @@ module.exports = {
   RELEASES_MAX: 256,
   /** How long a release or abandon continues after the lease, which stands still while the cluster has no leader. */
   RELEASE_GRACE_MS: 3_600_000,
-  /** A client that has reached no ready server by then says why. It exceeds DIAL_MS, to name a timeout. */
-  FIRST_CONTACT_MS: 3000,
+  /** A client that has reached no ready server by then says why. It exceeds DIAL_TIMEOUT_MS, to name a timeout. */
+  FIRST_CONTACT_TIMEOUT_MS: 3000,
   /** Maximum keys in one call. They are acquired one at a time, and each is renewed separately. */
   KEYS_MAX: 64,
+  /** A timer may be this late without counting as a stall, so that a busy machine does not stretch every timeout. */
+  STALL_MIN_MS: 100,
   /** Timers stop while the machine is suspended, so a client with locks rechecks the clock at this interval. */
-  WAKE_MS: 1000,
+  TIMER_DELAY_MAX_MS: 1000,
 };

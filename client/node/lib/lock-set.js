@@ -8,7 +8,7 @@ const { LostError } = require('./errors');
 const { CLOSED } = require('./failures');
 const { errorOf } = require('./idempotent-request');
 const { asyncDispose } = require('./lease');
-const { RESPONSE_MIN_MS } = require('./limits');
+const { RESPONSE_TIMEOUT_MIN_MS } = require('./limits');
 const { watchForLeak } = require('./lock');
 
 /**
@@ -107,7 +107,7 @@ class LockSet {
 async function releaseAll(locks) {
   const done = new AbortController();
   Promise.allSettled(locks.map((lock) => lock.release())).then(() => done.abort());
-  await pause(RESPONSE_MIN_MS, [done.signal], { keepsProcess: true });
+  await pause(RESPONSE_TIMEOUT_MIN_MS, [done.signal], { keepsProcess: true });
 }
 
 /**

@@ -3,7 +3,7 @@
 
 const { LostError } = require('./errors');
 const { blocked } = require('./failures');
-const { LEASE_SHARE } = require('./limits');
+const { TRUSTED_FRACTION } = require('./limits');
 
 const NOT_HELD = 'its lease expired, or another client released it';
 const HELD_TOO_LONG = 'it has reached its maximum hold time (maxHold)';
@@ -15,7 +15,7 @@ const HELD_TOO_LONG = 'it has reached its maximum hold time (maxHold)';
  * @param {number} lease
  */
 function endOfLease(sentAt, lease) {
-  return sentAt + lease * LEASE_SHARE - Math.min(lease / 10, 1000);
+  return sentAt + lease * TRUSTED_FRACTION - Math.min(lease / 10, 1000);
 }
 
 /**

@@ -2,7 +2,7 @@
 'use strict';
 
 const { Buffer } = require('./builtins').builtins().buffer;
-const { LIST_ITEMS_MAX, LIST_MAX } = require('./limits');
+const { LIST_BYTES_MAX, LIST_ITEMS_MAX } = require('./limits');
 
 /** @param {number} size @param {string[]} items */
 function digestOf(size, items) {
@@ -22,7 +22,7 @@ function digestOf(size, items) {
 /** @param {string[]} items Returns the `list` of a J, or '' if it is longer than a server keeps. */
 function listOf(items) {
   const list = items.length > LIST_ITEMS_MAX ? '' : `${items.join('\n')}\n`;
-  return Buffer.byteLength(list) > LIST_MAX ? '' : list;
+  return Buffer.byteLength(list) > LIST_BYTES_MAX ? '' : list;
 }
 
 module.exports = { digestOf, listOf };

@@ -3,7 +3,7 @@
 
 const { lastStall, now } = require('./clock');
 const { Entry, Heap } = require('./heap');
-const { LONG_STALL_MS, RENEWALS_MAX, REQUEST_MS } = require('./limits');
+const { LONG_STALL_MS, RENEWALS_MAX, REQUEST_TIMEOUT_MS } = require('./limits');
 
 class RenewalQueue {
   #running = 0;
@@ -14,7 +14,7 @@ class RenewalQueue {
     if (this.#running < RENEWALS_MAX && !this.#waiting.first) return true;
     // A short lease cannot wait until the others have timed out on a frozen server. An application that blocks the event
     // loop in long steps leaves too few iterations to take turns.
-    return (this.#running < 2 * RENEWALS_MAX && endsAt < now() + REQUEST_MS) || lastStall() >= LONG_STALL_MS;
+    return (this.#running < 2 * RENEWALS_MAX && endsAt < now() + REQUEST_TIMEOUT_MS) || lastStall() >= LONG_STALL_MS;
   }
 
   /** @param {number} endsAt @param {() => void} onTurn called when there is room */

@@ -110,7 +110,7 @@ class Router {
    */
   #mustPoll() {
     const quiet = now() - this.receivedAt;
-    return !this.simulation && (this.#awaitingPoll.size > 0 || (quiet > limits.STALE_MS && quiet < limits.UNVERIFIED_MS));
+    return !this.simulation && (this.#awaitingPoll.size > 0 || (quiet > limits.STALE_MS && quiet < limits.PROBE_AFTER_MS));
   }
 
   /** @param {Request} request */
@@ -178,7 +178,7 @@ class Router {
   }
 
   async close() {
-    const cancelTimeout = after(() => this.#end(), limits.CLOSE_MS, true);
+    const cancelTimeout = after(() => this.#end(), limits.CLOSE_TIMEOUT_MS, true);
     this.#closer.abort();
     this.servers.pausedUntil = 0; // Pending releases have little time left.
     this.dispatchSoon();
@@ -298,7 +298,7 @@ class Router {
     const { servers } = this;
     const { server, group } = connection;
     if (this.#isShortage(connection, failure)) {
-      group.shortUntil = now() + limits.SHORTAGE_MS;
+      group.shortUntil = now() + limits.SHORTAGE_PAUSE_MS;
       if (!group.waits) this.#reuseIdleConnection();
       this.dispatchSoon();
       return;
@@ -310,7 +310,7 @@ class Router {
     if (server === servers.current) {
       // A claim does not wait, because its unknown attempt may be blocking the key.
       const mustSpread = servers.confirmed && this.credentials && this.level < 4;
-      if (mustSpread) this.#waits.notBefore = now() + Math.random() * limits.JITTER_MS;
+      if (mustSpread) this.#waits.notBefore = now() + Math.random() * limits.RECONNECT_JITTER_MS;
       if (connection.hasResponded) servers.next();
       else if (connection.generation === servers.generation || servers.confirmed) servers.nextAfterFailure();
     }

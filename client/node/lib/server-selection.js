@@ -8,7 +8,7 @@ const { now, runningTime } = require('./clock');
 const { withoutContext } = require('./context');
 const { TlsError } = require('./errors');
 const failures = require('./failures');
-const { BACKOFF_MIN_MS, ENDPOINTS_MAX, LOOKUP_GAP_MS, LOOKUP_MS, REFUSED_MS } = require('./limits');
+const { ADDRESSES_MAX, BACKOFF_MIN_MS, LOOKUP_GAP_MS, LOOKUP_MS, TLS_BACKOFF_MS } = require('./limits');
 
 /**
  * @import {Endpoint} from './arguments'
@@ -106,7 +106,7 @@ class ServerSelection {
     server.failure = failure;
     server.failureNumber = ++this.failureCount;
     server.failedAt = runningTime();
-    if (failure.type === TlsError) server.refusedUntil = now() + REFUSED_MS * (0.75 + Math.random() / 2);
+    if (failure.type === TlsError) server.refusedUntil = now() + TLS_BACKOFF_MS * (0.75 + Math.random() / 2);
   }
 
   next() {
@@ -169,7 +169,7 @@ class ServerSelection {
       this.#lookingUp.delete(endpoint);
       const old = this.#all.filter((server) => server.endpoint === endpoint);
       if (!error && found.length > 0) {
-        this.#replace(old, [...new Set(found.map(({ address }) => address))].slice(0, ENDPOINTS_MAX));
+        this.#replace(old, [...new Set(found.map(({ address }) => address))].slice(0, ADDRESSES_MAX));
       } else if (!old[0].address) { // If a resolved name fails to resolve again, it keeps its old addresses.
         this.recordFailure(old[0], failures.unreachable(`cannot resolve host '${endpoint.host}' (${error?.code})`, error));
       }

@@ -14,7 +14,7 @@
 
 const { Alarm, now, runningTime } = require('./clock');
 const failures = require('./failures');
-const { WAIT_CHECK_MIN_MS, WAIT_PING_MS } = require('./limits');
+const { WAIT_CHECK_MIN_MS, WAIT_PING_AFTER_MS } = require('./limits');
 
 /** @import {Connection} from './connection' */
 
@@ -78,8 +78,8 @@ class WaitMonitor {
         continue;
       }
       // The server counts a client's silence in real time, but only running time counts against the server.
-      if (time >= connection.writtenAt + WAIT_PING_MS) connection.ping({ again: true });
-      soonest = Math.min(soonest, connection.writtenAt + WAIT_PING_MS - time);
+      if (time >= connection.writtenAt + WAIT_PING_AFTER_MS) connection.ping({ again: true });
+      soonest = Math.min(soonest, connection.writtenAt + WAIT_PING_AFTER_MS - time);
       const left = connection.doubtfulAt - runningTime(time);
       if (left > 0) soonest = Math.min(soonest, left);
       else if (connection.usable) this.#router.leave(connection.server); // It has already left one that is not ready.

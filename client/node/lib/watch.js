@@ -64,7 +64,8 @@ async function keepWatching(router, watch) {
     const failure = await attempt(router, watch);
     if (!failure || isOver()) break;
     const isTransient = failure.type === UnavailableError || failure.retry === 'again'
-      || (isEarlyNotice ? failure.type === TlsError || failure.unsent : failure.type === BusyError && router.notices.makeRoom());
+      || (isEarlyNotice ? failure.type === TlsError || failure.unsent
+        : failure.type === BusyError && router.notices.makeRoom());
     if (!isTransient) return failure;
     // If no server could take the watch, the next one that becomes ready ends the pause.
     const wakers = failure.unsent || failure.retry === 'never' ? router.readyListeners : undefined;

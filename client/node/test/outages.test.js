@@ -150,7 +150,7 @@ test('a lock takes its watch back some time after it gave way to an observer', a
   const child = start(t, process.execPath, ['-e', `(async () => {
     const path = require.resolve('../lib/limits');
     const limits = require(path);
-    require.cache[path].exports = { ...limits, NOTICES_LOWERED_MS: 500 };
+    require.cache[path].exports = { ...limits, EARLY_NOTICES_LOWERED_MS: 500 };
     const onEvent = ({ kind }) => kind === 'renewed' && onWatch(); // The first event of a watch causes a renewal.
     const client = new (require('..').Client)({ endpoints: '${endpoints}', onEvent });
     const timer = setTimeout(() => process.exit(1), 20_000);

@@ -127,7 +127,8 @@ class FakeServer {
 
   async close() {
     await Promise.all(this.#clients.splice(0).map((client) => client.close()));
-    await Promise.all([...this.#routers].map((router) => router.close())); // Ends the releases that have outlasted their clients.
+    // Ends the releases that have outlasted their clients.
+    await Promise.all([...this.#routers].map((router) => router.close()));
     this.#routers.clear();
     for (const grant of this.#table.allHolders()) this.#table.remove(grant);
   }
