@@ -3,7 +3,7 @@
 # connections; the server. Each library sees only the headers of those that it links.
 add_library(lq_base STATIC
     os/lq_clock.c os/lq_clock_drift.c os/lq_file.c os/lq_log.c os/lq_log_rate_limit.c os/lq_loop_stats.c os/lq_privileges.c
-    os/lq_reload_request.c os/lq_thread.c
+    os/lq_random.c os/lq_reload_request.c os/lq_thread.c
     net/lq_address.c net/lq_eviction.c net/lq_eviction_log.c net/lq_handshake_scheduler.c net/lq_listen_socket.c
     net/lq_stream.c net/lq_web_guard.c
     config/lq_config.c config/lq_config_cluster.c config/lq_config_env.c config/lq_config_file.c config/lq_config_reload.c

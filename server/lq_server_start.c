@@ -6,7 +6,7 @@
 #include "lq_log.h"
 #include "lq_mem.h"
 #include "lq_server_impl.h"
-#include "lq_token_reservation.h"
+#include "lq_token_state.h"
 
 #include <errno.h>
 #include <string.h>

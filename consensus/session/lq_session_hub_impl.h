@@ -24,7 +24,7 @@
  *     lq_session_quota.c      quotas per identity
  *   Mechanism
  *     lq_request_query.c      the results of holder queries
- *     lq_request_pool.c       the list and slots of an acquire with a pool
+ *     lq_request_slots.c      the list and slots of an acquire with a pool
  *     lq_request.c            creating and queueing requests
  *     lq_request_index.c      finding the acquire that a CANCEL names
  *     lq_session_state.c      queueing output, scheduling work, and ending a session
@@ -258,7 +258,7 @@ void lq_margin_track(struct lq_hub *hub, struct lq_request *request);
  * the acquire is then LQ_MARGIN_LEAVING, the caller must cancel it in the backend. */
 bool lq_margin_advance(struct lq_hub *hub, struct lq_request *request);
 
-/* ---- lq_request_pool.c and lq_request_query.c: pools and holder queries. */
+/* ---- lq_request_slots.c and lq_request_query.c: pools and holder queries. */
 
 /* Accounts for the list of an acquire that is about to be added, until lq_request_drop_list. Returns
  * false if there is no room for it. */

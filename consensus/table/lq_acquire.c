@@ -59,7 +59,8 @@ static void enqueue(struct lq_apply *apply, struct lq_lock *lock, struct lq_orig
 
 /* Returns true if the acquire can be granted at once, and if so chooses its slots. */
 static bool is_admitted(const struct lq_table *table, const struct lq_lock *lock,
-                        const struct lq_key_pool *pool, uint64_t arrival, struct lq_demand *demand)
+                        const struct lq_pool_state *pool, uint64_t arrival,
+                        struct lq_demand *demand)
 {
     if (lock == NULL) {
         return (pool == NULL && demand->pool == 0) || lq_slots_admit(table, NULL, pool, 0, demand);
@@ -86,7 +87,7 @@ static void decide(struct lq_apply *apply, struct lq_lock *lock, struct lq_origi
 {
     uint16_t slots[LQ_POOL_COUNT_MAX];
     struct lq_grantee grantee = grantee_of(apply, slots);
-    const struct lq_key_pool *pool = lq_apply_pool(apply);
+    const struct lq_pool_state *pool = lq_apply_pool(apply);
     bool must_wait = !is_admitted(apply->table, lock, pool, arrival, &grantee.demand);
     enum lq_wire_reason limit;
     if (apply->command->pool != 0 && !lq_pool_agrees(apply->table, pool, apply->command)) {

@@ -4,9 +4,9 @@
  * one thus agrees with all, and one list per key is enough: it names the items of every shorter pool.
  * A list belongs to its key, because the digest does not resist forgery, and a client must not be able
  * to rename the items of a key that it may not lock. */
-#include "lq_key_pool.h"
 #include "lq_mem.h"
 #include "lq_planted_faults.h"
+#include "lq_pool_state.h"
 
 #include <string.h>
 
@@ -23,7 +23,7 @@ struct lq_pool_item lq_item_list_item(const struct lq_item_list *list, uint16_t 
 
 /* ---- Agreement. */
 
-bool lq_item_list_has(const struct lq_key_pool *pool, uint16_t size, uint64_t digest)
+bool lq_item_list_has(const struct lq_pool_state *pool, uint16_t size, uint64_t digest)
 {
     struct lq_item_list *list = pool == NULL ? NULL : pool->list;
     if (list == NULL || size > list->size) {
@@ -35,7 +35,7 @@ bool lq_item_list_has(const struct lq_key_pool *pool, uint16_t size, uint64_t di
     return list->digests[size - 1] == digest;
 }
 
-bool lq_pool_agrees(const struct lq_table *table, const struct lq_key_pool *pool,
+bool lq_pool_agrees(const struct lq_table *table, const struct lq_pool_state *pool,
                     const struct lq_command *command)
 {
     const struct lq_pool_use *largest = lq_pool_use_largest(pool, LQ_USERS_ANY);
@@ -110,7 +110,7 @@ void lq_item_list_use_changed(struct lq_table *table, struct lq_item_list *list)
 
 static void store(struct lq_table *table, const struct lq_command *command, uint16_t last_size)
 {
-    struct lq_key_pool *pool = lq_key_pool_get(table, command->key, command->key_len);
+    struct lq_pool_state *pool = lq_pool_state_get(table, command->key, command->key_len);
     struct lq_item_list *list =
         lq_calloc(1, sizeof *list + command->limit * (sizeof *list->digests + sizeof *list->ends) +
                          command->list_len);
@@ -133,12 +133,12 @@ static void store(struct lq_table *table, const struct lq_command *command, uint
 
 static void forget(struct lq_table *table, struct lq_item_list *list)
 {
-    struct lq_key_pool *pool = list->owner;
+    struct lq_pool_state *pool = list->owner;
     table->pools_digest -= lq_digest_list(list);
     unlink_list(&table->lists, list);
     pool->list = NULL;
     lq_free(list);
-    lq_key_pool_settle(table, pool);
+    lq_pool_state_settle(table, pool);
 }
 
 /* Returns true if the command's list fits beside `n` lists of `bytes` in all. */
@@ -173,7 +173,7 @@ static bool replace(struct lq_table *table, const struct lq_command *command,
 void lq_item_list_learn(const struct lq_apply *apply)
 {
     const struct lq_command *command = apply->command;
-    const struct lq_key_pool *pool;
+    const struct lq_pool_state *pool;
     struct lq_item_list *list;
     uint16_t last_size;
     if (command->pool == 0) {
@@ -195,8 +195,8 @@ void lq_item_list_learn(const struct lq_apply *apply)
 bool lq_item_list_restore(struct lq_table *table, const struct lq_command *fields,
                           uint16_t last_size)
 {
-    const struct lq_key_pool *pool =
-        lq_key_pool_find(table, fields->key, fields->key_len, lq_command_hash(table, fields));
+    const struct lq_pool_state *pool =
+        lq_pool_state_find(table, fields->key, fields->key_len, lq_command_hash(table, fields));
     if (pool != NULL || !fits(fields, lq_tree_count(&table->lists.by_age), table->lists.bytes)) {
         return false;
     }

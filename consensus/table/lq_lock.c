@@ -217,10 +217,10 @@ struct lq_lock *lq_lock_new(struct lq_table *table, const uint8_t *key, uint16_t
                             uint64_t key_hash)
 {
     struct lq_lock *lock = allocate_lock(table, key_len);
-    *lock =
-        (struct lq_lock){.key_len = key_len,
-                         .may_have_pool = table->pools.count > 0 &&
-                                          lq_key_pool_find(table, key, key_len, key_hash) != NULL};
+    *lock = (struct lq_lock){.key_len = key_len,
+                             .may_have_pool =
+                                 table->pools.count > 0 &&
+                                 lq_pool_state_find(table, key, key_len, key_hash) != NULL};
     lq_deadline_init(&lock->grant.lease);
     lq_list_init(&lock->in_order);
     memcpy(lock->key, key, key_len);

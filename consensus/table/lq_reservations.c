@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-struct lq_stored_reservation *lq_reservation_at(const struct lq_key_pool *pool, size_t index)
+struct lq_stored_reservation *lq_reservation_at(const struct lq_pool_state *pool, size_t index)
 {
     struct lq_tree_node *node;
     return pool == NULL || lq_tree_select(&pool->reservations, 0, index, &node, 1) == 0
@@ -13,7 +13,7 @@ struct lq_stored_reservation *lq_reservation_at(const struct lq_key_pool *pool, 
 }
 
 /* Returns the key's reservation of `item`, which is empty for the whole key, or NULL. */
-static struct lq_stored_reservation *find(const struct lq_key_pool *pool, const uint8_t *item,
+static struct lq_stored_reservation *find(const struct lq_pool_state *pool, const uint8_t *item,
                                           size_t len)
 {
     struct lq_stored_reservation *at;
@@ -33,7 +33,7 @@ static const uint8_t *copy_text(uint8_t *to, const uint8_t *from, size_t len)
 static struct lq_stored_reservation *add(struct lq_table *table,
                                          const struct lq_reservation *fields)
 {
-    struct lq_key_pool *pool = lq_key_pool_get(table, fields->key, fields->key_len);
+    struct lq_pool_state *pool = lq_pool_state_get(table, fields->key, fields->key_len);
     struct lq_stored_reservation *stored = lq_calloc(1, sizeof *stored + fields->item_len);
     stored->fields = *fields;
     stored->fields.key = pool->key;
@@ -54,7 +54,7 @@ static struct lq_stored_reservation *add(struct lq_table *table,
     return stored;
 }
 
-static void lift(struct lq_table *table, struct lq_key_pool *pool,
+static void lift(struct lq_table *table, struct lq_pool_state *pool,
                  struct lq_stored_reservation *stored)
 {
     table->pools_digest -= lq_digest_reservation(&stored->fields);
@@ -63,7 +63,7 @@ static void lift(struct lq_table *table, struct lq_key_pool *pool,
     lq_tree_remove(&pool->reservations, &stored->by_slot);
     if (stored->use == NULL) {
         pool->is_key_reserved = false;
-        lq_key_pool_settle(table, pool);
+        lq_pool_state_settle(table, pool);
     } else {
         lq_slot_set_remove(&pool->reserved, stored->fields.slot);
         lq_pool_use_drop(table, stored->use);
@@ -71,14 +71,14 @@ static void lift(struct lq_table *table, struct lq_key_pool *pool,
     lq_free(stored);
 }
 
-static bool is_reserved(const struct lq_key_pool *pool, uint16_t slot)
+static bool is_reserved(const struct lq_pool_state *pool, uint16_t slot)
 {
     return pool != NULL && lq_slot_set_has(&pool->reserved, slot);
 }
 
 bool lq_reservation_restore(struct lq_table *table, const struct lq_reservation *fields)
 {
-    const struct lq_key_pool *pool = lq_key_pool_find(
+    const struct lq_pool_state *pool = lq_pool_state_find(
         table, fields->key, fields->key_len, lq_key_hash(table, fields->key, fields->key_len));
     const struct lq_pool_use *use = lq_pool_use_find(pool, fields->size);
     if (find(pool, fields->item, fields->item_len) != NULL || is_reserved(pool, fields->slot) ||
@@ -105,7 +105,7 @@ static uint16_t slot_of_item(const struct lq_item_list *list, const uint8_t *tex
 /* Fills in the slot and the pool of an item from what the table knows about its key. The pool is the
  * largest in use, or else the last, so that a reservation pins no list that the jobs have left behind.
  * Only an item beyond that pool pins the whole list. */
-static enum lq_reservation_result look_up(const struct lq_key_pool *pool,
+static enum lq_reservation_result look_up(const struct lq_pool_state *pool,
                                           struct lq_reservation *fields)
 {
     const struct lq_pool_use *largest = lq_pool_use_largest(pool, LQ_USERS_ANY);
@@ -127,7 +127,7 @@ static enum lq_reservation_result look_up(const struct lq_key_pool *pool,
 
 /* Fills in the slot and the pool of the item that a RESERVE names. */
 static enum lq_reservation_result
-place(const struct lq_apply *apply, const struct lq_key_pool *pool, struct lq_reservation *fields)
+place(const struct lq_apply *apply, const struct lq_pool_state *pool, struct lq_reservation *fields)
 {
     const struct lq_command *command = apply->command;
     enum lq_reservation_result result;
@@ -210,7 +210,7 @@ static enum lq_reservation_result update(struct lq_apply *apply,
 void lq_reserve(struct lq_apply *apply)
 {
     const struct lq_command *command = apply->command;
-    const struct lq_key_pool *pool = lq_apply_pool(apply);
+    const struct lq_pool_state *pool = lq_apply_pool(apply);
     struct lq_stored_reservation *stored = find(pool, command->value, command->value_len);
     struct lq_reservation fields = {.key = command->key,
                                     .name = command->name,
@@ -243,7 +243,7 @@ void lq_reserve(struct lq_apply *apply)
 
 void lq_unreserve(struct lq_apply *apply)
 {
-    struct lq_key_pool *pool = lq_apply_pool(apply);
+    struct lq_pool_state *pool = lq_apply_pool(apply);
     struct lq_stored_reservation *stored =
         find(pool, apply->command->value, apply->command->value_len);
     emit(apply, stored == NULL ? LQ_RESERVATION_UNCHANGED : LQ_RESERVATION_CHANGED);

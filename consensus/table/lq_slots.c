@@ -49,7 +49,7 @@ bool lq_slot_set_has(const struct lq_slot_set *set, uint16_t slot)
 void lq_slots_hold(struct lq_table *table, struct lq_sharer *sharer)
 {
     struct lq_slots *slots = lq_sharer_slots(sharer);
-    struct lq_key_pool *pool;
+    struct lq_pool_state *pool;
     if (!sharer->grant.has_slot) {
         return;
     }
@@ -88,9 +88,9 @@ struct lq_pool_item lq_grant_item(const struct lq_table *table, const struct lq_
                                   size_t index)
 {
     const struct lq_slots *slots = lq_grant_slots(grant);
-    const struct lq_key_pool *pool = slots != NULL && slots->use != NULL
-                                         ? slots->use->owner
-                                         : lq_lock_pool(table, lq_grant_lock(grant));
+    const struct lq_pool_state *pool = slots != NULL && slots->use != NULL
+                                           ? slots->use->owner
+                                           : lq_lock_pool(table, lq_grant_lock(grant));
     if (slots == NULL || !lq_item_list_has(pool, grant->limit, slots->pool)) {
         return (struct lq_pool_item){0};
     }
@@ -121,7 +121,7 @@ uint32_t lq_slots_reach(const struct lq_waiter *waiter)
 
 /* Chooses the lowest slots from `first` on that are neither held nor reserved. Returns false if there
  * are too few. */
-static bool choose(const struct lq_key_pool *pool, uint32_t first, struct lq_demand *demand)
+static bool choose(const struct lq_pool_state *pool, uint32_t first, struct lq_demand *demand)
 {
     size_t n = 0;
     first = (uint32_t)lq_later(first, (uint64_t)pool->held.n_full * WORD_BITS);
@@ -149,7 +149,7 @@ static bool choose(const struct lq_key_pool *pool, uint32_t first, struct lq_dem
 
 /* Holders without a pool take no slot, so where there is one, all holders share one capacity. Returns
  * true if that has room for `demand`. */
-static bool has_capacity(const struct lq_shared_holders *shared, const struct lq_key_pool *pool,
+static bool has_capacity(const struct lq_shared_holders *shared, const struct lq_pool_state *pool,
                          const struct lq_demand *demand)
 {
     const struct lq_pool_use *largest = lq_pool_use_largest(pool, LQ_USERS_HOLDERS);
@@ -164,9 +164,9 @@ static bool has_capacity(const struct lq_shared_holders *shared, const struct lq
 }
 
 bool lq_slots_admit(const struct lq_table *table, const struct lq_lock *lock,
-                    const struct lq_key_pool *pool, uint32_t ahead, struct lq_demand *demand)
+                    const struct lq_pool_state *pool, uint32_t ahead, struct lq_demand *demand)
 {
-    static const struct lq_key_pool no_pool;
+    static const struct lq_pool_state no_pool;
     static const struct lq_shared_holders no_holders = {.limit = UINT16_MAX};
     const struct lq_shared_holders *shared = &no_holders;
     pool = pool == NULL ? &no_pool : pool;
@@ -193,7 +193,7 @@ bool lq_slots_admit_instead(const struct lq_table *table, const struct lq_grant 
                             struct lq_demand *demand)
 {
     const struct lq_slots *slots = lq_grant_slots(grant);
-    const struct lq_key_pool *pool = lq_lock_pool(table, lq_grant_lock(grant));
+    const struct lq_pool_state *pool = lq_lock_pool(table, lq_grant_lock(grant));
     bool is_reserved = pool != NULL && pool->is_key_reserved;
     if (demand->limit != grant->limit || demand->pool != (slots == NULL ? 0 : slots->pool) ||
         demand->count != (slots == NULL ? 1 : slots->count)) {

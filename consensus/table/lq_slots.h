@@ -4,7 +4,7 @@
 #ifndef LQ_SLOTS_H
 #define LQ_SLOTS_H
 
-#include "lq_key_pool.h"
+#include "lq_pool_state.h"
 
 /* The slots of one holder. They follow its struct lq_sharer in memory. */
 struct lq_slots {
@@ -56,7 +56,7 @@ uint32_t lq_slots_reach(const struct lq_waiter *waiter);
  * and if it has a pool, stores its slots in `demand`. `lock` and `pool` are those of the key, and
  * either may be NULL. */
 bool lq_slots_admit(const struct lq_table *table, const struct lq_lock *lock,
-                    const struct lq_key_pool *pool, uint32_t ahead, struct lq_demand *demand);
+                    const struct lq_pool_state *pool, uint32_t ahead, struct lq_demand *demand);
 
 /* Returns true if `demand` can take the place of `grant`. If so, stores the slots in `demand`. */
 bool lq_slots_admit_instead(const struct lq_table *table, const struct lq_grant *grant,

@@ -67,7 +67,7 @@ static bool read_pool(const struct lq_table *table, struct lq_reader *reader,
 
 /* Returns false if the demand's pool cannot be in use beside the others. From level 5 on, the list that
  * proved their agreement may be gone. */
-static bool may_agree(const struct lq_table *table, const struct lq_key_pool *pool,
+static bool may_agree(const struct lq_table *table, const struct lq_pool_state *pool,
                       const struct lq_demand *demand)
 {
     const struct lq_pool_use *use = table->level < LQ_LIST_LEVEL
@@ -106,7 +106,7 @@ bool lq_snapshot_read_holder_pool(const struct lq_table *table, struct lq_reader
 bool lq_snapshot_may_hold(const struct lq_table *table, const struct lq_lock *lock,
                           const struct lq_demand *demand)
 {
-    const struct lq_key_pool *pool = lq_lock_pool(table, lock);
+    const struct lq_pool_state *pool = lq_lock_pool(table, lock);
     for (size_t i = 0; pool != NULL && demand->pool != 0 && i < demand->count; i++) {
         if (lq_slot_set_has(&pool->held, demand->slots[i])) {
             return false;

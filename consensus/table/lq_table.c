@@ -6,10 +6,10 @@
 #include "lq_check.h"
 #include "lq_claims.h"
 #include "lq_feature_level.h"
-#include "lq_key_pool.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
 #include "lq_planted_faults.h"
+#include "lq_pool_state.h"
 #include "lq_table_impl.h"
 
 #include <string.h>
@@ -41,7 +41,7 @@ struct lq_table *lq_table_new(const uint8_t secret[16], uint64_t first_token)
     lq_map_init(&table->by_token, lq_sharer_hash_token, table);
     lq_map_init(&table->by_command, lq_sharer_hash_command, table);
     lq_claims_init(table);
-    lq_key_pools_init(table);
+    lq_pool_states_init(table);
     lq_names_init(table);
     lq_lock_freelists_init(table);
     lq_deadlines_init(&table->leases);

@@ -1,8 +1,8 @@
 /* Frees a lock table, either at once or incrementally while the server keeps serving requests. */
 #include "lq_check.h"
 #include "lq_claims.h"
-#include "lq_key_pool.h"
 #include "lq_mem.h"
+#include "lq_pool_state.h"
 #include "lq_table_impl.h"
 
 /* Frees up to `budget` of a lock's shared holders. Returns the unused budget. */
@@ -63,7 +63,7 @@ static void free_remainder(struct lq_table *table)
         lq_freelist_done(&table->lock_freelists[i]);
     }
     lq_claims_done(table);
-    lq_key_pools_done(table);
+    lq_pool_states_done(table);
     lq_names_done(&table->names);
     lq_map_done(&table->waiters);
     lq_map_done(&table->by_token);
@@ -100,7 +100,7 @@ bool lq_table_free_part(struct lq_table *table, uint64_t budget)
         budget = free_waiters(lock, free_sharers(lock, budget));
         if (budget > 0) {
             lq_list_remove(&lock->in_order);
-            lq_key_pool_discard(table, lock);
+            lq_pool_state_discard(table, lock);
             free_lock(lock);
             budget--;
         }

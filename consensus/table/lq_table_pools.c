@@ -6,17 +6,17 @@
 #include <stdio.h>
 #include <string.h>
 
-static const struct lq_key_pool *pool_of(const struct lq_table *table, const uint8_t *key,
-                                         size_t key_len)
+static const struct lq_pool_state *pool_of(const struct lq_table *table, const uint8_t *key,
+                                           size_t key_len)
 {
     return table->pools.count == 0
                ? NULL
-               : lq_key_pool_find(table, key, key_len, lq_key_hash(table, key, key_len));
+               : lq_pool_state_find(table, key, key_len, lq_key_hash(table, key, key_len));
 }
 
 struct lq_pool_view lq_table_pool(const struct lq_table *table, const uint8_t *key, size_t key_len)
 {
-    const struct lq_key_pool *pool = pool_of(table, key, key_len);
+    const struct lq_pool_state *pool = pool_of(table, key, key_len);
     const struct lq_pool_use *largest = lq_pool_use_largest(pool, LQ_USERS_ANY);
     struct lq_pool_view view = {.is_in_use = largest != NULL};
     if (pool == NULL) {
@@ -114,7 +114,7 @@ static int compare_lists(const struct lq_item_list *list, const struct lq_comman
 }
 
 /* Explains a mismatch that the names of the items cannot. */
-static int compare_sizes(const struct lq_key_pool *pool, const struct lq_pool_use *largest,
+static int compare_sizes(const struct lq_pool_state *pool, const struct lq_pool_use *largest,
                          const struct lq_command *command, char *ret_text)
 {
     bool is_known = command->list_len > 0 || lq_item_list_has(pool, command->limit, command->pool);
@@ -147,7 +147,7 @@ static int compare_sizes(const struct lq_key_pool *pool, const struct lq_pool_us
 size_t lq_table_explain_mismatch(const struct lq_table *table, const struct lq_command *command,
                                  char ret_text[LQ_MISMATCH_TEXT_MAX])
 {
-    const struct lq_key_pool *pool = pool_of(table, command->key, command->key_len);
+    const struct lq_pool_state *pool = pool_of(table, command->key, command->key_len);
     const struct lq_pool_use *largest = lq_pool_use_largest(pool, LQ_USERS_ANY);
     const struct lq_stored_reservation *stored;
     uint16_t slot = 0;

@@ -74,7 +74,7 @@ struct lq_lock {
     bool is_shared;
     bool is_preserved : 1;  /* the snapshot in progress has saved a copy of this lock */
     bool is_searched : 1;   /* a cached prefix search may hold a pointer to this lock */
-    bool may_have_pool : 1; /* if false, the key has no struct lq_key_pool */
+    bool may_have_pool : 1; /* if false, the key has no struct lq_pool_state */
     uint8_t key[];
 };
 
@@ -212,7 +212,7 @@ struct lq_table {
     struct lq_map by_command;
     struct lq_map claimed_sharers, claimed_waiters; /* those with a claim, by lock and claim */
     struct lq_claim_records records;
-    struct lq_map pools; /* struct lq_key_pool, by key */
+    struct lq_map pools; /* struct lq_pool_state, by key */
     struct lq_lists lists;
     struct lq_list reservations; /* struct lq_stored_reservation, oldest first */
     uint32_t n_reservations;

@@ -170,7 +170,7 @@ static struct lq_demand demand_of(const struct lq_waiter *waiter, uint16_t *slot
 struct lq_waiter *lq_queue_next(const struct lq_table *table, const struct lq_lock *lock,
                                 uint16_t ret_slots[LQ_POOL_COUNT_MAX])
 {
-    const struct lq_key_pool *pool;
+    const struct lq_pool_state *pool;
     struct lq_waiter *waiter;
     uint32_t ahead = 0;
     if (lock->queue == NULL || !lock->is_shared) {

@@ -1,11 +1,11 @@
 /* The data directory of a standalone server. It contains `lock`, which the running process holds,
- * and `tokens` (lq_token_reservation.h). A standalone server refuses a cluster node's directory, and vice
+ * and `tokens` (lq_token_state.h). A standalone server refuses a cluster node's directory, and vice
  * versa. */
 #ifndef LQ_STANDALONE_DATADIR_H
 #define LQ_STANDALONE_DATADIR_H
 
 #include "lq_datadir.h"
-#include "lq_token_reservation.h"
+#include "lq_token_state.h"
 
 #include <stdbool.h>
 

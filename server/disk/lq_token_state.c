@@ -1,4 +1,4 @@
-#include "lq_token_reservation.h"
+#include "lq_token_state.h"
 
 #include <inttypes.h>
 #include <stdio.h>

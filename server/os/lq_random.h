@@ -1,4 +1,4 @@
-/* Random numbers from the kernel. Private to server/disk. */
+/* Random numbers from the kernel. */
 #ifndef LQ_RANDOM_H
 #define LQ_RANDOM_H
 

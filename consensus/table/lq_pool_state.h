@@ -5,8 +5,8 @@
  *
  * The list and the reservations are replicated state. The rest is derived from them and from the
  * key's holders and waiters. */
-#ifndef LQ_KEY_POOL_H
-#define LQ_KEY_POOL_H
+#ifndef LQ_POOL_STATE_H
+#define LQ_POOL_STATE_H
 
 #include "lq_pool_digest.h"
 #include "lq_table_impl.h"
@@ -21,7 +21,7 @@ struct lq_slot_set {
  * The pools of a key agree, so they differ in size. */
 struct lq_pool_use {
     struct lq_tree_node by_size; /* its value is an enum lq_pool_users */
-    struct lq_key_pool *owner;
+    struct lq_pool_state *owner;
     uint64_t digest;
     uint32_t n_users; /* including the holders */
     uint32_t n_holders;
@@ -48,7 +48,7 @@ struct lq_item_list {
     /* In table->lists. The key grows whenever the list is stored or falls out of use, and the value
      * is 1 while it is in use. */
     struct lq_tree_node by_age;
-    struct lq_key_pool *owner;
+    struct lq_pool_state *owner;
     uint8_t *bytes;
     uint16_t *ends;        /* for each item, the offset after its LF */
     uint64_t bytes_digest; /* their part in the table's digest */
@@ -57,7 +57,7 @@ struct lq_item_list {
     uint64_t digests[]; /* of the first 1, 2, ... items; 0 until it is needed */
 };
 
-struct lq_key_pool {
+struct lq_pool_state {
     struct lq_map_node by_key;
     struct lq_tree uses;         /* struct lq_pool_use */
     struct lq_tree reservations; /* struct lq_stored_reservation */
@@ -71,66 +71,67 @@ struct lq_key_pool {
     uint8_t *key_copy;
 };
 
-/* ---- lq_key_pool.c */
+/* ---- lq_pool_state.c */
 
-void lq_key_pools_init(struct lq_table *table);
+void lq_pool_states_init(struct lq_table *table);
 
 /* These functions free the pool of one lock, and all others, in a table that is being destroyed. */
-void lq_key_pool_discard(struct lq_table *table, const struct lq_lock *lock);
-void lq_key_pools_done(struct lq_table *table);
+void lq_pool_state_discard(struct lq_table *table, const struct lq_lock *lock);
+void lq_pool_states_done(struct lq_table *table);
 
 /* These functions return the pool of a key, or NULL. */
-struct lq_key_pool *lq_key_pool_find(const struct lq_table *table, const uint8_t *key,
-                                     size_t key_len, uint64_t key_hash);
+struct lq_pool_state *lq_pool_state_find(const struct lq_table *table, const uint8_t *key,
+                                         size_t key_len, uint64_t key_hash);
 
-static inline struct lq_key_pool *lq_apply_pool(const struct lq_apply *apply)
+static inline struct lq_pool_state *lq_apply_pool(const struct lq_apply *apply)
 {
     const struct lq_command *command = apply->command;
     return apply->table->pools.count == 0
                ? NULL
-               : lq_key_pool_find(apply->table, command->key, command->key_len, apply->key_hash);
+               : lq_pool_state_find(apply->table, command->key, command->key_len, apply->key_hash);
 }
 
-static inline struct lq_key_pool *lq_lock_pool(const struct lq_table *table,
-                                               const struct lq_lock *lock)
+static inline struct lq_pool_state *lq_lock_pool(const struct lq_table *table,
+                                                 const struct lq_lock *lock)
 {
-    return lock->may_have_pool ? lq_key_pool_find(table, lock->key, lock->key_len,
-                                                  lq_key_hash(table, lock->key, lock->key_len))
+    return lock->may_have_pool ? lq_pool_state_find(table, lock->key, lock->key_len,
+                                                    lq_key_hash(table, lock->key, lock->key_len))
                                : NULL;
 }
 
 /* These functions return the pool of a key, and create it if necessary. The caller must then give it a
  * list or a reservation, and in the second case a use by a holder or waiter. */
-struct lq_key_pool *lq_key_pool_get(struct lq_table *table, const uint8_t *key, uint16_t key_len);
-struct lq_key_pool *lq_lock_get_pool(struct lq_table *table, struct lq_lock *lock);
+struct lq_pool_state *lq_pool_state_get(struct lq_table *table, const uint8_t *key,
+                                        uint16_t key_len);
+struct lq_pool_state *lq_lock_get_pool(struct lq_table *table, struct lq_lock *lock);
 
 /* Frees `pool` if it has no use, list or reservation. */
-void lq_key_pool_settle(struct lq_table *table, struct lq_key_pool *pool);
+void lq_pool_state_settle(struct lq_table *table, struct lq_pool_state *pool);
 
 /* Counts one more user of the pool with this size, or one fewer. Dropping the last use of a key may
  * free its pool. */
-struct lq_pool_use *lq_pool_use_take(struct lq_table *table, struct lq_key_pool *pool,
+struct lq_pool_use *lq_pool_use_take(struct lq_table *table, struct lq_pool_state *pool,
                                      uint16_t size, uint64_t digest);
 void lq_pool_use_drop(struct lq_table *table, struct lq_pool_use *use);
 
 /* These functions return NULL if there is no such pool in use, or if `pool` is NULL. */
-struct lq_pool_use *lq_pool_use_find(const struct lq_key_pool *pool, uint16_t size);
-const struct lq_pool_use *lq_pool_use_largest(const struct lq_key_pool *pool,
+struct lq_pool_use *lq_pool_use_find(const struct lq_pool_state *pool, uint16_t size);
+const struct lq_pool_use *lq_pool_use_largest(const struct lq_pool_state *pool,
                                               enum lq_pool_users users);
-const struct lq_pool_use *lq_pool_use_smallest(const struct lq_key_pool *pool,
+const struct lq_pool_use *lq_pool_use_smallest(const struct lq_pool_state *pool,
                                                enum lq_pool_users users);
 
 /* ---- lq_item_list.c */
 
 /* Returns true if the pool with this size and digest is a prefix of the key's list. `pool` may be
  * NULL. */
-bool lq_item_list_has(const struct lq_key_pool *pool, uint16_t size, uint64_t digest);
+bool lq_item_list_has(const struct lq_pool_state *pool, uint16_t size, uint64_t digest);
 
 /* Returns the item of a slot that is below the list's size. */
 struct lq_pool_item lq_item_list_item(const struct lq_item_list *list, uint16_t slot);
 
 /* Returns true if the pool of an ACQUIRE or RESERVE agrees with all that use its key. */
-bool lq_pool_agrees(const struct lq_table *table, const struct lq_key_pool *pool,
+bool lq_pool_agrees(const struct lq_table *table, const struct lq_pool_state *pool,
                     const struct lq_command *command);
 
 /* Records that the command's pool, if it has one, was accepted. Makes its list that of its key, if it
@@ -159,6 +160,6 @@ void lq_unreserve(struct lq_apply *apply);
 bool lq_reservation_restore(struct lq_table *table, const struct lq_reservation *fields);
 
 /* Returns the key's reservation at `index`, or NULL. `pool` may be NULL. */
-struct lq_stored_reservation *lq_reservation_at(const struct lq_key_pool *pool, size_t index);
+struct lq_stored_reservation *lq_reservation_at(const struct lq_pool_state *pool, size_t index);
 
 #endif

@@ -2,7 +2,7 @@
  * file format, the first token after a start, and when more tokens are reserved. No disk is used.
  */
 #include "lq_test.h"
-#include "lq_token_reservation.h"
+#include "lq_token_state.h"
 
 #include <string.h>
 
