@@ -1,6 +1,6 @@
 # The lock table: the replicated state machine, with its snapshots, listings and statistics.
 add_library(lq_table STATIC
-    lq_acquire.c lq_acquire_limits.c lq_claim_records.c lq_claims.c lq_cluster_instance.c lq_deadlines.c lq_digest.c
+    lq_acquire.c lq_claim_records.c lq_claims.c lq_cluster_instance.c lq_deadlines.c lq_digest.c
     lq_event_history.c lq_grant_accessors.c lq_grant_scan.c lq_histogram.c lq_hot_keys.c lq_identity_usage.c
     lq_item_list.c lq_listing.c lq_lock.c lq_name_intern.c lq_node_incarnations.c lq_pool_state.c lq_prefetch.c
     lq_prefix_search.c lq_reservations.c lq_shared_holders.c lq_slots.c lq_snapshot_claims.c lq_snapshot_encode.c
