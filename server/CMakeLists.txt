@@ -25,7 +25,7 @@ add_subdirectory(node)
 add_subdirectory(clients)
 
 add_library(lq_server STATIC
-    lq_server.c lq_server_reload.c lq_server_admin_adapter.c lq_server_http_adapter.c lq_server_quota.c
+    lq_server.c lq_server_reload.c lq_server_admin_adapter.c lq_server_http_adapter.c
     lq_server_revocations.c lq_server_start.c lq_server_stop.c lq_server_tls_config.c)
 target_link_libraries(lq_server PUBLIC lq_clients lq_node)
 

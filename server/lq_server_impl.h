@@ -73,16 +73,6 @@ struct lq_server {
     struct lq_node_view view; /* the latest status view built for the admin API */
 };
 
-/* ---- lq_server_quota.c */
-
-/* These two functions log a refusal by a quota. `context` is `server->notices`. */
-void lq_server_log_quota(void *context, enum lq_quota_kind kind, const uint8_t *identity,
-                         size_t len);
-void lq_server_log_watch_quota(void *context, const uint8_t *identity, size_t len);
-
-/* Warns once if the feature level is too low for the configured lock quota. */
-void lq_server_check_quota_level(struct lq_server *server);
-
 /* ---- lq_server_reload.c */
 
 /* Starts an explicit reload, or queues one if another is in progress. */

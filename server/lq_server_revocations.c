@@ -5,7 +5,7 @@
 #include "lq_mem.h"
 #include "lq_revocation_log.h"
 #include "lq_server_impl.h"
-#include "lq_standalone_revocations.h"
+#include "lq_standalone_datadir.h"
 #include "lq_thread.h"
 
 #include <errno.h>

@@ -141,8 +141,8 @@ static bool make_core(struct lq_server *server, const struct lq_config *config)
                                  .round_trip_ms = lq_client_conn_round_trip_ms,
                                  .connection_quota = lq_config_quota(&config->connection_quota),
                                  .lock_quota = lq_config_quota(&config->lock_quota),
-                                 .on_quota = lq_server_log_quota,
-                                 .on_watch_quota = lq_server_log_watch_quota};
+                                 .on_quota = lq_log_rate_limit_quota,
+                                 .on_watch_quota = lq_log_rate_limit_watch_quota};
     read_secret(hub.secret);
     if (config->node_id == 0) {
         server->backend = new_local(server, config);

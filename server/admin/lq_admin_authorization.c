@@ -1,6 +1,6 @@
 /* Access control for the admin API, and the "security" and "caller" objects of the status. */
 #include "lq_admin_impl.h"
-#include "lq_admin_reload_status.h"
+#include "lq_admin_reports.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,4 +1,5 @@
-#include "lq_admin_drift.h"
+/* Finds the settings that differ between the members that this node is connected to. */
+#include "lq_admin_reports.h"
 
 struct report {
     uint32_t node;

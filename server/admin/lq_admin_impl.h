@@ -24,8 +24,7 @@
  *   lq_admin_pools.c              reporting pools and reservations
  *   lq_admin_reserve.c            making and lifting reservations
  *   lq_admin_limits.c             usage of the limits and quotas, for the status and metrics
- *   lq_admin_snapshot.c           snapshot download
- *   lq_admin_backups.c            the results of backups
+ *   lq_admin_snapshot.c           snapshot download, and the results of backups
  *   lq_admin_drift.c              settings that differ between nodes
  *   lq_admin_metrics.c            Prometheus metrics */
 #ifndef LQ_ADMIN_IMPL_H
@@ -358,6 +357,10 @@ int lq_admin_snapshot_read(struct lq_admin_job *job, struct lq_buffer *out);
 
 /* Frees the job's download, if it has one. */
 void lq_admin_snapshot_drop(struct lq_admin_job *job);
+
+/* POST /v1/snapshot/saved and POST /v1/snapshot/failed */
+struct lq_admin_response lq_admin_backup_saved(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_backup_failed(const struct lq_admin_request *request);
 
 /* ---- lq_admin_status.c */
 

@@ -1,7 +1,8 @@
-/* The cost of these reports is bounded by the rankings (lq_identity_ranking.h) and by the number of
+/* Reports how much of each limit and quota is in use, and by whom.
+ *
+ * The cost of these reports is bounded by the rankings (lq_identity_ranking.h) and by the number of
  * quota overrides. It does not depend on the size of the table. */
-#include "lq_admin_limits.h"
-
+#include "lq_admin_reports.h"
 #include "lq_identity_usage.h"
 #include "lq_session_quota.h"
 

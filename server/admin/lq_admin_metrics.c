@@ -1,9 +1,5 @@
 /* GET /metrics, in the order of docs/metrics.md. No metric requires a scan of the lock table. */
-#include "lq_admin_backups.h"
-#include "lq_admin_drift.h"
-#include "lq_admin_http_api_stats.h"
-#include "lq_admin_limits.h"
-#include "lq_admin_reload_status.h"
+#include "lq_admin_reports.h"
 #include "lq_feature_level.h"
 #include "lq_prometheus_text.h"
 #include "lq_sync_times.h"
@@ -265,6 +261,24 @@ static void expose_disk(struct lq_prometheus_text *out, const struct lq_node_vie
                     "1 if a journal write has been pending for too long.");
 }
 
+static void expose_http_api(struct lq_prometheus_text *out, const struct lq_node_view *view)
+{
+    if (view->http_address == NULL) {
+        return;
+    }
+    lq_expose_gauge(out, "loquet_http_connections", view->http.connections,
+                    "Open connections to the HTTP lock API.");
+    lq_expose_gauge(out, "loquet_http_watches", view->http.watches,
+                    "Open event streams of the HTTP lock API.");
+    lq_expose(out, "counter", "loquet_http_responses_total",
+              "Responses of the HTTP lock API, by status and error code.");
+    for (enum lq_http_code code = 0; code < LQ_HTTP_CODES; code++) {
+        const struct lq_http_status *status = lq_http_status_of(code);
+        lq_expose_sample(out, view->http.responses[code], "status=\"%u\",code=\"%s\"",
+                         status->number, status->code);
+    }
+}
+
 struct lq_admin_response lq_admin_metrics(const struct lq_admin_request *request)
 {
     const struct lq_node_view *view = request->view;
@@ -275,7 +289,7 @@ struct lq_admin_response lq_admin_metrics(const struct lq_admin_request *request
     lq_admin_expose_usage(&out, view);
     expose_locks(&out, &view->monitor->counts);
     expose_clients(&out, &view->hub);
-    lq_admin_expose_http_api(&out, view);
+    expose_http_api(&out, view);
     expose_evictions(&out, view);
     lq_admin_expose_reload(&out, view);
     if (view->security != NULL) {

@@ -1,4 +1,5 @@
-#include "lq_admin_reload_status.h"
+/* Reports in the status and the metrics what a reload has not applied, and what expires soon. */
+#include "lq_admin_reports.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* Routes admin requests to their handlers by method and path. */
-#include "lq_admin_backups.h"
 #include "lq_admin_grants.h"
 #include "lq_admin_pools.h"
+#include "lq_admin_reports.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,9 +1,5 @@
 /* Read-only handlers: health probes, members and status. docs/locks-api.md lists every field. */
-#include "lq_admin_backups.h"
-#include "lq_admin_drift.h"
-#include "lq_admin_http_api_stats.h"
-#include "lq_admin_limits.h"
-#include "lq_admin_reload_status.h"
+#include "lq_admin_reports.h"
 #include "lq_admin_warnings.h"
 #include "lq_limits.h"
 
@@ -237,6 +233,27 @@ static void set_node(json_t *object, const struct lq_node_view *view)
     lq_admin_set_backups(object, view);
 }
 
+static void set_http_api(json_t *status, const struct lq_node_view *view)
+{
+    const struct lq_bearer_tokens *tokens =
+        view->security == NULL ? NULL : view->security->trust->http_tokens;
+    json_t *object, *responses;
+    if (view->http_address == NULL) {
+        return;
+    }
+    object = json_object();
+    responses = json_object();
+    for (enum lq_http_code code = 0; code < LQ_HTTP_CODES; code++) {
+        lq_json_set_number(responses, lq_http_status_of(code)->code, view->http.responses[code]);
+    }
+    lq_json_set_text(object, "address", view->http_address);
+    lq_json_set_number(object, "connections", view->http.connections);
+    lq_json_set_number(object, "watches", view->http.watches);
+    lq_json_set_number(object, "tokens", tokens == NULL ? 0 : lq_bearer_tokens_count(tokens));
+    lq_json_set(object, "responses", responses);
+    lq_json_set(status, "http", object);
+}
+
 struct lq_admin_response lq_admin_status(const struct lq_admin_request *request)
 {
     const struct lq_node_view *view = request->view;
@@ -260,7 +277,7 @@ struct lq_admin_response lq_admin_status(const struct lq_admin_request *request)
     lq_json_set(object, "warnings", lq_admin_warnings(view));
     lq_json_set(object, "table", table_of(view));
     lq_admin_set_limits(object, request);
-    lq_admin_set_http_api(object, view);
+    set_http_api(object, view);
     lq_json_set(object, "requests", requests_of(view));
     lq_json_set(object, "watches", watches_of(view));
     if (lq_quota_is_set(&view->limits.lock_quota)) {

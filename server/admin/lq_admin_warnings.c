@@ -1,6 +1,6 @@
 #include "lq_admin_warnings.h"
 
-#include "lq_admin_drift.h"
+#include "lq_admin_reports.h"
 #include "lq_sync_times.h"
 #include "lq_warning_texts.h"
 

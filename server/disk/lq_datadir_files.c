@@ -17,7 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define REVOCATIONS "revocations" /* see lq_revocation_record.h and lq_standalone_revocations.h */
+#define REVOCATIONS "revocations" /* see lq_revocation_record.h and lq_standalone_datadir.h */
 #define SEGMENT     "segment-"
 #define SNAPSHOT    "snapshot-"
 #define SPARE       "spare-"

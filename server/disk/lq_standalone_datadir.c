@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
+#include <xxhash.h>
 
 /* An unreadable file must not be treated as missing, or tokens could be issued twice. */
 static bool read_tokens(struct lq_datadir *dir, struct lq_tokens *ret_tokens)
@@ -47,4 +48,56 @@ bool lq_standalone_datadir_write(struct lq_datadir *dir, const struct lq_tokens 
     char text[LQ_TOKENS_TEXT_SIZE];
     lq_tokens_format(tokens, text);
     return lq_datadir_write(dir, LQ_DATADIR_TOKENS, text);
+}
+
+/* ---- Revocations. */
+
+#define TEMPORARY LQ_STANDALONE_REVOCATIONS ".new"
+#define FILE_MAX  (UINT64_C(1) << 20)
+
+static bool decode(const struct lq_buffer *bytes, struct lq_revocations *set)
+{
+    struct lq_reader reader = lq_reader_of(bytes->bytes, bytes->len);
+    return bytes->len > sizeof(uint64_t) && lq_revocations_read(&reader, set) &&
+           reader.left == sizeof(uint64_t) &&
+           lq_read_u64(&reader) == XXH3_64bits(bytes->bytes, bytes->len - sizeof(uint64_t));
+}
+
+int lq_standalone_revocations_read(const char *data_dir, struct lq_revocations *set)
+{
+    struct lq_buffer bytes = {0};
+    int fd = -1, error, dir_fd = open(data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (dir_fd < 0) {
+        return errno;
+    }
+    error = lq_file_open(dir_fd, LQ_STANDALONE_REVOCATIONS, O_RDONLY | O_NONBLOCK, &fd);
+    if (error == 0) {
+        error = lq_file_read_all(fd, FILE_MAX, &bytes);
+    }
+    if (error == 0 && !decode(&bytes, set)) {
+        error = EBADMSG;
+    }
+    lq_buffer_done(&bytes);
+    lq_file_close(&fd);
+    lq_file_close(&dir_fd);
+    return error == ENOENT ? 0 : error;
+}
+
+int lq_standalone_revocations_write(const char *data_dir, const struct lq_revocations *set)
+{
+    struct lq_buffer bytes = {0};
+    struct lq_writer writer;
+    uint64_t checksum;
+    int error, dir_fd = open(data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (dir_fd < 0) {
+        return errno;
+    }
+    lq_revocations_put(&bytes, set);
+    checksum = XXH3_64bits(bytes.bytes, bytes.len);
+    writer = lq_writer_of(lq_buffer_extend(&bytes, sizeof checksum), sizeof checksum);
+    lq_write_u64(&writer, checksum);
+    error = lq_file_replace(dir_fd, LQ_STANDALONE_REVOCATIONS, TEMPORARY, bytes.bytes, bytes.len);
+    lq_buffer_done(&bytes);
+    lq_file_close(&dir_fd);
+    return error;
 }

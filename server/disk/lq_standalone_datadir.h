@@ -1,10 +1,11 @@
 /* The data directory of a standalone server. It contains `lock`, which the running process holds,
- * and `tokens` (lq_token_state.h). A standalone server refuses a cluster node's directory, and vice
- * versa. */
+ * `tokens` (lq_token_state.h) and the revocations. A standalone server refuses a cluster node's
+ * directory, and vice versa. */
 #ifndef LQ_STANDALONE_DATADIR_H
 #define LQ_STANDALONE_DATADIR_H
 
 #include "lq_datadir.h"
+#include "lq_revocation.h"
 #include "lq_token_state.h"
 
 #include <stdbool.h>
@@ -18,5 +19,19 @@ bool lq_standalone_datadir_open(struct lq_datadir *dir, const char *path,
 /* Durably writes the token state. On failure, sets dir->text and returns false; the file then has
  * either the old or the new content. May be called from any thread, but only one at a time. */
 bool lq_standalone_datadir_write(struct lq_datadir *dir, const struct lq_tokens *tokens);
+
+/* ---- Revocations. */
+
+/* The file in which a standalone server keeps its revocations: the encoded set (lq_revocation.h),
+ * followed by its XXH3 checksum. These functions block, and may run on any thread. They return 0 or
+ * an errno. */
+#define LQ_STANDALONE_REVOCATIONS "revocations.subjects"
+
+/* Reads into an empty set, which the caller frees even on failure. A missing file is an empty set,
+ * and a damaged one is EBADMSG. */
+int lq_standalone_revocations_read(const char *data_dir, struct lq_revocations *set);
+
+/* Replaces the file atomically and durably. */
+int lq_standalone_revocations_write(const char *data_dir, const struct lq_revocations *set);
 
 #endif

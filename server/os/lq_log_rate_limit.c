@@ -158,3 +158,24 @@ void lq_log_rate_limit_bad_frame(void *context, const struct lq_caller *caller, 
                LQ_NUMBER("error", error), LQ_TEXT("reason", lq_wire_error_text(error)));
     }
 }
+
+static void log_refusal(void *notices, enum lq_notice_kind kind, const uint8_t *identity,
+                        size_t len)
+{
+    const char *message = lq_log_rate_limit_admit(notices, kind);
+    if (message != NULL) {
+        lq_log(LQ_LOG_WARN, message, lq_log_bytes("identity", identity, len));
+    }
+}
+
+void lq_log_rate_limit_quota(void *context, enum lq_quota_kind kind, const uint8_t *identity,
+                             size_t len)
+{
+    log_refusal(context, kind == LQ_QUOTA_LOCKS ? LQ_NOTICE_LOCK_QUOTA : LQ_NOTICE_CONNECTION_QUOTA,
+                identity, len);
+}
+
+void lq_log_rate_limit_watch_quota(void *context, const uint8_t *identity, size_t len)
+{
+    log_refusal(context, LQ_NOTICE_WATCH_QUOTA, identity, len);
+}

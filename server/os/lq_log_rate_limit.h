@@ -6,6 +6,7 @@
 
 #include "lq_caller_name.h"
 #include "lq_event_history.h"
+#include "lq_quota.h"
 
 #include <stdint.h>
 #include <uv.h>
@@ -46,5 +47,10 @@ const char *lq_log_rate_limit_admit(struct lq_log_rate_limit *client_log, enum l
  * lq_log_rate_limit. */
 void lq_log_rate_limit_loss(void *context, const struct lq_event *event);
 void lq_log_rate_limit_bad_frame(void *context, const struct lq_caller *caller, uint8_t error);
+
+/* These two functions log a refusal by a quota. `context` is the lq_log_rate_limit. */
+void lq_log_rate_limit_quota(void *context, enum lq_quota_kind kind, const uint8_t *identity,
+                             size_t len);
+void lq_log_rate_limit_watch_quota(void *context, const uint8_t *identity, size_t len);
 
 #endif

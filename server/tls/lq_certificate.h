@@ -23,7 +23,7 @@ struct lq_cert_id {
 #define LQ_CERTIFICATE_NAME_BYTES   512
 #define LQ_CERTIFICATE_KEY_ID_BYTES 128
 
-/* The number of ids per public key (lq_key_ids.h), and per certificate. */
+/* The number of ids per public key (lq_certificate.c), and per certificate. */
 #define LQ_KEY_IDS  3
 #define LQ_CERT_IDS (LQ_KEY_IDS + 2)
 
