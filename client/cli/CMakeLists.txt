@@ -19,7 +19,7 @@ add_executable(loquet
     commands/cmd_locks.c commands/cmd_member.c commands/cmd_ping.c commands/cmd_release.c commands/cmd_renew.c commands/cmd_reserve.c
     commands/cmd_revocations.c commands/cmd_revoke.c commands/cmd_run.c commands/cmd_show.c commands/cmd_snapshot.c
     commands/cmd_status.c commands/cmd_token.c commands/cmd_top.c commands/cmd_version.c commands/cmd_watch.c commands/cmd_who.c
-    commands/cmd_why.c files/lq_atomic_file.c files/lq_backup_result.c files/lq_fence_file.c files/lq_snapshot_download.c
+    commands/cmd_why.c files/lq_atomic_file.c files/lq_fence_file.c files/lq_snapshot_download.c
     files/lq_snapshot_retention.c files/lq_snapshot_stream.c locks/lq_acquisition.c locks/lq_blocking_request.c
     locks/lq_client_name.c locks/lq_enclosing_runs.c locks/lq_reservation_query.c locks/lq_single_request.c
     locks/lq_wait_display.c locks/lq_wait_notes.c options/lq_args.c options/lq_cli_tls.c options/lq_config_defaults.c

@@ -26,9 +26,10 @@ void lq_background_release_tick(struct lq_core *core)
     }
 }
 
-struct lq_operation *lq_background_release_defer(struct lq_core *core,
-                                                 const struct lq_request_params *lock,
-                                                 enum lq_op step, uint64_t now_ms)
+/* Adds a request whose only step is RELEASE or ABANDON to `deferred_releases`, and returns it. Reads
+ * `lock` like lq_core_release_grant. */
+static struct lq_operation *defer(struct lq_core *core, const struct lq_request_params *lock,
+                                  enum lq_op step, uint64_t now_ms)
 {
     uint64_t lease_ms = lock->lease_ms > 0 ? lock->lease_ms : LQ_LEASE_MAX_MS;
     uint64_t until_ms =
@@ -58,7 +59,7 @@ static struct lq_operation *begin(struct lq_core *core, const struct lq_request_
     if (core->n_cleanups - core->n_abandons >= LQ_PENDING_RELEASES_MAX) {
         return NULL;
     }
-    release = lq_background_release_defer(core, lock, LQ_OP_RELEASE, now_ms);
+    release = defer(core, lock, LQ_OP_RELEASE, now_ms);
     lq_background_release_tick(core);
     return release;
 }
@@ -89,4 +90,47 @@ void lq_background_release_continue(struct lq_core *core, struct lq_operation *r
         outcome->why != LQ_WHY_CLIENT_CLOSING) {
         outcome->is_continued = begin(core, &lock, now_ms) != NULL;
     }
+}
+
+/* ---- Abandoning. */
+
+/* Ends an acquire whose attempts stay unknown (the "abandon what stays unknown" rule of
+ * docs/protocol.md).
+ *
+ * An abandon is a background release that names a claim instead of a token: its only step is
+ * ABANDON. It has the same deadline and backoff, and counts toward the same limit on requests in
+ * flight. */
+
+static void begin_abandon(struct lq_core *core, const struct lq_operation *acquire, uint64_t now_ms)
+{
+    const struct lq_request_params lock = {.key = acquire->key,
+                                           .key_len = acquire->key_len,
+                                           .instance = acquire->claim.instance,
+                                           .lease_ms = acquire->requested_ms};
+    struct lq_operation *abandon = defer(core, &lock, LQ_OP_ABANDON, now_ms);
+
+    abandon->claim = acquire->claim;
+    abandon->outcome.owner = ++core->owner;
+    core->n_abandons++;
+    core->linger_ms = lq_later(core->linger_ms, now_ms + LQ_CLEANUP_RELEASE_MS);
+    lq_background_release_tick(core);
+}
+
+void lq_abandon_unknown(struct lq_core *core, struct lq_operation *acquire, uint64_t now_ms)
+{
+    struct lq_operation_outcome *outcome = &acquire->outcome;
+    bool is_canceled = outcome->why == LQ_WHY_CANCELED || outcome->why == LQ_WHY_CLIENT_CLOSING;
+
+    if (acquire->claim.n_unknown == 0) {
+        return;
+    }
+    if (!is_canceled && outcome->result != LOQUET_ACQUIRED &&
+        !LQ_PLANTED(LQ_PLANT_CLIENT_FORGET_UNKNOWN)) {
+        outcome->result = LOQUET_INDETERMINATE;
+    }
+    outcome->is_abandoned = !acquire->claim.is_disowned && core->n_abandons < LQ_ABANDONS_MAX;
+    if (outcome->is_abandoned && !LQ_PLANTED(LQ_PLANT_CLIENT_NO_ABANDON)) {
+        begin_abandon(core, acquire, now_ms);
+    }
+    acquire->claim.n_unknown = 0; /* a paused request is concluded twice */
 }

@@ -13,15 +13,12 @@
 
 #include "lq_operation.h"
 
-/* Adds a request whose only step is RELEASE or ABANDON to `deferred_releases`, and returns it. Reads
- * `lock` like lq_core_release_grant. */
-struct lq_operation *lq_background_release_defer(struct lq_core *core,
-                                                 const struct lq_request_params *lock,
-                                                 enum lq_op step, uint64_t now_ms);
-
 /* If the finished request is a persistent release without a definite result, continues it. */
 void lq_background_release_continue(struct lq_core *core, struct lq_operation *request,
                                     uint64_t now_ms);
+
+/* If the finished acquire has unknown attempts, corrects its outcome and abandons them. */
+void lq_abandon_unknown(struct lq_core *core, struct lq_operation *acquire, uint64_t now_ms);
 
 /* Returns when lq_background_release_tick has work, or LQ_NEVER. */
 uint64_t lq_background_release_due_ms(const struct lq_core *core);

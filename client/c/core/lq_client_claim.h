@@ -8,7 +8,7 @@
  *
  * Only a grant clears earlier unknown attempts. After a refusal of a later one, an earlier one may
  * still hold the key, or be on its way. An acquire that ends with unknown attempts is therefore
- * reported as unknown, and leaves an abandon behind (lq_abandon.h). */
+ * reported as unknown, and leaves an abandon behind (lq_background_release.h). */
 #ifndef LQ_CLIENT_CLAIM_H
 #define LQ_CLIENT_CLAIM_H
 

@@ -1,12 +1,14 @@
 /* Creates the client core and shuts it down, takes requests, and returns their outcomes. */
 #include "lq_core.h"
 
+#include "lq_background_release.h"
 #include "lq_campaign.h"
 #include "lq_check.h"
 #include "lq_core_impl.h"
 #include "lq_lease.h"
 #include "lq_lock_set.h"
 #include "lq_mem.h"
+#include "lq_router.h"
 
 #include <string.h>
 
@@ -196,4 +198,63 @@ void lq_core_shutdown(struct lq_core *core, uint64_t now_ms)
                 core, request, now_ms + (is_cleanup ? LQ_CLEANUP_RELEASE_MS : LQ_CANCEL_MARGIN_MS));
         }
     }
+}
+
+/* ---- The timers of all parts of the core, and when the driver must call again. */
+
+static void tick_requests(struct lq_core *core, uint64_t now_ms)
+{
+    while (lq_heap_first_ms(&core->operations) <= now_ms) {
+        lq_operation_tick(
+            core, LQ_CONTAINER(lq_heap_first(&core->operations), struct lq_operation, timer),
+            now_ms);
+    }
+}
+
+void lq_core_tick(struct lq_core *core, uint64_t now_ms)
+{
+    core->now_ms = now_ms;
+    tick_requests(core, now_ms);
+    while (lq_heap_first_ms(&core->connections) <= now_ms) {
+        lq_router_tick(core,
+                       LQ_CONTAINER(lq_heap_first(&core->connections), struct lq_connection, timer),
+                       now_ms);
+    }
+    tick_requests(core, now_ms); /* a failed early check makes releases due */
+    lq_lease_tick(core, now_ms);
+    lq_background_release_tick(core);
+    lq_first_contact_tick(core, now_ms);
+    lq_client_watch_pass_slots(core); /* a lowered limit expires without a timer */
+    while (lq_heap_first_ms(&core->paused_watches) <= now_ms) {
+        lq_client_watch_tick(
+            core, LQ_CONTAINER(lq_heap_first(&core->paused_watches), struct lq_client_watch, timer),
+            now_ms);
+    }
+}
+
+uint64_t lq_core_timer_ms(const struct lq_core *core)
+{
+    const uint64_t timers[] = {
+        lq_heap_first_ms(&core->operations),  lq_heap_first_ms(&core->paused_watches),
+        lq_heap_first_ms(&core->connections), lq_lease_due_ms(core),
+        lq_background_release_due_ms(core),   core->first_contact.due_ms};
+    uint64_t first_ms = LQ_NEVER;
+
+    for (size_t i = 0; i < sizeof timers / sizeof *timers; i++) {
+        first_ms = lq_earlier(first_ms, timers[i]);
+    }
+    return first_ms;
+}
+
+uint64_t lq_core_due_ms(const struct lq_core *core)
+{
+    bool must_close = core->is_shut && lq_core_is_idle(core) && !lq_list_is_empty(&core->open);
+    bool has_result = !lq_list_is_empty(&core->done) || !lq_list_is_empty(&core->lost) ||
+                      !lq_list_is_empty(&core->lost_members) || !lq_list_is_empty(&core->news);
+
+    if (must_close || has_result || core->has_unsupported || core->wants_instance_check ||
+        !lq_list_is_empty(&core->ready) || !lq_list_is_empty(&core->closed)) {
+        return 0;
+    }
+    return lq_earlier(lq_core_timer_ms(core), lq_router_dial_ms(core));
 }

@@ -12,8 +12,8 @@
  *
  * At feature level 4, the ACQUIRE step is sent as CLAIM, and a waiting acquire repeats it after the
  * loss of its connection (lq_client_claim.h). Attempts that stay unknown are abandoned
- * (lq_abandon.h). Pools and token checks need that level. A pool is granted with SLOT instead of
- * ACQUIRE.
+ * (lq_background_release.h). Pools and token checks need that level. A pool is granted with SLOT
+ * instead of ACQUIRE.
  *
  * At feature level 5, a pool's ACQUIRE step is sent as POOL, and a WHO step as DETAILS. POOL
  * carries the pool's list only after a server has asked for it.

@@ -5,8 +5,7 @@
  *
  *   Entry points
  *     lq_stall.c                allowance for time in which the client was not running
- *     lq_core_timers.c          the timers of all other files
- *     lq_core.c                 the life cycle of the core, requests and outcomes
+ *     lq_core.c                 the life cycle of the core, requests, outcomes and timers
  *     lq_core_io.c              addresses, and what to dial, write and close
  *     lq_connection_receive.c   the protocol handshake, and dispatch of received frames
  *     lq_instance_conflict.c    detection of connections to different cluster instances
@@ -18,8 +17,7 @@
  *     lq_dial_race.c            setting slow connection attempts aside to try other servers
  *     lq_retry.c                whether an unanswered or failed request is retried
  *     lq_operation_response.c   what each response means, and completion of requests
- *     lq_abandon.c              abandoning the attempts of an acquire that stay unknown
- *     lq_background_release.c   releases that no caller waits for
+ *     lq_background_release.c   releases and abandons that no caller waits for
  *     lq_lease.c                automatic renewal
  *     lq_client_watch.c         observers, and early notice of a loss
  *   Mechanism

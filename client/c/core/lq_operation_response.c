@@ -1,6 +1,5 @@
 /* Applies responses to requests and completes the requests. A grant that arrives too late is not
  * returned to the caller. */
-#include "lq_abandon.h"
 #include "lq_background_release.h"
 #include "lq_check.h"
 #include "lq_client_limits.h"

@@ -4,8 +4,7 @@
 #include "lq_descendants.h"
 #include "lq_enclosing_runs.h"
 #include "lq_output.h"
-#include "lq_run_frontend.h"
-#include "lq_run_output.h"
+#include "lq_run.h"
 #include "lq_time.h"
 
 #include <errno.h>

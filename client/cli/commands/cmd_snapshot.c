@@ -1,6 +1,6 @@
 /* `loquet snapshot save|inspect` creates and verifies cluster backups (docs/backup.md). */
-#include "lq_backup_result.h"
 #include "lq_format.h"
+#include "lq_member_change.h"
 #include "lq_output.h"
 #include "lq_server_addresses.h"
 #include "lq_snapshot_download.h"
@@ -204,6 +204,35 @@ static enum lq_exit write_stream(const struct lq_cli *cli, const struct lq_endpo
                                     strerrordesc_np(error));
 }
 
+/* Tries the nodes in turn, beginning with `first`, so that the result is counted once. */
+static bool post(const struct lq_endpoints *admins, size_t first, const char *path)
+{
+    struct lq_member_outcome unused;
+    for (size_t i = 0; i < admins->n; i++) {
+        if (lq_member_post(admins, (first + i) % admins->n, path, "{}", &unused)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Tells the cluster how a backup ended, for its status and metrics. `code` is the result of saving,
+ * and `fetched` is zeroed if no download began. A report that cannot be delivered does not make the
+ * backup fail. */
+static void report_result(const struct lq_endpoints *admins, const struct lq_fetched *fetched,
+                          enum lq_exit code)
+{
+    if (code == LQ_EXIT_OK) {
+        if (fetched->awaits_result && !post(admins, fetched->at, "/v1/snapshot/saved")) {
+            lq_out_warn("the backup is saved, but no node could be told, so loquet status does not "
+                        "count it");
+        }
+    } else if (code == LQ_EXIT_FILE || fetched->awaits_result) {
+        /* Other failures mean that the cluster is out of reach, or would deny the report too. */
+        (void)post(admins, fetched->at, "/v1/snapshot/failed");
+    }
+}
+
 static enum lq_exit report_saved(const struct lq_cli *cli, const char *path,
                                  const struct lq_fetched *fetched,
                                  struct lq_retention_pruned pruned)
@@ -248,7 +277,7 @@ static enum lq_exit save(const struct lq_cli *cli, const char *given)
     code = error != 0               ? fail_file(cli, "cannot create the directory", given, error)
            : strcmp(path, "-") == 0 ? write_stream(cli, &admins, &fetched)
                                     : write_file(cli, &admins, path, &fetched);
-    lq_backup_result_report(&admins, &fetched, code);
+    report_result(&admins, &fetched, code);
     if (code != LQ_EXIT_OK) {
         return code;
     }

@@ -107,6 +107,8 @@ struct lq_run_message {
     struct lq_run_report report; /* set in all messages to the frontend */
 };
 
+/* ---- lq_run.c */
+
 /* Returns a report in which nothing has happened to the locks yet. */
 struct lq_run_report lq_run_new_report(const struct lq_run *run);
 
@@ -124,5 +126,28 @@ void lq_run_warn(const struct lq_run *run, const struct lq_run_report *report);
 
 /* Returns the exit code of `loquet run`, given how the run ended. */
 enum lq_exit lq_run_exit_code(const struct lq_run_report *report);
+
+/* ---- lq_run_frontend.c */
+
+/* Forks the supervisor and waits until the run has finished, then fills `ret_report`. Returns false
+ * and sets errno if the process cannot be created. In that case nothing was started, and the caller
+ * still owns the driver's connections. */
+bool lq_run_frontend_run(struct lq_run *run, struct lq_run_report *ret_report);
+
+/* ---- lq_supervisor.c */
+
+/* Runs the command under the lock, then exits. Call this in the forked supervisor process.
+ * `link_fd` is its end of the socket to the frontend. */
+__attribute__((noreturn)) void lq_supervisor_main(struct lq_run *run, int link_fd);
+
+/* ---- lq_run_output.c */
+
+/* Prints the report, unless a signal arrives while the output is blocked. Returns the exit code. */
+enum lq_exit lq_run_output_report(const struct lq_run *run, const struct lq_run_report *report);
+
+/* Names on standard error the processes that were ended for `cause`, if there are any. Prints nothing
+ * with --json, whose object lists them. */
+void lq_run_output_signaled(const struct lq_run *run, const struct lq_run_report *report,
+                            enum lq_run_cause cause);
 
 #endif

@@ -16,14 +16,11 @@
  *
  * If the supervisor dies without a report, we kill the command's group and release the lock
  * ourselves. */
-#include "lq_run_frontend.h"
-
 #include "lq_blocking_request.h"
 #include "lq_check.h"
 #include "lq_descendants.h"
 #include "lq_output.h"
-#include "lq_run_output.h"
-#include "lq_supervisor.h"
+#include "lq_run.h"
 #include "lq_time.h"
 #include "lq_tty.h"
 

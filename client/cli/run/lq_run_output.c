@@ -1,7 +1,7 @@
-#include "lq_run_output.h"
-
+/* Prints the final report of `loquet run`, as text or JSON, to standard error. */
 #include "lq_duration.h"
 #include "lq_output.h"
+#include "lq_run.h"
 #include "lq_time.h"
 
 #include <inttypes.h>

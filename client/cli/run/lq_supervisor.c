@@ -15,10 +15,9 @@
  *
  * The lock is never released until all of the command's processes have exited, including those that
  * started their own session. --leave-daemons is the only exception. */
-#include "lq_supervisor.h"
-
 #include "lq_blocking_request.h"
 #include "lq_check.h"
+#include "lq_run.h"
 #include "lq_supervisor_impl.h"
 #include "lq_time.h"
 

@@ -12,8 +12,8 @@
 #include "lq_lease.h"
 #include "lq_process_group.h"
 #include "lq_renewal_plan.h"
+#include "lq_run.h"
 #include "lq_signal_queue.h"
-#include "lq_supervisor.h"
 
 /* Delay between TERM and KILL in the two urgent cases: another client may already hold the lock, or
  * the frontend (the parent `loquet run` process) has died. */
