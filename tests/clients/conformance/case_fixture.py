@@ -124,8 +124,8 @@ def took(call, least, most):
 
 
 class Scene:
-    def __init__(self, program, options, traits):
-        self.program, self.options, self.traits = program, options, traits
+    def __init__(self, program, traits):
+        self.program, self.traits = program, traits
         self.ledger, self.acquiring = ClaimLedger(), []
         self.servers, self.connections, self.requests, self.inbox = [], [], [], []
         self.trace, self.problems, self.began = [], [], now()
@@ -160,12 +160,12 @@ class Scene:
     async def client(self, addresses=None, **options):
         client = self._new_client(self.program)
         self.clients.append(client)
-        return await client.open(addresses or [server.address for server in self.servers], **self.options, **options)
+        return await client.open(addresses or [server.address for server in self.servers], **options)
 
     async def isolated_client(self, environment=None, addresses=None, **options):
         """Returns a client in a driver process of its own, which the case may stop, block or overload."""
         program = await self.cleanup.enter_async_context(Program(self.program.driver, environment))
-        return await self._new_client(program).open(addresses or [server.address for server in self.servers], **self.options, **options)
+        return await self._new_client(program).open(addresses or [server.address for server in self.servers], **options)
 
     async def client_without_ca(self, **options):
         """Returns a client that loads the system's trust store. That is slow, so it is isolated if it would block other cases."""

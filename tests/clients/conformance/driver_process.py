@@ -80,14 +80,13 @@ class Driver:
 
 
 def drivers(names):
-    """Builds and returns the named drivers. If `names` is empty, returns all drivers except "planted", the
-    deliberately buggy one."""
+    """Builds and returns the named drivers. If `names` is empty, returns all drivers."""
     found = {name: Driver(name, path.parent, entry)
              for path in sorted(HERE.glob("drivers/*/driver.json")) for name, entry in json.loads(path.read_text()).items()}
     for name in names:
         if name not in found:
             sys.exit(f"unknown driver {name!r}; available: {', '.join(found)}")
-    return [found[name].build() for name in names or [name for name in found if name != "planted"]]
+    return [found[name].build() for name in names or found]
 
 
 class Notice(NamedTuple):

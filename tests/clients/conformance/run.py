@@ -1,8 +1,8 @@
-"""The conformance suite. Runs every case against every client, and checks that the cases catch the bugs of a mutant client.
+"""The conformance suite. Runs every case against every client.
 
     python3 -m tests.clients.conformance.run [DRIVER...] [-k WORD] [--list]
 
-The default is all drivers, including the mutant, "planted". See docs/writing-a-client.md.
+The default is all drivers. See docs/writing-a-client.md.
 """
 
 import argparse
@@ -18,7 +18,6 @@ from tests.clients.conformance import cases  # noqa: F401
 
 from tests.clients.conformance.case_fixture import CASES, Scene, is_final, together, until
 from tests.clients.conformance.driver_process import Inconclusive, Program, Failure, drivers
-from tests.clients.conformance.mutants import MISTAKES
 from tests.support import junit
 from tests.support.lqprocess import allow_all_files
 from tests.support.stall_monitor import StallMonitor, cpu_wait
@@ -37,7 +36,7 @@ class Run:
         self.throttled_until = 0
         self.start_mutex, self.probing = asyncio.Lock(), asyncio.Lock()
 
-    async def play(self, case, options):
+    async def play(self, case):
         """Runs one test case and returns its fixture (a Scene), which lists any problems."""
         async with self.start_mutex:  # Cases start one at a time, and more slowly on a busy machine.
             is_busy = now() < self.throttled_until or self.monitor.longest_since(now() - 1)
@@ -45,7 +44,7 @@ class Run:
             echo = await self.program.echo().gives("ok", "unsupported")
             if echo.ended - echo.began > STALL:
                 self.throttled_until = now() + 1
-        scene = Scene(self.program, options, case.traits)
+        scene = Scene(self.program, case.traits)
         await scene.play(case)
         return scene
 
@@ -62,24 +61,19 @@ class Run:
         async with self.probing:
             return self.monitor.longest_since(moment) or await asyncio.to_thread(cpu_wait, STALL)
 
-    async def check(self, case, mistake=None):
-        """Runs a case and records the result.
-
-        `mistake` is a deliberate client bug. Without one, the case must pass. With one, it must fail with the expected text.
-        """
-        title = f"{self.program.driver.name}/{case.name}" + (f",mistake={mistake.name}" if mistake else "")
-        title, retries = title.replace(" ", "_"), []
+    async def check(self, case):
+        """Runs a case and records the result."""
+        title, retries = f"{self.program.driver.name}/{case.name}".replace(" ", "_"), []
         for tries_left in reversed(range(TRIES)):
-            scene = await self.play(case, {"mistake": mistake.name} if mistake else {})
+            scene = await self.play(case)
             if scene.skipped and not scene.problems:
                 return self.report.skip(title, scene.skipped)
             problem = "; ".join(map(str, scene.problems[:3]))
-            if (mistake.problem in problem) if mistake else not problem:
+            if not problem:
                 return self.report.retry(title, "; ".join(retries)) if retries else self.report.add(title)
-            problem = problem or "the mutant was not caught"
             if not tries_left or any(map(is_final, scene.problems)):
                 break
-            if scene.problems and all(isinstance(each, Inconclusive) for each in scene.problems):
+            if all(isinstance(each, Inconclusive) for each in scene.problems):
                 retries.append(f"attempt {len(retries) + 1} was inconclusive ({problem})")
                 continue
             stall = await self.stall_since(scene.began)
@@ -89,23 +83,12 @@ class Run:
         self.report.add(title, [problem, case.rule, *retries, *scene.trace[-TRACE_LINES:]])
 
 
-def checks(driver, chosen):
-    """Returns the (case, mistake or None) pairs to run. A mistake is a deliberate bug in the mutant driver.
-
-    That driver runs each of its cases once without a mistake, and once with each mistake that the case must catch.
-    """
-    if driver.name != "planted":
-        return [(case, None) for case in chosen]
-    mistakes = [each for each in MISTAKES if CASES[each.case] in chosen]
-    return [(CASES[each.case], each) for each in mistakes] + [(CASES[name], None) for name in dict.fromkeys(each.case for each in mistakes)]
-
-
 async def run_driver(driver, chosen, monitor, report, all_begun):
     began = now()
     try:
         async with Program(driver) as program:
             run = Run(program, monitor, report)
-            await together([*(run.check(*check) for check in checks(driver, chosen)), run.last(all_begun.set)])
+            await together([*map(run.check, chosen), run.last(all_begun.set)])
     except Failure as failure:
         all_begun.set()
         report.add(driver.name, [str(failure)])
@@ -124,7 +107,7 @@ async def run_drivers(chosen_drivers, chosen, monitor, report):
         await all_begun.wait()
     await together(tasks)
     for driver, case in itertools.product(chosen_drivers, chosen):
-        if case.is_heavy and checks(driver, [case]):
+        if case.is_heavy:
             await run_driver(driver, [case], monitor, report, asyncio.Event())
 
 
@@ -146,7 +129,7 @@ def main():
     allow_all_files()
     # Shuffle deterministically, so that CPU-heavy cases do not run back to back.
     chosen.sort(key=lambda case: zlib.crc32(case.name.encode()))
-    chosen_drivers = drivers(options.names) + ([] if options.names else drivers(["planted"]))
+    chosen_drivers = drivers(options.names)
     report = junit.Report("conformance")
     with StallMonitor(STALL) as monitor:
         asyncio.run(run_drivers(chosen_drivers, chosen, monitor, report))

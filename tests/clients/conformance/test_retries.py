@@ -1,6 +1,6 @@
 """Tests that a stall of the machine earns a retry for an assertion about elapsed time, and for nothing else.
 
-Each case here misbehaves on its first attempt only, and the machine is always said to have stalled. The client is the planted one.
+Each case here misbehaves on its first attempt only, and the machine is always said to have stalled.
 """
 
 import asyncio
@@ -181,7 +181,7 @@ TRIALS += [(play, 0, "failed") for play in VERDICTS if play.__name__ == "slow_ev
 @pytest.fixture(scope="module")
 def verdicts():
     async def play_all():
-        async with Program(drivers(["planted"])[0]) as program:
+        async with Program(drivers(["python-asyncio"])[0]) as program:
             return await together(verdict(program, play, stall) for play, stall, _ in TRIALS)
 
     return dict(zip(TRIALS, asyncio.run(play_all())))
