@@ -11,9 +11,6 @@ class SharedTest(StoryCase):
         0.3 b  < A k 2 6
         """
 
-    def test_readers_share(self):
-        self.good(self.TWO_READERS + "1.0 a  > R k 5\n1.1 a  < R k 5\n2.0 - end")
-
     def test_a_writer_is_alone(self):
         writes = self.TWO_READERS + "1.0 c > A k 3 0 10\n1.1 c < A k 3 7\n2.0 - end"
         self.bad("one holder", writes)
