@@ -86,10 +86,10 @@ func (a *acquisition) run(ctx context.Context) (*Lock, *Error) {
 	if err := checkContext(ctx); err != nil {
 		return nil, err
 	}
-	if !a.pool.enter() {
+	if !a.router.enter() {
 		return nil, closedError()
 	}
-	defer a.pool.exit()
+	defer a.router.exit()
 	switch {
 	case a.endless:
 		a.deadline = deadlineOf(ctx, century)
@@ -103,7 +103,7 @@ func (a *acquisition) run(ctx context.Context) (*Lock, *Error) {
 	// Before waiting, check that the server allows a lease this long. To do so, renew token 0, which holds no lock. The
 	// server validates the lease before the token, so it rejects a lease that is too long.
 	if a.isLong() {
-		got := a.pool.retryIdempotent(ctx, &request{requestFrame: renewal(a.key, 0, a.lease), deadline: a.deadline, once: a.wait == 0})
+		got := a.router.retryIdempotent(ctx, &request{requestFrame: renewal(a.key, 0, a.lease), deadline: a.deadline, once: a.wait == 0})
 		if got.err != nil {
 			return nil, got.err
 		}
@@ -121,7 +121,7 @@ func (a *acquisition) run(ctx context.Context) (*Lock, *Error) {
 	case a.claim.unknown != nil:
 		return nil, withContextErr(ctx, a.abandon(ctx, r))
 	case a.claim.isContinued:
-		a.pool.abandonInBackground(&a.claim, a.key, r.lease, a.newOwner())
+		a.router.abandonInBackground(&a.claim, a.key, r.lease, a.newOwner())
 	}
 	return nil, withContextErr(ctx, a.explain(ctx, r))
 }
@@ -130,12 +130,12 @@ func (a *acquisition) run(ctx context.Context) (*Lock, *Error) {
 func (a *acquisition) sendAttempts(ctx context.Context) *request {
 	for tries := 0; ; tries++ {
 		r := a.send(ctx, tries)
-		a.pool.recordOutcome(r)
+		a.router.recordOutcome(r)
 		switch {
 		case a.isOver(ctx):
 			return r
 		case r.err == errInstanceConflict:
-			if r.err = a.pool.checkInstances(func() bool { return a.isOver(ctx) }); r.err != nil {
+			if r.err = a.router.checkInstances(func() bool { return a.isOver(ctx) }); r.err != nil {
 				return r
 			}
 		case !a.shouldRetry(r) || !a.pauseAfter(ctx, r):
@@ -144,41 +144,41 @@ func (a *acquisition) sendAttempts(ctx context.Context) *request {
 	}
 }
 
-// pauseAfter keeps a ready server that refuses one attempt after another from causing a busy loop; the pool backs off
+// pauseAfter keeps a ready server that refuses one attempt after another from causing a busy loop; the router backs off
 // only from servers that have failed. The first refusal causes no pause. It returns false if the call is over.
 func (a *acquisition) pauseAfter(ctx context.Context, r *request) bool {
 	if r.response.op != opFailed || r.response.asksForList() {
 		return true
 	}
 	if pause := a.pauses.next(); pause > minBackoff {
-		a.pool.pause(ctx, min(pause, time.Until(a.deadline)))
+		a.router.pause(ctx, min(pause, time.Until(a.deadline)))
 	}
 	return !a.isOver(ctx)
 }
 
 func (a *acquisition) isOver(ctx context.Context) bool {
-	return ctx.Err() != nil || a.pool.isClosing() || !time.Now().Before(a.deadline)
+	return ctx.Err() != nil || a.router.isClosing() || !time.Now().Before(a.deadline)
 }
 
 // send sends one acquire and returns the completed request.
 func (a *acquisition) send(ctx context.Context, tries int) *request {
-	p := a.pool
+	rt := a.router
 	r := &request{requestFrame: a.acquireFrame(a.newOwner()), claim: &a.claim, deadline: a.deadline, once: a.wait == 0, tries: tries}
-	if p.submit(r); a.await(ctx, r) {
+	if rt.submit(r); a.await(ctx, r) {
 		return r
 	}
-	p.cancel(r)
+	rt.cancel(r)
 	margin := deadlineMargin
 	if r.once {
 		margin = 0 // After a stall, this still allows time to read a response that has already arrived.
 	}
-	p.awaitRunning(r, margin, ctx.Done(), p.closing)
+	rt.awaitRunning(r, margin, ctx.Done(), rt.closing)
 	// The caller gave up. Keep the connection open for the other requests on it.
-	if contextErr(ctx) != nil || p.isClosing() {
-		p.awaitRunning(r, cancelMargin, nil, nil)
-		p.giveUp(r)
+	if contextErr(ctx) != nil || rt.isClosing() {
+		rt.awaitRunning(r, cancelMargin, nil, nil)
+		rt.giveUp(r)
 	} else {
-		p.closeOverdue(r)
+		rt.closeOverdue(r)
 	}
 	return r
 }
@@ -186,12 +186,12 @@ func (a *acquisition) send(ctx context.Context, tries int) *request {
 // await waits until r is done or the call is over, and reports whether r is done. If the call may outlast the wait of r,
 // it ends r early to make way for the next attempt.
 func (a *acquisition) await(ctx context.Context, r *request) bool {
-	for pause := a.wait / 2; a.endless && time.Until(a.deadline) > pause+a.wait/2; pause = a.pool.continueIfDue(r) {
-		if r.await(pause, ctx.Done(), a.pool.closing) || a.isOver(ctx) {
+	for pause := a.wait / 2; a.endless && time.Until(a.deadline) > pause+a.wait/2; pause = a.router.continueIfDue(r) {
+		if r.await(pause, ctx.Done(), a.router.closing) || a.isOver(ctx) {
 			break
 		}
 	}
-	return r.await(time.Until(a.deadline), ctx.Done(), a.pool.closing)
+	return r.await(time.Until(a.deadline), ctx.Done(), a.router.closing)
 }
 
 // shouldRetry reports whether to send another acquire now that request r has completed. It follows the "never resend an
@@ -225,7 +225,7 @@ func (a *acquisition) abandon(ctx context.Context, r *request) *Error {
 	case !r.sent:
 		why.text += ", and then " + r.err.text
 	}
-	if a.pool.abandonInBackground(&a.claim, a.key, r.lease, a.newOwner()) {
+	if a.router.abandonInBackground(&a.claim, a.key, r.lease, a.newOwner()) {
 		why.text += "; the client is abandoning the attempt"
 	}
 	if ctx.Err() == context.Canceled && (r.err == nil || !r.sent) {
@@ -240,7 +240,7 @@ func (a *acquisition) explain(ctx context.Context, r *request) *Error {
 	switch {
 	case r.err != nil && r.sent:
 		return a.unknown(r.err)
-	case a.pool.isClosing():
+	case a.router.isClosing():
 		return closedError()
 	case r.err != nil && r.err.Kind == ErrUnavailable && r.conn == nil && time.Since(a.deadline) > maxTimerDelay:
 		return fail(ErrUnavailable, "%s was not requested in time: %s", quote(a.key), blockedText(time.Since(a.deadline)))
@@ -251,14 +251,14 @@ func (a *acquisition) explain(ctx context.Context, r *request) *Error {
 	case r.response.op == opFailed:
 		return fail(ErrBusy, "%s is at a resource limit and cannot accept %s: %s", r.conn.server, quote(a.key), limitReasons[r.response.code])
 	case a.wantsHolder && ctx.Err() != context.Canceled:
-		return a.heldError(a.key, a.pool.firstHolder(r.conn, a.key))
+		return a.heldError(a.key, a.router.firstHolder(r.conn, a.key))
 	}
 	return a.heldError(a.key, nil)
 }
 
 func (a *acquisition) unknown(why *Error) *Error {
 	err := why.as(ErrUnknown, "it is unknown whether %s was acquired", quote(a.key))
-	if a.pool.isClosing() {
+	if a.router.isClosing() {
 		return err.because(ErrClosed)
 	}
 	return err
@@ -276,25 +276,25 @@ func (a *acquisition) accept(ctx context.Context, r *request) (*Lock, *Error) {
 		}
 		why = fail(ErrUnknown, "it was granted too late and is being released")
 	}
-	a.pool.mu.Lock()
-	a.pool.releaseInBackground(a.key, r.response.token, a.lease, r.origin)
-	a.pool.unlock()
+	a.router.mu.Lock()
+	a.router.releaseInBackground(a.key, r.response.token, a.lease, r.origin)
+	a.router.unlock()
 	return nil, withContextErr(ctx, a.unknown(why))
 }
 
 // confirm determines how long a grant is valid. It first renews the grant in either of two cases:
 //   - The requested lease is long, so the acquire asked only for a short one.
 //   - The wait took more than half of the lease.
-func (a *acquisition) confirm(ctx context.Context, r *request) (validity, *Error) {
-	t, maximum := newValidity(r.lease, r.sentAt), callTimeout
-	if a.isOver(ctx) || !a.isLong() && a.pool.leaseClock()-r.sentAt <= a.lease/2 {
+func (a *acquisition) confirm(ctx context.Context, r *request) (leaseValidity, *Error) {
+	t, maximum := newLeaseValidity(r.lease, r.sentAt), callTimeout
+	if a.isOver(ctx) || !a.isLong() && a.router.leaseClock()-r.sentAt <= a.lease/2 {
 		return t, nil
 	}
 	if !a.isLong() {
 		maximum = deadlineMargin
 	}
 	q := request{requestFrame: extension(a.key, r.response.token, a.lease), deadline: a.deadline, timeout: maximum}
-	got := a.pool.retryIdempotent(ctx, &q)
+	got := a.router.retryIdempotent(ctx, &q)
 	if got.op == opNotHeld {
 		return t, fail(ErrUnknown, "the lock was lost before the grant could be confirmed")
 	}

@@ -55,9 +55,9 @@ func (l *lockState) tick(t *tickContext) {
 	l.mu.Unlock()
 
 	if needsWatch {
-		l.client.pool.notice.add(l)
+		l.client.router.notice.add(l)
 	} else if !isHeld && l.wantsNotice.Load() {
-		l.client.pool.notice.remove(l)
+		l.client.router.notice.remove(l)
 	}
 	if isOverdue {
 		l.reportOverdue(t)
@@ -87,7 +87,7 @@ func (l *lockState) checkOverdue(t *tickContext) bool {
 // lock would otherwise be lost before the renewal fails.
 func (l *lockState) reportOverdue(t *tickContext) {
 	if t.whyPending == nil {
-		t.whyPending = l.client.pool.whyPending()
+		t.whyPending = l.client.router.whyPending()
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -97,12 +97,12 @@ func (l *lockState) reportOverdue(t *tickContext) {
 	}
 }
 
-// renewSoon starts a renewal, or another one after the one in flight. The caller may hold pool.mu.
+// renewSoon starts a renewal, or another one after the one in flight. The caller may hold router.mu.
 func (l *lockState) renewSoon() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.inDoubt = true
-	l.schedule(l.client.pool.leaseClock())
+	l.schedule(l.client.router.leaseClock())
 }
 
 // autoRenew performs one automatic renewal, unless renewal has ended while the lock was queued.
@@ -123,7 +123,7 @@ func (l *lockState) autoRenew() {
 			err = l.renew(l.ctx, &request{requestFrame: q})
 		}
 	}
-	now := l.client.pool.leaseClock()
+	now := l.client.router.leaseClock()
 	if err != nil {
 		l.validity.postpone(now)
 	}
@@ -136,5 +136,5 @@ func (l *lockState) stopRenewing() {
 	l.mu.Lock()
 	l.manual = true
 	l.mu.Unlock()
-	l.client.pool.notice.remove(l)
+	l.client.router.notice.remove(l)
 }

@@ -1,5 +1,5 @@
 // Finishes releases in the background: those whose call got no response, those of grants that the application never
-// receives, and abandons. Unless noted, all methods in this file require pool.mu to be held.
+// receives, and abandons. Unless noted, all methods in this file require router.mu to be held.
 
 package loquet
 
@@ -18,10 +18,10 @@ type origin struct {
 	isKnown  bool   // servers of releases before 0.3.0 do not report their instance
 }
 
-func (c *conn) origin() origin { return origin{c.instance, c.instance != 0 || c.level >= 3} }
+func (c *connection) origin() origin { return origin{c.instance, c.instance != 0 || c.level >= 3} }
 
 // admits reports whether the server of c may belong to the instance.
-func (o origin) admits(c *conn) bool {
+func (o origin) admits(c *connection) bool {
 	return !o.isKnown || !c.origin().isKnown || o.instance == c.instance
 }
 
@@ -29,7 +29,7 @@ var errOtherInstance = errors.New("another cluster instance")
 
 // A pendingRelease is a release or abandon that the client sends until a server responds.
 type pendingRelease struct {
-	pool     *pool
+	router   *router
 	frame    requestFrame
 	claim    *claim // set for an abandon
 	origin   origin
@@ -39,129 +39,129 @@ type pendingRelease struct {
 }
 
 // newPendingRelease prepares to free a key whose lease is at most the given one.
-func (p *pool) newPendingRelease(q requestFrame, lease time.Duration, from origin) *pendingRelease {
-	return &pendingRelease{pool: p, frame: q, origin: from, deadline: time.Now().Add(lease + outageAllowance)}
+func (rt *router) newPendingRelease(q requestFrame, lease time.Duration, from origin) *pendingRelease {
+	return &pendingRelease{router: rt, frame: q, origin: from, deadline: time.Now().Add(lease + outageAllowance)}
 }
 
-// submit starts an attempt. The caller must not hold pool.mu.
+// submit starts an attempt. The caller must not hold router.mu.
 func (release *pendingRelease) submit(tries int) *request {
 	r := &request{requestFrame: release.frame, claim: release.claim, origin: release.origin, deadline: release.deadline, tries: tries}
-	release.pool.submit(r)
+	release.router.submit(r)
 	return r
 }
 
-// A releaseQueue holds the pending releases for one cluster instance, oldest first. Each instance has its own, so that
+// backgroundReleases holds the pending releases for one cluster instance, oldest first. Each instance has its own, so that
 // one that is gone does not delay the releases for its successor.
-type releaseQueue struct {
+type backgroundReleases struct {
 	waiting []*pendingRelease
 	running int // goroutines, each with one release
 }
 
-// releaseInBackground frees a key whose lease is at most the given one. p.busy must be positive.
-func (p *pool) releaseInBackground(key string, token uint64, lease time.Duration, from origin) *pendingRelease {
-	release := p.newPendingRelease(requestFrame{op: opRelease, number: token, key: key}, lease, from)
-	p.queueRelease(release)
+// releaseInBackground frees a key whose lease is at most the given one. rt.busy must be positive.
+func (rt *router) releaseInBackground(key string, token uint64, lease time.Duration, from origin) *pendingRelease {
+	release := rt.newPendingRelease(requestFrame{op: opRelease, number: token, key: key}, lease, from)
+	rt.queueRelease(release)
 	return release
 }
 
-// queueRelease has release sent as soon as a goroutine is free for it. p.busy must be positive.
-func (p *pool) queueRelease(release *pendingRelease) {
+// queueRelease has release sent as soon as a goroutine is free for it. rt.busy must be positive.
+func (rt *router) queueRelease(release *pendingRelease) {
 	from := release.origin
-	q := p.releases[from]
+	q := rt.releases[from]
 	if q == nil {
-		q = &releaseQueue{}
-		p.releases[from] = q
+		q = &backgroundReleases{}
+		rt.releases[from] = q
 	}
 	q.waiting = append(q.waiting, release)
 	if q.running < maxReleases {
 		q.running++
-		p.busy++
-		p.spawn(func() {
-			defer p.exit()
-			for next := p.nextRelease(from); next != nil; next = p.nextRelease(from) {
-				p.finishRelease(next)
+		rt.busy++
+		rt.spawn(func() {
+			defer rt.exit()
+			for next := rt.nextRelease(from); next != nil; next = rt.nextRelease(from) {
+				rt.finishRelease(next)
 			}
 		})
 	}
 }
 
 // nextRelease returns the oldest release that needs sending, or nil if the calling goroutine must end. The caller must
-// not hold p.mu.
-func (p *pool) nextRelease(from origin) *pendingRelease {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	q := p.releases[from]
-	for len(q.waiting) > 0 && p.lifetime.Err() == nil {
+// not hold rt.mu.
+func (rt *router) nextRelease(from origin) *pendingRelease {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	q := rt.releases[from]
+	for len(q.waiting) > 0 && rt.lifetime.Err() == nil {
 		release := q.waiting[0]
 		if q.waiting[0], q.waiting = nil, q.waiting[1:]; !release.isDone.Load() {
 			return release
 		}
 	}
 	if q.running--; q.running == 0 {
-		delete(p.releases, from)
+		delete(rt.releases, from)
 	}
 	return nil
 }
 
-// finishRelease sends a release until it has a result or no time is left. The caller must not hold p.mu.
-func (p *pool) finishRelease(release *pendingRelease) {
-	err := p.persist(release)
-	p.mu.Lock()
-	defer p.mu.Unlock()
+// finishRelease sends a release until it has a result or no time is left. The caller must not hold rt.mu.
+func (rt *router) finishRelease(release *pendingRelease) {
+	err := rt.persist(release)
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
 	switch {
 	case release.claim != nil:
-		p.abandons--
+		rt.abandons--
 	case err == nil:
 		release.isDone.Store(true)
 	case !release.isDone.Load():
-		p.events.warn(context.Background(), releaseFailedMessage, slog.String("key", printable(release.frame.key)),
+		rt.events.warn(context.Background(), releaseFailedMessage, slog.String("key", printable(release.frame.key)),
 			slog.String("error", err.Error()))
 	}
 }
 
 // persist submits attempts with backoff while that is worthwhile, and returns the error of the last one. The caller must
-// not hold p.mu.
-func (p *pool) persist(release *pendingRelease) *Error {
+// not hold rt.mu.
+func (rt *router) persist(release *pendingRelease) *Error {
 	r := release.first
 	if r == nil {
 		r = release.submit(0)
 	}
 	for pauses := (backoff{}); ; r = release.submit(r.tries + 1) {
-		if p.awaitIdempotent(p.lifetime, r, time.Until(release.deadline)); !p.shouldResend(r) {
+		if rt.awaitIdempotent(rt.lifetime, r, time.Until(release.deadline)); !rt.shouldResend(r) {
 			return r.err
 		}
 		if errors.Is(r.err, errOtherInstance) {
-			p.dialUnconnected()
+			rt.dialUnconnected()
 		}
 		switch {
 		case r.tries == 0 && r.retry:
-		case !p.isClosing():
-			p.pause(p.lifetime, pauses.next()) // Close cuts this pause short.
-		case !sleep(p.lifetime, closeRetryGap):
+		case !rt.isClosing():
+			rt.pause(rt.lifetime, pauses.next()) // Close cuts this pause short.
+		case !sleep(rt.lifetime, closeRetryGap):
 			return r.err
 		}
 	}
 }
 
 // shouldResend reports whether another attempt should follow r, which runs in the background. Close does not wait for a
-// failure that is likely to last, such as a server of another cluster instance. The caller must not hold p.mu.
-func (p *pool) shouldResend(r *request) bool {
-	if r.err == nil || r.err.Kind == ErrDenied || r.err.Kind == ErrInvalid || p.lifetime.Err() != nil {
+// failure that is likely to last, such as a server of another cluster instance. The caller must not hold rt.mu.
+func (rt *router) shouldResend(r *request) bool {
+	if r.err == nil || r.err.Kind == ErrDenied || r.err.Kind == ErrInvalid || rt.lifetime.Err() != nil {
 		return false
 	}
-	return (r.retry || !p.isClosing()) && p.hasTimeLeft(r)
+	return (r.retry || !rt.isClosing()) && rt.hasTimeLeft(r)
 }
 
-// dialUnconnected looks for a cluster instance among the servers to which the pool has no connection. The caller must
-// not hold p.mu.
-func (p *pool) dialUnconnected() {
-	p.mu.Lock()
-	defer p.unlock()
+// dialUnconnected looks for a cluster instance among the servers to which the router has no connection. The caller must
+// not hold rt.mu.
+func (rt *router) dialUnconnected() {
+	rt.mu.Lock()
+	defer rt.unlock()
 	now := time.Now()
-	for _, s := range p.servers {
-		isConnected := slices.ContainsFunc(p.conns[immediateClass], func(c *conn) bool { return c.server == s })
-		if !isConnected && !now.Before(s.resumeAt) && !p.isClosing() {
-			p.startDials(s, immediateClass, now)
+	for _, s := range rt.servers {
+		isConnected := slices.ContainsFunc(rt.conns[immediateClass], func(c *connection) bool { return c.server == s })
+		if !isConnected && !now.Before(s.resumeAt) && !rt.isClosing() {
+			rt.startDials(s, immediateClass, now)
 		}
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// A claim identifies one acquisition of one key. While a request refers to it, pool.mu guards its fields.
+// A claim identifies one acquisition of one key. While a request refers to it, router.mu guards its fields.
 type claim struct {
 	id       [16]byte // a secret, like a token
 	attempts uint32   // the number of the last attempt that may have been sent
@@ -45,7 +45,7 @@ func (k *claim) nextAttempt(q *requestFrame, level byte) {
 }
 
 // checkServer returns an error if an attempt is unsettled and the server of c cannot end it.
-func (k *claim) checkServer(c *conn) *Error {
+func (k *claim) checkServer(c *connection) *Error {
 	switch {
 	case !k.isUnsettled():
 		return nil
@@ -58,23 +58,23 @@ func (k *claim) checkServer(c *conn) *Error {
 }
 
 // recordOutcome notes whether r, a completed acquire, is an unknown attempt of its claim.
-func (p *pool) recordOutcome(r *request) {
+func (rt *router) recordOutcome(r *request) {
 	if r.isAttempt() && r.err != nil && r.sent {
-		p.mu.Lock()
-		defer p.mu.Unlock()
+		rt.mu.Lock()
+		defer rt.mu.Unlock()
 		r.claim.unknown, r.claim.instance = r.err, r.conn.instance
 	}
 }
 
 // continueIfDue gives up r if it is an attempt that has used half of its wait. The server is not told, because the next
 // attempt takes over its position or its grant. Otherwise continueIfDue returns the delay until it must be called again.
-func (p *pool) continueIfDue(r *request) time.Duration {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+func (rt *router) continueIfDue(r *request) time.Duration {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
 	if r.isDone() || !r.sent || !r.isAttempt() {
 		return r.wait / 2
 	}
-	if left := r.sentAt + r.wait/2 - p.leaseClock(); left > 0 {
+	if left := r.sentAt + r.wait/2 - rt.leaseClock(); left > 0 {
 		return left
 	}
 	r.claim.isContinued, r.claim.instance = true, r.conn.instance
@@ -87,22 +87,22 @@ func (p *pool) continueIfDue(r *request) time.Duration {
 }
 
 // abandonInBackground ends whatever the attempts of k have left on the servers, and tries for as long as a release. It
-// returns false if too many abandons are pending. The calling goroutine must have entered the pool.
-func (p *pool) abandonInBackground(k *claim, key string, lease time.Duration, owner uint64) bool {
+// returns false if too many abandons are pending. The calling goroutine must have entered the router.
+func (rt *router) abandonInBackground(k *claim, key string, lease time.Duration, owner uint64) bool {
 	q := requestFrame{op: opAbandon, number: owner, key: key, claimID: &k.id, attempt: k.attempts}
-	abandon := p.newPendingRelease(q, lease, origin{k.instance, true})
+	abandon := rt.newPendingRelease(q, lease, origin{k.instance, true})
 	abandon.claim = k
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.abandons == maxAbandons {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	if rt.abandons == maxAbandons {
 		return false
 	}
 	// Unless there is a backlog, submit before the call returns, to be ahead of the application's next acquire.
-	if p.abandons++; p.abandons <= maxReleases {
-		p.mu.Unlock()
+	if rt.abandons++; rt.abandons <= maxReleases {
+		rt.mu.Unlock()
 		abandon.first = abandon.submit(0)
-		p.mu.Lock()
+		rt.mu.Lock()
 	}
-	p.queueRelease(abandon)
+	rt.queueRelease(abandon)
 	return true
 }

@@ -88,7 +88,7 @@ func setUpRoutes(t *testing.T) (direct, c *Client, first, second *route) {
 	endpoint, _ := serve(t)
 	first, second = &route{target: endpoint}, &route{target: endpoint, down: true}
 	c = open(t, Config{Endpoints: "127.0.0.1:1,127.0.0.1:2"})
-	c.pool.dialSocket = func(ctx context.Context, address string) (net.Conn, error) {
+	c.router.dialSocket = func(ctx context.Context, address string) (net.Conn, error) {
 		return map[string]*route{"127.0.0.1:1": first, "127.0.0.1:2": second}[address].dial(ctx)
 	}
 	ok(t, acquire(t, c, "warm-up").Release())
@@ -154,9 +154,9 @@ func TestAWaitStaysWithAServerThatRecoversFirst(t *testing.T) {
 	for _, isDeaf := range []bool{true, false} {
 		first.deaf.Store(isDeaf)
 		if !eventually(timeout, func() bool {
-			c.pool.mu.Lock()
-			defer c.pool.mu.Unlock()
-			return len(c.pool.inDoubt) > 0 == isDeaf
+			c.router.mu.Lock()
+			defer c.router.mu.Unlock()
+			return len(c.router.inDoubt) > 0 == isDeaf
 		}) {
 			t.Fatal("the connection's doubt did not become", isDeaf)
 		}
@@ -190,31 +190,31 @@ func TestCloseFinishesAnAbandon(t *testing.T) {
 }
 
 func TestAGrantThatCrossesAContinuationIsIgnored(t *testing.T) {
-	p := newPool([]endpoint{{defaultHost, defaultPort}}, "", nil, nil)
+	rt := newRouter([]endpoint{{defaultHost, defaultPort}}, "", nil, nil)
 	q := requestFrame{op: opClaim, number: 1, key: "k", wait: maxTime}
-	r := &request{requestFrame: q, claim: &claim{}, done: make(chan struct{}), sent: true, sentAt: p.leaseClock() - maxTime/2}
-	r.conn = &conn{pool: p, callers: 1, open: map[tag][]*request{{1, "k"}: {r}}}
-	p.continueIfDue(r)
+	r := &request{requestFrame: q, claim: &claim{}, done: make(chan struct{}), sent: true, sentAt: rt.leaseClock() - maxTime/2}
+	r.conn = &connection{router: rt, callers: 1, open: map[tag][]*request{{1, "k"}: {r}}}
+	rt.continueIfDue(r)
 	r.conn.handleResponse(&response{op: opAcquire, number: 1, key: "k", token: 7})
-	if r.response.isGrant() || len(p.releases) > 0 || p.busy != 1 || r.conn.callers != 0 || len(r.conn.open) > 0 {
+	if r.response.isGrant() || len(rt.releases) > 0 || rt.busy != 1 || r.conn.callers != 0 || len(r.conn.open) > 0 {
 		t.Fatal("the grant was used or released, or the attempt is still registered")
 	}
 }
 
 func TestAWaitMovesOnlyToAConnectionThatRespondsAfterTheDoubt(t *testing.T) {
-	p, now := newPool([]endpoint{{defaultHost, "1"}, {defaultHost, "2"}}, "", nil, nil), time.Now()
-	for _, s := range p.servers { // Each has a ping on its way, so none is sent.
-		p.conns[waitClass] = append(p.conns[waitClass], &conn{pool: p, server: s, class: waitClass, ready: true, received: now, pinged: now})
+	rt, now := newRouter([]endpoint{{defaultHost, "1"}, {defaultHost, "2"}}, "", nil, nil), time.Now()
+	for _, s := range rt.servers { // Each has a ping on its way, so none is sent.
+		rt.conns[waitClass] = append(rt.conns[waitClass], &connection{router: rt, server: s, class: waitClass, ready: true, received: now, pinged: now})
 	}
-	p.conns[waitClass][0].beginDoubt(now)
-	if p.acquireConn(waitKind, now, century) != nil {
+	rt.conns[waitClass][0].beginDoubt(now)
+	if rt.acquireConn(waitKind, now, century) != nil {
 		t.Fatal("a connection won the race without responding")
 	}
 }
 
 func TestAnUnknownAttemptGoesOnlyToItsOwnInstance(t *testing.T) {
 	k := claim{unknown: closedError(), instance: 7}
-	for c, text := range map[*conn]string{{instance: 8, level: 4}: "another cluster instance", {instance: 7, level: 3}: "below feature level 4"} {
+	for c, text := range map[*connection]string{{instance: 8, level: 4}: "another cluster instance", {instance: 7, level: 3}: "below feature level 4"} {
 		for _, op := range []byte{opAcquire, opAbandon} {
 			failsWith(t, c.prepare(&request{requestFrame: requestFrame{op: op}, claim: &k}), text, ErrUnavailable)
 		}
@@ -223,9 +223,9 @@ func TestAnUnknownAttemptGoesOnlyToItsOwnInstance(t *testing.T) {
 
 func TestPendingAbandonsAreBounded(t *testing.T) {
 	direct, c, first, _ := setUpRoutes(t)
-	c.pool.mu.Lock()
-	c.pool.abandons = maxAbandons
-	c.pool.mu.Unlock()
+	c.router.mu.Lock()
+	c.router.abandons = maxAbandons
+	c.router.mu.Unlock()
 	ok(t, acquire(t, c, "k").Release())
 	first.deaf.Store(true)
 	tries := begin(background, c, "k")

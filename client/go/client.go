@@ -85,7 +85,7 @@ func (c *Config) fillDefaults() {
 
 // A Client acquires locks from a standalone server or a cluster. One Client is enough for a process.
 type Client struct {
-	pool      *pool
+	router    *router
 	events    *reporter       // nil if there is no hook or logger
 	fake      inmemory.Server // nil unless package loquettest created the client
 	owner     atomic.Uint64   // owner ID of the most recent acquire or abandon
@@ -114,9 +114,9 @@ func New(config Config) (*Client, error) {
 func newClient(config Config, endpoints []endpoint, credentials *credentials) *Client {
 	name := strings.Join(strings.Fields(config.Name), " ")
 	c := &Client{events: newReporter(config.Hook, config.Logger), closed: make(chan struct{})}
-	c.pool = newPool(endpoints, name[:min(len(name), maxText)], credentials, c.events)
+	c.router = newRouter(endpoints, name[:min(len(name), maxText)], credentials, c.events)
 	c.locks.byKey = map[string]*lockState{}
-	c.scheduler.clock = func() time.Duration { return c.pool.leaseClock() }
+	c.scheduler.clock = func() time.Duration { return c.router.leaseClock() }
 	c.renewals.clock = c.scheduler.clock
 	c.owner.Store(rand.Uint64())
 	return c
@@ -139,12 +139,12 @@ func (c *Client) Close() error {
 	for _, l := range c.locks.close() {
 		l.end(l.lost("the client was closed").because(ErrClosed))
 		if l.provisional.Load() {
-			c.pool.mu.Lock()
-			c.pool.releaseInBackground(l.key, l.token, 0, l.origin)
-			c.pool.unlock()
+			c.router.mu.Lock()
+			c.router.releaseInBackground(l.key, l.token, 0, l.origin)
+			c.router.unlock()
 		}
 	}
-	c.pool.close()
+	c.router.close()
 	close(c.closed)
 	if c.events != nil {
 		c.events.flush(eventCloseTimeout)
@@ -154,7 +154,7 @@ func (c *Client) Close() error {
 
 // Ping returns nil as soon as a ready server responds. It tries for at most five seconds.
 func (c *Client) Ping(ctx context.Context) error {
-	if got := c.pool.call(ctx, requestFrame{op: opPing, number: callNonce}); got.err != nil {
+	if got := c.router.call(ctx, requestFrame{op: opPing, number: callNonce}); got.err != nil {
 		return got.err
 	}
 	return nil

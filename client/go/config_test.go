@@ -60,7 +60,7 @@ func TestNamesAreLookedUpAgain(t *testing.T) {
 	defer mute.Close()
 	var lookups atomic.Int32
 	c := open(t, Config{Endpoints: "locks.invalid:" + port})
-	c.pool.resolve = func(context.Context, string) ([]string, error) {
+	c.router.resolve = func(context.Context, string) ([]string, error) {
 		n := lookups.Add(1)
 		if n == 1 {
 			return nil, errors.New("no such host")

@@ -18,54 +18,54 @@ func dialTCP(ctx context.Context, address string) (net.Conn, error) {
 	return dialer.DialContext(ctx, "tcp", address)
 }
 
-// dial connects to s and adds the connection to the pool. timeout limits the handshake.
-func (p *pool) dial(s *server, class connClass, timeout time.Duration) {
-	c := &conn{pool: p, server: s, class: class, ready: true, wake: make(chan struct{}, 1), open: map[tag][]*request{}}
+// dial connects to s and adds the connection to the router. timeout limits the handshake.
+func (rt *router) dial(s *server, class connClass, timeout time.Duration) {
+	c := &connection{router: rt, server: s, class: class, ready: true, wake: make(chan struct{}, 1), open: map[tag][]*request{}}
 	c.watches = map[uint64]*request{}
 	reason, err := c.connect(timeout)
-	p.mu.Lock()
-	defer p.unlock()
+	rt.mu.Lock()
+	defer rt.unlock()
 	s.dials[class]--
-	isSurplus := class == waitClass && p.waitConnsLeft() <= 0 && slices.ContainsFunc(p.conns[class], (*conn).isResponsive)
-	if err == nil && p.lifetime.Err() == nil && !isSurplus {
+	isSurplus := class == waitClass && rt.waitConnsLeft() <= 0 && slices.ContainsFunc(rt.conns[class], (*connection).isResponsive)
+	if err == nil && rt.lifetime.Err() == nil && !isSurplus {
 		s.dialedAt[class] = time.Now()
-		p.add(c, reason)
+		rt.add(c, reason)
 		return
 	}
 	if c.socket != nil {
 		c.socket.Close()
 	}
-	if err != nil && p.lifetime.Err() == nil {
-		p.recordScarcity(s, err)
-		p.failed(s, dialError(s.endpoint, err))
+	if err != nil && rt.lifetime.Err() == nil {
+		rt.recordScarcity(s, err)
+		rt.failed(s, dialError(s.endpoint, err))
 	}
 }
 
 // recordScarcity makes requests share the existing connections for a while if a dial to s failed because there are too
 // many. A server or proxy at its limit may hang up without a reason, so any failure counts if another connection to s
-// works. The caller must hold p.mu.
-func (p *pool) recordScarcity(s *server, err error) {
+// works. The caller must hold rt.mu.
+func (rt *router) recordScarcity(s *server, err error) {
 	isScarce := errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) || errors.Is(err, errOverQuota)
-	p.eachConn(func(c *conn) { isScarce = isScarce || c.server == s && c.isResponsive() })
+	rt.eachConn(func(c *connection) { isScarce = isScarce || c.server == s && c.isResponsive() })
 	if isScarce {
-		p.scarceUntil = time.Now().Add(scarcePeriod)
+		rt.scarceUntil = time.Now().Add(scarcePeriod)
 	}
 }
 
-// add starts using a new connection. If its server is not ready, reason says why. The caller must hold p.mu.
-func (p *pool) add(c *conn, reason byte) {
-	// The pool keeps dialing an address whose server is not ready, because the address may be a load balancer for
+// add starts using a new connection. If its server is not ready, reason says why. The caller must hold rt.mu.
+func (rt *router) add(c *connection, reason byte) {
+	// The router keeps dialing an address whose server is not ready, because the address may be a load balancer for
 	// several servers. Unused connections could therefore pile up. If there already is an unused connection to this
 	// address, close it.
-	spare := func(other *conn) bool { return other.server == c.server && !other.ready && len(other.open) == 0 }
-	if i := slices.IndexFunc(p.conns[c.class], spare); i >= 0 {
-		p.conns[c.class][i].closeUnneeded(c.noLeader())
+	spare := func(other *connection) bool { return other.server == c.server && !other.ready && len(other.open) == 0 }
+	if i := slices.IndexFunc(rt.conns[c.class], spare); i >= 0 {
+		rt.conns[c.class][i].closeUnneeded(c.noLeader())
 	}
-	p.conns[c.class] = append(p.conns[c.class], c)
-	if c.hasInfo && p.name != "" {
-		c.sendControl(requestFrame{op: opInfo, key: p.name})
+	rt.conns[c.class] = append(rt.conns[c.class], c)
+	if c.hasInfo && rt.name != "" {
+		c.sendControl(requestFrame{op: opInfo, key: rt.name})
 	}
-	p.mayConflict = p.mayConflict || c.instance != 0
+	rt.mayConflict = rt.mayConflict || c.instance != 0
 	switch {
 	case c.ready:
 		c.resume()
@@ -78,14 +78,14 @@ func (p *pool) add(c *conn, reason byte) {
 	default:
 		c.suspendExceptReleases(c.noLeader())
 	}
-	p.eachConn((*conn).armWatchdog) // The new connection may have made an idle one unnecessary.
-	p.spawn(c.read)
-	p.spawn(c.write)
+	rt.eachConn((*connection).armWatchdog) // The new connection may have made an idle one unnecessary.
+	rt.spawn(c.read)
+	rt.spawn(c.write)
 }
 
 // suspendExceptReleases is like suspend, but still sends the queued releases, which a cluster in quarantine accepts.
-func (c *conn) suspendExceptReleases(why *Error) {
-	releases := c.pool.queues[idempotentKind].extract(func(r *request) bool { return r.op == opRelease })
+func (c *connection) suspendExceptReleases(why *Error) {
+	releases := c.router.queues[idempotentKind].extract(func(r *request) bool { return r.op == opRelease })
 	c.suspend(why)
 	for _, r := range releases {
 		c.enqueue(r)
@@ -93,22 +93,22 @@ func (c *conn) suspendExceptReleases(why *Error) {
 }
 
 // connect opens the socket and performs the handshake, for which it allows timeout in running time.
-func (c *conn) connect(timeout time.Duration) (reason byte, err error) {
-	p := c.pool
-	if err := p.within(dialTimeout, func(ctx context.Context) (err error) {
-		c.socket, err = p.dialSocket(ctx, net.JoinHostPort(c.server.ip, c.server.port))
+func (c *connection) connect(timeout time.Duration) (reason byte, err error) {
+	rt := c.router
+	if err := rt.within(dialTimeout, func(ctx context.Context) (err error) {
+		c.socket, err = rt.dialSocket(ctx, net.JoinHostPort(c.server.ip, c.server.port))
 		return err
 	}); err != nil {
 		return 0, err
 	}
 	c.stream = c.socket
-	if p.tls != nil {
-		c.config = p.tls.configFor(c.server.host)
+	if rt.tls != nil {
+		c.config = rt.tls.configFor(c.server.host)
 		c.stream = tls.Client(c.socket, c.config)
 	}
 	c.responses = bufio.NewScanner(c)
 	c.responses.Split(splitResponses)
-	err = p.within(timeout, func(ctx context.Context) (err error) {
+	err = rt.within(timeout, func(ctx context.Context) (err error) {
 		defer context.AfterFunc(ctx, func() { c.socket.Close() })()
 		reason, err = c.handshake()
 		return err
@@ -125,7 +125,7 @@ func (c *conn) connect(timeout time.Duration) (reason byte, err error) {
 // If a server at feature level 3 is not ready, handshake also finds out why, because a cluster in quarantine still
 // accepts releases. It sends a renewal for token 0, which holds no lock, and returns the reason from the FAILED
 // response.
-func (c *conn) handshake() (reason byte, err error) {
+func (c *connection) handshake() (reason byte, err error) {
 	probe, probe3 := requestFrame{op: opPing, number: probeNonce}, requestFrame{op: opPing, number: probe3Nonce}
 	reasonQuery := requestFrame{op: opExtendOnly}
 	// If the write fails, the read below fails too, and may return the server's reason.
@@ -143,7 +143,7 @@ func (c *conn) handshake() (reason byte, err error) {
 			c.probeTrip = time.Since(sentAt)
 			c.roundTrip = c.probeTrip
 			if !c.ready && c.level >= 3 {
-				reasonQuery.key = c.pool.queuedKey()
+				reasonQuery.key = c.router.queuedKey()
 			}
 			if reasonQuery.key == "" {
 				return reasonNoLeader, nil
@@ -165,11 +165,11 @@ func (c *conn) handshake() (reason byte, err error) {
 
 // queuedKey returns the key of any queued request, or "" if there is none. The handshake needs a key that the client
 // has permission to use, and the client probably has permission for the keys of its own requests.
-func (p *pool) queuedKey() string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for kind := range p.queues {
-		for _, r := range p.queues[kind].urgency {
+func (rt *router) queuedKey() string {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	for kind := range rt.queues {
+		for _, r := range rt.queues[kind].urgency {
 			if r.key != "" {
 				return r.key
 			}

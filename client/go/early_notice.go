@@ -2,7 +2,7 @@
 // An event of the watch is only a hint: it starts a renewal, whose response decides.
 //
 // These watches are limited, because the servers count them together with those of observers. A lock beyond the limit
-// waits for one. Unless noted, all methods in this file require pool.mu to be held.
+// waits for one. Unless noted, all methods in this file require router.mu to be held.
 
 package loquet
 
@@ -11,19 +11,19 @@ import (
 	"time"
 )
 
-// earlyNotice holds the locks that have a watch or wait for one, oldest first.
-type earlyNotice struct {
-	pool             *pool
+// earlyNotices holds the locks that have a watch or wait for one, oldest first.
+type earlyNotices struct {
+	router           *router
 	watched, waiting list.List
 	limit            int         // maxHints, or less for a while after a server has refused a watch
 	restore          *time.Timer // raises the limit again
 	evictions        int         // how often watches were ended to make room for an observer
 }
 
-// add gives l a watch as soon as one is free. The caller must not hold pool.mu.
-func (n *earlyNotice) add(l *lockState) {
-	n.pool.mu.Lock()
-	defer n.pool.unlock()
+// add gives l a watch as soon as one is free. The caller must not hold router.mu.
+func (n *earlyNotices) add(l *lockState) {
+	n.router.mu.Lock()
+	defer n.router.unlock()
 	l.mu.Lock()
 	isRenewed := !l.manual && !l.ended.Load()
 	l.mu.Unlock()
@@ -33,15 +33,15 @@ func (n *earlyNotice) add(l *lockState) {
 	}
 }
 
-// remove ends the watch of l, or its wait for one. The caller must not hold pool.mu.
-func (n *earlyNotice) remove(l *lockState) {
-	n.pool.mu.Lock()
-	defer n.pool.unlock()
+// remove ends the watch of l, or its wait for one. The caller must not hold router.mu.
+func (n *earlyNotices) remove(l *lockState) {
+	n.router.mu.Lock()
+	defer n.router.unlock()
 	n.detach(l)
 	n.fill()
 }
 
-func (n *earlyNotice) detach(l *lockState) {
+func (n *earlyNotices) detach(l *lockState) {
 	if l.watch != nil {
 		n.watched.Remove(l.noticeEntry)
 		l.watch.stop()
@@ -51,8 +51,8 @@ func (n *earlyNotice) detach(l *lockState) {
 	l.watch, l.noticeEntry = nil, nil
 }
 
-func (n *earlyNotice) fill() {
-	for n.watched.Len() < n.limit && n.waiting.Len() > 0 && !n.pool.isClosing() {
+func (n *earlyNotices) fill() {
+	for n.watched.Len() < n.limit && n.waiting.Len() > 0 && !n.router.isClosing() {
 		l := n.waiting.Front().Value.(*lockState)
 		if n.detach(l); !l.ended.Load() {
 			l.watch, l.noticeEntry = n.newWatch(l), n.watched.PushBack(l)
@@ -61,8 +61,8 @@ func (n *earlyNotice) fill() {
 	}
 }
 
-func (n *earlyNotice) newWatch(l *lockState) *watch {
-	w := &watch{pool: n.pool, key: l.key, mode: watchForced, isHint: true}
+func (n *earlyNotices) newWatch(l *lockState) *watch {
+	w := &watch{router: n.router, key: l.key, mode: watchForced, isEarlyNotice: true}
 	if l.exclusive {
 		w.mode = watchChanges
 	}
@@ -76,14 +76,14 @@ func (n *earlyNotice) newWatch(l *lockState) *watch {
 	return w
 }
 
-func (n *earlyNotice) lowerLimit(limit int) {
+func (n *earlyNotices) lowerLimit(limit int) {
 	if n.limit = min(n.limit, limit); n.restore != nil {
 		n.restore.Reset(hintLimitPeriod)
 		return
 	}
 	n.restore = time.AfterFunc(hintLimitPeriod, func() {
-		n.pool.mu.Lock()
-		defer n.pool.unlock()
+		n.router.mu.Lock()
+		defer n.router.unlock()
 		n.limit = maxHints
 		n.fill()
 	})
@@ -91,7 +91,7 @@ func (n *earlyNotice) lowerLimit(limit int) {
 
 // makeRoom ends half of the watches, because a server has refused w, the watch of an observer, as one too many. It
 // reports whether w should be started again.
-func (n *earlyNotice) makeRoom(w *watch) bool {
+func (n *earlyNotices) makeRoom(w *watch) bool {
 	if w.evictions != n.evictions { // Room was made after w had been sent.
 		return true
 	}
@@ -107,7 +107,7 @@ func (n *earlyNotice) makeRoom(w *watch) bool {
 	return true
 }
 
-func (n *earlyNotice) close() {
+func (n *earlyNotices) close() {
 	if n.restore != nil {
 		n.restore.Stop()
 	}

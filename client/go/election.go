@@ -48,7 +48,7 @@ func (e *Election) Campaign(ctx context.Context, value string) (*Leadership, err
 		if !isTransient || contextErr(ctx) != nil {
 			return nil, withContextErr(ctx, err).withKey(e.key)
 		}
-		e.client.pool.pause(ctx, pauses.next())
+		e.client.router.pause(ctx, pauses.next())
 	}
 }
 
@@ -87,7 +87,7 @@ func (e *Election) Leader(ctx context.Context) (State, error) {
 	if e.invalid != nil {
 		return State{}, e.invalid.withKey(e.key)
 	}
-	got := e.client.pool.call(ctx, requestFrame{op: opWatch, key: e.key, mode: watchOnce})
+	got := e.client.router.call(ctx, requestFrame{op: opWatch, key: e.key, mode: watchOnce})
 	if got.err != nil {
 		return State{}, got.err.withKey(e.key)
 	}

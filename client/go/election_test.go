@@ -71,11 +71,11 @@ func TestASlowObserverDoesNotMissAReset(t *testing.T) {
 	o := c.Election("k").Observe(background)
 	before := receive(t, o.States())
 	server.kill()
-	serve(t, "--listen", c.pool.servers[0].String())
+	serve(t, "--listen", c.router.servers[0].String())
 	has := func(holds func(*State) bool) bool {
 		return eventually(timeout, func() bool {
-			c.pool.mu.Lock()
-			defer c.pool.mu.Unlock()
+			c.router.mu.Lock()
+			defer c.router.mu.Unlock()
 			return holds(o.last)
 		})
 	}
@@ -92,17 +92,17 @@ func TestEarlyNoticeLeavesNothingBehind(t *testing.T) {
 	taken, released := acquire(t, c, "taken", Lease(200*time.Second)), acquire(t, c, "released")
 	watching := func(n int) bool {
 		return eventually(timeout, func() bool {
-			c.pool.mu.Lock()
-			defer c.pool.mu.Unlock()
-			conn := c.pool.conns[immediateClass][0]
-			return len(c.pool.watches) == n && len(conn.watches) == n && conn.isQuiet()
+			c.router.mu.Lock()
+			defer c.router.mu.Unlock()
+			conn := c.router.conns[immediateClass][0]
+			return len(c.router.watches) == n && len(conn.watches) == n && conn.isQuiet()
 		})
 	}
 	if !watching(2) {
 		t.Fatal("the locks are not watched, or their watches keep the connection from being written directly")
 	}
 	ok(t, released.Release())
-	if got := c.pool.call(background, requestFrame{op: opRelease, number: taken.Token(), key: "taken"}); got.op != opRelease {
+	if got := c.router.call(background, requestFrame{op: opRelease, number: taken.Token(), key: "taken"}); got.op != opRelease {
 		t.Fatal(got.err)
 	}
 	receive(t, taken.Context().Done())
@@ -115,7 +115,7 @@ func TestEarlyNoticeLeavesNothingBehind(t *testing.T) {
 func TestAnAdoptedLockWatchesOnlyForForcedReleases(t *testing.T) {
 	c, _ := setUp(t)
 	adopted, err := c.Adopt(background, "k", acquire(t, c, "k", Shared(), NoRenewal()).Token())
-	if ok(t, err); c.pool.notice.newWatch(adopted.lockState).mode != watchForced {
+	if ok(t, err); c.router.notice.newWatch(adopted.lockState).mode != watchForced {
 		t.Fatal("the lock watches every change")
 	}
 }

@@ -100,7 +100,7 @@ func TestEventsOfALock(t *testing.T) {
 	for _, kind := range []EventKind{EventAcquired, EventAcquireFailed, EventRenewed, EventReleased} {
 		event, trace := r.await(t, kind)
 		failed := kind == EventAcquireFailed
-		if trace != 7 || event.Key != "k" || event.Server != c.pool.servers[0].String() || event.Duration <= 0 ||
+		if trace != 7 || event.Key != "k" || event.Server != c.router.servers[0].String() || event.Duration <= 0 ||
 			(event.Token == lock.Token()) == failed || errors.Is(event.Err, ErrHeld) != failed || !failed && event.Err != nil {
 			t.Fatalf("got %+v with trace %v", event, trace)
 		}
@@ -236,8 +236,8 @@ func TestErrorsCarryTheKey(t *testing.T) {
 }
 
 func TestJSONAndLogForms(t *testing.T) {
-	lock := &Lock{&lockState{key: "k\x1b", grant: grant{token: 1<<64 - 1}, ctx: background, holdUntil: century, validity: validity{lostAt: century}}}
-	lock.client = &Client{pool: &pool{leaseClock: leaseClock}}
+	lock := &Lock{&lockState{key: "k\x1b", grant: grant{token: 1<<64 - 1}, ctx: background, holdUntil: century, validity: leaseValidity{lostAt: century}}}
+	lock.client = &Client{router: &router{leaseClock: leaseClock}}
 	web := Holder{Name: "web", Held: -1, Left: time.Second, Holders: 1, Limit: 1}
 	held := lock.client.heldError("k", &HolderDetails{Holder: web}).withKey("k")
 	text, err := json.Marshal([]any{lock, held, lock.notHeldError(), lock.lost("why")})

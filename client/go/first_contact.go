@@ -1,5 +1,5 @@
 // Warns once if a client that needs a server has never reached a ready one. Calls that wait without a limit would
-// otherwise hide a wrong address. All methods in this file require pool.mu to be held.
+// otherwise hide a wrong address. All methods in this file require router.mu to be held.
 
 package loquet
 
@@ -18,52 +18,52 @@ type firstContact struct {
 	timer     *time.Timer // nil until then
 }
 
-// expectContact is called whenever the pool needs a connection.
-func (p *pool) expectContact(now time.Time) {
-	if p.contact.isSettled || p.contact.timer != nil || !p.events.hasLogger() {
+// expectContact is called whenever the router needs a connection.
+func (rt *router) expectContact(now time.Time) {
+	if rt.contact.isSettled || rt.contact.timer != nil || !rt.events.hasLogger() {
 		return
 	}
-	p.contact.began = now
-	p.contact.timer = time.AfterFunc(contactTimeout, func() {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.warnOfNoContact()
+	rt.contact.began = now
+	rt.contact.timer = time.AfterFunc(contactTimeout, func() {
+		rt.mu.Lock()
+		defer rt.mu.Unlock()
+		rt.warnOfNoContact()
 	})
 }
 
 // checkContact warns as soon as every address has failed, because a program may exit when its first call does.
-func (p *pool) checkContact() {
-	if !slices.ContainsFunc(p.servers, func(s *server) bool { return s.why == nil }) {
-		p.warnOfNoContact()
+func (rt *router) checkContact() {
+	if !slices.ContainsFunc(rt.servers, func(s *server) bool { return s.why == nil }) {
+		rt.warnOfNoContact()
 	}
 }
 
 // closeContact warns if the client is closed after it has waited for a server in vain.
-func (p *pool) closeContact() {
-	if time.Since(p.contact.began) >= maxStagger {
-		p.warnOfNoContact()
+func (rt *router) closeContact() {
+	if time.Since(rt.contact.began) >= maxStagger {
+		rt.warnOfNoContact()
 	}
-	p.settleContact()
+	rt.settleContact()
 }
 
-func (p *pool) settleContact() {
-	if p.contact.isSettled = true; p.contact.timer != nil {
-		p.contact.timer.Stop()
+func (rt *router) settleContact() {
+	if rt.contact.isSettled = true; rt.contact.timer != nil {
+		rt.contact.timer.Stop()
 	}
 }
 
-func (p *pool) warnOfNoContact() {
-	if p.contact.isSettled || p.contact.timer == nil {
+func (rt *router) warnOfNoContact() {
+	if rt.contact.isSettled || rt.contact.timer == nil {
 		return
 	}
-	p.settleContact()
+	rt.settleContact()
 	var causes []string
-	for _, s := range p.servers {
+	for _, s := range rt.servers {
 		if cause := s.failureText(); !slices.Contains(causes, cause) {
 			causes = append(causes, cause)
 		}
 	}
-	p.events.warn(context.Background(), "loquet: no server has been reached yet; check the endpoints",
+	rt.events.warn(context.Background(), "loquet: no server has been reached yet; check the endpoints",
 		slog.String("error", strings.Join(causes, "; ")))
 }
 

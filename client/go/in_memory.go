@@ -43,10 +43,10 @@ func init() {
 // it follows the fake clock of testing/synctest.
 func newInMemory(config Config, server inmemory.Server) *Client {
 	c := newClient(config, []endpoint{{defaultHost, defaultPort}}, nil)
-	c.pool.servers[0].host = "loquettest"
+	c.router.servers[0].host = "loquettest"
 	began := time.Now()
 	c.fake = server
-	c.pool.leaseClock = func() time.Duration { return time.Since(began) }
-	c.pool.dialSocket = func(context.Context, string) (net.Conn, error) { return server.Dial(), nil }
+	c.router.leaseClock = func() time.Duration { return time.Since(began) }
+	c.router.dialSocket = func(context.Context, string) (net.Conn, error) { return server.Dial(), nil }
 	return c
 }

@@ -1,69 +1,69 @@
-// Carries the releases that are made after Close, when the work under a lock has stopped. They get a pool of their own,
+// Carries the releases that are made after Close, when the work under a lock has stopped. They get a router of their own,
 // which shuts down as soon as it is idle.
 
 package loquet
 
 import "sync"
 
-// lateReleases holds the latest such pool. Its mutex comes before pool.mu.
+// lateReleases holds the latest such router. Its mutex comes before router.mu.
 type lateReleases struct {
 	mu        sync.Mutex
-	pool      *pool
+	router    *router
 	isStopped bool // only package loquettest stops them, so that nothing outlives a test
 }
 
-// enterForRelease returns a pool in which a call is registered, as with [pool.enter]. While Close is waiting, that is the
-// client's own pool, so that Close waits for this release too.
-func (c *Client) enterForRelease() *pool {
-	if c.pool.enterWhileRunning() {
-		return c.pool
+// enterForRelease returns a router in which a call is registered, as with [router.enter]. While Close is waiting, that is the
+// client's own router, so that Close waits for this release too.
+func (c *Client) enterForRelease() *router {
+	if c.router.enterWhileRunning() {
+		return c.router
 	}
-	return c.enterLatePool()
+	return c.enterLateRouter()
 }
 
-// enterLatePool is like enterForRelease, but returns a pool that Close does not end, or nil if late releases are stopped.
-func (c *Client) enterLatePool() *pool {
+// enterLateRouter is like enterForRelease, but returns a router that Close does not end, or nil if late releases are stopped.
+func (c *Client) enterLateRouter() *router {
 	late := &c.late
 	late.mu.Lock()
 	defer late.mu.Unlock()
 	switch {
 	case late.isStopped:
 		return nil
-	case late.pool == nil:
-		late.pool = c.pool.startSuccessor()
-	case !late.pool.enterWhileRunning():
-		late.pool = late.pool.startSuccessor()
+	case late.router == nil:
+		late.router = c.router.startSuccessor()
+	case !late.router.enterWhileRunning():
+		late.router = late.router.startSuccessor()
 	}
-	return late.pool
+	return late.router
 }
 
 func (late *lateReleases) stop() {
 	late.mu.Lock()
 	defer late.mu.Unlock()
-	if late.isStopped = true; late.pool != nil {
-		late.pool.shutDown()
+	if late.isStopped = true; late.router != nil {
+		late.router.shutDown()
 	}
 }
 
 // enterWhileRunning is like enter, but also succeeds while close is waiting.
-func (p *pool) enterWhileRunning() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.busy == 0 || p.lifetime.Err() != nil {
+func (rt *router) enterWhileRunning() bool {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	if rt.busy == 0 || rt.lifetime.Err() != nil {
 		return false
 	}
-	p.busy++
+	rt.busy++
 	return true
 }
 
-// startSuccessor returns a pool with the addresses and the preferred server of p, in which one call is registered.
-func (p *pool) startSuccessor() *pool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	next := newPool(p.endpoints, p.name, p.tls, p.events)
-	next.resolve, next.dialSocket, next.leaseClock = p.resolve, p.dialSocket, p.leaseClock
-	next.servers, next.at, next.contact.isSettled = nil, p.at, true
-	for _, s := range p.servers {
+// startSuccessor returns a router with the addresses and the preferred server of rt, in which one call is registered.
+func (rt *router) startSuccessor() *router {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	next := newRouter(rt.endpoints, rt.name, rt.tls, rt.events)
+	next.resolve, next.dialSocket, next.leaseClock = rt.resolve, rt.dialSocket, rt.leaseClock
+	next.servers, next.at, next.contact.isSettled = nil, rt.at, true
+	for _, s := range rt.servers {
 		next.servers = append(next.servers, &server{endpoint: s.endpoint, ip: s.ip})
 	}
 	go func() {

@@ -2,9 +2,9 @@ package loquet
 
 import "time"
 
-// A validity tracks how long a lease can be relied on and when to renew it. It never reads the clock: callers pass in
+// A leaseValidity tracks how long a lease can be relied on and when to renew it. It never reads the clock: callers pass in
 // leaseClock readings.
-type validity struct {
+type leaseValidity struct {
 	lease      time.Duration // the lease that renewals request
 	unanswered time.Duration // shortest lease of any unanswered renewal; that renewal may yet override a later one
 	renewAt    time.Duration
@@ -20,25 +20,25 @@ func reliable(lease time.Duration) time.Duration {
 	return lessDrift(lease) - min(lease/10, time.Second)
 }
 
-func newValidity(lease, sentAt time.Duration) validity {
-	t := validity{unanswered: maxTime}
+func newLeaseValidity(lease, sentAt time.Duration) leaseValidity {
+	t := leaseValidity{unanswered: maxTime}
 	t.begin(lease, sentAt)
 	return t
 }
 
-func (t *validity) begin(lease, sentAt time.Duration) {
+func (t *leaseValidity) begin(lease, sentAt time.Duration) {
 	certain := min(lease, t.unanswered)
 	t.lease, t.renewAt, t.lostAt = lease, sentAt+min(certain/3, maxRenewGap), sentAt+reliable(certain)
 }
 
 // shorten accounts for a renewal that is about to be sent. If the renewal would end the lease sooner, the earlier end
 // applies at once, because the server may execute the renewal even if no response arrives.
-func (t *validity) shorten(lease, now time.Duration) {
+func (t *leaseValidity) shorten(lease, now time.Duration) {
 	t.renewAt, t.lostAt = min(t.renewAt, now+lease/3), min(t.lostAt, now+reliable(lease))
 }
 
 // recordRenewal updates the validity with the outcome of a renewal.
-func (t *validity) recordRenewal(lease time.Duration, got *outcome) {
+func (t *leaseValidity) recordRenewal(lease time.Duration, got *outcome) {
 	if got.mayShorten {
 		t.unanswered = min(t.unanswered, lease)
 	}
@@ -48,6 +48,6 @@ func (t *validity) recordRenewal(lease time.Duration, got *outcome) {
 }
 
 // postpone schedules the next attempt after a failed renewal.
-func (t *validity) postpone(now time.Duration) {
+func (t *leaseValidity) postpone(now time.Duration) {
 	t.renewAt = now + min(t.lease/10, t.unanswered/10, maxRetryGap)
 }

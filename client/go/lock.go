@@ -39,8 +39,8 @@ type lockState struct {
 	due            time.Duration // when to tick; the scheduler guards it
 	position       int           // 1 plus the index in the scheduler's heap, or 0
 	renewBy        time.Duration // the order in renewalQueue, which guards it
-	watch          *watch        // the watch for early notice, or nil; pool.mu guards it
-	noticeEntry    *list.Element // position in a list of earlyNotice, or nil; pool.mu guards it
+	watch          *watch        // the watch for early notice, or nil; router.mu guards it
+	noticeEntry    *list.Element // position in a list of earlyNotices, or nil; router.mu guards it
 
 	ended       atomic.Bool
 	cancelWork  atomic.Pointer[context.CancelCauseFunc] // cancels the context that Client.Do passes to its work
@@ -48,11 +48,11 @@ type lockState struct {
 	provisional atomic.Bool                             // LockAll has not returned it, so Client.Close releases it
 	lossSteps   atomic.Int32                            // see allowLossEvent
 
-	mu               sync.Mutex // comes after pool.mu
+	mu               sync.Mutex // comes after router.mu
 	manual           bool
 	inDoubt          bool // an event has arrived since the last automatic renewal began
 	autoRenewing     bool // an automatic renewal is queued or in flight
-	validity         validity
+	validity         leaseValidity
 	maxHold          time.Duration // 0 if there is no limit
 	holdUntil        time.Duration // when maxHold is reached
 	longestLease     time.Duration // the longest lease that a server may have set
@@ -67,8 +67,8 @@ type lockState struct {
 
 // hold creates a Lock for a grant. The lock is lost immediately if its validity period t has already ended or the
 // client is closed.
-func (c *Client) hold(ctx context.Context, o *acquireParams, g grant, t validity) *Lock {
-	now := c.pool.leaseClock()
+func (c *Client) hold(ctx context.Context, o *acquireParams, g grant, t leaseValidity) *Lock {
+	now := c.router.leaseClock()
 	l := &lockState{
 		client: c, key: o.key, grant: g, manual: o.manual, exclusive: o.limit == 1, acquiredAt: now,
 		values: context.WithoutCancel(ctx), renewalSlot: make(chan struct{}, 1), validity: t,
@@ -117,7 +117,7 @@ func (c *Client) Adopt(ctx context.Context, key string, token uint64, options ..
 	var got outcome
 	o, err := newAcquireParams(key, options)
 	if err == nil {
-		got = c.pool.callWithin(ctx, &request{requestFrame: extension(key, token, o.lease), mustShorten: true}, century)
+		got = c.router.callWithin(ctx, &request{requestFrame: extension(key, token, o.lease), mustShorten: true}, century)
 		lock, err = c.adopt(ctx, &o, token, &got)
 	}
 	if c.events != nil {
@@ -139,7 +139,7 @@ func (c *Client) adopt(ctx context.Context, o *acquireParams, token uint64, got 
 		return nil, unansweredRenewalError(o.key)
 	}
 	o.limit = maxHolders // The token may be a reader's, which must not be renewed whenever another reader comes or goes.
-	l := c.hold(ctx, o, grant{token: token, origin: got.origin}, newValidity(o.lease, got.sentAt))
+	l := c.hold(ctx, o, grant{token: token, origin: got.origin}, newLeaseValidity(o.lease, got.sentAt))
 	if err := l.checkGrant(); err != nil {
 		return nil, err
 	}
@@ -172,7 +172,7 @@ func (l *lockState) err() error {
 func (l *lockState) remainingNow() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.remaining(l.client.pool.leaseClock())
+	return l.remaining(l.client.router.leaseClock())
 }
 
 var errMaxHold = errors.New("maximum hold time")
@@ -233,7 +233,7 @@ func (l *lockState) cancelOnEnd(cancel context.CancelCauseFunc) {
 // order, and the second call reports EventLost.
 func (l *lockState) allowLossEvent() {
 	if l.lossSteps.Add(1) == 2 {
-		held := l.client.pool.leaseClock() - l.acquiredAt
+		held := l.client.router.leaseClock() - l.acquiredAt
 		l.client.events.post(l.values, l.event(EventLost, nil, context.Cause(l.ctx).(*Error), held))
 	}
 }

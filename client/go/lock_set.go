@@ -51,7 +51,7 @@ func (c *Client) LockAll(ctx context.Context, keys []string, options ...Option) 
 		return nil, err
 	}
 	if o.maxHold > 0 {
-		s.limitHold(o.maxHold, c.pool.leaseClock())
+		s.limitHold(o.maxHold, c.router.leaseClock())
 	}
 	if stop := s.stopper(); o.manual {
 		stop()

@@ -11,7 +11,7 @@ import (
 
 func TestValidity(t *testing.T) {
 	const s = time.Second
-	got := newValidity(30*s, 100*s)
+	got := newLeaseValidity(30*s, 100*s)
 	is := func(renewAt, lostAt time.Duration) {
 		t.Helper()
 		if got.renewAt != renewAt || got.lostAt != lostAt {

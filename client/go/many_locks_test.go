@@ -10,13 +10,13 @@ import (
 	"time"
 )
 
-// inspect waits until holds, which runs with pool.mu held, returns true.
-func inspect(t *testing.T, c *Client, what string, holds func(p *pool) bool) {
+// inspect waits until holds, which runs with router.mu held, returns true.
+func inspect(t *testing.T, c *Client, what string, holds func(rt *router) bool) {
 	t.Helper()
 	if !eventually(timeout, func() bool {
-		c.pool.mu.Lock()
-		defer c.pool.mu.Unlock()
-		return holds(c.pool)
+		c.router.mu.Lock()
+		defer c.router.mu.Unlock()
+		return holds(c.router)
 	}) {
 		t.Fatal("timed out waiting until " + what)
 	}
@@ -49,8 +49,8 @@ func TestRenewalsInFlightAreBounded(t *testing.T) {
 		l.renewalSlot <- struct{}{} // Its renewal then stays in flight, however slow the machine is.
 		l.renewSoon()
 	}
-	counts := func(running, waiting int) func(*pool) bool {
-		return func(*pool) bool {
+	counts := func(running, waiting int) func(*router) bool {
+		return func(*router) bool {
 			c.renewals.mu.Lock()
 			defer c.renewals.mu.Unlock()
 			return c.renewals.running == running && len(c.renewals.waiting) == waiting
@@ -71,7 +71,7 @@ func TestRenewalsInFlightAreBounded(t *testing.T) {
 func TestTheMostUrgentRenewalGoesFirst(t *testing.T) {
 	q := renewalQueue{clock: func() time.Duration { return 0 }, running: maxRenewals}
 	for _, i := range rand.New(rand.NewSource(1)).Perm(100) {
-		q.push(&lockState{validity: validity{lostAt: callTimeout + time.Duration(i)}})
+		q.push(&lockState{validity: leaseValidity{lostAt: callTimeout + time.Duration(i)}})
 	}
 	for i := 0; i < 100; i++ {
 		if l := q.next(); l.renewBy != callTimeout+time.Duration(i) {
@@ -88,20 +88,20 @@ func TestTheMostUrgentRenewalGoesFirst(t *testing.T) {
 	}
 }
 
-func hasWatches(watched, waiting int) func(*pool) bool {
-	return func(p *pool) bool { return p.notice.watched.Len() == watched && p.notice.waiting.Len() == waiting }
+func hasWatches(watched, waiting int) func(*router) bool {
+	return func(rt *router) bool { return rt.notice.watched.Len() == watched && rt.notice.waiting.Len() == waiting }
 }
 
 func TestALockTakesAWatchThatBecomesFree(t *testing.T) {
 	c, _ := setUp(t)
-	c.pool.notice.limit = 2
+	c.router.notice.limit = 2
 	locks := acquireMany(t, c, 2, Lease(4*time.Minute))
 	inspect(t, c, "two locks are watched", hasWatches(2, 0))
 	gone, late := acquire(t, c, "gone"), acquire(t, c, "late", Lease(4*time.Minute))
 	inspect(t, c, "two locks wait for a watch", hasWatches(2, 2))
 	ok(t, gone.Release())
 	inspect(t, c, "a released lock no longer waits", hasWatches(2, 1))
-	if got := c.pool.call(background, requestFrame{op: opRelease, number: late.Token(), key: "late"}); got.op != opRelease {
+	if got := c.router.call(background, requestFrame{op: opRelease, number: late.Token(), key: "late"}); got.op != opRelease {
 		t.Fatal(got.err)
 	}
 	ok(t, locks[0].Release())

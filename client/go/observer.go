@@ -12,7 +12,7 @@ type Observer struct {
 	ctx    context.Context // canceled when the observer ends
 	cancel context.CancelFunc
 
-	// The fields below are guarded by pool.mu.
+	// The fields below are guarded by router.mu.
 	err         *Error
 	last        *State   // the state with the highest revision since the last reset
 	withheld    *pending // the latest event, while the client is connected to two cluster instances
@@ -28,12 +28,12 @@ type pending struct {
 // Observe starts to follow the election. It works on any key, and continues through outages. Cancel ctx to stop it and
 // free its resources.
 func (e *Election) Observe(ctx context.Context) *Observer {
-	p := e.client.pool
+	rt := e.client.router
 	o := &Observer{states: make(chan State, 1)}
 	o.ctx, o.cancel = context.WithCancel(ctx)
-	o.watch = watch{pool: p, key: e.key, mode: watchChanges, onEvent: o.onEvent, onError: o.end}
-	p.mu.Lock()
-	defer p.unlock()
+	o.watch = watch{router: rt, key: e.key, mode: watchChanges, onEvent: o.onEvent, onError: o.end}
+	rt.mu.Lock()
+	defer rt.unlock()
 	switch {
 	case e.invalid != nil:
 		o.end(e.invalid)
@@ -42,8 +42,8 @@ func (e *Election) Observe(ctx context.Context) *Observer {
 	default:
 		o.watch.begin()
 		context.AfterFunc(o.ctx, func() {
-			p.mu.Lock()
-			defer p.unlock()
+			rt.mu.Lock()
+			defer rt.unlock()
 			if o.err == nil {
 				o.watch.stop()
 				o.takeUnread()
@@ -66,12 +66,12 @@ func (o *Observer) States() <-chan State { return o.states }
 // Err returns nil while the observer runs. Afterward, the error matches that of its context, or [ErrClosed],
 // [ErrDenied], [ErrTLS], [ErrInvalid], or [ErrBusy] if the server has too many watches.
 func (o *Observer) Err() error {
-	o.watch.pool.mu.Lock()
-	defer o.watch.pool.mu.Unlock()
+	o.watch.router.mu.Lock()
+	defer o.watch.router.mu.Unlock()
 	return o.err.withKey(o.watch.key)
 }
 
-// The methods below require pool.mu to be held, except for resolveConflict.
+// The methods below require router.mu to be held, except for resolveConflict.
 
 func (o *Observer) end(why *Error) {
 	o.err = why
@@ -89,9 +89,9 @@ func (o *Observer) takeUnread() (unread State) {
 }
 
 func (o *Observer) onEvent(event *response, isFirst bool) {
-	p := o.watch.pool
+	rt := o.watch.router
 	isFirst = isFirst || o.withheld != nil && o.withheld.isFirst
-	if !p.hasConflict() {
+	if !rt.hasConflict() {
 		o.withheld = nil
 		o.accept(event.state, isFirst)
 		return
@@ -99,26 +99,26 @@ func (o *Observer) onEvent(event *response, isFirst bool) {
 	o.withheld = &pending{event.state, isFirst, o.watch.request}
 	if !o.isResolving {
 		o.isResolving = true
-		p.spawn(o.resolveConflict)
+		rt.spawn(o.resolveConflict)
 	}
 }
 
 // resolveConflict waits until only one cluster instance responds, and reports the latest event if its watch is still
 // live.
 func (o *Observer) resolveConflict() {
-	p := o.watch.pool
+	rt := o.watch.router
 	for resolved := false; !resolved; {
-		if p.checkInstances(func() bool { return o.ctx.Err() != nil }) != nil {
+		if rt.checkInstances(func() bool { return o.ctx.Err() != nil }) != nil {
 			sleep(o.ctx, conflictPoll)
 		}
-		p.mu.Lock()
-		if resolved = o.ctx.Err() != nil || o.withheld == nil || !p.hasConflict(); resolved {
+		rt.mu.Lock()
+		if resolved = o.ctx.Err() != nil || o.withheld == nil || !rt.hasConflict(); resolved {
 			if held := o.withheld; held != nil && held.request == o.watch.request && o.ctx.Err() == nil {
 				o.accept(held.state, held.isFirst)
 			}
 			o.withheld, o.isResolving = nil, false
 		}
-		p.unlock()
+		rt.unlock()
 	}
 }
 

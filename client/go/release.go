@@ -36,7 +36,7 @@ func (l *Lock) Release() error {
 		l.release.callEnded.Wait()
 	}
 	l.release.isBusy = true
-	now, lease := l.client.pool.leaseClock(), l.longestLease
+	now, lease := l.client.router.leaseClock(), l.longestLease
 	l.remaining(now)
 	l.mu.Unlock()
 
@@ -85,28 +85,28 @@ func (l *lockState) isReleaseDone() bool {
 
 // callRelease sends the release, and leaves it to the background if no server responds in time.
 func (l *lockState) callRelease(lease time.Duration) outcome {
-	p, state, began := l.client.enterForRelease(), &l.release, time.Now()
-	got := l.releaseThrough(p, callTimeout)
-	if got.isTransient() && p != nil && p.isClosing() { // Close is ending that pool, so continue in another.
-		p.exit()
-		p = l.client.enterLatePool()
+	rt, state, began := l.client.enterForRelease(), &l.release, time.Now()
+	got := l.releaseThrough(rt, callTimeout)
+	if got.isTransient() && rt != nil && rt.isClosing() { // Close is ending that router, so continue in another.
+		rt.exit()
+		rt = l.client.enterLateRouter()
 		if left := callTimeout - time.Since(began); left > 0 {
-			got = l.releaseThrough(p, left)
+			got = l.releaseThrough(rt, left)
 		}
 	}
-	if p == nil {
+	if rt == nil {
 		return got
 	}
 
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	defer p.ended()
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	defer rt.ended()
 	switch {
 	case got.err == nil && state.pending != nil && got.origin == l.origin:
 		state.pending.isDone.Store(true)
-	case got.isTransient() && p.lifetime.Err() == nil:
-		if state.pending == nil || state.pending.pool != p || time.Now().After(state.pending.deadline) {
-			state.pending, state.unanswered = p.releaseInBackground(l.key, l.token, lease, l.origin), true
+	case got.isTransient() && rt.lifetime.Err() == nil:
+		if state.pending == nil || state.pending.router != rt || time.Now().After(state.pending.deadline) {
+			state.pending, state.unanswered = rt.releaseInBackground(l.key, l.token, lease, l.origin), true
 		}
 		got.err = got.err.because(errInBackground)
 		got.err.text += "; the release continues in the background"
@@ -114,13 +114,13 @@ func (l *lockState) callRelease(lease time.Duration) outcome {
 	return got
 }
 
-// releaseThrough sends the release through p, which may be nil, and records the outcome.
-func (l *lockState) releaseThrough(p *pool, timeout time.Duration) outcome {
-	if p == nil {
+// releaseThrough sends the release through rt, which may be nil, and records the outcome.
+func (l *lockState) releaseThrough(rt *router, timeout time.Duration) outcome {
+	if rt == nil {
 		return outcome{err: closedError()}
 	}
 	r := request{requestFrame: requestFrame{op: opRelease, number: l.token, key: l.key}, deadline: time.Now().Add(century), timeout: timeout}
-	got := p.retryIdempotent(context.Background(), &r)
+	got := rt.retryIdempotent(context.Background(), &r)
 	l.release.op, l.release.unanswered = got.op, l.release.unanswered || got.unanswered
 	return got
 }

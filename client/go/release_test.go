@@ -22,17 +22,17 @@ func TestBackgroundReleasesAreBounded(t *testing.T) {
 	direct, c, first, second := setUpRoutes(t)
 	locks := acquireMany(t, c, maxReleases+10, Lease(4*time.Minute), NoRenewal())
 	first.setDown(true)
-	c.pool.mu.Lock()
+	c.router.mu.Lock()
 	for _, l := range locks {
-		c.pool.releaseInBackground(l.key, l.token, time.Minute, l.origin)
+		c.router.releaseInBackground(l.key, l.token, time.Minute, l.origin)
 	}
-	c.pool.unlock()
-	inspect(t, c, "the excess releases wait", func(p *pool) bool {
-		q := p.releases[locks[0].origin]
+	c.router.unlock()
+	inspect(t, c, "the excess releases wait", func(rt *router) bool {
+		q := rt.releases[locks[0].origin]
 		return q.running == maxReleases && len(q.waiting) == 10
 	})
 	second.setDown(false)
-	inspect(t, c, "all releases are done", func(p *pool) bool { return len(p.releases) == 0 })
+	inspect(t, c, "all releases are done", func(rt *router) bool { return len(rt.releases) == 0 })
 	for i := range locks {
 		waitForCounts(t, direct, fmt.Sprint("shard/", i), 0, 0)
 	}
@@ -41,11 +41,11 @@ func TestBackgroundReleasesAreBounded(t *testing.T) {
 func TestABackgroundReleaseFindsItsClusterInstance(t *testing.T) {
 	direct, c, _, second := setUpRoutes(t)
 	lock := acquire(t, c, "k", Lease(4*time.Minute), NoRenewal())
-	c.pool.mu.Lock()
-	c.pool.eachConn(func(c *conn) { c.instance = 7 }) // The first route now seems to lead to another instance.
-	c.pool.releaseInBackground("k", lock.token, time.Minute, lock.origin)
-	c.pool.unlock()
-	inspect(t, c, "the release has tried the other route", func(p *pool) bool { return p.servers[0].why != nil || p.servers[1].why != nil })
+	c.router.mu.Lock()
+	c.router.eachConn(func(c *connection) { c.instance = 7 }) // The first route now seems to lead to another instance.
+	c.router.releaseInBackground("k", lock.token, time.Minute, lock.origin)
+	c.router.unlock()
+	inspect(t, c, "the release has tried the other route", func(rt *router) bool { return rt.servers[0].why != nil || rt.servers[1].why != nil })
 	waitForCounts(t, direct, "k", 1, 0)
 	second.setDown(false)
 	waitForCounts(t, direct, "k", 0, 0)

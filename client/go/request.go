@@ -10,14 +10,14 @@ import (
 
 // A request is one attempt to send a frame and receive its response. It is sent at most once.
 //
-//	in a queue of the pool <-> in the queue of a conn -> sent -> done
+//	in a queue of the router <-> in the queue of a connection -> sent -> done
 //	                                                      `-> given up
 //
-// An unsent request can be withdrawn, and moves to another conn automatically if its conn fails. A sent request can
+// An unsent request can be withdrawn, and moves to another connection automatically if its connection fails. A sent request can
 // only be given up. Such a request stays registered, so that its response is not mistaken for another's and a
 // late grant is released.
 //
-// From submit until the request is done or given up, its fields are guarded by pool.mu.
+// From submit until the request is done or given up, its fields are guarded by router.mu.
 type request struct {
 	requestFrame
 	deadline time.Time     // the request is not sent after this time, and an acquire stops waiting at this time
@@ -39,8 +39,8 @@ type request struct {
 
 	done    chan struct{}
 	due     time.Time // the deadline, or the end of the timeout if that is earlier and the process does not stall
-	since   uint64    // pool.failures (the count of server failures) when the request was submitted
-	conn    *conn
+	since   uint64    // router.failures (the count of server failures) when the request was submitted
+	conn    *connection
 	givenUp bool
 	sent    bool          // a server may have executed the request, or may execute it later
 	sentAt  time.Duration // when the request was sent, read from leaseClock
@@ -122,52 +122,52 @@ func without[T any](list []*T, item *T) []*T {
 }
 
 // submit sends r as soon as a connection is available. It returns the time that r has left.
-func (p *pool) submit(r *request) time.Duration {
-	p.mu.Lock()
-	defer p.unlock()
+func (rt *router) submit(r *request) time.Duration {
+	rt.mu.Lock()
+	defer rt.unlock()
 	now := time.Now()
 	if r.tries == 0 {
-		r.beganRun = p.running.read(now)
+		r.beganRun = rt.running.read(now)
 	}
-	left := p.timeLeft(r, now)
-	r.done, r.since, r.due = make(chan struct{}), p.failures, now.Add(left)
-	switch c := p.route(r, now, left); {
+	left := rt.timeLeft(r, now)
+	r.done, r.since, r.due = make(chan struct{}), rt.failures, now.Add(left)
+	switch c := rt.route(r, now, left); {
 	case c == nil:
-		if r.tries == 0 && !p.hasQueuedCalls() {
-			p.resetBackoff()
+		if r.tries == 0 && !rt.hasQueuedCalls() {
+			rt.resetBackoff()
 		}
-		p.queues[r.kind()].push(r)
+		rt.queues[r.kind()].push(r)
 	case c.isQuiet():
 		c.flush(r)
 	default:
 		// A request that has to borrow a connection from waits is not delayed, but later ones get their own.
-		if c.class != r.kind().class() && !p.isScarce(now) && !p.isClosing() {
-			p.race(immediateClass, now, nil)
+		if c.class != r.kind().class() && !rt.isScarce(now) && !rt.isClosing() {
+			rt.race(immediateClass, now, nil)
 		}
 		c.enqueue(r)
 	}
 	return left
 }
 
-// timeLeft returns the time until the deadline or timeout of r. The caller must hold p.mu.
-func (p *pool) timeLeft(r *request, now time.Time) time.Duration {
+// timeLeft returns the time until the deadline or timeout of r. The caller must hold rt.mu.
+func (rt *router) timeLeft(r *request, now time.Time) time.Duration {
 	if r.timeout == 0 {
 		return r.deadline.Sub(now)
 	}
-	return min(r.deadline.Sub(now), p.running.left(now, r.beganRun, r.timeout))
+	return min(r.deadline.Sub(now), rt.running.left(now, r.beganRun, r.timeout))
 }
 
 // hasTimeLeft reports whether another attempt may follow r.
-func (p *pool) hasTimeLeft(r *request) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.timeLeft(r, time.Now()) > 0
+func (rt *router) hasTimeLeft(r *request) bool {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	return rt.timeLeft(r, time.Now()) > 0
 }
 
 // submitTo sends r on c, or fails r if c is draining or closed.
-func (p *pool) submitTo(c *conn, r *request) {
-	p.mu.Lock()
-	defer p.unlock()
+func (rt *router) submitTo(c *connection, r *request) {
+	rt.mu.Lock()
+	defer rt.unlock()
 	r.done, r.due = make(chan struct{}), r.deadline
 	if c.draining {
 		r.finish(c.timeoutError())
@@ -176,8 +176,8 @@ func (p *pool) submitTo(c *conn, r *request) {
 	}
 }
 
-// withdraw fails r if it has not been sent, and reports whether r is done. The caller must hold p.mu.
-func (p *pool) withdraw(r *request) bool {
+// withdraw fails r if it has not been sent, and reports whether r is done. The caller must hold rt.mu.
+func (rt *router) withdraw(r *request) bool {
 	if r.isDone() || r.sent {
 		return r.isDone()
 	}
@@ -185,42 +185,42 @@ func (p *pool) withdraw(r *request) bool {
 		c.queue.remove(r)
 		c.callers--
 	} else {
-		p.queues[r.kind()].remove(r)
+		rt.queues[r.kind()].remove(r)
 	}
-	r.finish(p.unsentError())
+	r.finish(rt.unsentError())
 	return true
 }
 
 // cancel withdraws an acquire that has not been sent. If it has been sent, cancel asks the server to cancel it. See the
 // "cancel at the deadline" rule in docs/protocol.md.
-func (p *pool) cancel(r *request) {
-	p.mu.Lock()
-	defer p.unlock()
-	if !p.withdraw(r) && r.wait > 0 {
+func (rt *router) cancel(r *request) {
+	rt.mu.Lock()
+	defer rt.unlock()
+	if !rt.withdraw(r) && r.wait > 0 {
 		r.conn.sendControl(requestFrame{op: opCancel, number: r.number, key: r.key})
 	}
 }
 
 // closeOverdue aborts an overdue acquire by closing its connection. See the "cancel at the deadline" rule in
 // docs/protocol.md.
-func (p *pool) closeOverdue(r *request) {
-	p.mu.Lock()
-	defer p.unlock()
-	if !p.withdraw(r) {
+func (rt *router) closeOverdue(r *request) {
+	rt.mu.Lock()
+	defer rt.unlock()
+	if !rt.withdraw(r) {
 		r.conn.closeUnresponsive()
 	}
 }
 
 // giveUp fails r without affecting other requests on its connection.
-func (p *pool) giveUp(r *request) {
-	p.mu.Lock()
-	defer p.unlock()
-	if p.withdraw(r) {
+func (rt *router) giveUp(r *request) {
+	rt.mu.Lock()
+	defer rt.unlock()
+	if rt.withdraw(r) {
 		return
 	}
 	r.conn.giveUp(r)
 	if r.acquires() { // The server did not respond to the cancellation in time, so stop using it.
-		p.drainServer(r.conn.server)
+		rt.drainServer(r.conn.server)
 	}
 }
 
@@ -228,22 +228,22 @@ func (p *pool) giveUp(r *request) {
 // positive if r has no time left. If there has been no response within timeout in running time, checkProgress gives up
 // the request so that another server can be tried. If there is no other server, it keeps the request and sends a ping
 // to find out whether the connection is dead.
-func (p *pool) checkProgress(r *request, timeout time.Duration) time.Duration {
-	p.mu.Lock()
-	defer p.unlock()
+func (rt *router) checkProgress(r *request, timeout time.Duration) time.Duration {
+	rt.mu.Lock()
+	defer rt.unlock()
 	now := time.Now()
-	pause := min(p.timeLeft(r, now), watchEvery)
+	pause := min(rt.timeLeft(r, now), watchEvery)
 	if r.isDone() || !r.sent || r.noResend {
 		return pause
 	}
-	switch c, left := r.conn, p.running.left(now, r.sentRun, timeout); {
+	switch c, left := r.conn, rt.running.left(now, r.sentRun, timeout); {
 	case left > 0:
 		return min(pause, left)
 	case c.hasBacklog():
-	case len(p.servers) > 1:
+	case len(rt.servers) > 1:
 		r.retry = true
 		c.giveUp(r)
-		p.drainServer(c.server)
+		rt.drainServer(c.server)
 	case c.pongOverdue(now, minAttemptTimeout):
 		c.closeUnresponsive()
 	case now.Sub(c.received) >= minAttemptTimeout:

@@ -45,27 +45,27 @@ func (k *runClock) left(now time.Time, since, timeout time.Duration) time.Durati
 
 // countdown starts a timeout in running time. The returned function gives the delay until it must be called again,
 // which is not positive once the timeout has expired.
-func (p *pool) countdown(timeout time.Duration) func() time.Duration {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	since := p.running.read(time.Now())
+func (rt *router) countdown(timeout time.Duration) func() time.Duration {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	since := rt.running.read(time.Now())
 	return func() time.Duration {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		return min(p.running.left(time.Now(), since, timeout), watchEvery)
+		rt.mu.Lock()
+		defer rt.mu.Unlock()
+		return min(rt.running.left(time.Now(), since, timeout), watchEvery)
 	}
 }
 
 // awaitRunning is like [request.await], but maximum is in running time. After that, it keeps waiting for up to
 // callTimeout while the response may be in the backlog of the request's connection.
-func (p *pool) awaitRunning(r *request, maximum time.Duration, stop, stopToo <-chan struct{}) {
+func (rt *router) awaitRunning(r *request, maximum time.Duration, stop, stopToo <-chan struct{}) {
 	if r.isDone() {
 		return
 	}
 	began := time.Now()
-	for next := p.countdown(maximum); !isClosed(stop) && !isClosed(stopToo); {
+	for next := rt.countdown(maximum); !isClosed(stop) && !isClosed(stopToo); {
 		pause := next()
-		if pause <= 0 && time.Since(began) < maximum+callTimeout && !p.isClosing() && p.isBacklogged(r) {
+		if pause <= 0 && time.Since(began) < maximum+callTimeout && !rt.isClosing() && rt.isBacklogged(r) {
 			pause = readGrace
 		}
 		if pause <= 0 || r.await(pause, stop, stopToo) {
@@ -74,18 +74,18 @@ func (p *pool) awaitRunning(r *request, maximum time.Duration, stop, stopToo <-c
 	}
 }
 
-func (p *pool) isBacklogged(r *request) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+func (rt *router) isBacklogged(r *request) bool {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
 	return r.conn != nil && r.conn.hasBacklog()
 }
 
-// within runs step with a context that is canceled after timeout in running time, or when the pool closes. If that
+// within runs step with a context that is canceled after timeout in running time, or when the router closes. If that
 // happens before step returns, within returns [os.ErrDeadlineExceeded].
-func (p *pool) within(timeout time.Duration, step func(context.Context) error) error {
-	ctx, cancel := context.WithCancel(p.lifetime)
+func (rt *router) within(timeout time.Duration, step func(context.Context) error) error {
+	ctx, cancel := context.WithCancel(rt.lifetime)
 	defer cancel()
-	next := p.countdown(timeout)
+	next := rt.countdown(timeout)
 	go func() {
 		defer cancel()
 		for pause := next(); pause > 0 && sleep(ctx, pause); {

@@ -42,7 +42,7 @@ func (s *scheduler) set(l *lockState, due, now time.Duration) {
 }
 
 // retire removes a lock that has ended. If it has asked for early notice, it gets a last tick instead, because ending
-// the watch needs pool.mu, which the caller may not be able to take.
+// the watch needs router.mu, which the caller may not be able to take.
 func (s *scheduler) retire(l *lockState) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

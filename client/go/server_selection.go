@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// A server is one address of an endpoint. The pool picks a server at random and keeps using it while it works. A server
+// A server is one address of an endpoint. The router picks a server at random and keeps using it while it works. A server
 // that fails is skipped with exponential backoff. A server that is slow to connect is also skipped, but its dial
-// continues, and the first connection to succeed is used. Unless noted, pool methods in this file require pool.mu to
+// continues, and the first connection to succeed is used. Unless noted, router methods in this file require router.mu to
 // be held.
 type server struct {
 	endpoint
@@ -22,7 +22,7 @@ type server struct {
 	dialedAt [numClasses]time.Time // when those dials started, or when one of them last succeeded
 	backoff  time.Duration
 	resumeAt time.Time
-	failure  uint64 // value of the counter pool.failures when this server last failed
+	failure  uint64 // value of the counter router.failures when this server last failed
 	why      *Error // the last failure; reset to nil when the server becomes ready
 }
 
@@ -33,27 +33,27 @@ func jitter(maximum time.Duration) time.Duration { return time.Duration(rand.Int
 
 // race dials a server for a connection of the given class, unless an earlier dial has not had its stagger yet. It leaves
 // out the server except, which may be nil. It returns the delay until it should be called again.
-func (p *pool) race(class connClass, now time.Time, except *server) time.Duration {
-	p.expectContact(now)
-	p.refreshNames(now)
-	if class == waitClass && now.Before(p.waitDialAfter) && p.shortestTimeLeft(now) > 8*reconnectJitter {
-		return p.waitDialAfter.Sub(now)
+func (rt *router) race(class connClass, now time.Time, except *server) time.Duration {
+	rt.expectContact(now)
+	rt.refreshNames(now)
+	if class == waitClass && now.Before(rt.waitDialAfter) && rt.shortestTimeLeft(now) > 8*reconnectJitter {
+		return rt.waitDialAfter.Sub(now)
 	}
-	pause, stagger := maxTimerDelay, p.stagger(now, maxStagger)
-	for i := range p.servers {
-		at := (p.at + i) % len(p.servers)
-		s, stagger := p.servers[at], stagger
+	pause, stagger := maxTimerDelay, rt.stagger(now, maxStagger)
+	for i := range rt.servers {
+		at := (rt.at + i) % len(rt.servers)
+		s, stagger := rt.servers[at], stagger
 		if s == except {
 			continue
 		}
-		if p.tls != nil && s.ip != "" {
-			stagger = p.stagger(now, maxTLSStagger)
+		if rt.tls != nil && s.ip != "" {
+			stagger = rt.stagger(now, maxTLSStagger)
 		}
 		if now.Before(s.resumeAt) {
 			pause = min(pause, s.resumeAt.Sub(now))
 		} else if s.dials[class] == 0 || now.Sub(s.dialedAt[class]) < stagger {
-			p.at = at
-			p.startDials(s, class, now)
+			rt.at = at
+			rt.startDials(s, class, now)
 			return stagger - now.Sub(s.dialedAt[class])
 		}
 	}
@@ -61,18 +61,18 @@ func (p *pool) race(class connClass, now time.Time, except *server) time.Duratio
 }
 
 // startDials makes sure that a dial to s is in progress. If s works, it starts enough dials for the queued waits.
-func (p *pool) startDials(s *server, class connClass, now time.Time) {
+func (rt *router) startDials(s *server, class connClass, now time.Time) {
 	wanted, timeout := 1, pingTimeout
 	if class == waitClass && s.works {
-		room := p.waitConnsLeft()
-		for _, other := range p.servers {
+		room := rt.waitConnsLeft()
+		for _, other := range rt.servers {
 			if other != s {
 				room -= other.dials[class]
 			}
 		}
-		wanted = max(min((p.queues[waitKind].len()+waitsPerConn-1)/waitsPerConn, maxDials, room), 1)
+		wanted = max(min((rt.queues[waitKind].len()+waitsPerConn-1)/waitsPerConn, maxDials, room), 1)
 	}
-	if p.tls != nil {
+	if rt.tls != nil {
 		timeout = handshakeTimeout
 	}
 	if s.dials[class] == 0 {
@@ -80,17 +80,17 @@ func (p *pool) startDials(s *server, class connClass, now time.Time) {
 	}
 	for ; s.dials[class] < wanted; s.dials[class]++ {
 		if s.ip == "" {
-			p.resolveName(s, now)
+			rt.resolveName(s, now)
 		} else {
-			p.spawn(func() { p.dial(s, class, timeout) })
+			rt.spawn(func() { rt.dial(s, class, timeout) })
 		}
 	}
 }
 
-// resetBackoff clears the backoff of every server whose last failure was not a TLS failure. The pool calls it when a
+// resetBackoff clears the backoff of every server whose last failure was not a TLS failure. The router calls it when a
 // request arrives and no other call is queued. That request can then dial immediately.
-func (p *pool) resetBackoff() {
-	for _, s := range p.servers {
+func (rt *router) resetBackoff() {
+	for _, s := range rt.servers {
 		if !s.refusesTLS() {
 			s.resumeAt, s.backoff = time.Time{}, 0
 		}
@@ -98,33 +98,33 @@ func (p *pool) resetBackoff() {
 }
 
 // reached records that s is ready.
-func (p *pool) reached(s *server) {
+func (rt *router) reached(s *server) {
 	s.works, s.why = true, nil
-	p.settleContact()
-	if at := slices.Index(p.servers, s); at >= 0 && !p.servers[p.at].works {
-		p.at = at
+	rt.settleContact()
+	if at := slices.Index(rt.servers, s); at >= 0 && !rt.servers[rt.at].works {
+		rt.at = at
 	}
 }
 
-// skipServer marks s as not working. If s is the pool's preferred server, the pool moves on to the next server.
-func (p *pool) skipServer(s *server) {
+// skipServer marks s as not working. If s is the router's preferred server, the router moves on to the next server.
+func (rt *router) skipServer(s *server) {
 	// A claim does not wait, because its unknown attempt may be blocking the key.
-	if s.works && p.tls != nil && p.level < 4 {
-		p.waitDialAfter = time.Now().Add(jitter(reconnectJitter))
+	if s.works && rt.tls != nil && rt.level < 4 {
+		rt.waitDialAfter = time.Now().Add(jitter(reconnectJitter))
 	}
-	if state := p.lookups[s.endpoint]; state != nil && s.works {
+	if state := rt.lookups[s.endpoint]; state != nil && s.works {
 		state.after = time.Time{} // The name may have just moved.
 	}
 	s.works = false
-	if p.servers[p.at] == s {
-		p.at = (p.at + 1) % len(p.servers)
+	if rt.servers[rt.at] == s {
+		rt.at = (rt.at + 1) % len(rt.servers)
 	}
 }
 
 // drainServer stops sending new requests on all connections to a slow server.
-func (p *pool) drainServer(s *server) {
-	p.skipServer(s)
-	p.eachConn(func(c *conn) {
+func (rt *router) drainServer(s *server) {
+	rt.skipServer(s)
+	rt.eachConn(func(c *connection) {
 		if c.server == s {
 			c.drain(c.timeoutError())
 		}
@@ -132,30 +132,30 @@ func (p *pool) drainServer(s *server) {
 }
 
 // failed records a failure of s and starts its backoff.
-func (p *pool) failed(s *server, why *Error) {
+func (rt *router) failed(s *server, why *Error) {
 	now := time.Now()
-	p.skipServer(s)
-	p.failures++
-	s.failure, s.why = p.failures, why
+	rt.skipServer(s)
+	rt.failures++
+	s.failure, s.why = rt.failures, why
 	if s.refusesTLS() {
 		s.resumeAt = now.Add(tlsBackoff*3/4 + jitter(tlsBackoff/2))
 	} else if !now.Before(s.resumeAt) { // Connections that fail together increase the backoff only once.
 		s.backoff = min(max(2*s.backoff, minBackoff), maxBackoff)
 		s.resumeAt = now.Add(s.backoff/2 + jitter(s.backoff/2))
 	}
-	if p.hasQueued() && p.lifetime.Err() == nil {
-		p.refreshNames(now)
+	if rt.hasQueued() && rt.lifetime.Err() == nil {
+		rt.refreshNames(now)
 	}
-	p.checkContact()
-	p.failHopeless()
+	rt.checkContact()
+	rt.failHopeless()
 }
 
 // allRefuseTLS reports whether TLS has failed with every endpoint. An endpoint with several addresses counts as failed
 // if TLS failed at one address and the other addresses are unreachable. That situation is common for localhost.
-func (p *pool) allRefuseTLS() bool {
-	for _, s := range p.servers {
+func (rt *router) allRefuseTLS() bool {
+	for _, s := range rt.servers {
 		refuses := func(other *server) bool { return other.endpoint == s.endpoint && other.refusesTLS() }
-		if s.why == nil || errors.Is(s.why, errNoLeader) || !slices.ContainsFunc(p.servers, refuses) {
+		if s.why == nil || errors.Is(s.why, errNoLeader) || !slices.ContainsFunc(rt.servers, refuses) {
 			return false
 		}
 	}
@@ -166,22 +166,22 @@ func (p *pool) allRefuseTLS() bool {
 //   - No connection could carry it, and no lookup may yet find another address.
 //   - Every server has failed since the request was queued.
 //   - The request tries each server only once, or TLS has failed with every endpoint.
-func (p *pool) failHopeless() {
-	if p.isRefreshing() {
+func (rt *router) failHopeless() {
+	if rt.isRefreshing() {
 		return
 	}
-	now, oldest, refused := time.Now(), p.failures, p.allRefuseTLS()
-	for _, s := range p.servers {
+	now, oldest, refused := time.Now(), rt.failures, rt.allRefuseTLS()
+	for _, s := range rt.servers {
 		oldest = min(oldest, s.failure)
 	}
-	why := p.unsentError()
+	why := rt.unsentError()
 	for kind := idempotentKind; kind < numKinds; kind++ {
-		conns, shared := p.candidates(kind, now)
-		mayCarry := func(c *conn) bool { return c.accepts(shared) || c.isUsable() && c.suspected }
+		conns, shared := rt.candidates(kind, now)
+		mayCarry := func(c *connection) bool { return c.accepts(shared) || c.isUsable() && c.suspected }
 		if kind == waitKind && !refused || slices.ContainsFunc(conns, mayCarry) {
 			continue
 		}
-		for _, r := range p.queues[kind].extract(func(r *request) bool { return r.since < oldest && (r.once || refused) }) {
+		for _, r := range rt.queues[kind].extract(func(r *request) bool { return r.since < oldest && (r.once || refused) }) {
 			r.finish(why)
 		}
 	}
@@ -189,13 +189,13 @@ func (p *pool) failHopeless() {
 
 // unsentError returns an error that explains why requests cannot be sent. A reason reported by a server takes
 // precedence over a connection error.
-func (p *pool) unsentError() *Error {
+func (rt *router) unsentError() *Error {
 	var why *Error
 	kind := ErrUnavailable
-	if p.allRefuseTLS() {
+	if rt.allRefuseTLS() {
 		kind = ErrTLS
 	}
-	for _, s := range p.servers {
+	for _, s := range rt.servers {
 		if s.why != nil && errors.Is(s.why, errQuarantine) {
 			why = s.why
 			break
@@ -204,23 +204,23 @@ func (p *pool) unsentError() *Error {
 			why = s.why
 		}
 	}
-	p.eachConn(func(c *conn) {
+	rt.eachConn(func(c *connection) {
 		if why == nil && !c.pinged.IsZero() {
 			why = c.timeoutError()
 		}
 	})
 	if why == nil {
-		return fail(ErrUnavailable, "timed out connecting to %s", p.servers[p.at])
+		return fail(ErrUnavailable, "timed out connecting to %s", rt.servers[rt.at])
 	}
 	return &Error{Kind: kind, text: why.text, cause: why.cause}
 }
 
-// whyPending explains why an idempotent request has no response yet. The caller must not hold p.mu.
-func (p *pool) whyPending() *Error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if c := p.idempotentConn(time.Now(), true); c != nil {
+// whyPending explains why an idempotent request has no response yet. The caller must not hold rt.mu.
+func (rt *router) whyPending() *Error {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	if c := rt.idempotentConn(time.Now(), true); c != nil {
 		return c.timeoutError()
 	}
-	return p.unsentError()
+	return rt.unsentError()
 }

@@ -89,7 +89,7 @@ func TestTLSRefusalBesideADeadAddress(t *testing.T) {
 	ok(t, err)
 	defer mute.Close()
 	c := open(t, Config{Endpoints: "locks.invalid:" + port})
-	c.pool.resolve = func(context.Context, string) ([]string, error) { return []string{"127.0.0.2", "127.0.0.1"}, nil }
+	c.router.resolve = func(context.Context, string) ([]string, error) { return []string{"127.0.0.2", "127.0.0.1"}, nil }
 	failsWith(t, receive(t, begin(background, c, "k", WaitForever())), "requires TLS", ErrTLS)
 }
 
@@ -103,7 +103,7 @@ func TestTLSFilesAreFoundAfterAChdir(t *testing.T) {
 	ok(t, os.Chdir(before))
 	ok(t, err)
 	defer c.Close()
-	ok(t, c.pool.tls.load())
+	ok(t, c.router.tls.load())
 }
 
 func TestTLSFilesRotate(t *testing.T) {
@@ -153,12 +153,12 @@ func TestSecretsInSettingsAreNotShown(t *testing.T) {
 func TestTLSSwitch(t *testing.T) {
 	for value, want := range map[string]bool{"1": true, " True\r\n": true, "on": true, "": false, "0": false, "NO": false} {
 		t.Setenv("LOQUET_TLS", value)
-		if got := open(t, Config{}).pool.tls != nil; got != want {
+		if got := open(t, Config{}).router.tls != nil; got != want {
 			t.Errorf("with LOQUET_TLS=%q, TLS is %v", value, got)
 		}
 	}
 	t.Setenv("LOQUET_TLS", "0")
-	if open(t, Config{UseTLS: true}).pool.tls == nil {
+	if open(t, Config{UseTLS: true}).router.tls == nil {
 		t.Error("the environment overrode UseTLS")
 	}
 	t.Setenv("LOQUET_TLS", "ture")
@@ -170,16 +170,16 @@ func TestOnlyWaitsWithoutAClaimDelayTheirHandshakes(t *testing.T) {
 	a, endpoint := setUpTLS(t)
 	c := open(t, a.config(endpoint, "web"))
 	ok(t, acquire(t, c, "web/1", WaitForever()).Release())
-	p := c.pool
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	s := p.servers[p.at]
-	if p.skipServer(s); !p.waitDialAfter.IsZero() {
+	rt := c.router
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	s := rt.servers[rt.at]
+	if rt.skipServer(s); !rt.waitDialAfter.IsZero() {
 		t.Fatal("the next attempt of a claim is delayed")
 	}
-	p.reached(s)
-	p.setLevel(3)
-	if p.skipServer(s); p.waitDialAfter.IsZero() {
+	rt.reached(s)
+	rt.setLevel(3)
+	if rt.skipServer(s); rt.waitDialAfter.IsZero() {
 		t.Fatal("waits below level 4 are not delayed")
 	}
 }

@@ -28,11 +28,11 @@ func (c *Client) Check(ctx context.Context, key string, token uint64) (TokenChec
 	if token == 0 {
 		return TokenCheck{}, fail(ErrInvalid, "token must not be 0").withKey(key)
 	}
-	got := c.pool.call(ctx, requestFrame{op: opCheck, token: token, key: key})
+	got := c.router.call(ctx, requestFrame{op: opCheck, token: token, key: key})
 	if got.err != nil || got.code == 0 {
 		return TokenCheck{}, got.err.withKey(key)
 	}
-	result := TokenCheck{Held: true, Left: max(lessDrift(got.left)-(c.pool.leaseClock()-got.sentAt), 0)}
+	result := TokenCheck{Held: true, Left: max(lessDrift(got.left)-(c.router.leaseClock()-got.sentAt), 0)}
 	if got.slot != noSlot {
 		result.Slot, result.HasSlot = int(got.slot), true
 	}

@@ -43,13 +43,13 @@ func TestAClientThatNeverConnectsSaysWhy(t *testing.T) {
 	t.Parallel()
 	r := &recorder{}
 	c := open(t, Config{Endpoints: "127.0.0.1:1,127.0.0.1:2,unknown.invalid:3,slow.invalid:4", Logger: r.logger()})
-	c.pool.resolve = func(ctx context.Context, host string) ([]string, error) {
+	c.router.resolve = func(ctx context.Context, host string) ([]string, error) {
 		if host == "slow.invalid" {
 			<-ctx.Done()
 		}
 		return nil, errors.New("no such host")
 	}
-	c.pool.dialSocket = func(ctx context.Context, address string) (net.Conn, error) {
+	c.router.dialSocket = func(ctx context.Context, address string) (net.Conn, error) {
 		if address == "127.0.0.1:2" {
 			<-ctx.Done()
 		}

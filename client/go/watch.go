@@ -1,32 +1,32 @@
 // Keeps watches running across outages and failovers (the "resume watches" rule in docs/protocol.md).
 //
-//	parked <-> queued -> live on a conn -> pausing -> queued ...
+//	parked <-> queued -> live on a connection -> pausing -> queued ...
 //
 // Each start is a new request. A watch stays on a connection only while that is usable. It is not one of the
 // connection's callers, so other requests are still written directly. A watch has no goroutine, and unless noted, all
-// methods in this file require pool.mu to be held.
+// methods in this file require router.mu to be held.
 
 package loquet
 
 import "time"
 
-// A watch follows one key until it is stopped or fails permanently. Its callbacks run with pool.mu held, and must not
+// A watch follows one key until it is stopped or fails permanently. Its callbacks run with router.mu held, and must not
 // block.
 type watch struct {
-	pool *pool
-	key  string
-	mode byte
+	router *router
+	key    string
+	mode   byte
 	// A hint only serves to notice a loss early, so it must not affect any call. Below feature level 3 it is parked.
-	isHint  bool
-	onEvent func(event *response, isFirst bool) // isFirst is set for the first event after each start
-	onError func(*Error)                        // called at most once, when the watch ends without being stopped
+	isEarlyNotice bool
+	onEvent       func(event *response, isFirst bool) // isFirst is set for the first event after each start
+	onError       func(*Error)                        // called at most once, when the watch ends without being stopped
 
 	request   *request    // nil unless the watch is queued or live
 	timer     *time.Timer // ends the pause
 	backoff   backoff
 	hasEvent  bool // the current request has delivered an event
 	stopped   bool
-	evictions int // earlyNotice.evictions when the current request was sent
+	evictions int // earlyNotices.evictions when the current request was sent
 }
 
 // A backoff yields the pauses between the attempts of an endless operation.
@@ -48,31 +48,31 @@ func (b *backoff) next() time.Duration {
 
 // begin registers and starts the watch.
 func (w *watch) begin() {
-	p := w.pool
-	if p.isClosing() {
+	rt := w.router
+	if rt.isClosing() {
 		w.fail(closedError())
 		return
 	}
-	p.watches[w] = struct{}{}
-	if !w.isHint && !p.hasQueued() {
-		p.resetBackoff()
+	rt.watches[w] = struct{}{}
+	if !w.isEarlyNotice && !rt.hasQueued() {
+		rt.resetBackoff()
 	}
 	w.start()
 }
 
 func (w *watch) start() {
-	p := w.pool
+	rt := w.router
 	switch {
 	case w.stopped:
-	case w.isHint && p.level < 3:
-		p.parked[w] = struct{}{}
+	case w.isEarlyNotice && rt.level < 3:
+		rt.parked[w] = struct{}{}
 	default:
 		deadline := time.Now().Add(century)
 		w.hasEvent, w.request = false, &request{
 			requestFrame: requestFrame{op: opWatch, key: w.key, mode: w.mode},
-			watch:        w, deadline: deadline, due: deadline, done: make(chan struct{}), since: p.failures,
+			watch:        w, deadline: deadline, due: deadline, done: make(chan struct{}), since: rt.failures,
 		}
-		p.queues[watchKind].push(w.request)
+		rt.queues[watchKind].push(w.request)
 	}
 }
 
@@ -81,13 +81,13 @@ func (w *watch) interrupted(why *Error, retry bool) {
 	w.request = nil
 	switch {
 	case w.stopped:
-	case retry || w.isHint && why.Kind == ErrTLS:
+	case retry || w.isEarlyNotice && why.Kind == ErrTLS:
 		w.timer = time.AfterFunc(w.backoff.next(), func() {
-			w.pool.mu.Lock()
-			defer w.pool.unlock()
+			w.router.mu.Lock()
+			defer w.router.unlock()
 			w.start()
 		})
-	case why.Kind == ErrBusy && !w.isHint && w.pool.notice.makeRoom(w):
+	case why.Kind == ErrBusy && !w.isEarlyNotice && w.router.notice.makeRoom(w):
 		w.start()
 	default:
 		w.fail(why)
@@ -102,43 +102,43 @@ func (w *watch) fail(why *Error) {
 // stop ends the watch. It may be called again.
 func (w *watch) stop() {
 	w.stopped = true
-	delete(w.pool.watches, w)
-	delete(w.pool.parked, w)
+	delete(w.router.watches, w)
+	delete(w.router.parked, w)
 	if w.timer != nil {
 		w.timer.Stop()
 	}
-	if r := w.request; r != nil && !w.pool.withdraw(r) {
+	if r := w.request; r != nil && !w.router.withdraw(r) {
 		r.conn.unwatch(r, nil)
 	}
 }
 
 // setLevel records the feature level of a ready server, and starts the parked watches if it supports them.
-func (p *pool) setLevel(level byte) {
-	if p.level = level; level < 3 {
+func (rt *router) setLevel(level byte) {
+	if rt.level = level; level < 3 {
 		return
 	}
-	for w := range p.parked {
-		delete(p.parked, w)
+	for w := range rt.parked {
+		delete(rt.parked, w)
 		w.start()
 	}
 }
 
 // unwatch ends a watch that is live on c. Unless the watch was stopped, it resumes on another connection.
-func (c *conn) unwatch(r *request, why *Error) {
+func (c *connection) unwatch(r *request, why *Error) {
 	delete(c.watches, r.number)
 	c.sendControl(requestFrame{op: opUnwatch, number: r.number, key: r.key})
 	r.retry = true
 	r.finish(why)
 }
 
-func (c *conn) endWatches(why *Error) {
+func (c *connection) endWatches(why *Error) {
 	for _, r := range c.watches {
 		c.unwatch(r, why)
 	}
 }
 
 // handleWatch handles an event, or the FAILED frame that ends a watch.
-func (c *conn) handleWatch(a *response) {
+func (c *connection) handleWatch(a *response) {
 	switch r := c.watches[a.number]; {
 	case r == nil:
 		// Frames may still arrive for a watch that has ended. A single read, however, is an ordinary request.
@@ -157,11 +157,11 @@ func (c *conn) handleWatch(a *response) {
 		r.retry = why.Kind == ErrUnavailable
 		r.finish(why)
 		switch {
-		case !r.retry || r.watch.isHint || !c.ready:
+		case !r.retry || r.watch.isEarlyNotice || !c.ready:
 		case a.code == reasonNoLeader || a.code == reasonStopping:
 			c.suspend(why)
-		case len(c.pool.servers) > 1:
-			c.pool.drainServer(c.server)
+		case len(c.router.servers) > 1:
+			c.router.drainServer(c.server)
 		}
 	}
 }

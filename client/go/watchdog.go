@@ -4,8 +4,8 @@ package loquet
 
 import "time"
 
-// armWatchdog makes sure that watch will run. The caller must hold pool.mu.
-func (c *conn) armWatchdog() {
+// armWatchdog makes sure that watch will run. The caller must hold router.mu.
+func (c *connection) armWatchdog() {
 	if c.watchdog == nil && !c.closed {
 		c.watchdog = time.AfterFunc(watchEvery, c.watch)
 	}
@@ -13,12 +13,12 @@ func (c *conn) armWatchdog() {
 
 // watch runs periodically. It pings the server if the server has been silent. It closes the connection if the
 // connection is dead or no longer needed.
-func (c *conn) watch() {
-	c.pool.mu.Lock()
-	defer c.pool.unlock()
+func (c *connection) watch() {
+	c.router.mu.Lock()
+	defer c.router.unlock()
 	c.watchdog = nil
 	now := time.Now()
-	c.pool.running.read(now)
+	c.router.running.read(now)
 	if c.callers == 0 && len(c.watches) == 0 {
 		c.idle += watchEvery
 	}
@@ -28,7 +28,7 @@ func (c *conn) watch() {
 		c.closeUnresponsive()
 	case c.pongOverdue(now, pingTimeout):
 		c.close(c.timeoutError())
-	case !due && c.callers == 0 && c.pinged.IsZero() && c.pool.idempotentConn(now, true) == c:
+	case !due && c.callers == 0 && c.pinged.IsZero() && c.router.idempotentConn(now, true) == c:
 		return // Keep the connection that the next renewal will use. It needs no timer until it is used again.
 	case c.idle > idleTimeout && (due || c.pinged.IsZero()) || c.draining && c.callers == 0 && !due:
 		c.closeUnneeded(c.timeoutError())

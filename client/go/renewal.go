@@ -34,7 +34,7 @@ func (l *Lock) Renew(ctx context.Context, lease time.Duration) error {
 	if err == nil && l.validity.unanswered < lease {
 		err = unansweredRenewalError(l.key)
 	}
-	l.schedule(l.client.pool.leaseClock())
+	l.schedule(l.client.router.leaseClock())
 	l.mu.Unlock()
 	if err != nil && l.Err() == nil {
 		return err.withKey(l.key)
@@ -57,13 +57,13 @@ func unansweredRenewalError(key string) *Error {
 // renew sends a renewal and updates the lock's validity. The caller must hold renewalSlot and l.mu, which renew releases
 // meanwhile, and must schedule the lock afterward.
 func (l *lockState) renew(ctx context.Context, r *request) *Error {
-	lease, before, began := r.extend, l.validity, l.client.pool.leaseClock()
+	lease, before, began := r.extend, l.validity, l.client.router.leaseClock()
 	l.validity.shorten(lease, began)
 	l.longestLease = max(l.longestLease, lease)
 	left := l.schedule(began)
 
 	l.mu.Unlock()
-	got := l.client.pool.callWithin(ctx, r, left)
+	got := l.client.router.callWithin(ctx, r, left)
 	l.mu.Lock()
 
 	if got.op == opNotHeld {
@@ -73,7 +73,7 @@ func (l *lockState) renew(ctx context.Context, r *request) *Error {
 		l.validity = before
 	}
 	l.validity.recordRenewal(lease, &got)
-	now := l.client.pool.leaseClock()
+	now := l.client.router.leaseClock()
 	if l.renewErr = got.err; got.isRenewed() { // Only stalls since the request was sent still matter.
 		l.stalledBefore = max(l.stalledBefore, l.client.scheduler.stalledUntil(now)-(now-got.sentAt))
 	}

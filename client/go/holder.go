@@ -89,7 +89,7 @@ func (c *Client) Details(ctx context.Context, key string, index int) (HolderDeta
 	if index < 0 || index >= maxListed {
 		return HolderDetails{}, fail(ErrInvalid, "index must be from 0 to %d, not %d", maxListed-1, index).withKey(key)
 	}
-	got := c.pool.call(ctx, requestFrame{op: opWho, number: uint64(index), key: key})
+	got := c.router.call(ctx, requestFrame{op: opWho, number: uint64(index), key: key})
 	if got.err != nil {
 		return HolderDetails{}, got.err.withKey(key)
 	}
@@ -98,11 +98,11 @@ func (c *Client) Details(ctx context.Context, key string, index int) (HolderDeta
 
 // firstHolder asks the server that just refused an acquire who holds key. It returns nil if there is no prompt
 // response.
-func (p *pool) firstHolder(via *conn, key string) *HolderDetails {
+func (rt *router) firstHolder(via *connection, key string) *HolderDetails {
 	r := &request{requestFrame: requestFrame{op: opWho, key: key}, deadline: time.Now().Add(holderQueryTimeout), once: true}
-	p.submitTo(via, r)
+	rt.submitTo(via, r)
 	if !r.await(holderQueryTimeout, nil, nil) {
-		p.giveUp(r)
+		rt.giveUp(r)
 	}
 	return r.response.holder
 }

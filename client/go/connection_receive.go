@@ -16,14 +16,14 @@ var (
 )
 
 // Read reads from the stream for c.responses, which calls it only after all buffered frames have been handled.
-func (c *conn) Read(b []byte) (int, error) {
+func (c *connection) Read(b []byte) (int, error) {
 	c.handling.Store(false)
 	defer c.handling.Store(true)
 	return c.stream.Read(b)
 }
 
 // next blocks until the next frame arrives from the server.
-func (c *conn) next() (response, error) {
+func (c *connection) next() (response, error) {
 	if c.responses.Scan() {
 		return parseResponse(c.responses.Bytes()), nil
 	}
@@ -33,21 +33,21 @@ func (c *conn) next() (response, error) {
 	return response{}, errHungUp
 }
 
-func (c *conn) read() {
+func (c *connection) read() {
 	for closed := false; !closed; {
 		a, err := c.next()
-		c.pool.mu.Lock()
+		c.router.mu.Lock()
 		if err != nil {
 			c.closeFailed(c.brokenError(err))
 		} else if !c.closed {
 			c.handle(&a)
 		}
 		closed = c.closed
-		c.pool.unlock()
+		c.router.unlock()
 	}
 }
 
-func (c *conn) handle(a *response) {
+func (c *connection) handle(a *response) {
 	now := time.Now()
 	if !c.pinged.IsZero() {
 		if c.latestTrip = now.Sub(c.pinged); a.op == opPing && a.number == watchNonce {
@@ -55,7 +55,7 @@ func (c *conn) handle(a *response) {
 		}
 	}
 	if c.suspected && c.isUsable() {
-		c.pool.reached(c.server)
+		c.router.reached(c.server)
 	}
 	c.silentSince, c.received, c.pinged, c.suspected, c.barred = now, now, time.Time{}, false, false
 	c.inEarlyCheck = false
@@ -64,7 +64,7 @@ func (c *conn) handle(a *response) {
 	}
 	switch {
 	case a.op == opInstance:
-		c.instance, c.pool.mayConflict = a.number, true
+		c.instance, c.router.mayConflict = a.number, true
 	case a.op == opPing && a.number == watchNonce:
 	case a.op == opError:
 		c.handleError(a)
@@ -84,7 +84,7 @@ func (c *conn) handle(a *response) {
 
 // match finds the pending request to which the response belongs, removes it from c.open and returns it. It returns nil
 // if there is no such request.
-func (c *conn) match(a *response) *request {
+func (c *connection) match(a *response) *request {
 	t := tag{a.number, a.key}
 	requests := c.open[t]
 	i := slices.IndexFunc(requests, func(r *request) bool { return r.matches(a) })
@@ -106,15 +106,15 @@ func (c *conn) match(a *response) *request {
 	return r
 }
 
-func (c *conn) handleResponse(a *response) {
+func (c *connection) handleResponse(a *response) {
 	switch r := c.match(a); {
 	case r == nil:
 		c.closeFailed(c.mismatchError())
 	case r.givenUp && r.mayLeaveGrant():
 		if a.isGrant() {
-			c.pool.releaseInBackground(r.key, a.token, r.lease, c.origin())
+			c.router.releaseInBackground(r.key, a.token, r.lease, c.origin())
 		}
-		c.pool.ended()
+		c.router.ended()
 	case r.givenUp:
 	case a.op == opFailed && a.code == reasonSilent && r.isAttempt() && !time.Now().Before(r.deadline):
 		// No time is left for another attempt, and the key was held for as long as this one waited.
@@ -132,7 +132,7 @@ func (c *conn) handleResponse(a *response) {
 }
 
 // complete passes a response that is not a failure to the caller of r.
-func (c *conn) complete(r *request, a *response) {
+func (c *connection) complete(r *request, a *response) {
 	c.callers--
 	c.answered, c.server.backoff = true, 0
 	r.response, r.origin = *a, c.origin()
@@ -143,7 +143,7 @@ func (c *conn) complete(r *request, a *response) {
 // reason is that the server is not ready, handleFailed also stops using the connection until the server is ready. An
 // acquire without a wait never suspends the connection in this way, because it may simply have coincided with an
 // election.
-func (c *conn) handleFailed(r *request, a *response) {
+func (c *connection) handleFailed(r *request, a *response) {
 	why := c.refusal(&r.requestFrame, a.code)
 	switch r.sent = false; {
 	case r.isAttempt() && (a.code == reasonSuperseded || a.code == reasonSilent || a.asksForList()):
@@ -155,14 +155,14 @@ func (c *conn) handleFailed(r *request, a *response) {
 		if c.ready {
 			c.suspend(why)
 		}
-	case r.tries+1 < len(c.pool.servers): // Any other failure may be permanent, so try each server only once.
+	case r.tries+1 < len(c.router.servers): // Any other failure may be permanent, so try each server only once.
 		r.retry = true
-		c.pool.drainServer(c.server)
+		c.router.drainServer(c.server)
 	}
 	r.finish(why)
 }
 
-func (c *conn) handleError(a *response) {
+func (c *connection) handleError(a *response) {
 	for _, requests := range c.open {
 		for _, r := range requests {
 			// Before a server sends ERROR, it responds to every request that it executed, provided that it supports
@@ -182,7 +182,7 @@ func (c *conn) handleError(a *response) {
 }
 
 // refusal converts the reason in a FAILED frame to an error.
-func (c *conn) refusal(q *requestFrame, reason byte) *Error {
+func (c *connection) refusal(q *requestFrame, reason byte) *Error {
 	switch reason {
 	case reasonNoRight:
 		right := "lock"
@@ -231,37 +231,37 @@ func otherPoolError(key, detail string) *Error {
 
 const features = "shared locks, holder queries, fractional leases and times above 255 s"
 
-func (c *conn) tooOld() *Error {
+func (c *connection) tooOld() *Error {
 	return fail(ErrInvalid, "%s is too old: %s require Loquet 0.2.0", c.server, features).because(errors.ErrUnsupported)
 }
 
-func (c *conn) belowLevel(q *requestFrame) *Error {
+func (c *connection) belowLevel(q *requestFrame) *Error {
 	level, what := q.needs()
 	return fail(ErrInvalid, "%s require feature level %d, which %s lacks: upgrade all servers, then raise the level",
 		what, level, c.server).because(errors.ErrUnsupported)
 }
 
-func (c *conn) otherInstanceError() *Error {
+func (c *connection) otherInstanceError() *Error {
 	return fail(ErrUnavailable, "%s belongs to another cluster instance", c.server).because(errOtherInstance)
 }
 
-func (c *conn) mismatchError() *Error {
+func (c *connection) mismatchError() *Error {
 	return fail(ErrUnavailable, "%s sent a response that matches no request", c.server)
 }
 
-func (c *conn) noLeader() *Error {
+func (c *connection) noLeader() *Error {
 	return fail(ErrUnavailable, "%s has no leader, or is stopping", c.server).because(errNoLeader)
 }
 
-func (c *conn) quarantine() *Error {
+func (c *connection) quarantine() *Error {
 	return fail(ErrUnavailable, "the cluster at %s is in quarantine: locks granted before its restore or restart may still be held",
 		c.server).because(errNoLeader, errQuarantine)
 }
 
-func (c *conn) brokenError(err error) *Error {
+func (c *connection) brokenError(err error) *Error {
 	return fail(ErrUnavailable, "lost the connection to %s: %v", c.server, err).because(err)
 }
 
-func (c *conn) timeoutError() *Error {
+func (c *connection) timeoutError() *Error {
 	return fail(ErrUnavailable, "%s did not respond in time", c.server)
 }

@@ -19,8 +19,8 @@ func TestASlowNameDelaysNoOtherAddress(t *testing.T) {
 	t.Parallel()
 	endpoint, _ := serve(t)
 	c := open(t, Config{Endpoints: "slow.invalid," + endpoint})
-	c.pool.at = 0
-	c.pool.resolve = func(ctx context.Context, _ string) ([]string, error) {
+	c.router.at = 0
+	c.router.resolve = func(ctx context.Context, _ string) ([]string, error) {
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
@@ -34,14 +34,14 @@ func TestTheFirstAttemptFollowsANameThatMoved(t *testing.T) {
 	moved, _ := serve(t)
 	var hasMoved atomic.Bool
 	c := open(t, Config{Endpoints: "locks.invalid:" + port})
-	c.pool.resolve = func(context.Context, string) ([]string, error) {
+	c.router.resolve = func(context.Context, string) ([]string, error) {
 		if !hasMoved.Load() {
 			return []string{"127.0.0.1"}, nil
 		}
 		time.Sleep(50 * time.Millisecond) // The dial to the old address fails first.
 		return []string{"127.0.0.2"}, nil
 	}
-	c.pool.dialSocket = func(ctx context.Context, address string) (net.Conn, error) {
+	c.router.dialSocket = func(ctx context.Context, address string) (net.Conn, error) {
 		if address != endpoint {
 			return dialTCP(ctx, moved)
 		} else if hasMoved.Load() {
@@ -59,11 +59,11 @@ func TestTheFirstAttemptFollowsANameThatMoved(t *testing.T) {
 func TestANewAddressIsDialedFirstUnlessTheServerWorks(t *testing.T) {
 	name := endpoint{"locks.invalid", defaultPort}
 	for works, want := range map[bool]string{false: "127.0.0.3", true: "127.0.0.1"} {
-		p := newPool([]endpoint{name}, "", nil, nil)
-		p.setAddresses(name, []string{"127.0.0.1"})
-		p.servers[p.at].works, p.servers[p.at].dials[immediateClass] = works, 1
-		p.setAddresses(name, []string{"127.0.0.1", "127.0.0.3"})
-		if got := p.servers[p.at].ip; got != want {
+		rt := newRouter([]endpoint{name}, "", nil, nil)
+		rt.setAddresses(name, []string{"127.0.0.1"})
+		rt.servers[rt.at].works, rt.servers[rt.at].dials[immediateClass] = works, 1
+		rt.setAddresses(name, []string{"127.0.0.1", "127.0.0.3"})
+		if got := rt.servers[rt.at].ip; got != want {
 			t.Fatalf("the next dial goes to %s, want %s", got, want)
 		}
 	}
@@ -73,7 +73,7 @@ func TestASlowHandshakeStaysInTheRace(t *testing.T) {
 	t.Parallel()
 	endpoint, _ := serve(t)
 	c := open(t, Config{Endpoints: endpoint + "," + endpoint})
-	c.pool.dialSocket = func(ctx context.Context, address string) (net.Conn, error) {
+	c.router.dialSocket = func(ctx context.Context, address string) (net.Conn, error) {
 		socket, err := dialTCP(ctx, address)
 		if err != nil {
 			return nil, err
@@ -95,9 +95,9 @@ func (s *slowStart) Read(b []byte) (int, error) {
 }
 
 func connCount(c *Client) (n int) {
-	c.pool.mu.Lock()
-	defer c.pool.mu.Unlock()
-	c.pool.eachConn(func(*conn) { n++ })
+	c.router.mu.Lock()
+	defer c.router.mu.Unlock()
+	c.router.eachConn(func(*connection) { n++ })
 	return n
 }
 
@@ -119,11 +119,11 @@ func TestWaitsAndReleasesShareOneConnectionAtTheQuota(t *testing.T) {
 }
 
 func TestRouteSkipsThePingOnlyWithoutTimeForIt(t *testing.T) {
-	p, now := newPool([]endpoint{{defaultHost, defaultPort}}, "", nil, nil), time.Now()
-	c := &conn{ready: true, received: now, roundTrip: 10 * time.Millisecond}
-	p.conns[immediateClass] = []*conn{c}
+	rt, now := newRouter([]endpoint{{defaultHost, defaultPort}}, "", nil, nil), time.Now()
+	c := &connection{ready: true, received: now, roundTrip: 10 * time.Millisecond}
+	rt.conns[immediateClass] = []*connection{c}
 	r, later := &request{requestFrame: requestFrame{op: opAcquire}}, now.Add(probeAfter)
-	if p.route(r, later.Add(-1), time.Second) != c || p.route(r, later, 30*time.Millisecond) != nil || p.route(r, later, 29*time.Millisecond) != c {
+	if rt.route(r, later.Add(-1), time.Second) != c || rt.route(r, later, 30*time.Millisecond) != nil || rt.route(r, later, 29*time.Millisecond) != c {
 		t.Fatal("wrong route")
 	}
 }
@@ -164,7 +164,7 @@ func TestUnreadInputIsNotSilence(t *testing.T) {
 	ok(t, err)
 	defer server.Close()
 	now := time.Now()
-	c := &conn{pool: &pool{running: runClock{readAt: now, ran: time.Hour}}, socket: socket, pinged: now}
+	c := &connection{router: &router{running: runClock{readAt: now, ran: time.Hour}}, socket: socket, pinged: now}
 	if !c.pongOverdue(now, pingTimeout) {
 		t.Fatal("a silent server is not overdue")
 	}
@@ -179,7 +179,7 @@ func TestOnlyALongStallIsBlamedForALoss(t *testing.T) {
 		time.Second:      "no renewal was confirmed in time: a:1 is down",
 		20 * time.Second: "this process was blocked for at least 20.0 s (stopped, suspended or starved of CPU), so no renewal was confirmed in time",
 	} {
-		l := &lockState{client: &Client{}, key: "k", holdUntil: century, validity: newValidity(30*time.Second, 0)}
+		l := &lockState{client: &Client{}, key: "k", holdUntil: century, validity: newLeaseValidity(30*time.Second, 0)}
 		l.ctx, l.cancel = context.WithCancelCause(background)
 		l.client.scheduler.wakeAt, l.client.scheduler.isAwake = l.validity.lostAt-stall, true
 		l.renewErr = fail(ErrUnavailable, "a:1 is down")

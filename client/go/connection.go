@@ -11,15 +11,15 @@ import (
 	"time"
 )
 
-// A conn is a connection that has completed the handshake. One goroutine reads and another writes, so callers never
+// A connection has completed the handshake. One goroutine reads and another writes, so callers never
 // block on the network and concurrent requests are batched into one write. A write to an idle connection cannot block,
 // so in that case the caller does the write itself. This avoids waking a thread.
 //
-// A conn accepts requests while its server is ready. Otherwise the conn is suspended until the server reports that it
-// is ready again. A conn can also be draining: it then accepts no new requests, and is closed once no caller is waiting
-// on it.
-type conn struct {
-	pool      *pool
+// A connection accepts requests while its server is ready. Otherwise the connection is suspended until the server reports that
+// it is ready again. A connection can also be draining: it then accepts no new requests, and is closed once no caller is
+// waiting on it.
+type connection struct {
+	router    *router
 	server    *server
 	class     connClass
 	socket    net.Conn
@@ -32,15 +32,15 @@ type conn struct {
 	probeTrip time.Duration // the round trip of the handshake's probe
 	wake      chan struct{} // wakes the writer goroutine
 
-	// The fields below are guarded by pool.mu. All methods except read, write and watch must be called with pool.mu
+	// The fields below are guarded by router.mu. All methods except read, write and watch must be called with router.mu
 	// held.
 	ready, draining, closed bool
 
-	suspected     bool                // an acquire could not wait any longer for the pong; see routing.go
+	suspected     bool                // an acquire could not wait any longer for the pong; see router_assign.go
 	barred        bool                // suspected, and not even used as a last resort, because its server is in doubt
-	inDoubt       bool                // the connection is in pool.inDoubt
+	inDoubt       bool                // the connection is in router.inDoubt
 	doubtedAt     time.Time           // when that doubt began
-	inEarlyCheck  bool                // nothing has arrived since a waiting claim or a release was sent; see doubt.go
+	inEarlyCheck  bool                // nothing has arrived since a waiting claim or a release was sent; see wait_monitor.go
 	earlyRun      time.Duration       // when the first of them was sent, in running time
 	announced     bool                // EventConnected was reported, and EventDisconnected was not
 	writing       bool                // a goroutine is in flush
@@ -73,10 +73,10 @@ type tag struct {
 	key    string
 }
 
-func (c *conn) enqueue(r *request) {
+func (c *connection) enqueue(r *request) {
 	if level, _ := r.needs(); c.level < level {
-		c.pool.setLevel(c.level)
-		r.retry = r.watch != nil && r.watch.isHint
+		c.router.setLevel(c.level)
+		r.retry = r.watch != nil && r.watch.isEarlyNotice
 		r.finish(c.belowLevel(&r.requestFrame))
 		return
 	}
@@ -93,68 +93,68 @@ func (c *conn) enqueue(r *request) {
 }
 
 // sendControl queues a frame for which no caller awaits a response.
-func (c *conn) sendControl(q requestFrame) {
+func (c *connection) sendControl(q requestFrame) {
 	c.control = q.appendTo(c.control)
 	c.wakeWriter()
 }
 
 // ping sends a ping, unless one is unanswered.
-func (c *conn) ping(now time.Time) {
+func (c *connection) ping(now time.Time) {
 	if c.pinged.IsZero() {
 		c.sendPing(now)
 		c.armWatchdog()
 	}
 }
 
-func (c *conn) sendPing(now time.Time) {
+func (c *connection) sendPing(now time.Time) {
 	if c.wroteAt = now; c.pinged.IsZero() {
-		c.pinged, c.pingedRun = now, c.pool.running.read(now)
+		c.pinged, c.pingedRun = now, c.router.running.read(now)
 	}
 	c.sendControl(requestFrame{op: opPing, number: watchNonce})
 }
 
 // pongOverdue reports whether a ping has been unanswered for timeout in running time.
-func (c *conn) pongOverdue(now time.Time, timeout time.Duration) bool {
-	return !c.pinged.IsZero() && c.pool.running.left(now, c.pingedRun, timeout) <= 0 && !c.hasBacklog()
+func (c *connection) pongOverdue(now time.Time, timeout time.Duration) bool {
+	return !c.pinged.IsZero() && c.router.running.left(now, c.pingedRun, timeout) <= 0 && !c.hasBacklog()
 }
 
 // hasBacklog reports whether this process is behind with reading or writing, as happens when thousands of goroutines
 // compete for little CPU time. A missing response is then not the server's fault.
-func (c *conn) hasBacklog() bool {
+func (c *connection) hasBacklog() bool {
 	return !c.closed && (hasUnread(c.socket) || c.handling.Load() || len(c.control) > 0 && !c.writing)
 }
 
-func (c *conn) wakeWriter() {
+func (c *connection) wakeWriter() {
 	if !c.writing && !c.closed && len(c.wake) == 0 {
 		c.wake <- struct{}{}
 	}
 }
 
-func (c *conn) write() {
+func (c *connection) write() {
 	for range c.wake {
-		c.pool.mu.Lock()
+		c.router.mu.Lock()
 		if !c.writing {
 			c.flush()
 		}
-		c.pool.unlock()
+		c.router.unlock()
 	}
 }
 
-func (c *conn) expectsInput() bool { return len(c.open) > 0 || len(c.watches) > 0 }
+func (c *connection) expectsInput() bool { return len(c.open) > 0 || len(c.watches) > 0 }
 
 // isQuiet reports whether no request is pending. If so, the socket buffer has room, and a write cannot block.
-func (c *conn) isQuiet() bool { return c.callers == 0 && len(c.open) == 0 && !c.writing }
+func (c *connection) isQuiet() bool { return c.callers == 0 && len(c.open) == 0 && !c.writing }
 
-// flush appends requests to the queue and writes one batch. It releases pool.mu during the write.
-func (c *conn) flush(requests ...*request) {
+// flush appends requests to the queue and writes one batch. It releases router.mu during the write.
+func (c *connection) flush(requests ...*request) {
 	c.writing = true
 	for _, r := range requests {
 		c.enqueue(r)
 	}
 	c.batch = c.render(c.batch[:0])
-	c.pool.unlock()
+	c.router.unlock()
 	_, err := c.stream.Write(c.batch)
-	c.pool.mu.Lock()
+	c.router.mu.Lock()
 	c.writing = false
 	if err != nil {
 		// Do not close yet. The reader goroutine first reads any responses that arrived before the error.
@@ -165,17 +165,17 @@ func (c *conn) flush(requests ...*request) {
 }
 
 // render encodes the queued frames into batch. From then on, the requests among them count as sent.
-func (c *conn) render(batch []byte) []byte {
+func (c *connection) render(batch []byte) []byte {
 	batch, c.control = append(batch, c.control...), nil
-	now, sentAt := time.Now(), c.pool.leaseClock()
-	sentRun := c.pool.running.read(now)
+	now, sentAt := time.Now(), c.router.leaseClock()
+	sentRun := c.router.running.read(now)
 	if !c.expectsInput() {
 		c.silentSince = now
 	}
 	for c.queue.first != nil && len(batch) < maxBatch {
 		r := c.queue.first
 		if !now.Before(r.deadline) {
-			c.pool.withdraw(r)
+			c.router.withdraw(r)
 			continue
 		}
 		c.queue.remove(r)
@@ -205,7 +205,7 @@ func (c *conn) render(batch []byte) []byte {
 }
 
 // prepare chooses the frame of r for this server, just before it is written. It returns an error if r must not be sent.
-func (c *conn) prepare(r *request) *Error {
+func (c *connection) prepare(r *request) *Error {
 	if r.claim != nil {
 		if err := r.claim.checkServer(c); err != nil {
 			return err
@@ -214,7 +214,7 @@ func (c *conn) prepare(r *request) *Error {
 	switch {
 	case !r.origin.admits(c):
 		return c.otherInstanceError()
-	case (r.acquires() || r.op == opCheck) && c.pool.hasConflict():
+	case (r.acquires() || r.op == opCheck) && c.router.hasConflict():
 		return errInstanceConflict
 	case r.digest != 0 && c.level < 4, r.count > 1 && c.level < 5: // Any other frame would acquire something else.
 		return c.belowLevel(&r.requestFrame)
@@ -225,10 +225,10 @@ func (c *conn) prepare(r *request) *Error {
 	case r.extend > 0 && c.level >= 3:
 		r.op, r.lease = opExtendOnly, r.extend
 	case r.op == opWatch || r.op == opCheck: // A fresh ID keeps late responses from matching another request.
-		c.pool.lastID++
-		r.number = c.pool.lastID
+		c.router.lastID++
+		r.number = c.router.lastID
 		if r.watch != nil {
-			r.watch.evictions = c.pool.notice.evictions
+			r.watch.evictions = c.router.notice.evictions
 		}
 	}
 	return nil
@@ -236,28 +236,28 @@ func (c *conn) prepare(r *request) *Error {
 
 // giveUp reports a sent request to its caller as failed. The request stays in c.open, so a late response can still be
 // matched.
-func (c *conn) giveUp(r *request) {
+func (c *connection) giveUp(r *request) {
 	r.givenUp = true
 	c.callers--
 	c.countPending(r, -1)
 	if r.mayLeaveGrant() {
-		c.pool.busy++ // Make Client.Close wait for the response, because a late grant would have to be released.
+		c.router.busy++ // Make Client.Close wait for the response, because a late grant would have to be released.
 	}
 	r.finish(c.timeoutError())
 }
 
-// requeue returns unsent requests to the pool, to be tried on another connection. They keep their original deadlines
+// requeue returns unsent requests to the router, to be tried on another connection. They keep their original deadlines
 // (the "one deadline" rule in docs/protocol.md).
-func (c *conn) requeue() {
+func (c *connection) requeue() {
 	for r := c.queue.first; r != nil; r = c.queue.first {
 		c.queue.remove(r)
 		c.callers--
 		r.conn = nil
-		c.pool.queues[r.kind()].push(r)
+		c.router.queues[r.kind()].push(r)
 	}
 }
 
-func (c *conn) drain(why *Error) {
+func (c *connection) drain(why *Error) {
 	c.draining = true
 	c.requeue()
 	c.endWatches(why)
@@ -266,52 +266,52 @@ func (c *conn) drain(why *Error) {
 }
 
 // suspend stops using the connection because its server is not ready.
-func (c *conn) suspend(why *Error) {
+func (c *connection) suspend(why *Error) {
 	if c.ready {
-		c.ready, c.suspendedRun = false, c.pool.running.read(time.Now())
+		c.ready, c.suspendedRun = false, c.router.running.read(time.Now())
 	}
 	c.requeue()
 	c.endWatches(why)
 	c.armWatchdog()
 	c.announce(false, why)
-	c.pool.failed(c.server, why)
+	c.router.failed(c.server, why)
 }
 
 // resume records that the server is ready.
-func (c *conn) resume() {
+func (c *connection) resume() {
 	c.ready = true
 	c.announce(!c.draining, nil)
-	c.pool.reached(c.server)
-	c.pool.setLevel(c.level)
+	c.router.reached(c.server)
+	c.router.setLevel(c.level)
 }
 
 // announce reports a change in whether the connection can be used.
-func (c *conn) announce(isUsable bool, why *Error) {
-	if c.pool.events == nil || c.announced == isUsable {
+func (c *connection) announce(isUsable bool, why *Error) {
+	if c.router.events == nil || c.announced == isUsable {
 		return
 	}
 	kind := EventDisconnected
 	if c.announced = isUsable; isUsable {
 		kind = EventConnected
 	}
-	c.pool.events.post(context.Background(), newEvent(kind, "", c.server, why))
+	c.router.events.post(context.Background(), newEvent(kind, "", c.server, why))
 }
 
 // closeUnneeded closes a connection that has not failed. Any requests on it fail with why.
-func (c *conn) closeUnneeded(why *Error) {
+func (c *connection) closeUnneeded(why *Error) {
 	c.announce(false, nil)
 	c.close(why)
 }
 
 // close closes the connection and fails all requests that were sent on it.
-func (c *conn) close(why *Error) {
+func (c *connection) close(why *Error) {
 	if c.closed {
 		return
 	}
 	c.closed, c.draining = true, true
 	c.endDoubt()
 	c.announce(false, why)
-	c.pool.conns[c.class] = without(c.pool.conns[c.class], c)
+	c.router.conns[c.class] = without(c.router.conns[c.class], c)
 	c.requeue()
 	c.endWatches(why)
 	c.socket.Close() // Close the raw socket, because closing the TLS stream could block.
@@ -325,7 +325,7 @@ func (c *conn) close(why *Error) {
 				r.retry = why.Kind == ErrUnavailable
 				r.finish(why)
 			} else if r.mayLeaveGrant() {
-				c.pool.ended()
+				c.router.ended()
 			}
 		}
 	}
@@ -334,23 +334,23 @@ func (c *conn) close(why *Error) {
 
 // closeFailed closes a broken connection. If the connection had served a request or lasted a while, its server may be
 // redialed without backoff.
-func (c *conn) closeFailed(why *Error) {
+func (c *connection) closeFailed(why *Error) {
 	if c.closed {
 		return
 	}
 	inUse := c.isUsable()
 	c.close(why)
 	if !c.answered && c.ready && c.pinged.IsZero() && time.Since(c.openedAt) < probeAfter {
-		c.pool.failed(c.server, why)
+		c.router.failed(c.server, why)
 	} else if inUse {
-		c.pool.skipServer(c.server)
+		c.router.skipServer(c.server)
 	}
 }
 
 // closeUnresponsive closes a connection that timed out, and drains all other connections to the same server.
-func (c *conn) closeUnresponsive() {
+func (c *connection) closeUnresponsive() {
 	if !c.draining {
-		c.pool.drainServer(c.server)
+		c.router.drainServer(c.server)
 	}
 	c.close(c.timeoutError())
 }

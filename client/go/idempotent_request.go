@@ -28,30 +28,30 @@ func (o *outcome) isTransient() bool {
 }
 
 // call sends an idempotent request for an API call, with the default timeout.
-func (p *pool) call(ctx context.Context, q requestFrame) outcome {
-	return p.callWithin(ctx, &request{requestFrame: q}, century)
+func (rt *router) call(ctx context.Context, q requestFrame) outcome {
+	return rt.callWithin(ctx, &request{requestFrame: q}, century)
 }
 
 // callWithin is like call, but also gives up after maximum in real time.
-func (p *pool) callWithin(ctx context.Context, r *request, maximum time.Duration) outcome {
-	if !p.enter() {
+func (rt *router) callWithin(ctx context.Context, r *request, maximum time.Duration) outcome {
+	if !rt.enter() {
 		return outcome{err: closedError()}
 	}
-	defer p.exit()
+	defer rt.exit()
 	r.deadline, r.timeout = deadlineOf(ctx, maximum), callTimeout
-	return p.retryIdempotent(ctx, r)
+	return rt.retryIdempotent(ctx, r)
 }
 
 // retryIdempotent sends copies of q to one server after another until a server responds, the error is permanent, or the
 // deadline passes.
-func (p *pool) retryIdempotent(ctx context.Context, q *request) outcome {
+func (rt *router) retryIdempotent(ctx context.Context, q *request) outcome {
 	var got outcome
 	if got.err = checkContext(ctx); got.err != nil {
 		return got
 	}
 	for ; ; q.tries++ {
 		r := *q
-		p.awaitIdempotent(ctx, &r, p.submit(&r))
+		rt.awaitIdempotent(ctx, &r, rt.submit(&r))
 		q.beganRun = r.beganRun
 		got.response, got.sentAt, got.err, got.server = r.response, r.sentAt, r.err, r.server()
 		if r.err == nil && r.response.op == opExtendOnly && q.mustShorten {
@@ -63,14 +63,14 @@ func (p *pool) retryIdempotent(ctx context.Context, q *request) outcome {
 			return got
 		}
 		if r.err == errInstanceConflict {
-			if got.err = p.checkInstances(func() bool { return ctx.Err() != nil || !p.hasTimeLeft(&r) }); got.err != nil {
+			if got.err = rt.checkInstances(func() bool { return ctx.Err() != nil || !rt.hasTimeLeft(&r) }); got.err != nil {
 				break
 			}
 			continue
 		}
 		got.unanswered = got.unanswered || r.sent && q.changes()
 		got.mayShorten = got.mayShorten || r.sent && r.canShorten()
-		if !r.retry || r.noResend && r.sent || ctx.Err() != nil || !p.hasTimeLeft(&r) {
+		if !r.retry || r.noResend && r.sent || ctx.Err() != nil || !rt.hasTimeLeft(&r) {
 			break
 		}
 	}
@@ -82,11 +82,11 @@ func (p *pool) retryIdempotent(ctx context.Context, q *request) outcome {
 }
 
 // awaitIdempotent waits until r, which was submitted with the given time left, completes or is given up.
-func (p *pool) awaitIdempotent(ctx context.Context, r *request, left time.Duration) {
+func (rt *router) awaitIdempotent(ctx context.Context, r *request, left time.Duration) {
 	timeout := max(min(left, callTimeout)/3, minAttemptTimeout)
 	for pause := min(left, watchEvery); !r.await(pause, ctx.Done(), nil); {
-		if pause = p.checkProgress(r, timeout); pause <= 0 || ctx.Err() != nil {
-			p.giveUp(r)
+		if pause = rt.checkProgress(r, timeout); pause <= 0 || ctx.Err() != nil {
+			rt.giveUp(r)
 		}
 	}
 }

@@ -12,15 +12,15 @@ import (
 // instances (such as a cluster and its restored backup), which would grant the same keys independently.
 var errInstanceConflict = fail(ErrUnavailable, "connected to two different cluster instances")
 
-// identified returns the connections whose server has reported its cluster instance ID. The caller must hold p.mu.
-func (p *pool) identified() []*conn {
-	all := append(slices.Clone(p.conns[immediateClass]), p.conns[waitClass]...)
-	return slices.DeleteFunc(all, func(c *conn) bool { return c.instance == 0 })
+// identified returns the connections whose server has reported its cluster instance ID. The caller must hold rt.mu.
+func (rt *router) identified() []*connection {
+	all := append(slices.Clone(rt.conns[immediateClass]), rt.conns[waitClass]...)
+	return slices.DeleteFunc(all, func(c *connection) bool { return c.instance == 0 })
 }
 
 // conflict compares the cluster instance IDs of the given connections. It returns nil if all IDs agree. Otherwise it
 // returns an error that names two servers with different IDs.
-func conflict(conns []*conn) *Error {
+func conflict(conns []*connection) *Error {
 	for _, c := range conns {
 		if first := conns[0]; c.instance != first.instance {
 			return fail(ErrUnavailable, "the endpoints belong to two different cluster instances: %s is in %016x, %s is in %016x",
@@ -31,18 +31,18 @@ func conflict(conns []*conn) *Error {
 }
 
 // hasConflict reports whether the connected servers have different cluster instance IDs. After finding that the IDs
-// agree, hasConflict does not compare them again until a server reports a new ID. The caller must hold p.mu.
-func (p *pool) hasConflict() bool {
-	p.mayConflict = p.mayConflict && conflict(p.identified()) != nil
-	return p.mayConflict
+// agree, hasConflict does not compare them again until a server reports a new ID. The caller must hold rt.mu.
+func (rt *router) hasConflict() bool {
+	rt.mayConflict = rt.mayConflict && conflict(rt.identified()) != nil
+	return rt.mayConflict
 }
 
 // checkInstances resolves a conflict between cluster instance IDs. It pings all connections, because the conflict may
 // come from a dead connection to a cluster that has since been replaced. It returns nil once all IDs agree. It returns
 // an error if servers with different IDs respond, or if isOver returns true first.
-func (p *pool) checkInstances(isOver func() bool) *Error {
+func (rt *router) checkInstances(isOver func() bool) *Error {
 	for began := time.Now(); ; time.Sleep(instancePoll) {
-		suspected, proven := p.pingInstances(began)
+		suspected, proven := rt.pingInstances(began)
 		if proven != nil {
 			return proven
 		}
@@ -55,11 +55,11 @@ func (p *pool) checkInstances(isOver func() bool) *Error {
 // pingInstances pings each connection that has received nothing since the time began, and closes those that do not
 // respond. The result suspected is non-nil if two connections have different cluster instance IDs. The result proven is
 // non-nil if two such connections have both responded.
-func (p *pool) pingInstances(began time.Time) (suspected, proven *Error) {
-	p.mu.Lock()
-	defer p.unlock()
-	var live []*conn
-	for _, c := range p.identified() {
+func (rt *router) pingInstances(began time.Time) (suspected, proven *Error) {
+	rt.mu.Lock()
+	defer rt.unlock()
+	var live []*connection
+	for _, c := range rt.identified() {
 		switch {
 		case c.received.After(began):
 			live = append(live, c)
@@ -69,5 +69,5 @@ func (p *pool) pingInstances(began time.Time) (suspected, proven *Error) {
 			c.closeFailed(c.timeoutError())
 		}
 	}
-	return conflict(p.identified()), conflict(live)
+	return conflict(rt.identified()), conflict(live)
 }

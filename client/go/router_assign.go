@@ -5,8 +5,8 @@
 //
 //	fresh --(a second of silence)--> stale --(an acquire arrives: ping)--> probing --(no pong in time)--> suspected
 //
-// Any frame makes the connection fresh again. Once every candidate is suspected, the pool dials as well, and the acquire
-// takes whichever connection responds first. All methods in this file require pool.mu to be held.
+// Any frame makes the connection fresh again. Once every candidate is suspected, the router dials as well, and the acquire
+// takes whichever connection responds first. All methods in this file require router.mu to be held.
 
 package loquet
 
@@ -35,30 +35,30 @@ func (k requestKind) class() connClass {
 }
 
 // isUsable reports whether the connection accepts requests.
-func (c *conn) isUsable() bool { return c.ready && !c.draining }
+func (c *connection) isUsable() bool { return c.ready && !c.draining }
 
-func (c *conn) isResponsive() bool { return c.isUsable() && !c.suspected }
+func (c *connection) isResponsive() bool { return c.isUsable() && !c.suspected }
 
 // isFresh reports whether a frame arrived recently. It also compares the wall clock, because the monotonic clock may
 // stop while the machine is suspended.
-func (c *conn) isFresh(now time.Time) bool {
+func (c *connection) isFresh(now time.Time) bool {
 	return now.Sub(c.received) < probeAfter && now.UnixNano()-c.received.UnixNano() < int64(probeAfter)
 }
 
 // dispatch assigns queued requests to connections. If any are left, it probes or dials for them, and sets the timer for
 // the next step.
-func (p *pool) dispatch() {
+func (rt *router) dispatch() {
 	now, pause := time.Now(), maxTimerDelay
-	stagger := p.stagger(now, maxStagger)
-	p.suspectSilent(now, stagger)
-	if len(p.inDoubt) > 0 {
-		pause = min(pause, p.replaceDoubted(now, stagger))
+	stagger := rt.stagger(now, maxStagger)
+	rt.suspectSilent(now, stagger)
+	if len(rt.inDoubt) > 0 {
+		pause = min(pause, rt.replaceDoubted(now, stagger))
 	}
-	for kind := range p.queues {
-		q, kind := &p.queues[kind], requestKind(kind)
+	for kind := range rt.queues {
+		q, kind := &rt.queues[kind], requestKind(kind)
 		for q.len() > 0 {
 			r := q.first()
-			c := p.route(r, now, century)
+			c := rt.route(r, now, century)
 			if c == nil {
 				break
 			}
@@ -66,52 +66,52 @@ func (p *pool) dispatch() {
 			c.enqueue(r)
 		}
 		if q.len() > 0 {
-			pause = min(pause, p.findConn(kind, now, stagger))
+			pause = min(pause, rt.findConn(kind, now, stagger))
 		}
 	}
-	if p.timer == nil {
-		p.timer = time.AfterFunc(pause, func() {
-			p.mu.Lock()
-			defer p.unlock() // p.unlock calls dispatch again if requests are still queued.
+	if rt.timer == nil {
+		rt.timer = time.AfterFunc(pause, func() {
+			rt.mu.Lock()
+			defer rt.unlock() // rt.unlock calls dispatch again if requests are still queued.
 		})
 	} else {
-		p.timer.Reset(pause)
+		rt.timer.Reset(pause)
 	}
 }
 
 // findConn probes or dials for requests of the given kind, and returns the delay until it should be called again.
-func (p *pool) findConn(kind requestKind, now time.Time, stagger time.Duration) time.Duration {
-	if next := p.probe(kind, now, stagger); next > 0 {
+func (rt *router) findConn(kind requestKind, now time.Time, stagger time.Duration) time.Duration {
+	if next := rt.probe(kind, now, stagger); next > 0 {
 		return next
 	}
-	return p.race(kind.class(), now, nil)
+	return rt.race(kind.class(), now, nil)
 }
 
 // route returns the connection on which to send r now, or nil if there is none.
-func (p *pool) route(r *request, now time.Time, timeLeft time.Duration) *conn {
-	if r.origin.isKnown { // Failing that, the request is refused by conn.prepare.
-		own := p.conns[immediateClass]
-		if i := slices.IndexFunc(own, func(c *conn) bool { return c.isResponsive() && r.origin.admits(c) }); i >= 0 {
+func (rt *router) route(r *request, now time.Time, timeLeft time.Duration) *connection {
+	if r.origin.isKnown { // Failing that, the request is refused by connection.prepare.
+		own := rt.conns[immediateClass]
+		if i := slices.IndexFunc(own, func(c *connection) bool { return c.isResponsive() && r.origin.admits(c) }); i >= 0 {
 			return own[i]
 		}
 	}
 	if r.kind() == idempotentKind {
-		return p.idempotentConn(now, r.tries == 0)
+		return rt.idempotentConn(now, r.tries == 0)
 	}
 	if r.kind() == watchKind { // It may be repeated, so a stale connection will do.
-		conns, _ := p.candidates(watchKind, now)
-		if i := slices.IndexFunc(conns, (*conn).isResponsive); i >= 0 {
+		conns, _ := rt.candidates(watchKind, now)
+		if i := slices.IndexFunc(conns, (*connection).isResponsive); i >= 0 {
 			return conns[i]
 		}
 		return nil
 	}
-	return p.acquireConn(r.kind(), now, timeLeft)
+	return rt.acquireConn(r.kind(), now, timeLeft)
 }
 
 // acquireConn returns the connection for an acquire. If timeLeft is too short for a ping, it may be a stale one.
-func (p *pool) acquireConn(kind requestKind, now time.Time, timeLeft time.Duration) *conn {
-	var best *conn
-	conns, shared := p.candidates(kind, now)
+func (rt *router) acquireConn(kind requestKind, now time.Time, timeLeft time.Duration) *connection {
+	var best *connection
+	conns, shared := rt.candidates(kind, now)
 	for _, c := range conns {
 		switch {
 		case !c.accepts(shared):
@@ -130,18 +130,18 @@ func (p *pool) acquireConn(kind requestKind, now time.Time, timeLeft time.Durati
 // idempotentConn returns the connection for a release, renewal or query. Without a connection of their own class, such
 // requests borrow the least loaded one for waits, so that the first renewal after a wait needs no dial. A retry borrows
 // only a fresh connection, because whatever broke the first connection has probably broken the other idle ones.
-func (p *pool) idempotentConn(now time.Time, isFirstTry bool) *conn {
-	own := p.conns[immediateClass]
-	if i := slices.IndexFunc(own, (*conn).isResponsive); i >= 0 {
+func (rt *router) idempotentConn(now time.Time, isFirstTry bool) *connection {
+	own := rt.conns[immediateClass]
+	if i := slices.IndexFunc(own, (*connection).isResponsive); i >= 0 {
 		return own[i]
 	}
-	var best *conn
-	for _, c := range p.conns[waitClass] {
-		if c.isResponsive() && (best == nil || c.callers < best.callers) && (isFirstTry || p.isScarce(now) || c.isFresh(now)) {
+	var best *connection
+	for _, c := range rt.conns[waitClass] {
+		if c.isResponsive() && (best == nil || c.callers < best.callers) && (isFirstTry || rt.isScarce(now) || c.isFresh(now)) {
 			best = c
 		}
 	}
-	if i := slices.IndexFunc(own, func(c *conn) bool { return c.isUsable() && !c.barred }); i >= 0 && best == nil {
+	if i := slices.IndexFunc(own, func(c *connection) bool { return c.isUsable() && !c.barred }); i >= 0 && best == nil {
 		return own[i]
 	}
 	return best
@@ -149,46 +149,46 @@ func (p *pool) idempotentConn(now time.Time, isFirstTry bool) *conn {
 
 // candidates returns the connections that acquires or watches of the given kind may use. The result shared is true if
 // no more connections should be opened, in which case waitsPerConn does not apply.
-func (p *pool) candidates(kind requestKind, now time.Time) (conns []*conn, shared bool) {
-	immediate, waiting := p.conns[immediateClass], p.conns[waitClass]
+func (rt *router) candidates(kind requestKind, now time.Time) (conns []*connection, shared bool) {
+	immediate, waiting := rt.conns[immediateClass], rt.conns[waitClass]
 	switch {
-	case kind != waitKind && p.isScarce(now) && !slices.ContainsFunc(immediate, (*conn).isUsable):
+	case kind != waitKind && rt.isScarce(now) && !slices.ContainsFunc(immediate, (*connection).isUsable):
 		return waiting, true
 	case kind != waitKind:
 		return immediate, false
-	case p.isScarce(now) && !slices.ContainsFunc(waiting, (*conn).isUsable):
+	case rt.isScarce(now) && !slices.ContainsFunc(waiting, (*connection).isUsable):
 		return immediate, true
 	}
-	return waiting, p.isScarce(now) || len(waiting) >= maxWaitConns && p.waitConnsLeft() <= 0
+	return waiting, rt.isScarce(now) || len(waiting) >= maxWaitConns && rt.waitConnsLeft() <= 0
 }
 
 // accepts reports whether the connection can take another acquire once it is fresh.
-func (c *conn) accepts(shared bool) bool {
+func (c *connection) accepts(shared bool) bool {
 	return c.isResponsive() && (shared || c.class == immediateClass || c.callers < waitsPerConn)
 }
 
 // isScarce reports whether a new connection was recently refused for lack of descriptors or because of a quota.
-func (p *pool) isScarce(now time.Time) bool { return now.Before(p.scarceUntil) }
+func (rt *router) isScarce(now time.Time) bool { return now.Before(rt.scarceUntil) }
 
 // waitConnsLeft returns how many more connections may be opened for waits. Connections that only finish their earlier
 // waits do not count, up to a limit.
-func (p *pool) waitConnsLeft() int {
+func (rt *router) waitConnsLeft() int {
 	left := maxWaitConns
-	for _, c := range p.conns[waitClass] {
+	for _, c := range rt.conns[waitClass] {
 		if c.isUsable() {
 			left--
 		}
 	}
-	return min(left, 2*maxWaitConns-len(p.conns[waitClass]))
+	return min(left, 2*maxWaitConns-len(rt.conns[waitClass]))
 }
 
 // probe pings the stale connections that queued acquires could use. It returns how much longer to wait for a pong
 // before dialing, or 0 if there is no such connection.
-func (p *pool) probe(kind requestKind, now time.Time, stagger time.Duration) (pause time.Duration) {
+func (rt *router) probe(kind requestKind, now time.Time, stagger time.Duration) (pause time.Duration) {
 	if kind == idempotentKind || kind == watchKind {
 		return 0
 	}
-	conns, shared := p.candidates(kind, now)
+	conns, shared := rt.candidates(kind, now)
 	for _, c := range conns {
 		if c.accepts(shared) && !c.isFresh(now) {
 			c.ping(now)
@@ -200,13 +200,13 @@ func (p *pool) probe(kind requestKind, now time.Time, stagger time.Duration) (pa
 
 // suspectSilent marks the connections whose pong is overdue, and the other stale connections to the same servers.
 // Nothing is closed yet, so a pong that was merely slow costs only a dial.
-func (p *pool) suspectSilent(now time.Time, stagger time.Duration) {
-	p.eachConn(func(c *conn) {
+func (rt *router) suspectSilent(now time.Time, stagger time.Duration) {
+	rt.eachConn(func(c *connection) {
 		if !c.isResponsive() || c.pinged.IsZero() || now.Sub(c.pinged) < stagger || c.isFresh(now) {
 			return
 		}
-		p.skipServer(c.server)
-		p.eachConn(func(other *conn) {
+		rt.skipServer(c.server)
+		rt.eachConn(func(other *connection) {
 			if other.server == c.server && other.isResponsive() && !other.isFresh(now) {
 				other.suspected = true
 				other.ping(now)
@@ -216,10 +216,10 @@ func (p *pool) suspectSilent(now time.Time, stagger time.Duration) {
 }
 
 // shortestTimeLeft returns the time until the most urgent queued request times out.
-func (p *pool) shortestTimeLeft(now time.Time) time.Duration {
+func (rt *router) shortestTimeLeft(now time.Time) time.Duration {
 	left := century
-	for kind := range p.queues {
-		if q := &p.queues[kind]; q.len() > 0 {
+	for kind := range rt.queues {
+		if q := &rt.queues[kind]; q.len() > 0 {
 			left = min(left, q.earliestDue().Sub(now))
 		}
 	}
@@ -228,6 +228,6 @@ func (p *pool) shortestTimeLeft(now time.Time) time.Duration {
 
 // stagger returns how long to wait for one server before also trying the next. It is short enough to try every address
 // in half of the time that is left.
-func (p *pool) stagger(now time.Time, maximum time.Duration) time.Duration {
-	return max(min(maximum, p.shortestTimeLeft(now)/time.Duration(2*len(p.servers))), minStagger)
+func (rt *router) stagger(now time.Time, maximum time.Duration) time.Duration {
+	return max(min(maximum, rt.shortestTimeLeft(now)/time.Duration(2*len(rt.servers))), minStagger)
 }

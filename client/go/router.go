@@ -1,4 +1,4 @@
-// The connection pool, which routes requests to a ready server.
+// Holds the connections, and routes requests to a ready server.
 
 package loquet
 
@@ -22,11 +22,11 @@ const (
 	numClasses
 )
 
-// A pool assigns requests to connections.
+// A router assigns requests to connections.
 //
-// One mutex guards the pool, its servers, its connections and their requests. Nothing blocks while the mutex is held.
-// After changing any state, release the mutex by calling p.unlock, which also dispatches the queued requests.
-type pool struct {
+// One mutex guards the router, its servers, its connections and their requests. Nothing blocks while the mutex is held.
+// After changing any state, release the mutex by calling rt.unlock, which also dispatches the queued requests.
+type router struct {
 	endpoints []endpoint
 	name      string
 	tls       *credentials // nil for plain TCP
@@ -46,7 +46,7 @@ type pool struct {
 	mu            sync.Mutex
 	busy          int // number of calls and goroutines for background releases that Close must wait for, plus 1 until Close is called
 	queues        [numKinds]requestQueue
-	conns         [numClasses][]*conn
+	conns         [numClasses][]*connection
 	servers       []*server
 	at            int                  // index in servers of the server in use, or of the next one to try
 	failures      uint64               // total number of server failures so far
@@ -56,157 +56,157 @@ type pool struct {
 	scarceUntil   time.Time            // until this time, requests share the existing connections because a new one was refused
 	timer         *time.Timer          // starts the next dial while requests are queued
 	running       runClock
-	inDoubt       []*conn // connections whose waiting claims or releases need another one; see doubt.go
-	abandons      int     // number of pending abandons
-	releases      map[origin]*releaseQueue
+	inDoubt       []*connection // connections whose waiting claims or releases need another one; see wait_monitor.go
+	abandons      int           // number of pending abandons
+	releases      map[origin]*backgroundReleases
 	contact       firstContact
 
 	watches map[*watch]struct{} // all watches that have not ended
 	parked  map[*watch]struct{} // those that wait for feature level 3
 	level   byte                // the feature level that a ready server reported last
 	lastID  uint64              // of a watch or token check
-	notice  earlyNotice
+	notice  earlyNotices
 }
 
-func newPool(endpoints []endpoint, name string, tls *credentials, events *reporter) *pool {
-	p := &pool{
+func newRouter(endpoints []endpoint, name string, tls *credentials, events *reporter) *router {
+	rt := &router{
 		endpoints: endpoints, name: name, tls: tls, events: events,
 		resolve: net.DefaultResolver.LookupHost, dialSocket: dialTCP, leaseClock: leaseClock,
 		closing: make(chan struct{}), drained: make(chan struct{}),
 		busy: 1, at: rand.Intn(len(endpoints)), lookups: map[endpoint]*lookup{},
-		watches: map[*watch]struct{}{}, parked: map[*watch]struct{}{}, releases: map[origin]*releaseQueue{},
+		watches: map[*watch]struct{}{}, parked: map[*watch]struct{}{}, releases: map[origin]*backgroundReleases{},
 	}
-	p.notice.pool, p.notice.limit = p, maxHints
-	p.lifetime, p.end = context.WithCancel(context.Background())
+	rt.notice.router, rt.notice.limit = rt, maxHints
+	rt.lifetime, rt.end = context.WithCancel(context.Background())
 	for i, e := range endpoints {
 		if slices.Contains(endpoints[:i], e) && e.isName() {
 			continue // One lookup serves all mentions of a name.
 		}
 		s := &server{endpoint: e}
 		if e.isName() {
-			p.lookups[e] = &lookup{}
+			rt.lookups[e] = &lookup{}
 		} else {
 			s.ip = e.host
 		}
-		p.servers = append(p.servers, s)
+		rt.servers = append(rt.servers, s)
 	}
-	p.at %= len(p.servers)
-	return p
+	rt.at %= len(rt.servers)
+	return rt
 }
 
-// unlock assigns queued requests to connections, dials new connections for any that are left, and releases p.mu.
-func (p *pool) unlock() {
-	defer p.mu.Unlock()
+// unlock assigns queued requests to connections, dials new connections for any that are left, and releases rt.mu.
+func (rt *router) unlock() {
+	defer rt.mu.Unlock()
 	switch {
-	case !p.hasQueued() && len(p.inDoubt) == 0:
-	case p.lifetime.Err() == nil:
-		p.dispatch()
+	case !rt.hasQueued() && len(rt.inDoubt) == 0:
+	case rt.lifetime.Err() == nil:
+		rt.dispatch()
 	default:
-		for kind := range p.queues {
-			for _, r := range p.queues[kind].extract(func(*request) bool { return true }) {
+		for kind := range rt.queues {
+			for _, r := range rt.queues[kind].extract(func(*request) bool { return true }) {
 				r.finish(closedError())
 			}
 		}
 	}
 }
 
-func (p *pool) hasQueued() bool { return p.hasQueuedCalls() || p.queues[watchKind].len() > 0 }
+func (rt *router) hasQueued() bool { return rt.hasQueuedCalls() || rt.queues[watchKind].len() > 0 }
 
-func (p *pool) hasQueuedCalls() bool {
-	return p.queues[idempotentKind].len()+p.queues[tryKind].len()+p.queues[waitKind].len() > 0
+func (rt *router) hasQueuedCalls() bool {
+	return rt.queues[idempotentKind].len()+rt.queues[tryKind].len()+rt.queues[waitKind].len() > 0
 }
 
-// eachConn calls visit for every connection. visit must not close any. The caller must hold p.mu.
-func (p *pool) eachConn(visit func(*conn)) {
-	for _, conns := range p.conns {
+// eachConn calls visit for every connection. visit must not close any. The caller must hold rt.mu.
+func (rt *router) eachConn(visit func(*connection)) {
+	for _, conns := range rt.conns {
 		for _, c := range conns {
 			visit(c)
 		}
 	}
 }
 
-// spawn runs f in a goroutine that close waits for. The caller must hold p.mu.
-func (p *pool) spawn(f func()) {
-	p.goroutines.Add(1)
+// spawn runs f in a goroutine that close waits for. The caller must hold rt.mu.
+func (rt *router) spawn(f func()) {
+	rt.goroutines.Add(1)
 	go func() {
-		defer p.goroutines.Done()
+		defer rt.goroutines.Done()
 		f()
 	}()
 }
 
 // enter registers a call, which must be ended with exit. It returns false if the client is closed.
-func (p *pool) enter() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.isClosing() {
+func (rt *router) enter() bool {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	if rt.isClosing() {
 		return false
 	}
-	p.busy++
+	rt.busy++
 	return true
 }
 
-func (p *pool) exit() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.ended()
+func (rt *router) exit() {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	rt.ended()
 }
 
-// ended unregisters a call, as exit does, but the caller must already hold p.mu.
-func (p *pool) ended() {
-	if p.busy--; p.busy == 0 {
-		close(p.drained)
+// ended unregisters a call, as exit does, but the caller must already hold rt.mu.
+func (rt *router) ended() {
+	if rt.busy--; rt.busy == 0 {
+		close(rt.drained)
 	}
 }
 
-func (p *pool) isClosing() bool { return isClosed(p.closing) }
+func (rt *router) isClosing() bool { return isClosed(rt.closing) }
 
 // pause waits until d has passed, ctx is done or Close starts.
-func (p *pool) pause(ctx context.Context, d time.Duration) {
+func (rt *router) pause(ctx context.Context, d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
 	case <-ctx.Done():
-	case <-p.closing:
+	case <-rt.closing:
 	}
 }
 
 func closedError() *Error { return fail(ErrClosed, "the client is closed") }
 
-// close waits briefly for pending calls, background releases and abandons, and then shuts the pool down.
-func (p *pool) close() {
-	close(p.closing)
-	p.mu.Lock()
-	for w := range p.watches {
+// close waits briefly for pending calls, background releases and abandons, and then shuts the router down.
+func (rt *router) close() {
+	close(rt.closing)
+	rt.mu.Lock()
+	for w := range rt.watches {
 		w.fail(closedError())
 	}
-	p.notice.close()
-	p.resetBackoff() // Pending releases have little time left.
-	p.ended()
-	p.unlock()
+	rt.notice.close()
+	rt.resetBackoff() // Pending releases have little time left.
+	rt.ended()
+	rt.unlock()
 	timer := time.NewTimer(closeTimeout)
 	defer timer.Stop()
 	select {
-	case <-p.drained:
+	case <-rt.drained:
 	case <-timer.C:
 	}
-	p.shutDown()
+	rt.shutDown()
 }
 
 // shutDown fails all requests, closes all connections and waits for all goroutines.
-func (p *pool) shutDown() {
-	p.mu.Lock()
-	p.end()
-	p.closeContact()
+func (rt *router) shutDown() {
+	rt.mu.Lock()
+	rt.end()
+	rt.closeContact()
 	for class := immediateClass; class < numClasses; class++ {
-		for len(p.conns[class]) > 0 {
-			p.conns[class][0].closeUnneeded(closedError())
+		for len(rt.conns[class]) > 0 {
+			rt.conns[class][0].closeUnneeded(closedError())
 		}
 	}
-	if p.timer != nil {
-		p.timer.Stop()
+	if rt.timer != nil {
+		rt.timer.Stop()
 	}
-	p.unlock()
-	<-p.drained
-	p.goroutines.Wait()
+	rt.unlock()
+	<-rt.drained
+	rt.goroutines.Wait()
 }

@@ -8,7 +8,7 @@
 //
 // A new waiting claim or release also starts an early check, which any frame ends. It has one ping, sooner and with less
 // patience than the others. If it fails, the connection is in doubt for its releases too. They are resent if another
-// server responds first, but do not cause the connection to be closed. All methods in this file require pool.mu to be
+// server responds first, but do not cause the connection to be closed. All methods in this file require router.mu to be
 // held.
 
 package loquet
@@ -19,7 +19,7 @@ import (
 )
 
 // countPending is called with 1 when r is sent, and with -1 when its caller stops waiting for the response.
-func (c *conn) countPending(r *request, change int) {
+func (c *connection) countPending(r *request, change int) {
 	if r.op == opRelease {
 		c.releases += change
 	} else if r.isAttempt() && r.wait > 0 {
@@ -27,22 +27,22 @@ func (c *conn) countPending(r *request, change int) {
 	}
 }
 
-func (c *conn) hasWaitingClaim() bool { return c.level >= 4 && c.waitingClaims > 0 }
+func (c *connection) hasWaitingClaim() bool { return c.level >= 4 && c.waitingClaims > 0 }
 
 // beginEarlyCheck is called when r is sent. It needs no timer, because the watchdog runs within earlyPingAfter. With only
 // one address there is no check, because it could only make requests fail sooner.
-func (c *conn) beginEarlyCheck(r *request) {
-	if !c.inEarlyCheck && (r.op == opRelease || r.isAttempt() && r.wait > 0) && len(c.pool.servers) > 1 {
+func (c *connection) beginEarlyCheck(r *request) {
+	if !c.inEarlyCheck && (r.op == opRelease || r.isAttempt() && r.wait > 0) && len(c.router.servers) > 1 {
 		c.inEarlyCheck, c.earlyRun = true, r.sentRun
 	}
 }
 
 // pingEarly sends the ping of the early check once it is due. It returns the delay until it must run again.
-func (c *conn) pingEarly(now time.Time) time.Duration {
+func (c *connection) pingEarly(now time.Time) time.Duration {
 	if !c.inEarlyCheck || !c.pinged.IsZero() {
 		return watchEvery
 	}
-	if left := c.pool.running.left(now, c.earlyRun, earlyPingAfter); left > 0 {
+	if left := c.router.running.left(now, c.earlyRun, earlyPingAfter); left > 0 {
 		return left
 	}
 	c.sendPing(now)
@@ -50,21 +50,21 @@ func (c *conn) pingEarly(now time.Time) time.Duration {
 }
 
 // timeUntilEarlyDoubt returns how much longer the early check may last.
-func (c *conn) timeUntilEarlyDoubt(now time.Time) time.Duration {
+func (c *connection) timeUntilEarlyDoubt(now time.Time) time.Duration {
 	if !c.inEarlyCheck || c.pinged.IsZero() {
 		return century
 	}
 	patience := max(earlyDoubtAfter, doubtRoundTrips*c.latestTrip) // The link may have become slow since the handshake.
-	return max(c.pool.running.left(now, c.earlyRun, earlyPingAfter), c.timeForPong(now, patience))
+	return max(c.router.running.left(now, c.earlyRun, earlyPingAfter), c.timeForPong(now, patience))
 }
 
 // timeForPong returns what is left of the given patience with the unanswered ping. A slow link gets more.
-func (c *conn) timeForPong(now time.Time, patience time.Duration) time.Duration {
-	return c.pool.running.left(now, c.pingedRun, max(patience, doubtRoundTrips*c.probeTrip))
+func (c *connection) timeForPong(now time.Time, patience time.Duration) time.Duration {
+	return c.router.running.left(now, c.pingedRun, max(patience, doubtRoundTrips*c.probeTrip))
 }
 
 // timeUntilDoubt returns how much longer the connection is trusted if nothing arrives on it.
-func (c *conn) timeUntilDoubt(now time.Time) time.Duration {
+func (c *connection) timeUntilDoubt(now time.Time) time.Duration {
 	if !c.hasWaitingClaim() && c.releases == 0 {
 		return century
 	}
@@ -76,14 +76,14 @@ func (c *conn) timeUntilDoubt(now time.Time) time.Duration {
 		left = min(left, c.timeForPong(now, doubtAfter))
 	}
 	if !c.ready {
-		left = min(left, c.pool.running.left(now, c.suspendedRun, doubtAfter))
+		left = min(left, c.router.running.left(now, c.suspendedRun, doubtAfter))
 	}
 	return left
 }
 
 // watchPending judges a connection on which a claim or release is pending, and pings it for a claim. It returns the
 // delay until it must run again.
-func (c *conn) watchPending(now time.Time) time.Duration {
+func (c *connection) watchPending(now time.Time) time.Duration {
 	pause := c.timeUntilDoubt(now)
 	if pause <= 0 {
 		if pause = watchEvery; !c.inDoubt && !c.hasBacklog() {
@@ -101,11 +101,11 @@ func (c *conn) watchPending(now time.Time) time.Duration {
 
 // beginDoubt starts the search for another connection, and keeps requests away from all connections to this server until
 // they respond. Those that could take its waits must respond too, because the whole network may have become slow.
-func (c *conn) beginDoubt(now time.Time) {
-	p := c.pool
-	c.inDoubt, c.doubtedAt, p.inDoubt = true, now, append(p.inDoubt, c)
-	p.skipServer(c.server)
-	p.eachConn(func(other *conn) {
+func (c *connection) beginDoubt(now time.Time) {
+	rt := c.router
+	c.inDoubt, c.doubtedAt, rt.inDoubt = true, now, append(rt.inDoubt, c)
+	rt.skipServer(c.server)
+	rt.eachConn(func(other *connection) {
 		if isSame := other.server == c.server; other.isUsable() && (isSame || other.class == waitClass) {
 			other.suspected, other.barred = true, other.barred || isSame
 			other.ping(now)
@@ -113,17 +113,17 @@ func (c *conn) beginDoubt(now time.Time) {
 	})
 }
 
-func (c *conn) endDoubt() {
+func (c *connection) endDoubt() {
 	if c.inDoubt {
-		c.inDoubt, c.pool.inDoubt = false, without(c.pool.inDoubt, c)
+		c.inDoubt, c.router.inDoubt = false, without(c.router.inDoubt, c)
 	}
 }
 
 // replaceDoubted runs the race of every connection that is in doubt. It returns the delay until it should be called
 // again.
-func (p *pool) replaceDoubted(now time.Time, stagger time.Duration) time.Duration {
+func (rt *router) replaceDoubted(now time.Time, stagger time.Duration) time.Duration {
 	pause := maxTimerDelay
-	for _, c := range slices.Clone(p.inDoubt) {
+	for _, c := range slices.Clone(rt.inDoubt) {
 		if c.releases > 0 && c.timeUntilEarlyDoubt(now) <= 0 {
 			pause = min(pause, c.moveReleases(now, stagger))
 		}
@@ -138,10 +138,10 @@ func (p *pool) replaceDoubted(now time.Time, stagger time.Duration) time.Duratio
 
 // moveWaits closes the connection if another one can take its waits. Otherwise it probes or dials for one. It returns
 // the delay until it should be called again.
-func (c *conn) moveWaits(now time.Time, stagger time.Duration) time.Duration {
+func (c *connection) moveWaits(now time.Time, stagger time.Duration) time.Duration {
 	switch {
-	case c.pool.acquireConn(waitKind, now, century) == nil:
-		return c.pool.findConn(waitKind, now, stagger)
+	case c.router.acquireConn(waitKind, now, century) == nil:
+		return c.router.findConn(waitKind, now, stagger)
 	case c.hasBacklog(): // It may just have recovered.
 	case c.ready:
 		c.close(c.timeoutError())
@@ -153,9 +153,9 @@ func (c *conn) moveWaits(now time.Time, stagger time.Duration) time.Duration {
 
 // moveReleases has the pending releases resent if another server has responded since the doubt began. Otherwise it
 // probes or dials for one. It returns the delay until it should be called again.
-func (c *conn) moveReleases(now time.Time, stagger time.Duration) (pause time.Duration) {
-	p, hasLost := c.pool, false
-	p.eachConn(func(other *conn) {
+func (c *connection) moveReleases(now time.Time, stagger time.Duration) (pause time.Duration) {
+	rt, hasLost := c.router, false
+	rt.eachConn(func(other *connection) {
 		switch {
 		case other.server == c.server || !other.isUsable():
 		case other.received.After(c.doubtedAt) && !other.suspected:
@@ -170,7 +170,7 @@ func (c *conn) moveReleases(now time.Time, stagger time.Duration) (pause time.Du
 	case !hasLost && pause > 0:
 		return pause
 	case !hasLost:
-		return p.race(immediateClass, now, c.server)
+		return rt.race(immediateClass, now, c.server)
 	case c.hasBacklog(): // It may just have recovered.
 		return readGrace
 	}
@@ -182,6 +182,6 @@ func (c *conn) moveReleases(now time.Time, stagger time.Duration) (pause time.Du
 			}
 		}
 	}
-	p.drainServer(c.server)
+	rt.drainServer(c.server)
 	return readGrace
 }
