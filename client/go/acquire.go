@@ -206,7 +206,7 @@ func (a *acquisition) shouldRetry(r *request) bool {
 	case r.response.asksForList():
 		a.sendsList = true
 		return true
-	case a.endless && a.wait > maxBasic && a.value == "" && a.slots == nil && errors.Is(r.err, errors.ErrUnsupported):
+	case a.endless && a.wait > maxBasic && a.value == "" && a.pool == nil && errors.Is(r.err, errors.ErrUnsupported):
 		a.wait = maxBasic
 		return true
 	}
@@ -269,7 +269,7 @@ func (a *acquisition) accept(ctx context.Context, r *request) (*Lock, *Error) {
 	t, why := a.confirm(ctx, r)
 	if why == nil {
 		if !a.isOver(ctx) {
-			g := grant{r.response.token, a.slots.assign(r.response.slots), r.origin}
+			g := grant{r.response.token, a.pool.assign(r.response.slots), r.origin}
 			if lock := a.hold(ctx, &a.acquireParams, g, t); lock.checkGrant() == nil {
 				return lock, nil
 			}

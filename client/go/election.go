@@ -24,7 +24,7 @@ type Election struct {
 // return [ErrInvalid].
 func (c *Client) Election(key string, options ...Option) *Election {
 	o, err := newAcquireParams(key, options)
-	if o.slots != nil {
+	if o.pool != nil {
 		err = fail(ErrInvalid, "an election has one leader, so it cannot have a pool")
 	}
 	return &Election{client: c, key: key, lease: o.lease, maxHold: o.maxHold, invalid: err}

@@ -26,12 +26,12 @@ func init() {
 			apply(&o)
 		}
 		switch {
-		case o.slots == nil:
+		case o.pool == nil:
 			return 0, 0, "", fail(ErrInvalid, "the option must be Pool or PoolSize")
-		case o.slots.invalid != nil:
-			return 0, 0, "", o.slots.invalid
+		case o.pool.invalid != nil:
+			return 0, 0, "", o.pool.invalid
 		}
-		return o.slots.size, o.slots.digest, o.slots.list, nil
+		return o.pool.size, o.pool.digest, o.pool.list, nil
 	}
 	inmemory.WaitForever = func(wait time.Duration) any {
 		return Option(func(o *acquireParams) { o.wait, o.endless = wait, true })

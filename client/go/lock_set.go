@@ -41,7 +41,7 @@ func (c *Client) LockAll(ctx context.Context, keys []string, options ...Option) 
 			return nil, err.withKey(key)
 		}
 	}
-	if o.slots != nil {
+	if o.pool != nil {
 		return nil, fail(ErrInvalid, "a pool cannot be combined with several keys: acquire it separately")
 	}
 	s := &LockSet{}

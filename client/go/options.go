@@ -51,8 +51,8 @@ type acquireParams struct {
 	wait, lease     time.Duration
 	maxHold         time.Duration
 	limit           int
-	hasLimit        bool      // an option has set the limit
-	slots           *slotPool // nil without a pool
+	hasLimit        bool  // an option has set the limit
+	pool            *pool // nil without a pool
 	count           int
 	hasCount        bool // an option has set the count
 	sendsList       bool // a server has asked for the pool's list
@@ -128,11 +128,11 @@ func (o *acquireParams) acquireFrame(owner uint64) requestFrame {
 	if o.value != "" {
 		q.op, q.value = opValue, o.value
 	}
-	if o.slots != nil { // Only opClaim and opSlots have room for it, so the request is never sent below feature level 4.
-		q.digest, q.count, q.hasList = o.slots.digest, byte(o.count), o.slots.list != ""
+	if o.pool != nil { // Only opClaim and opSlots have room for it, so the request is never sent below feature level 4.
+		q.digest, q.count, q.hasList = o.pool.digest, byte(o.count), o.pool.list != ""
 	}
 	if o.sendsList {
-		q.list = o.slots.list
+		q.list = o.pool.list
 	}
 	return q
 }

@@ -1,5 +1,4 @@
-// Pools, which give each holder of a key its slots (the "validate a pool" rule in docs/protocol.md). In this package, the
-// type pool is the pool of connections.
+// Pools, which give each holder of a key its slots (the "validate a pool" rule in docs/protocol.md).
 
 package loquet
 
@@ -20,10 +19,10 @@ import (
 // are many.
 func Pool(items ...string) Option {
 	if err := checkItems(items); err != nil {
-		return (&slotPool{invalid: err}).apply
+		return (&pool{invalid: err}).apply
 	}
 	list := strings.Join(items, "\n") + "\n"
-	p := &slotPool{size: len(items), items: slices.Clone(items), digest: poolDigest(len(items), list)}
+	p := &pool{size: len(items), items: slices.Clone(items), digest: poolDigest(len(items), list)}
 	if len(items) <= maxListItems && len(list) <= maxListBytes {
 		p.list = list
 	}
@@ -33,17 +32,17 @@ func Pool(items ...string) Option {
 // PoolSize is like [Pool] for n slots without items, such as worker IDs. [Lock.Slot] is then from 0 to n-1.
 func PoolSize(n int) Option {
 	if n < 1 || n > maxHolders {
-		return (&slotPool{invalid: fail(ErrInvalid, "pool size must be from 1 to %d, not %d", maxHolders, n)}).apply
+		return (&pool{invalid: fail(ErrInvalid, "pool size must be from 1 to %d, not %d", maxHolders, n)}).apply
 	}
-	return (&slotPool{size: n, digest: poolDigest(n, "")}).apply
+	return (&pool{size: n, digest: poolDigest(n, "")}).apply
 }
 
 // Count asks for n slots of the [Pool] or [PoolSize], which are granted together under one token and lease. n is from 1 to
 // 64, and at most the size of the pool. The default is 1, and a higher count needs feature level 5.
 func Count(n int) Option { return func(o *acquireParams) { o.count, o.hasCount = n, true } }
 
-// A slotPool is the immutable argument of [Pool] or [PoolSize].
-type slotPool struct {
+// A pool is the immutable argument of [Pool] or [PoolSize].
+type pool struct {
 	size    int
 	items   []string // nil for a size
 	list    string   // the items as a server stores them; empty for a size, or if they exceed its limits
@@ -51,7 +50,7 @@ type slotPool struct {
 	invalid *Error // what an acquire returns, because an option cannot fail
 }
 
-func (p *slotPool) apply(o *acquireParams) { o.slots = p }
+func (p *pool) apply(o *acquireParams) { o.pool = p }
 
 func checkItems(items []string) *Error {
 	if len(items) < 1 || len(items) > maxHolders {
@@ -86,14 +85,14 @@ func poolDigest(size int, list string) uint64 {
 // limitToPool sets the limit to the size of the pool, if there is one.
 func (o *acquireParams) limitToPool() *Error {
 	switch {
-	case o.slots == nil:
+	case o.pool == nil:
 		return nil
-	case o.slots.invalid != nil:
-		return o.slots.invalid
-	case o.hasLimit && (o.limit != o.slots.size || o.limit == maxHolders): // That limit is a read lock.
-		return fail(ErrInvalid, "a pool sets the limit to its size, %d: remove the Limit or Shared option", o.slots.size)
+	case o.pool.invalid != nil:
+		return o.pool.invalid
+	case o.hasLimit && (o.limit != o.pool.size || o.limit == maxHolders): // That limit is a read lock.
+		return fail(ErrInvalid, "a pool sets the limit to its size, %d: remove the Limit or Shared option", o.pool.size)
 	}
-	o.limit = o.slots.size
+	o.limit = o.pool.size
 	return nil
 }
 
@@ -101,12 +100,12 @@ func (o *acquireParams) checkCount() *Error {
 	switch {
 	case !o.hasCount:
 		return nil
-	case o.slots == nil:
+	case o.pool == nil:
 		return fail(ErrInvalid, "a count needs a pool: add the Pool or PoolSize option")
 	case o.count < 1 || o.count > maxCount:
 		return fail(ErrInvalid, "count must be from 1 to %d, not %d", maxCount, o.count)
-	case o.count > o.slots.size:
-		return fail(ErrInvalid, "count %d exceeds the size of the pool, %d", o.count, o.slots.size)
+	case o.count > o.pool.size:
+		return fail(ErrInvalid, "count %d exceeds the size of the pool, %d", o.count, o.pool.size)
 	}
 	return nil
 }
@@ -118,7 +117,7 @@ type assignment struct {
 }
 
 // assign returns the assignment for the slots in a grant.
-func (p *slotPool) assign(slots []int) *assignment {
+func (p *pool) assign(slots []int) *assignment {
 	if p == nil {
 		return nil
 	}
