@@ -1,0 +1,62 @@
+// Dials further servers while the attempts so far have no result (the "race connections" rule in docs/protocol.md). All
+// methods in this file require router.mu to be held.
+
+package loquet
+
+import "time"
+
+// race dials a server for a connection of the given class, unless an earlier dial has not had its stagger yet. It leaves
+// out the server except, which may be nil. It returns the delay until it should be called again.
+func (rt *router) race(class connClass, now time.Time, except *server) time.Duration {
+	rt.expectContact(now)
+	rt.refreshNames(now)
+	if class == waitClass && now.Before(rt.waitDialAfter) && rt.shortestTimeLeft(now) > 8*reconnectJitter {
+		return rt.waitDialAfter.Sub(now)
+	}
+	pause, stagger := maxTimerDelay, rt.stagger(now, maxStagger)
+	for i := range rt.servers {
+		at := (rt.at + i) % len(rt.servers)
+		s, stagger := rt.servers[at], stagger
+		if s == except {
+			continue
+		}
+		if rt.tls != nil && s.ip != "" {
+			stagger = rt.stagger(now, maxTLSStagger)
+		}
+		if now.Before(s.resumeAt) {
+			pause = min(pause, s.resumeAt.Sub(now))
+		} else if s.dials[class] == 0 || now.Sub(s.dialedAt[class]) < stagger {
+			rt.at = at
+			rt.startDials(s, class, now)
+			return stagger - now.Sub(s.dialedAt[class])
+		}
+	}
+	return pause
+}
+
+// startDials makes sure that a dial to s is in progress. If s works, it starts enough dials for the queued waits.
+func (rt *router) startDials(s *server, class connClass, now time.Time) {
+	wanted, timeout := 1, pingTimeout
+	if class == waitClass && s.works {
+		room := rt.waitConnsLeft()
+		for _, other := range rt.servers {
+			if other != s {
+				room -= other.dials[class]
+			}
+		}
+		wanted = max(min((rt.queues[waitKind].len()+waitsPerConn-1)/waitsPerConn, maxDials, room), 1)
+	}
+	if rt.tls != nil {
+		timeout = handshakeTimeout
+	}
+	if s.dials[class] == 0 {
+		s.dialedAt[class] = now
+	}
+	for ; s.dials[class] < wanted; s.dials[class]++ {
+		if s.ip == "" {
+			rt.resolveName(s, now)
+		} else {
+			rt.spawn(func() { rt.dial(s, class, timeout) })
+		}
+	}
+}
