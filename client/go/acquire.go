@@ -98,7 +98,7 @@ func (a *acquisition) run(ctx context.Context) (*Lock, *Error) {
 	default:
 		// An acquire that does not wait makes one attempt, which gets the default call timeout (the "one attempt
 		// without a wait" rule).
-		a.deadline = deadlineOf(ctx, callTimeout)
+		a.deadline = deadlineOf(ctx, requestTimeout)
 	}
 	// Before waiting, check that the server allows a lease this long. To do so, renew token 0, which holds no lock. The
 	// server validates the lease before the token, so it rejects a lease that is too long.
@@ -286,7 +286,7 @@ func (a *acquisition) accept(ctx context.Context, r *request) (*Lock, *Error) {
 //   - The requested lease is long, so the acquire asked only for a short one.
 //   - The wait took more than half of the lease.
 func (a *acquisition) confirm(ctx context.Context, r *request) (leaseValidity, *Error) {
-	t, maximum := newLeaseValidity(r.lease, r.sentAt), callTimeout
+	t, maximum := newLeaseValidity(r.lease, r.sentAt), requestTimeout
 	if a.isOver(ctx) || !a.isLong() && a.router.leaseClock()-r.sentAt <= a.lease/2 {
 		return t, nil
 	}

@@ -33,7 +33,7 @@ func (l *lockState) schedule(now time.Duration) time.Duration {
 		due = min(due, l.validity.renewAt)
 	}
 	if !l.manual && !l.wantsNotice.Load() {
-		due = min(due, l.acquiredAt+watchAfter)
+		due = min(due, l.acquiredAt+earlyNoticeAfter)
 	}
 	l.client.scheduler.set(l, due, now)
 	return left
@@ -50,7 +50,7 @@ func (l *lockState) tick(t *tickContext) {
 		l.client.renewals.push(l)
 	}
 	isOverdue := isHeld && l.checkOverdue(t)
-	needsWatch := isRenewed && t.now >= l.acquiredAt+watchAfter && l.wantsNotice.CompareAndSwap(false, true)
+	needsWatch := isRenewed && t.now >= l.acquiredAt+earlyNoticeAfter && l.wantsNotice.CompareAndSwap(false, true)
 	l.schedule(t.now)
 	l.mu.Unlock()
 

@@ -40,7 +40,7 @@ type pendingRelease struct {
 
 // newPendingRelease prepares to free a key whose lease is at most the given one.
 func (rt *router) newPendingRelease(q requestFrame, lease time.Duration, from origin) *pendingRelease {
-	return &pendingRelease{router: rt, frame: q, origin: from, deadline: time.Now().Add(lease + outageAllowance)}
+	return &pendingRelease{router: rt, frame: q, origin: from, deadline: time.Now().Add(lease + releaseGrace)}
 }
 
 // submit starts an attempt. The caller must not hold router.mu.

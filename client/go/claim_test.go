@@ -191,8 +191,8 @@ func TestCloseFinishesAnAbandon(t *testing.T) {
 
 func TestAGrantThatCrossesAContinuationIsIgnored(t *testing.T) {
 	rt := newRouter([]endpoint{{defaultHost, defaultPort}}, "", nil, nil)
-	q := requestFrame{op: opClaim, number: 1, key: "k", wait: maxTime}
-	r := &request{requestFrame: q, claim: &claim{}, done: make(chan struct{}), sent: true, sentAt: rt.leaseClock() - maxTime/2}
+	q := requestFrame{op: opClaim, number: 1, key: "k", wait: day}
+	r := &request{requestFrame: q, claim: &claim{}, done: make(chan struct{}), sent: true, sentAt: rt.leaseClock() - day/2}
 	r.conn = &connection{router: rt, callers: 1, open: map[tag][]*request{{1, "k"}: {r}}}
 	rt.continueIfDue(r)
 	r.conn.handleResponse(&response{op: opAcquire, number: 1, key: "k", token: 7})

@@ -48,7 +48,7 @@ func (rt *router) recordScarcity(s *server, err error) {
 	isScarce := errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) || errors.Is(err, errOverQuota)
 	rt.eachConn(func(c *connection) { isScarce = isScarce || c.server == s && c.isResponsive() })
 	if isScarce {
-		rt.scarceUntil = time.Now().Add(scarcePeriod)
+		rt.scarceUntil = time.Now().Add(shortagePause)
 	}
 }
 

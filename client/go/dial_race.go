@@ -44,7 +44,7 @@ func (rt *router) startDials(s *server, class connClass, now time.Time) {
 				room -= other.dials[class]
 			}
 		}
-		wanted = max(min((rt.queues[waitKind].len()+waitsPerConn-1)/waitsPerConn, maxDials, room), 1)
+		wanted = max(min((rt.queues[waitKind].len()+waitsPerConnection-1)/waitsPerConnection, maxDials, room), 1)
 	}
 	if rt.tls != nil {
 		timeout = handshakeTimeout

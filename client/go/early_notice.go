@@ -15,7 +15,7 @@ import (
 type earlyNotices struct {
 	router           *router
 	watched, waiting list.List
-	limit            int         // maxHints, or less for a while after a server has refused a watch
+	limit            int         // maxEarlyNotices, or less for a while after a server has refused a watch
 	restore          *time.Timer // raises the limit again
 	evictions        int         // how often watches were ended to make room for an observer
 }
@@ -78,13 +78,13 @@ func (n *earlyNotices) newWatch(l *lockState) *watch {
 
 func (n *earlyNotices) lowerLimit(limit int) {
 	if n.limit = min(n.limit, limit); n.restore != nil {
-		n.restore.Reset(hintLimitPeriod)
+		n.restore.Reset(earlyNoticesLowered)
 		return
 	}
-	n.restore = time.AfterFunc(hintLimitPeriod, func() {
+	n.restore = time.AfterFunc(earlyNoticesLowered, func() {
 		n.router.mu.Lock()
 		defer n.router.unlock()
-		n.limit = maxHints
+		n.limit = maxEarlyNotices
 		n.fill()
 	})
 }

@@ -24,7 +24,7 @@ func (rt *router) expectContact(now time.Time) {
 		return
 	}
 	rt.contact.began = now
-	rt.contact.timer = time.AfterFunc(contactTimeout, func() {
+	rt.contact.timer = time.AfterFunc(firstContactTimeout, func() {
 		rt.mu.Lock()
 		defer rt.mu.Unlock()
 		rt.warnOfNoContact()

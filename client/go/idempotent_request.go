@@ -38,7 +38,7 @@ func (rt *router) callWithin(ctx context.Context, r *request, maximum time.Durat
 		return outcome{err: closedError()}
 	}
 	defer rt.exit()
-	r.deadline, r.timeout = deadlineOf(ctx, maximum), callTimeout
+	r.deadline, r.timeout = deadlineOf(ctx, maximum), requestTimeout
 	return rt.retryIdempotent(ctx, r)
 }
 
@@ -83,8 +83,8 @@ func (rt *router) retryIdempotent(ctx context.Context, q *request) outcome {
 
 // awaitIdempotent waits until r, which was submitted with the given time left, completes or is given up.
 func (rt *router) awaitIdempotent(ctx context.Context, r *request, left time.Duration) {
-	timeout := max(min(left, callTimeout)/3, minAttemptTimeout)
-	for pause := min(left, watchEvery); !r.await(pause, ctx.Done(), nil); {
+	timeout := max(min(left, requestTimeout)/3, minResponseTimeout)
+	for pause := min(left, sweepInterval); !r.await(pause, ctx.Done(), nil); {
 		if pause = rt.checkProgress(r, timeout); pause <= 0 || ctx.Err() != nil {
 			rt.giveUp(r)
 		}

@@ -65,7 +65,7 @@ func (rt *router) pingInstances(began time.Time) (suspected, proven *Error) {
 			live = append(live, c)
 		case c.pinged.IsZero():
 			c.ping(time.Now())
-		case c.pongOverdue(time.Now(), instanceCheck):
+		case c.pongOverdue(time.Now(), instanceCheckTimeout):
 			c.closeFailed(c.timeoutError())
 		}
 	}

@@ -21,14 +21,14 @@ func reliable(lease time.Duration) time.Duration {
 }
 
 func newLeaseValidity(lease, sentAt time.Duration) leaseValidity {
-	t := leaseValidity{unanswered: maxTime}
+	t := leaseValidity{unanswered: day}
 	t.begin(lease, sentAt)
 	return t
 }
 
 func (t *leaseValidity) begin(lease, sentAt time.Duration) {
 	certain := min(lease, t.unanswered)
-	t.lease, t.renewAt, t.lostAt = lease, sentAt+min(certain/3, maxRenewGap), sentAt+reliable(certain)
+	t.lease, t.renewAt, t.lostAt = lease, sentAt+min(certain/3, maxRenewInterval), sentAt+reliable(certain)
 }
 
 // shorten accounts for a renewal that is about to be sent. If the renewal would end the lease sooner, the earlier end
@@ -49,5 +49,5 @@ func (t *leaseValidity) recordRenewal(lease time.Duration, got *outcome) {
 
 // postpone schedules the next attempt after a failed renewal.
 func (t *leaseValidity) postpone(now time.Duration) {
-	t.renewAt = now + min(t.lease/10, t.unanswered/10, maxRetryGap)
+	t.renewAt = now + min(t.lease/10, t.unanswered/10, maxRenewRetry)
 }

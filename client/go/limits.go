@@ -10,10 +10,10 @@ const (
 	maxCount     = 64   // maximum number of slots in one grant
 	maxListItems = 256  // the largest list of items that a server stores
 	maxListBytes = 16384
-	maxHolders   = 65535
+	maxLimit     = 65535
 	maxListed    = 1000 // a holder query can return only the oldest 1000 holders
 	minLease     = time.Second
-	maxTime      = 24 * time.Hour    // longest wait or lease
+	day          = 24 * time.Hour    // longest wait or lease
 	maxBasic     = 255 * time.Second // longest wait or lease that opAcquire and opRenew frames can encode
 )
 
@@ -26,28 +26,28 @@ const (
 
 // Timeouts of calls. They match the C client, whose lq_client_limits.h explains them in detail.
 const (
-	callTimeout    = 5 * time.Second         // timeout of every call that does not wait in a queue
+	requestTimeout = 5 * time.Second         // timeout of every call that does not wait in a queue
 	deadlineMargin = 1250 * time.Millisecond // how long to wait for a response after canceling an acquire at its deadline
 	cancelMargin   = 500 * time.Millisecond  // how long to wait for a response after the caller cancels an acquire
 	// minimum wait for a response before trying another server; a lost packet costs 200 ms or more
-	minAttemptTimeout  = 500 * time.Millisecond
+	minResponseTimeout = 500 * time.Millisecond
 	holderQueryTimeout = 250 * time.Millisecond // timeout for finding the holder after a failed acquire
 	closeTimeout       = 2 * time.Second        // how long Close waits for pending calls and releases
 	// A long lease is first acquired for this duration and then extended, so that a lost grant does not block the lock
 	// for long (the "start with a short lease" rule).
 	firstLease = time.Minute
 	// longest renewal interval, which bounds how long a forced release goes unnoticed
-	maxRenewGap = time.Minute
+	maxRenewInterval = time.Minute
 	// An automatically renewed lock watches its key once it has been held this long (the "notice a loss early" rule).
-	watchAfter = time.Second
-	maxKeys    = 64 // keys in one call; they are acquired one at a time, and each is renewed separately
+	earlyNoticeAfter = time.Second
+	maxKeys          = 64 // keys in one call; they are acquired one at a time, and each is renewed separately
 	// Abandons that may be pending at once. An outage must not let them pile up.
-	maxAbandons = 4096
-	maxRetryGap = 10 * time.Second // longest delay after a failed renewal
+	maxAbandons   = 4096
+	maxRenewRetry = 10 * time.Second // longest delay after a failed renewal
 	// Longest delay of any timer. Timers stop while the machine is suspended, so the client must reread its clock this
 	// often to notice an expired lease.
 	maxTimerDelay = time.Second
-	century       = 36500 * maxTime // stands in for "no deadline"
+	century       = 36500 * day // stands in for "no deadline"
 )
 
 // Limits for very many locks, and for work in the background.
@@ -56,13 +56,13 @@ const (
 	maxRenewals = 2048
 	passGap     = 5 * time.Millisecond // least time between passes of the scheduler, so that renewals share a write
 	// Watches for early notice. Each causes a renewal after a failover, and a lock quota may allow as few as 1,000.
-	maxHints        = 512
-	hintLimitPeriod = time.Minute // how long the client keeps fewer after a server has refused a watch
-	maxReleases     = 256         // background releases and abandons in flight; few, to leave a returning server to renewals
+	maxEarlyNotices     = 512
+	earlyNoticesLowered = time.Minute // how long the client keeps fewer after a server has refused a watch
+	maxReleases         = 256         // background releases and abandons in flight; few, to leave a returning server to renewals
 	// Leases stand still while a cluster has no leader, so a release or abandon is tried for this much longer than one.
-	outageAllowance = time.Hour
-	closeRetryGap   = 100 * time.Millisecond // pause between background attempts while Close waits for them
-	contactTimeout  = 4 * time.Second        // a client that has reached no server for this long logs why
+	releaseGrace        = time.Hour
+	closeRetryGap       = 100 * time.Millisecond // pause between background attempts while Close waits for them
+	firstContactTimeout = 4 * time.Second        // a client that has reached no server for this long logs why
 )
 
 // Connection limits and timeouts.
@@ -70,40 +70,40 @@ const (
 	maxEndpoints = 16 // a cluster has at most nine members
 	maxAddresses = 32 // maximum addresses used per host name
 	// Maximum waiting acquires per connection. If the connection is closed to abort one of them, all are aborted.
-	waitsPerConn = 8
+	waitsPerConnection = 8
 	// Beyond this many connections for waits, further waits share them, which spares the application's descriptors.
-	maxWaitConns     = 64
-	maxStagger       = 250 * time.Millisecond // longest wait for one server before also trying the next
-	maxTLSStagger    = time.Second            // the same for a TLS handshake; longer, so that a reconnect storm is not multiplied
-	minStagger       = 5 * time.Millisecond
-	probeAfter       = time.Second      // a connection that was silent this long is pinged before it carries an acquire
-	scarcePeriod     = time.Second      // how long requests share connections after a new one was refused
-	maxDials         = 16               // concurrent dials to a healthy server; far below its listen backlog
-	maxBatch         = 16 << 10         // maximum bytes per write; all its requests count as possibly sent
-	dialTimeout      = 2 * time.Second  // connect timeout; allows for one lost SYN
-	handshakeTimeout = 10 * time.Second // timeout of a TLS dial; a busy server may queue the handshake
-	keepAlive        = 5 * time.Second  // TCP keepalive interval
-	pingAfter        = 2 * time.Second  // a server that owes a response is pinged after this much silence
-	pingTimeout      = 5 * time.Second  // how long to wait for the pong; tolerates a server that stalls for a few seconds
+	maxWaitConnections = 64
+	maxStagger         = 250 * time.Millisecond // longest wait for one server before also trying the next
+	maxTLSStagger      = time.Second            // the same for a TLS handshake; longer, so that a reconnect storm is not multiplied
+	minStagger         = 5 * time.Millisecond
+	probeAfter         = time.Second      // a connection that was silent this long is pinged before it carries an acquire
+	shortagePause      = time.Second      // how long requests share connections after a new one was refused
+	maxDials           = 16               // concurrent dials to a healthy server; far below its listen backlog
+	maxBatch           = 16 << 10         // maximum bytes per write; all its requests count as possibly sent
+	dialTimeout        = 2 * time.Second  // connect timeout; allows for one lost SYN
+	handshakeTimeout   = 10 * time.Second // timeout of a TLS dial; a busy server may queue the handshake
+	keepAlive          = 5 * time.Second  // TCP keepalive interval
+	pingAfter          = 2 * time.Second  // a server that owes a response is pinged after this much silence
+	pingTimeout        = 5 * time.Second  // how long to wait for the pong; tolerates a server that stalls for a few seconds
 	// While a claim waits, a ping is sent whenever nothing was sent for this long, so that the server keeps the waiter.
-	claimPingAfter = time.Second
+	waitPingAfter = time.Second
 	// The claim moves to another server once its own has sent no pong, or has not been ready, for this long.
 	doubtAfter      = time.Second
 	doubtRoundTrips = 4 // on a slow link, the pong may instead take this many round trips
-	// A new wait or release that hears nothing for this long causes one ping. It must not be less than watchEvery.
+	// A new wait or release that hears nothing for this long causes one ping. It must not be less than sweepInterval.
 	earlyPingAfter  = 250 * time.Millisecond
 	earlyDoubtAfter = 500 * time.Millisecond // replaces doubtAfter for that ping
 	// If servers report different cluster instance IDs, the client pings them all. This is the timeout of that ping.
-	instanceCheck   = 2 * time.Second
-	instancePoll    = 5 * time.Millisecond   // how often to check for ping responses during instanceCheck
-	conflictPoll    = 250 * time.Millisecond // how often an observer checks whether such a conflict has ended
-	idleTimeout     = 10 * time.Second       // how long a spare connection is kept
-	watchEvery      = 250 * time.Millisecond // watchdog interval; the precision of pingAfter, pingTimeout and idleTimeout
-	minBackoff      = 20 * time.Millisecond  // initial backoff; short enough to reconnect within a one-second lease
-	maxBackoff      = time.Second
-	tlsBackoff      = time.Second            // backoff after a certificate was rejected
-	reconnectJitter = 250 * time.Millisecond // waiters without a claim spread their TLS handshakes over this time after a failure
-	lookupGap       = time.Second            // minimum interval between DNS lookups of a host name
+	instanceCheckTimeout = 2 * time.Second
+	instancePoll         = 5 * time.Millisecond   // how often to check for ping responses during instanceCheckTimeout
+	conflictPoll         = 250 * time.Millisecond // how often an observer checks whether such a conflict has ended
+	idleTimeout          = 10 * time.Second       // how long a spare connection is kept
+	sweepInterval        = 250 * time.Millisecond // watchdog interval; the precision of pingAfter, pingTimeout and idleTimeout
+	minBackoff           = 20 * time.Millisecond  // initial backoff; short enough to reconnect within a one-second lease
+	maxBackoff           = time.Second
+	tlsBackoff           = time.Second            // backoff after a certificate was rejected
+	reconnectJitter      = 250 * time.Millisecond // waiters without a claim spread their TLS handshakes over this time after a failure
+	lookupGap            = time.Second            // minimum interval between DNS lookups of a host name
 )
 
 // Stalls of the client's own process; see runClock.
@@ -116,7 +116,7 @@ const (
 
 // Events and logging.
 const (
-	maxPendingEvents  = 1 << 16                // events that may wait for a slow hook; further ones are dropped
+	maxEvents         = 1 << 16                // events that may wait for a slow hook; further ones are dropped
 	eventOrderTimeout = 50 * time.Millisecond  // how long a call waits for the delivery of earlier events
 	eventCloseTimeout = 500 * time.Millisecond // how long Close waits for the delivery of the last events
 	logBurst          = 5                      // records with the same message per logPeriod

@@ -44,7 +44,7 @@ type lockState struct {
 
 	ended       atomic.Bool
 	cancelWork  atomic.Pointer[context.CancelCauseFunc] // cancels the context that Client.Do passes to its work
-	wantsNotice atomic.Bool                             // the lock has been renewed automatically for watchAfter
+	wantsNotice atomic.Bool                             // the lock has been renewed automatically for earlyNoticeAfter
 	provisional atomic.Bool                             // LockAll has not returned it, so Client.Close releases it
 	lossSteps   atomic.Int32                            // see allowLossEvent
 
@@ -138,7 +138,7 @@ func (c *Client) adopt(ctx context.Context, o *acquireParams, token uint64, got 
 	case got.mayShorten:
 		return nil, unansweredRenewalError(o.key)
 	}
-	o.limit = maxHolders // The token may be a reader's, which must not be renewed whenever another reader comes or goes.
+	o.limit = maxLimit // The token may be a reader's, which must not be renewed whenever another reader comes or goes.
 	l := c.hold(ctx, o, grant{token: token, origin: got.origin}, newLeaseValidity(o.lease, got.sentAt))
 	if err := l.checkGrant(); err != nil {
 		return nil, err

@@ -169,7 +169,7 @@ func (s *LockSet) Err() error {
 
 // Remaining returns how long all keys can be relied on without another renewal, or 0 if the set is not held.
 func (s *LockSet) Remaining() time.Duration {
-	left := maxTime
+	left := day
 	for _, l := range s.locks {
 		left = min(left, l.Remaining())
 	}

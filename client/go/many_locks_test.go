@@ -71,10 +71,10 @@ func TestRenewalsInFlightAreBounded(t *testing.T) {
 func TestTheMostUrgentRenewalGoesFirst(t *testing.T) {
 	q := renewalQueue{clock: func() time.Duration { return 0 }, running: maxRenewals}
 	for _, i := range rand.New(rand.NewSource(1)).Perm(100) {
-		q.push(&lockState{validity: leaseValidity{lostAt: callTimeout + time.Duration(i)}})
+		q.push(&lockState{validity: leaseValidity{lostAt: requestTimeout + time.Duration(i)}})
 	}
 	for i := 0; i < 100; i++ {
-		if l := q.next(); l.renewBy != callTimeout+time.Duration(i) {
+		if l := q.next(); l.renewBy != requestTimeout+time.Duration(i) {
 			t.Fatal(i, l.renewBy)
 		}
 	}

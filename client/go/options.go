@@ -17,7 +17,7 @@ func Wait(d time.Duration) Option { return func(o *acquireParams) { o.wait, o.en
 
 // WaitForever waits for the lock until the context is done. From feature level 4, it keeps its position in the queue
 // however long that takes.
-func WaitForever() Option { return func(o *acquireParams) { o.wait, o.endless = maxTime, true } }
+func WaitForever() Option { return func(o *acquireParams) { o.wait, o.endless = day, true } }
 
 // Lease sets how long the lock stays held if its holder dies. It ranges from one second to the servers' max_lease,
 // which defaults to one hour. The default is 30 seconds.
@@ -28,7 +28,7 @@ func Lease(d time.Duration) Option { return func(o *acquireParams) { o.lease = d
 func Limit(n int) Option { return func(o *acquireParams) { o.limit, o.hasLimit = n, true } }
 
 // Shared acquires a read lock, which admits other readers but no writer. A writer acquires the key without this option.
-func Shared() Option { return Limit(maxHolders) }
+func Shared() Option { return Limit(maxLimit) }
 
 // NoRenewal disables automatic renewal. Unless the caller renews the lock, it is lost shortly before its lease expires.
 func NoRenewal() Option { return func(o *acquireParams) { o.manual = true } }
@@ -65,7 +65,7 @@ func newAcquireParams(key string, options []Option) (acquireParams, *Error) {
 	for _, option := range options {
 		option(&o)
 	}
-	if o.wait < 0 || o.wait > maxTime {
+	if o.wait < 0 || o.wait > day {
 		return o, fail(ErrInvalid, "wait must be from 0 to 24h, not %v", o.wait)
 	}
 	if err := o.limitToPool(); err != nil {
@@ -74,8 +74,8 @@ func newAcquireParams(key string, options []Option) (acquireParams, *Error) {
 	if err := o.checkCount(); err != nil {
 		return o, err
 	}
-	if o.limit < 1 || o.limit > maxHolders {
-		return o, fail(ErrInvalid, "limit must be from 1 to %d, not %d", maxHolders, o.limit)
+	if o.limit < 1 || o.limit > maxLimit {
+		return o, fail(ErrInvalid, "limit must be from 1 to %d, not %d", maxLimit, o.limit)
 	}
 	if o.maxHold < 0 {
 		return o, fail(ErrInvalid, "maximum hold time must not be negative, but is %v", o.maxHold)
@@ -90,7 +90,7 @@ func newAcquireParams(key string, options []Option) (acquireParams, *Error) {
 }
 
 func checkLease(lease time.Duration) *Error {
-	if lease < minLease || lease > maxTime {
+	if lease < minLease || lease > day {
 		return fail(ErrInvalid, "lease must be from 1s to 24h, not %v", lease)
 	}
 	return nil

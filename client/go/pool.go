@@ -31,8 +31,8 @@ func Pool(items ...string) Option {
 
 // PoolSize is like [Pool] for n slots without items, such as worker IDs. [Lock.Slot] is then from 0 to n-1.
 func PoolSize(n int) Option {
-	if n < 1 || n > maxHolders {
-		return (&pool{invalid: fail(ErrInvalid, "pool size must be from 1 to %d, not %d", maxHolders, n)}).apply
+	if n < 1 || n > maxLimit {
+		return (&pool{invalid: fail(ErrInvalid, "pool size must be from 1 to %d, not %d", maxLimit, n)}).apply
 	}
 	return (&pool{size: n, digest: poolDigest(n, "")}).apply
 }
@@ -53,8 +53,8 @@ type pool struct {
 func (p *pool) apply(o *acquireParams) { o.pool = p }
 
 func checkItems(items []string) *Error {
-	if len(items) < 1 || len(items) > maxHolders {
-		return fail(ErrInvalid, "a pool must have 1 to %d items, not %d", maxHolders, len(items))
+	if len(items) < 1 || len(items) > maxLimit {
+		return fail(ErrInvalid, "a pool must have 1 to %d items, not %d", maxLimit, len(items))
 	}
 	seen := make(map[string]bool, len(items))
 	for i, item := range items {
@@ -89,7 +89,7 @@ func (o *acquireParams) limitToPool() *Error {
 		return nil
 	case o.pool.invalid != nil:
 		return o.pool.invalid
-	case o.hasLimit && (o.limit != o.pool.size || o.limit == maxHolders): // That limit is a read lock.
+	case o.hasLimit && (o.limit != o.pool.size || o.limit == maxLimit): // That limit is a read lock.
 		return fail(ErrInvalid, "a pool sets the limit to its size, %d: remove the Limit or Shared option", o.pool.size)
 	}
 	o.limit = o.pool.size

@@ -86,11 +86,11 @@ func (l *lockState) isReleaseDone() bool {
 // callRelease sends the release, and leaves it to the background if no server responds in time.
 func (l *lockState) callRelease(lease time.Duration) outcome {
 	rt, state, began := l.client.enterForRelease(), &l.release, time.Now()
-	got := l.releaseThrough(rt, callTimeout)
+	got := l.releaseThrough(rt, requestTimeout)
 	if got.isTransient() && rt != nil && rt.isClosing() { // Close is ending that router, so continue in another.
 		rt.exit()
 		rt = l.client.enterLateRouter()
-		if left := callTimeout - time.Since(began); left > 0 {
+		if left := requestTimeout - time.Since(began); left > 0 {
 			got = l.releaseThrough(rt, left)
 		}
 	}

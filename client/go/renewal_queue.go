@@ -36,7 +36,7 @@ func (q *renewalQueue) push(l *lockState) {
 // admits reports whether the renewal of l may start. A lock that could be lost before the renewals in flight time out
 // has extra room. The caller must hold q.mu.
 func (q *renewalQueue) admits(l *lockState) bool {
-	return q.running < maxRenewals || q.running < 2*maxRenewals && l.renewBy-q.clock() < callTimeout
+	return q.running < maxRenewals || q.running < 2*maxRenewals && l.renewBy-q.clock() < requestTimeout
 }
 
 func (q *renewalQueue) run(l *lockState) {

@@ -45,7 +45,7 @@ func (r *reporter) post(ctx context.Context, event Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	// The number of losses is limited by the number of locks, so they are never dropped.
-	if len(r.pending) < maxPendingEvents || event.Kind == EventLost {
+	if len(r.pending) < maxEvents || event.Kind == EventLost {
 		r.enqueue(func() { r.deliver(ctx, event) })
 	}
 }
@@ -59,7 +59,7 @@ func (r *reporter) warn(ctx context.Context, message string, attrs ...slog.Attr)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(r.pending) < maxPendingEvents {
+	if len(r.pending) < maxEvents {
 		r.enqueue(func() { r.log.write(ctx, slog.LevelWarn, message, attrs...) })
 	}
 }

@@ -232,7 +232,7 @@ func (rt *router) checkProgress(r *request, timeout time.Duration) time.Duration
 	rt.mu.Lock()
 	defer rt.unlock()
 	now := time.Now()
-	pause := min(rt.timeLeft(r, now), watchEvery)
+	pause := min(rt.timeLeft(r, now), sweepInterval)
 	if r.isDone() || !r.sent || r.noResend {
 		return pause
 	}
@@ -244,9 +244,9 @@ func (rt *router) checkProgress(r *request, timeout time.Duration) time.Duration
 		r.retry = true
 		c.giveUp(r)
 		rt.drainServer(c.server)
-	case c.pongOverdue(now, minAttemptTimeout):
+	case c.pongOverdue(now, minResponseTimeout):
 		c.closeUnresponsive()
-	case now.Sub(c.received) >= minAttemptTimeout:
+	case now.Sub(c.received) >= minResponseTimeout:
 		c.ping(now)
 	}
 	return pause

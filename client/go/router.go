@@ -76,7 +76,7 @@ func newRouter(endpoints []endpoint, name string, tls *credentials, events *repo
 		busy: 1, at: rand.Intn(len(endpoints)), lookups: map[endpoint]*lookup{},
 		watches: map[*watch]struct{}{}, parked: map[*watch]struct{}{}, releases: map[origin]*backgroundReleases{},
 	}
-	rt.notice.router, rt.notice.limit = rt, maxHints
+	rt.notice.router, rt.notice.limit = rt, maxEarlyNotices
 	rt.lifetime, rt.end = context.WithCancel(context.Background())
 	for i, e := range endpoints {
 		if slices.Contains(endpoints[:i], e) && e.isName() {

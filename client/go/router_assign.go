@@ -148,7 +148,7 @@ func (rt *router) idempotentConn(now time.Time, isFirstTry bool) *connection {
 }
 
 // candidates returns the connections that acquires or watches of the given kind may use. The result shared is true if
-// no more connections should be opened, in which case waitsPerConn does not apply.
+// no more connections should be opened, in which case waitsPerConnection does not apply.
 func (rt *router) candidates(kind requestKind, now time.Time) (conns []*connection, shared bool) {
 	immediate, waiting := rt.conns[immediateClass], rt.conns[waitClass]
 	switch {
@@ -159,12 +159,12 @@ func (rt *router) candidates(kind requestKind, now time.Time) (conns []*connecti
 	case rt.isScarce(now) && !slices.ContainsFunc(waiting, (*connection).isUsable):
 		return immediate, true
 	}
-	return waiting, rt.isScarce(now) || len(waiting) >= maxWaitConns && rt.waitConnsLeft() <= 0
+	return waiting, rt.isScarce(now) || len(waiting) >= maxWaitConnections && rt.waitConnsLeft() <= 0
 }
 
 // accepts reports whether the connection can take another acquire once it is fresh.
 func (c *connection) accepts(shared bool) bool {
-	return c.isResponsive() && (shared || c.class == immediateClass || c.callers < waitsPerConn)
+	return c.isResponsive() && (shared || c.class == immediateClass || c.callers < waitsPerConnection)
 }
 
 // isScarce reports whether a new connection was recently refused for lack of descriptors or because of a quota.
@@ -173,13 +173,13 @@ func (rt *router) isScarce(now time.Time) bool { return now.Before(rt.scarceUnti
 // waitConnsLeft returns how many more connections may be opened for waits. Connections that only finish their earlier
 // waits do not count, up to a limit.
 func (rt *router) waitConnsLeft() int {
-	left := maxWaitConns
+	left := maxWaitConnections
 	for _, c := range rt.conns[waitClass] {
 		if c.isUsable() {
 			left--
 		}
 	}
-	return min(left, 2*maxWaitConns-len(rt.conns[waitClass]))
+	return min(left, 2*maxWaitConnections-len(rt.conns[waitClass]))
 }
 
 // probe pings the stale connections that queued acquires could use. It returns how much longer to wait for a pong

@@ -138,7 +138,7 @@ func TestRunClock(t *testing.T) {
 			t.Fatal(k.left(now, since, 500*time.Millisecond))
 		}
 	}
-	after(watchEvery, 250*time.Millisecond)
+	after(sweepInterval, 250*time.Millisecond)
 	after(time.Hour, 250*time.Millisecond-runPerStall)
 	after(190*time.Millisecond, 10*time.Millisecond)
 	after(time.Minute, readGrace) // The timeout has expired, but the sockets have not been read since the stall.

@@ -11,7 +11,7 @@ import (
 // A runClock stops while the process is stopped, suspended or starved. Timeouts that blame a server use it, because a
 // server's response may be waiting in the socket during such a stall. Deadlines and leases use real time instead.
 //
-// The clock has no timer of its own. Code that measures a timeout reads the clock at least every watchEvery, so a much
+// The clock has no timer of its own. Code that measures a timeout reads the clock at least every sweepInterval, so a much
 // longer gap between two readings is either a stall or a period in which nothing was being measured.
 type runClock struct {
 	readAt    time.Time
@@ -24,7 +24,7 @@ func (k *runClock) read(now time.Time) time.Duration {
 	switch gap := now.Sub(k.readAt); {
 	case gap < 0:
 		return k.ran
-	case gap > watchEvery+minStall:
+	case gap > sweepInterval+minStall:
 		k.ran, k.resumedAt = k.ran+runPerStall, now
 	default:
 		k.ran += gap
@@ -52,12 +52,12 @@ func (rt *router) countdown(timeout time.Duration) func() time.Duration {
 	return func() time.Duration {
 		rt.mu.Lock()
 		defer rt.mu.Unlock()
-		return min(rt.running.left(time.Now(), since, timeout), watchEvery)
+		return min(rt.running.left(time.Now(), since, timeout), sweepInterval)
 	}
 }
 
 // awaitRunning is like [request.await], but maximum is in running time. After that, it keeps waiting for up to
-// callTimeout while the response may be in the backlog of the request's connection.
+// requestTimeout while the response may be in the backlog of the request's connection.
 func (rt *router) awaitRunning(r *request, maximum time.Duration, stop, stopToo <-chan struct{}) {
 	if r.isDone() {
 		return
@@ -65,7 +65,7 @@ func (rt *router) awaitRunning(r *request, maximum time.Duration, stop, stopToo 
 	began := time.Now()
 	for next := rt.countdown(maximum); !isClosed(stop) && !isClosed(stopToo); {
 		pause := next()
-		if pause <= 0 && time.Since(began) < maximum+callTimeout && !rt.isClosing() && rt.isBacklogged(r) {
+		if pause <= 0 && time.Since(began) < maximum+requestTimeout && !rt.isClosing() && rt.isBacklogged(r) {
 			pause = readGrace
 		}
 		if pause <= 0 || r.await(pause, stop, stopToo) {

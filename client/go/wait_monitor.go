@@ -40,13 +40,13 @@ func (c *connection) beginEarlyCheck(r *request) {
 // pingEarly sends the ping of the early check once it is due. It returns the delay until it must run again.
 func (c *connection) pingEarly(now time.Time) time.Duration {
 	if !c.inEarlyCheck || !c.pinged.IsZero() {
-		return watchEvery
+		return sweepInterval
 	}
 	if left := c.router.running.left(now, c.earlyRun, earlyPingAfter); left > 0 {
 		return left
 	}
 	c.sendPing(now)
-	return watchEvery
+	return sweepInterval
 }
 
 // timeUntilEarlyDoubt returns how much longer the early check may last.
@@ -86,17 +86,17 @@ func (c *connection) timeUntilDoubt(now time.Time) time.Duration {
 func (c *connection) watchPending(now time.Time) time.Duration {
 	pause := c.timeUntilDoubt(now)
 	if pause <= 0 {
-		if pause = watchEvery; !c.inDoubt && !c.hasBacklog() {
+		if pause = sweepInterval; !c.inDoubt && !c.hasBacklog() {
 			c.beginDoubt(now)
 		}
 	}
 	if !c.hasWaitingClaim() {
-		return min(pause, watchEvery)
+		return min(pause, sweepInterval)
 	}
-	if now.Sub(c.wroteAt) >= claimPingAfter {
+	if now.Sub(c.wroteAt) >= waitPingAfter {
 		c.sendPing(now) // even if one is unanswered, because the server drops a waiter that is silent
 	}
-	return min(pause, claimPingAfter-now.Sub(c.wroteAt), watchEvery)
+	return min(pause, waitPingAfter-now.Sub(c.wroteAt), sweepInterval)
 }
 
 // beginDoubt starts the search for another connection, and keeps requests away from all connections to this server until

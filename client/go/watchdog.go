@@ -7,7 +7,7 @@ import "time"
 // armWatchdog makes sure that watch will run. The caller must hold router.mu.
 func (c *connection) armWatchdog() {
 	if c.watchdog == nil && !c.closed {
-		c.watchdog = time.AfterFunc(watchEvery, c.watch)
+		c.watchdog = time.AfterFunc(sweepInterval, c.watch)
 	}
 }
 
@@ -20,7 +20,7 @@ func (c *connection) watch() {
 	now := time.Now()
 	c.router.running.read(now)
 	if c.callers == 0 && len(c.watches) == 0 {
-		c.idle += watchEvery
+		c.idle += sweepInterval
 	}
 	switch due := c.expectsInput(); {
 	case c.closed:

@@ -136,7 +136,7 @@ func parseDetails(b []byte) *HolderDetails {
 		end := 3 + int(rest[2])
 		d.Slots, d.Items, rest = append(d.Slots, int(wire.Uint16(rest))), append(d.Items, string(rest[3:end])), rest[end:]
 	}
-	if len(d.Slots) > maxCount || !ascendBelow(d.Slots, maxHolders) {
+	if len(d.Slots) > maxCount || !ascendBelow(d.Slots, maxLimit) {
 		return nil
 	}
 	if slices.Contains(d.Items, "") {
