@@ -15,8 +15,8 @@ TINY = ("--rounds", 1, "--time-factor", 0.1, "--size-factor", 0.005, "--client",
 
 
 def run(*options):
-    command = [sys.executable, "-B", os.path.join(lqbench.HERE, "measure.py"), *map(str, options)]
-    return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=240)
+    command = [sys.executable, "-B", "-m", "tests.bench.measure", *map(str, options)]
+    return subprocess.run(command, cwd=lqbench.ROOT, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=240)
 
 
 class Measure(unittest.TestCase):
