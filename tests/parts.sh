@@ -86,7 +86,7 @@ compiling() {
 }
 
 # build PRESET [quick | bench | mutants]: builds the targets that the preset's tests need. "quick" builds only what the
-# quick run needs, "bench" adds the load generators, and "mutants" the programs that search for mutants in one process.
+# quick run needs, "bench" adds the load generator, and "mutants" the programs that search for mutants in one process.
 build() {
     local options=(-DLOQUET_TESTS=ON -DCMAKE_RULE_MESSAGES=OFF -DCMAKE_TARGET_MESSAGES=OFF) targets=() file
     case $* in

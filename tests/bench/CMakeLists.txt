@@ -9,24 +9,6 @@ if(NOT CMAKE_BUILD_TYPE)
     set(CMAKE_BUILD_TYPE RelWithDebInfo)
 endif()
 
-# Benchmark of the lock table alone. It is built only as part of the main project.
-if(TARGET lq_table)
-    add_executable(bench_table bench_table.c)
-    target_link_libraries(bench_table PRIVATE lq_table)
-endif()
-
-# Benchmark of three replicas in one thread.
-if(TARGET lq_replica)
-    add_executable(bench_replica bench_replica.c in_memory_cluster.c in_memory_cluster_load.c keys.c)
-    target_link_libraries(bench_replica PRIVATE lq_replica)
-endif()
-
-# Benchmark of the blocking client.
-if(TARGET loquet_client)
-    add_executable(bench_client bench_client.c)
-    target_link_libraries(bench_client PRIVATE loquet_client)
-endif()
-
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(LQ_BENCH_HIREDIS IMPORTED_TARGET hiredis>=0.14)
 pkg_check_modules(LQ_BENCH_JANSSON IMPORTED_TARGET jansson>=2.13)
