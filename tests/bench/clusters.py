@@ -376,19 +376,9 @@ class Loquet(Cluster):
         """The index of the node with the longest path for a request: a follower, if there is one."""
         return (self.leader + 1) % len(self.processes)
 
-    def role_of(self, node):
-        """None if it is no member."""
-        return next((member["role"] for member in self.status()["members"] if member["node"] == node), None)
-
     def uses_io_uring(self):
         logs = "".join(map(self.log_of, range(NODES)))
         return "written through io_uring" in logs and "written by a thread" not in logs
-
-    def start_further_node(self):
-        """It waits to be added. Its id and its peer address."""
-        node = self.cluster.add_node(len(self.nodes) + 1).configure("--cluster-id", self.status()["cluster_id"])
-        self.launch(node)
-        return node.id, node.peer_text
 
     @staticmethod
     def leaders(admins):

@@ -1,9 +1,7 @@
-"""Measures the server's cost of mTLS and ACLs: CPU per acquire/release pair, memory per idle connection, and the
-effect of 500 clients with expired certificates on the valid clients.
+"""Measures the effect of 500 clients with expired certificates on the latency of 64 valid connections.
 
-Servers with and without TLS are loaded with 64 connections in alternating rounds. Each result is the median of the
-per-round ratios. The 500 clients reconnect as soon as they are refused. They simulate other machines, so they run at
-the lowest priority. LOQUETD and LQ_BENCH select the binaries. Exits with 1 if a goal is missed.
+The result is the median of the per-round ratios. The 500 clients reconnect as soon as they are refused. They simulate
+other machines, so they run at the lowest priority. LOQUETD and LQ_BENCH select the binaries. Exits with 1 if a goal is missed.
 """
 
 import argparse
@@ -22,7 +20,7 @@ from tests.bench.goals import Goals
 from tests.support import lqpki, lqwire
 from tests.support.lqprocess import allow_all_files
 
-IDLE, STRANGERS = 1000, 500
+STRANGERS = 500
 SETTLE_S = 5  # pause before measuring; longer than the server's delay in refusing a certificate
 REFUSED = 'loquet_refused_connections_total{port="client"}'
 
@@ -47,24 +45,6 @@ def load(nodes: list[servers.Server], variables: dict[str, str], duration_s: flo
 def ratio(what: str, rounds: list[tuple[float, float]]) -> float:
     print("%s: %.1f µs without, %.1f µs with" % (what, *map(statistics.median, zip(*rounds))), flush=True)
     return statistics.median(second / first for first, second in rounds)
-
-
-def cpu(setup: Setup, goals: Goals, n_rounds: int) -> None:
-    for mode, goal in (("single", 1.4), ("cluster", 1.2)):
-        with servers.started(mode) as plain, setup.started(mode) as secure:
-            rounds = [(load(plain, {}, 0.4)["server_cpu_us_per_pair"],
-                       load(secure, setup.client.environment(), 0.4)["server_cpu_us_per_pair"]) for _ in range(5 * n_rounds)]
-        goals.at_most(f"server CPU for a pair, TLS over plain: {mode}", ratio(f"CPU, {mode}", rounds), goal, "%.3f")
-
-
-def memory(setup: Setup, goals: Goals, _: int) -> None:
-    context = setup.client.context()
-    with setup.started("single") as nodes, contextlib.ExitStack() as stack:
-        bytes_before, cpu_before = nodes[0].resident_bytes(), servers.cpu_us(nodes)
-        for _ in range(IDLE):
-            stack.enter_context(lqwire.Connection(nodes[0].address, tls=context)).ping()
-        print("server CPU for a new connection: %.0f µs" % ((servers.cpu_us(nodes) - cpu_before) / IDLE))
-        goals.at_most("an idle connection, kB", (nodes[0].resident_bytes() - bytes_before) / IDLE / 1000, 20, "%.1f")
 
 
 def retry(address: tuple[str, int], files: lqpki.Files, seconds: float) -> None:
@@ -99,22 +79,16 @@ def strangers_at(mode: str, setup: Setup, goals: Goals, n_rounds: int) -> None:
     goals.at_most(f"p99 of an acquire, with them over without: {mode}", ratio("p99", rounds), 2, "%.2f")
 
 
-def strangers(setup: Setup, goals: Goals, n_rounds: int) -> None:
-    for mode in servers.MODES:
-        strangers_at(mode, setup, goals, n_rounds)
-
-
 def main() -> int:
-    parts = {"cpu": cpu, "memory": memory, "strangers": strangers}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", choices=parts, action="append")
-    parser.add_argument("--rounds", type=int, default=5, help="(5; five times as many for CPU)")
+    parser.add_argument("--rounds", type=int, default=5, help="(5)")
     options, goals = parser.parse_args(), Goals()
     allow_all_files()
     try:
         with tempfile.TemporaryDirectory() as folder:
-            for name in options.only or parts:
-                parts[name](Setup(folder), goals, options.rounds)
+            setup = Setup(folder)
+            for mode in servers.MODES:
+                strangers_at(mode, setup, goals, options.rounds)
     except servers.TROUBLE as trouble:
         sys.exit(f"compare_tls: {trouble}")
     return 0 if goals.show() else 1

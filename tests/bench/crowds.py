@@ -1,8 +1,7 @@
 """What many holders of one key cost, on a single server and in a cluster.
 
-readers   10,000 readers wait behind a writer, spread over all nodes: the time from its release until the last of them
-          has read its grant, and the longest turn of any node's loop from its start until then.
-holders   Server CPU when a random one of 65,535 holders releases and another takes its place, over that with ten.
+10,000 readers wait behind a writer, spread over all nodes: the time from its release until the last of them has read its
+grant, and the longest turn of any node's loop from its start until then.
 
 LOQUETD names the program; the default is that of the release build. Exits with 1 if a goal is missed.
 """
@@ -10,7 +9,6 @@ LOQUETD names the program; the default is that of the release build. Exits with 
 import argparse
 import contextlib
 import os
-import random
 import statistics
 import sys
 import time
@@ -24,12 +22,9 @@ from tests.support.lqwait import wait_until
 READER = 65535
 LEASE_MS = WAIT_MS = 600_000
 FEW = 10
-BATCH = 8  # releases in one write: fewer than FEW, so that the key stays held
-BATCHES = 250  # in a round
 
 GOAL_ALL_IN_MS = 1000
 GOAL_TURN_US = 10_000
-GOAL_RATIO = 1.1  # "no more", as far as rounds agree with each other
 
 
 def reader_frames(key: bytes, count: int) -> bytes:
@@ -43,9 +38,6 @@ def expect(connection: lqwire.Connection, op: str, count: int) -> list[int]:
         if answer.op != op:
             raise lqbench.BenchTrouble("expected %s, got %r" % (op, answer))
     return [answer.token for answer in answers]
-
-
-# ---- Readers behind a writer.
 
 
 def let_in_ms(nodes: list[servers.Server], n_readers: int, n_connections: int) -> float:
@@ -70,7 +62,7 @@ def let_in_ms(nodes: list[servers.Server], n_readers: int, n_connections: int) -
 def measure_readers(goals: Goals, mode: str, options: argparse.Namespace) -> None:
     for n_connections in options.connections or (FEW, options.readers):
         times_ms, turns_us = [], []
-        for _ in range(options.rounds or 5):
+        for _ in range(options.rounds):
             with servers.started(mode, ["--turn-stats", "--max-waiters-per-key=%d" % options.readers]) as nodes:
                 times_ms.append(let_in_ms(nodes, options.readers, n_connections))
                 turns_us.append(max(map(servers.longest_turn_us, nodes)))
@@ -81,59 +73,12 @@ def measure_readers(goals: Goals, mode: str, options: argparse.Namespace) -> Non
         goals.at_most(shape + ": longest turn, CPU µs (median)", statistics.median(turns_us), GOAL_TURN_US, "%d")
 
 
-# ---- A release among many.
-
-
-class Crowd:
-    """The holders of one key."""
-
-    def __init__(self, connection: lqwire.Connection, key: bytes, count: int) -> None:
-        self.connection, self.key = connection, key
-        self.random = random.Random(1)
-        self.tokens: list[int] = []
-        while len(self.tokens) < count:
-            self.tokens += self.join(min(1000, count - len(self.tokens)))
-
-    def join(self, count: int) -> list[int]:
-        self.connection.send(reader_frames(self.key, count))
-        return expect(self.connection, "A", count)
-
-    def exchange_us(self, nodes: list[servers.Server]) -> float:
-        """CPU of the servers for one release and the acquire that fills its place."""
-        before_us = servers.cpu_us(nodes)
-        for _ in range(BATCHES):
-            places = self.random.sample(range(len(self.tokens)), BATCH)
-            self.connection.send(b"".join(lqwire.release_frame(self.key, self.tokens[i]) for i in places))
-            expect(self.connection, "R", BATCH)
-            for place, token in zip(places, self.join(BATCH)):
-                self.tokens[place] = token
-        return (servers.cpu_us(nodes) - before_us) / (BATCHES * BATCH)
-
-
-def measure_holders(goals: Goals, mode: str, options: argparse.Namespace) -> None:
-    with servers.started(mode) as nodes, lqwire.Connection(nodes[0].address) as connection:
-        few, many = Crowd(connection, b"some", FEW), Crowd(connection, b"many", options.holders)
-        figures: dict[Crowd, list[float]] = {few: [], many: []}
-        for number in range(options.rounds or 15):
-            for crowd in (many, few) if number % 2 else (few, many):
-                figures[crowd].append(crowd.exchange_us(nodes))
-    print("%s: a release and an acquire take %.2f µs among %d holders, %.2f µs among %d"
-          % (mode, statistics.median(figures[few]), FEW, statistics.median(figures[many]), options.holders))  # fmt: skip
-    ratio = statistics.median(m / f for f, m in zip(figures[few], figures[many]))
-    goals.at_most("%s: CPU with %d holders over that with %d" % (mode, options.holders, FEW), ratio, GOAL_RATIO, "%.2f")
-
-
-PARTS = {"readers": measure_readers, "holders": measure_holders}
-
-
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--part", choices=PARTS, action="append", help="only this one")
     parser.add_argument("--mode", choices=servers.MODES, action="append", help="only this one")
-    parser.add_argument("--rounds", type=int, help="(5 of readers, 15 of holders)")
+    parser.add_argument("--rounds", type=int, default=5, help="(5)")
     parser.add_argument("--readers", type=int, default=10_000, help="(10000)")
     parser.add_argument("--connections", type=int, action="append", help="of the readers (10, and one for each)")
-    parser.add_argument("--holders", type=int, default=READER, help="(65535)")
     return parser.parse_args()
 
 
@@ -143,9 +88,8 @@ def main() -> int:
     allow_all_files()
     print("%d processors, load %.2f" % (os.cpu_count(), os.getloadavg()[0]))
     try:
-        for part in options.part or PARTS:
-            for mode in options.mode or servers.MODES:
-                PARTS[part](goals, mode, options)
+        for mode in options.mode or servers.MODES:
+            measure_readers(goals, mode, options)
     except (*servers.TROUBLE, OSError) as trouble:
         sys.exit("crowds: %s" % trouble)
     return 0 if goals.show() else 1

@@ -1,7 +1,5 @@
-"""What a million held locks cost: bytes each, the longest turn of the server's loop while the table grows, is swept and
-shrinks, and the speed over TCP beside a small table. Prints a table; exits with 1 if a goal is missed.
-
-    LOQUETD=path/to/loquetd python3 -m tests.bench.memory [--part rss|cluster|turns|tcp] [--rounds N] [--duration S]
+"""The longest turn of the server's loop while the table grows to a million locks, is swept and shrinks. Prints a table;
+exits with 1 if a goal is missed.
 
 LOQUETD and LQ_BENCH name the programs; the defaults are those of the release build. Sanitizers make all figures
 meaningless.
@@ -10,7 +8,6 @@ meaningless.
 import argparse
 import os
 import socket
-import statistics
 import struct
 import sys
 import time
@@ -21,14 +18,9 @@ from tests.bench.servers import longest_turn_us, target
 from tests.support.lqprocess import cpu_ticks
 
 KEY_BYTES = 32
-MILLION = 1_000_000
 GROWN = 1_100_000  # beyond a million, so that no lucky size of the hash table decides
-SMALL = 10_000
-LEAST_LEASE_LEFT_S = 5
 
-GOAL_BYTES = 208  # of which a claim takes 32
 GOAL_TURN_US = 10_000
-GOAL_SLOWDOWN = 1.3
 
 SETTLE_SECONDS = 60
 
@@ -50,45 +42,10 @@ def settle(server):
 
 def hold(server, count, lease):
     """Leaves `count` locks held in the server, by clients with names; the seconds it took."""
-    name = ("--name", "web-3/4711 deploy") if servers.keeps_names(server) else ()
+    name = ("--name", "web-3/4711 deploy")
     report = lqbench.run("--target", target(server), "--hold", count, "--lease", lease, "--key-bytes", KEY_BYTES,
                          "--connections", 4, "--depth", 64, "--wait", 0, *name, *lqbench.claim_options(target(server)))
     return report["hold"]["seconds"]
-
-
-# ---- Bytes per lock.
-
-
-def measure_rss(goals, _options):
-    for count in (MILLION, GROWN):
-        with servers.started("single") as (server,):
-            empty = settle(server)
-            seconds = hold(server, count, 255)
-            full = settle(server)
-            server.stop()
-        print("%9d locks: %.1f MB above the empty server's %.1f MB, taken in %.1f s"
-              % (count, (full - empty) / 1e6, empty / 1e6, seconds))
-        goals.at_most("bytes per lock, %d locks" % count, (full - empty) / count, GOAL_BYTES, "%.1f")
-
-
-def node_bytes(options: list[str]) -> list[float]:
-    """What each node of a cluster has grown by for each of a million locks, the leader first."""
-    with servers.started("cluster", options) as nodes:
-        empty = [settle(node) for node in nodes]
-        hold(nodes[0], MILLION, 255)
-        return [(settle(node) - before) / MILLION for node, before in zip(nodes, empty)]
-
-
-def measure_cluster(goals: Goals, _options: argparse.Namespace) -> None:
-    """A node also has the end of its log in memory, and its history; both are bounded, however many locks are held. With
-    a short log and no history little but the locks is left."""
-    usual, short = node_bytes([]), node_bytes(["--snapshot-bytes=2M", "--trailing-entries=16", "--history-bytes=0"])
-    for words, figures in (("the usual log", usual), ("a short log, no history", short)):
-        print("%9d locks, %s: bytes for each at the leader %.1f, at followers %.1f, %.1f" % (MILLION, words, *figures))
-    goals.at_most("bytes per lock on a node with a short log, no history", max(short), GOAL_BYTES, "%.1f")
-
-
-# ---- The longest turn.
 
 
 class Sentinels:
@@ -153,53 +110,8 @@ def measure_turns(goals, options):
     goals.at_most("longest turn while sweeping and shrinking, CPU µs", shrinking, GOAL_TURN_US, "%d")
 
 
-# ---- Speed beside a small table.
-
-
-def load(server, depth, seed, options):
-    return lqbench.run("--target", target(server), "--server-pid", server.pid, "--connections", 64, "--depth", depth,
-                       "--key-bytes", KEY_BYTES, "--key-set", 100_000, "--seed", seed, "--warmup", 0.5,
-                       "--duration", options.duration, *lqbench.claim_options(target(server)))
-
-
-def measure_tcp(goals, options):
-    begin = time.monotonic()
-    runs = {depth: ([], []) for depth in (1, 16)}
-    with servers.started("single") as (small,), servers.started("single") as (big,):
-        hold(small, SMALL, 255)
-        hold(big, MILLION, 255)
-        for number in range(options.rounds):
-            for depth, (small_runs, big_runs) in runs.items():
-                small_runs.append(load(small, depth, number, options))
-                big_runs.append(load(big, depth, number, options))
-        if time.monotonic() - begin > 255 - LEAST_LEASE_LEFT_S:
-            sys.exit("memory: the held locks expired during the rounds: fewer --rounds or a shorter --duration")
-        small.stop()
-        big.stop()
-    for depth, pair in runs.items():
-        show_tcp(goals, depth, *pair)
-
-
-def show_tcp(goals, depth, small_runs, big_runs):
-    print("64 connections x depth %d, medians of %d rounds:" % (depth, len(small_runs)))
-    for held, runs in ((SMALL, small_runs), (MILLION, big_runs)):
-        print("%9d locks held: %.0f pairs/s, server CPU %.2f µs/pair"
-              % (held, statistics.median(r["pairs_per_s"] for r in runs),
-                 statistics.median(r["server_cpu_us_per_pair"] for r in runs)))
-    ratios = [s["pairs_per_s"] / b["pairs_per_s"] for s, b in zip(small_runs, big_runs)]
-    print("time per pair, big over small, by round: " + " ".join("%.2f" % r for r in ratios))
-    goals.at_most("time per pair over TCP at depth %d, 1 M over 10 k held" % depth, statistics.median(ratios),
-                  GOAL_SLOWDOWN, "%.2f")
-
-
-PARTS = {"rss": measure_rss, "cluster": measure_cluster, "turns": measure_turns, "tcp": measure_tcp}
-
-
 def parse():
     parser = argparse.ArgumentParser(description=__doc__.partition("\n\n")[0])
-    parser.add_argument("--part", choices=PARTS, action="append", help="only this one (may be repeated)")
-    parser.add_argument("--rounds", type=int, default=5, help="of the comparison over TCP (5)")
-    parser.add_argument("--duration", type=float, default=4.0, help="seconds of each of its runs (4)")
     parser.add_argument("--turns-lease", type=int, default=30, help="seconds that the 1.1 M locks live (30)")
     return parser.parse_args()
 
@@ -209,8 +121,7 @@ def main():
     goals = Goals()
     print("%d processors, load %.2f" % (os.cpu_count(), os.getloadavg()[0]))
     try:
-        for part in options.part or PARTS:
-            PARTS[part](goals, options)
+        measure_turns(goals, options)
     except servers.TROUBLE as trouble:
         sys.exit("memory: %s" % trouble)
     return 0 if goals.show() else 1

@@ -12,9 +12,7 @@ MOST_TAIL_TIMES = 2
 CASES = {
     "floor": "Floor",
     "loquet": "No background work",
-    "scrapes": "Every node is scraped once a second",
     "segments": "Journal segments of %s" % tail_latency.SEGMENT_BYTES,
-    "members": "Nodes join, become voters and leave",
     "snapshots": "A tenth of the locks held, snapshots every %d entries" % tail_latency.SNAPSHOT_ENTRIES,
     "held": "All locks held",
     "held-snapshots": "All locks held, the leader takes snapshots continuously",

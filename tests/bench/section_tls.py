@@ -1,4 +1,4 @@
-"""The servers' cost of mTLS with 101 ACL rules. compare_tls.py has the longer form, with clients whose certificates are refused."""
+"""The servers' cost of mTLS with 101 ACL rules. compare_tls.py measures the effect of clients whose certificates are refused."""
 
 import contextlib
 

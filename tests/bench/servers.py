@@ -19,14 +19,12 @@ Server = lqserver.Server
 
 
 @contextlib.contextmanager
-def started(mode: str, options: Sequence[str] = (), program: Optional[str] = None,
-            tls: Optional[ssl.SSLContext] = None) -> Iterator[list[Server]]:
-    """Servers that are ready, the leader first. Without `program`: LOQUETD, else that of the release build."""
+def started(mode: str, options: Sequence[str] = (), tls: Optional[ssl.SSLContext] = None) -> Iterator[list[Server]]:
+    """Servers that are ready, the leader first."""
 
     def prepare(server: Server) -> None:
-        server.program = program or lqprograms.find("LOQUETD")
+        server.program = lqprograms.find("LOQUETD")
         server.tls = tls
-        server.unknown_options = [lqcluster.NO_CREATE_DELAY] if program else []  # `program` may be an earlier release
 
     if mode == "single":
         server = Server(*options) if tls is None else lqadmin.Single(*options)
@@ -41,11 +39,6 @@ def started(mode: str, options: Sequence[str] = (), program: Optional[str] = Non
 
 def target(server: Server) -> str:
     return "%s:%d" % server.address
-
-
-def keeps_names(server: Server) -> bool:
-    with lqwire.Connection(server.address) as connection:
-        return (connection.probe().level or 1) >= 2
 
 
 def cpu_us(servers: Sequence[Server]) -> float:

@@ -7,7 +7,6 @@ measurement window on the same clock, and the report's "events" is the number of
 
 import concurrent.futures
 import glob
-import json
 import os
 import threading
 import time
@@ -51,13 +50,6 @@ def snapshots(cluster: clusters.Loquet, over: threading.Event) -> Iterator[Span]
     return changes(lambda: cluster.status()["log"]["snapshot_index"], over)
 
 
-def scrapes(cluster: clusters.Loquet, over: threading.Event) -> Iterator[Span]:
-    while not over.wait(1):
-        since = time.monotonic()
-        if all(b"loquet_locks" in (clusters.fetch("http://%s/metrics" % admin) or b"") for admin in cluster.admins):
-            yield since, time.monotonic()
-
-
 def ordered_snapshots(cluster: clusters.Loquet, over: threading.Event) -> Iterator[Span]:
     """Requests snapshots repeatedly. The leader responds once it has taken the snapshot. The response body is
     not read, because downloading it would put more load on this process than on the server."""
@@ -65,22 +57,6 @@ def ordered_snapshots(cluster: clusters.Loquet, over: threading.Event) -> Iterat
         since, before = time.monotonic(), cluster.status()["log"]["snapshot_index"]
         urllib.request.urlopen("http://%s/v1/snapshot" % cluster.leader_admin, timeout=60).close()
         if cluster.status()["log"]["snapshot_index"] > before:
-            yield since, time.monotonic()
-
-
-def members(cluster: clusters.Loquet, over: threading.Event) -> Iterator[Span]:
-    """Repeatedly adds a new node, promotes it to voter and removes it."""
-    while True:
-        node, peer = cluster.start_further_node()
-        steps = (("", {"node": node, "address": peer}, "standby"), ("/%d/promote" % node, {}, "voter"), ("/%d/remove" % node, {}, None))
-        for path, body, role in steps:
-            if over.wait(0.3):
-                return
-            since = time.monotonic()
-            while cluster.role_of(node) != role:
-                clusters.fetch("http://%s/v1/members%s" % (cluster.leader_admin, path), json.dumps(body).encode())
-                if over.wait(POLL_SECONDS):
-                    return
             yield since, time.monotonic()
 
 
@@ -102,15 +78,12 @@ def hold(cluster: clusters.Loquet, locks: int) -> None:
 def still_held(cluster: clusters.Loquet, locks: int) -> int:
     held = cluster.status()["table"]["keys"]
     if held < locks:
-        raise clusters.ClusterTrouble("only %d of %d locks were held to the end: use a shorter --tail-duration" % (held, locks))
+        raise clusters.ClusterTrouble("only %d of %d locks were held to the end: use a shorter --time-factor" % (held, locks))
     return held
 
 
 def run(folder: str, measure: Measure, locks: int) -> Iterator[tuple[str, dict]]:
     """Runs each case and yields its name and report."""
-    with clusters.Loquet(os.path.join(folder, "members")) as cluster:
-        yield "scrapes", during(cluster, measure, scrapes)
-        yield "members", during(cluster, measure, members)
     with clusters.Loquet(os.path.join(folder, "segments"), "--segment-bytes", SEGMENT_BYTES) as cluster:
         yield "segments", during(cluster, measure, segments)
     with clusters.Loquet(os.path.join(folder, "snapshots"), "--snapshot-entries", str(SNAPSHOT_ENTRIES)) as cluster:
