@@ -1,5 +1,5 @@
-/* A hand-written driver for Loquet's protocol (docs/protocol.md). It sends name (I), acquire (A, V, Q or J)
- * and release (R) requests, and parses grant (A, G or J), timeout (T), busy (B), released (R), not held (N)
+/* A hand-written driver for Loquet's protocol (docs/protocol.md). It sends name (I), acquire (A or Q)
+ * and release (R) requests, and parses grant (A), timeout (T), busy (B), released (R), not held (N)
  * and error (E) responses. All keys of a run have the same length, so the first byte of a response
  * determines its length. Every response is checked in full against the expected frame. */
 #include <endian.h>
@@ -13,40 +13,17 @@
 
 enum {
     ACQUIRE_HEADER = 1 + 1 + 1 + 8,
-    VALUE_HEADER = 1 + 4 + 4 + 2 + 8 + 2,
     CLAIM_BYTES = 16,
-    CLAIM_FIELDS = CLAIM_BYTES + 4 + 8, /* what Q adds to V */
-    POOL_FIELDS = 1 + 1 + 2,            /* what J adds to Q */
-    ITEM_BYTES = 40 + 1,                /* as long as the UUID of a GPU, and a line feed */
+    CLAIM_FIELDS = CLAIM_BYTES + 4 + 8,
+    CLAIM_HEADER = 1 + 4 + 4 + 2 + 8 + CLAIM_FIELDS + 2,
     RELEASE_HEADER = 1 + 8,
     GRANT_HEADER = 1 + 8 + 8,
-    SLOT_HEADER = GRANT_HEADER + 2,
-    ONE_SLOT_HEADER = GRANT_HEADER + 2 + 2, /* a J with its one slot */
     SHORT_HEADER = 1 + 8, /* header size of the timeout, busy, released and not-held responses */
 };
 
 struct state {
     uint64_t claim[2]; /* the last one; it starts at random, so that no two runs share a claim */
-    uint64_t digest;   /* of the pool, or 0 */
-    uint16_t list_len; /* becomes 0 with the first grant, because the server then has the list */
-    char list[LQ_BENCH_MAX_ITEMS * ITEM_BYTES + 1];
 };
-
-static uint64_t fnv_1a(uint64_t hash, const void *bytes, size_t len)
-{
-    for (size_t i = 0; i < len; i++)
-        hash = (hash ^ ((const uint8_t *)bytes)[i]) * UINT64_C(0x100000001b3);
-    return hash;
-}
-
-static void init_pool(struct state *state, const struct lq_bench_options *o)
-{
-    uint16_t limit = htobe16((uint16_t)o->limit);
-    for (uint16_t i = 0; o->items && i < o->limit; i++, state->list_len += ITEM_BYTES)
-        (void)snprintf(state->list + state->list_len, ITEM_BYTES + 1, "GPU-%036d\n", i);
-    state->digest = fnv_1a(UINT64_C(0xcbf29ce484222325), &limit, sizeof limit);
-    state->digest = fnv_1a(state->digest, state->list, state->list_len);
-}
 
 static int init(struct lq_bench_load *load)
 {
@@ -55,8 +32,6 @@ static int init(struct lq_bench_load *load)
         lq_bench_load_error(load, "cannot draw a random claim");
         return -1;
     }
-    if (load->options->pool)
-        init_pool(state, load->options);
     return 0;
 }
 
@@ -77,16 +52,13 @@ static int attach(struct lq_bench_conn *conn)
 static size_t request_bytes(const struct lq_bench_load *load)
 {
     const struct lq_bench_options *o = load->options;
-    size_t header = o->with_value || o->claims ? VALUE_HEADER : ACQUIRE_HEADER;
-    header += o->items ? POOL_FIELDS + o->limit * ITEM_BYTES : 0;
-    return header + (o->claims ? CLAIM_FIELDS : 0) + (o->with_value ? o->key_bytes : 0) +
-           o->key_bytes + 1;
+    size_t header = o->claims ? CLAIM_HEADER : ACQUIRE_HEADER;
+    return header + (o->with_value ? o->key_bytes : 0) + o->key_bytes + 1;
 }
 
 static size_t response_bytes(const struct lq_bench_load *load)
 {
-    return (load->options->pool ? ONE_SLOT_HEADER : GRANT_HEADER) +
-           (size_t)load->options->key_bytes + 1;
+    return GRANT_HEADER + (size_t)load->options->key_bytes + 1;
 }
 
 static void put_u64(uint8_t *out, uint64_t n)
@@ -110,7 +82,7 @@ static uint8_t *put_key(const struct lq_bench_slot *slot, uint8_t *out)
     return out + bytes + 1;
 }
 
-/* Writes a new claim, attempt 1 and the pool's digest. */
+/* Writes a new claim, attempt 1 and no pool. */
 static uint8_t *put_claim(struct lq_bench_load *load, uint8_t *out)
 {
     struct state *state = load->driver_state;
@@ -120,39 +92,30 @@ static uint8_t *put_claim(struct lq_bench_load *load, uint8_t *out)
     state->claim[1] += UINT64_C(0xbf58476d1ce4e5b9);
     memcpy(out, state->claim, CLAIM_BYTES);
     memcpy(out + CLAIM_BYTES, &attempt, sizeof attempt);
-    put_u64(out + CLAIM_BYTES + sizeof attempt, state->digest);
+    put_u64(out + CLAIM_BYTES + sizeof attempt, 0);
     return out + CLAIM_FIELDS;
 }
 
-/* Encodes a V, a Q, which is a V with a claim, or a J, which is a Q with a count and a list. */
+/* Encodes a Q for an exclusive lock. */
 static uint8_t *put_long_acquire(struct lq_bench_slot *slot, uint8_t *out)
 {
     const struct lq_bench_options *o = slot->conn->load->options;
-    const struct state *state = slot->conn->load->driver_state;
     size_t value_bytes = o->with_value ? o->key_bytes : 0;
     uint32_t times_ms[] = {htobe32(1000 * o->wait_s), htobe32(1000 * o->lease_s)};
-    uint16_t limit = htobe16((uint16_t)o->limit), value_len = htobe16((uint16_t)value_bytes);
-    out[0] = o->items ? 'J' : o->claims ? 'Q' : 'V';
+    uint16_t limit = htobe16(1), value_len = htobe16((uint16_t)value_bytes);
+    out[0] = 'Q';
     memcpy(out + 1, times_ms, sizeof times_ms);
     memcpy(out + 9, &limit, sizeof limit);
     put_u64(out + 11, slot->owner);
-    out += VALUE_HEADER - sizeof value_len;
-    if (o->claims)
-        out = put_claim(slot->conn->load, out);
-    if (o->items)
-        out = mempcpy(out,
-                      (uint8_t[]){1, 1, (uint8_t)(state->list_len >> 8), (uint8_t)state->list_len},
-                      POOL_FIELDS);
+    out = put_claim(slot->conn->load, out + 19);
     out = mempcpy(out, &value_len, sizeof value_len);
-    if (state->list_len > 0)
-        out = mempcpy(out, state->list, state->list_len);
     return put_key(slot, mempcpy(out, slot->text, value_bytes));
 }
 
 static uint8_t *put_acquire(struct lq_bench_slot *slot, uint8_t *out)
 {
     const struct lq_bench_options *o = slot->conn->load->options;
-    if (o->with_value || o->claims)
+    if (o->claims)
         return put_long_acquire(slot, out);
     out[0] = 'A';
     out[1] = (uint8_t)o->wait_s;
@@ -226,9 +189,6 @@ static int handle_frame(struct lq_bench_conn *conn, const uint8_t *in, size_t he
     uint64_t token = 0;
     switch (in[0]) {
     case 'A':
-    case 'G':
-    case 'J':
-        ((struct state *)load->driver_state)->list_len = 0;
         token = get_u64(in + 1);
         slot = find_owner(conn, get_u64(in + 9));
         break;
@@ -253,10 +213,6 @@ static size_t header_bytes(uint8_t op)
     switch (op) {
     case 'A':
         return GRANT_HEADER;
-    case 'G':
-        return SLOT_HEADER;
-    case 'J':
-        return ONE_SLOT_HEADER;
     case 'T':
     case 'B':
     case 'R':

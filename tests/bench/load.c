@@ -160,8 +160,7 @@ void lq_bench_load_hold(struct lq_bench_load *load)
 {
     uint64_t begin_ns = lq_bench_net_now_ns();
     load->phase = LQ_BENCH_PHASE_HOLD;
-    /* The holders of a semaphore or pool share the key of the workload. */
-    set_kind(load, load->options->limit > 1 ? LQ_BENCH_KEY_LOAD : LQ_BENCH_KEY_HELD);
+    set_kind(load, LQ_BENCH_KEY_HELD);
     start_all(load);
     finish(load);
     load->hold_seconds = (double)(lq_bench_net_now_ns() - begin_ns) / 1e9;
@@ -250,7 +249,7 @@ static int allocate(struct lq_bench_load *load)
     load->conns = calloc(o->connections, sizeof *load->conns);
     load->slots = calloc(load->n_slots, sizeof *load->slots);
     load->texts = calloc(load->n_slots, o->key_bytes);
-    if (o->keys == LQ_BENCH_SHARED && load->driver->hands_over && o->limit == 1) {
+    if (o->keys == LQ_BENCH_SHARED && load->driver->hands_over) {
         load->keys = calloc(o->key_set, sizeof *load->keys);
         if (load->keys == NULL)
             return fail(load, "out of memory");

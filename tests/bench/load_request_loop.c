@@ -14,7 +14,6 @@ static void choose_key(struct lq_bench_load *load, struct lq_bench_slot *slot)
         uint32_t share = (o->key_set - slot->id + load->n_slots - 1) / load->n_slots;
         slot->key = slot->id + load->n_slots * lq_bench_random_below(&load->random, share);
     }
-    slot->key = o->limit > 1 ? 0 : slot->key;
     lq_bench_key_renumber(slot->text, o->key_bytes, slot->key);
 }
 

@@ -1,7 +1,8 @@
 /* lq_bench is a single-threaded load generator for lock servers. It does not allocate memory while
  * the workload runs.
  *
- *   options -> [hold keys] -> [warm up, measure, drain] -> report
+ *   options -> warm up, measure, drain -> report
+ *   options -> hold keys -> report
  *   options -> run a baseline server (echo, or the minimal durable server) */
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,14 +19,8 @@ static int run(struct lq_bench_load *load)
     const struct lq_bench_options *o = load->options;
     if (o->hold > 0)
         lq_bench_load_hold(load);
-    if ((o->hold == 0 || o->then_load) && load->errors == 0) {
-        /* Flush this line, because a script may be waiting for it. */
-        if (o->then_load && !o->json) {
-            printf("held %u keys, starting the workload\n", load->held);
-            (void)fflush(stdout);
-        }
+    else
         lq_bench_load_measure(load);
-    }
     if (!o->json)
         lq_bench_report_table(load);
     else if (lq_bench_report_json(load) != 0)

@@ -32,7 +32,7 @@ from tests.support.lqprocess import allow_all_files
 # rows on the page stay unless they were measured again.
 ON_THE_PAGE = (
     "machine", "throughput", "latency", "connections", "failover", "progress", "holding", "disks", "isolation", "release",
-    "standalone", "pools", "tls", "http", "waiters", "watchers", "notice", "capacity", "values",
+    "standalone", "tls", "http", "waiters", "watchers", "notice", "capacity", "values",
 )  # fmt: skip
 SECTIONS = {name: importlib.import_module("tests.bench.section_" + name) for name in (*ON_THE_PAGE, "background")}
 

@@ -53,22 +53,15 @@ static const struct spec specs[] = {
     {"lease", NUMBER, AT(lease_s), 1, 255, "S", "lease of each acquire (60)"},
     {"name", TEXT, AT(name), 0, 0, "TEXT", "client name, plus the connection number (loquet only)"},
     {"with-value", FLAG, AT(with_value), 0, 0, NULL,
-     "give each lock a copy of its key as a value (loquet only)"},
+     "with --claims, give each lock a copy of its key as a value"},
     {"claims", FLAG, AT(claims), 0, 0, NULL,
      "give each acquire a claim, as clients do at feature level 4 (loquet only)"},
-    {"limit", NUMBER, AT(limit), 1, 65535, "N",
-     "above 1, use one key as a semaphore of this size, also for --hold (1)"},
-    {"pool", FLAG, AT(pool), 0, 0, NULL, "ask for a slot with each acquire"},
-    {"items", FLAG, AT(items), 0, 0, NULL,
-     "with --pool, give each slot a name of 40 bytes (feature level 5)"},
     {"duration", SECONDS, AT(duration_s), 0, 86400, "S",
      "time to measure; extended until there are as many results as slots (10)"},
     {"warmup", SECONDS, AT(warmup_s), 0, 3600, "S", "warm-up time before measuring (1)"},
     {"server-pid", PIDS, AT(servers), 1, 0x7fffffff, "PID,...",
      "also report the CPU usage of these processes"},
     {"hold", NUMBER, AT(hold), 1, 100000000, "N", "acquire N keys, leave them held, and exit"},
-    {"then-load", FLAG, AT(then_load), 0, 0, NULL,
-     "with --hold, run the workload instead of exiting"},
     {"seed", NUMBER, AT(seed), 0, UINT32_MAX, "N", "random seed for choosing keys (1)"},
     {"json", FLAG, AT(json), 0, 0, NULL, "print one JSON object instead of a table"},
     {"slices", NUMBER, AT(slices), 1, LQ_BENCH_TIMELINE_MAX_SLICES, "N",
@@ -93,7 +86,6 @@ static const struct lq_bench_options defaults = {
     .key_bytes = 32,
     .wait_s = 10,
     .lease_s = 60,
-    .limit = 1,
     .duration_s = 10,
     .warmup_s = 1,
     .seed = 1,
@@ -207,17 +199,8 @@ static int check_together(struct lq_bench_options *o)
             o->key_set, (unsigned long long)slots);
         return LQ_BENCH_USAGE;
     }
-    if ((o->limit > 1 || o->pool) && (!o->claims || o->protocol != LQ_BENCH_LOQUET)) {
-        (void)fprintf(stderr,
-                      "lq_bench: --limit and --pool require --claims and the protocol loquet\n");
-        return LQ_BENCH_USAGE;
-    }
-    if (o->items && (!o->pool || o->limit > LQ_BENCH_MAX_ITEMS)) {
-        (void)fprintf(stderr, "lq_bench: --items requires --pool and a --limit of at most 256\n");
-        return LQ_BENCH_USAGE;
-    }
-    if (o->then_load && o->hold == 0) {
-        (void)fprintf(stderr, "lq_bench: --then-load requires --hold N\n");
+    if (o->with_value && !o->claims) {
+        (void)fprintf(stderr, "lq_bench: --with-value requires --claims\n");
         return LQ_BENCH_USAGE;
     }
     return 0;

@@ -32,7 +32,6 @@ enum lq_bench_sharing {
 };
 
 enum {
-    LQ_BENCH_MAX_ITEMS = 256, /* the longest list that a server stores */
     LQ_BENCH_MAX_SERVERS = 8, /* maximum number of server processes whose CPU time is summed */
 };
 
@@ -59,18 +58,14 @@ struct lq_bench_options {
     uint32_t key_bytes;
     uint32_t wait_s;
     uint32_t lease_s;
-    uint32_t limit; /* above 1, all acquires share one key as a semaphore of this size */
     double duration_s;
     double warmup_s;
     struct lq_bench_pids servers;
-    uint32_t hold; /* number of keys to acquire and hold before the workload starts */
+    uint32_t hold; /* number of keys to acquire and hold instead of running the workload */
     uint32_t seed;
     uint32_t slices; /* number of timeline intervals; 0 disables the timeline */
     bool with_value;
     bool claims;
-    bool pool;
-    bool items;
-    bool then_load;
     bool json;
     bool echo_server;
     bool help;

@@ -186,14 +186,6 @@ class Hold(unittest.TestCase):
         self.assertNotIn("pairs", report)
         self.assertEqual(len(set(granter.keys)), 100)
 
-    def test_hold_then_load(self):
-        granter = Granter()
-        with Peer(granter.in_order) as peer:
-            done = load(peer, "--hold", 10, "--then-load")
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        self.assertGreater(json.loads(done.stdout)["pairs"], 0)
-        self.assertFalse(set(granter.keys[:10]) & set(granter.keys[10:]), "a held key was used by the load")
-
     def test_hold_refused(self):
         with Peer(lambda requests: b"".join(b"B" + r[3:] for r in requests)) as peer:
             done = load(peer, "--hold", 10)
@@ -277,7 +269,6 @@ class Options(unittest.TestCase):
             (["--duration", "soon"], "--duration"),
             (["--duration", "nan"], "--duration"),
             (["--connections", 8, "--key-set", 7], "--key-set"),
-            (["--then-load"], "--hold"),
             (["--nonsense"], "nonsense"),
             (["nonsense"], "nonsense"),
         ):

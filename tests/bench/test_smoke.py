@@ -10,12 +10,8 @@ SHAPES = {
     "own keys, depth 1": ("--connections", 8, "--depth", 1),
     "own keys, depth 16": ("--connections", 8, "--depth", 16),
     "with names": ("--connections", 8, "--name", "web-3/4711 deploy"),
-    "with values": ("--connections", 8, "--depth", 4, "--with-value"),
     "with claims and values": ("--connections", 8, "--depth", 4, "--claims", "--with-value"),
-    "a pool": ("--connections", 8, "--claims", "--pool", "--limit", 100, "--hold", 96, "--then-load"),
-    "a pool of named items": ("--connections", 8, "--claims", "--pool", "--items", "--limit", 256, "--hold", 252, "--then-load"),
     "one shared key": ("--connections", 8, "--keys", "shared"),
-    "over 20,000 held locks": ("--connections", 8, "--hold", 20000, "--then-load"),
 }
 
 
