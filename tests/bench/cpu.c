@@ -78,6 +78,7 @@ struct lq_bench_cpu_usage lq_bench_cpu_between(struct lq_bench_cpu_sample begin,
                                                struct lq_bench_cpu_sample end)
 {
     struct lq_bench_cpu_usage u = {
+        .began_ns = begin.wall_ns,
         .seconds = (double)(end.wall_ns - begin.wall_ns) / 1e9,
         .client_s = (double)(end.client_ns - begin.client_ns) / 1e9,
         .server_s = -1,

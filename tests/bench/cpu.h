@@ -13,6 +13,7 @@ struct lq_bench_cpu_sample {
 };
 
 struct lq_bench_cpu_usage {
+    uint64_t began_ns;
     double seconds; /* wall-clock time */
     double client_s;
     double server_s;  /* CPU time of the server's processes; negative if unknown */

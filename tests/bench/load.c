@@ -223,7 +223,6 @@ void lq_bench_load_measure(struct lq_bench_load *load)
     now_ns = iterate_for(load, lq_bench_net_now_ns(), o->warmup_s);
     begin = lq_bench_cpu_now(&o->servers);
     load->phase = LQ_BENCH_PHASE_MEASURE;
-    lq_bench_timeline_start(&load->counts.timeline, begin.wall_ns, o->duration_s, o->slices);
     (void)iterate_for(load, now_ns, o->duration_s);
     while (o->rate == 0 && load->live > 0 && !has_results(load) && iterate_with_timeout(load)) {
     }
@@ -231,7 +230,6 @@ void lq_bench_load_measure(struct lq_bench_load *load)
     load->phase = LQ_BENCH_PHASE_DRAIN;
     stop_open_loop(load);
     finish(load);
-    lq_bench_timeline_stop(&load->counts.timeline);
 }
 
 /* ---- Setup and teardown. */

@@ -29,7 +29,6 @@
 #include "cpu.h"
 #include "driver.h"
 #include "histogram.h"
-#include "latency_timeline.h"
 #include "options.h"
 #include "pacer.h"
 
@@ -79,7 +78,6 @@ struct lq_bench_load_counts {
     uint64_t timeouts, busy, not_held;
     uint64_t unsent; /* acquires of an open loop that never found an idle slot */
     struct lq_bench_histogram acquire, release, hand_over;
-    struct lq_bench_timeline timeline; /* acquire latency over time */
 };
 
 struct lq_bench_load {

@@ -106,10 +106,8 @@ static void granted(struct lq_bench_load *load, struct lq_bench_slot *slot, uint
     }
     if (load->keys != NULL)
         watch_grant(load, slot, token, now_ns);
-    if (is_measured(load, slot)) {
+    if (is_measured(load, slot))
         lq_bench_histogram_record(&load->counts.acquire, now_ns - slot->sent_ns);
-        lq_bench_timeline_record(&load->counts.timeline, now_ns, now_ns - slot->sent_ns);
-    }
     slot->token = token;
     send_release(load, slot, now_ns);
 }

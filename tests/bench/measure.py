@@ -27,9 +27,9 @@ from tests.bench.reports import number, rate
 from tests.support import lqprograms
 from tests.support.lqprocess import allow_all_files
 
-# A section NAME is the module section_NAME, with measure(harness) and render(data), and optionally judge(data, goals) and
-# pictures(data). Its data maps "SYSTEM" or "SYSTEM/CASE" to a series (see reports.py). A section with KEEPS_ROWS is one table, whose
-# rows on the page stay unless they were measured again.
+# A section NAME is the module section_NAME, with measure(harness) and render(data), and optionally judge(data, goals). Its data
+# maps "SYSTEM" or "SYSTEM/CASE" to a series (see reports.py). A section with KEEPS_ROWS is one table, whose rows on the page stay
+# unless they were measured again.
 ON_THE_PAGE = (
     "machine", "throughput", "latency", "connections", "failover", "progress", "holding", "disks", "isolation", "release",
     "standalone", "tls", "http", "waiters", "watchers", "notice", "capacity", "values",
@@ -57,7 +57,7 @@ def parse() -> argparse.Namespace:
     add = parser.add_argument
     add("--only", choices=SECTIONS, action="append", metavar="SECTION", help="measure only this section: " + ", ".join(SECTIONS))
     add("--report", action="store_true", help="measure nothing, and show the stored results")
-    add("--write-docs", nargs="?", const=root, type=pathlib.Path, metavar="ROOT", help="update docs/benchmarks.md, its chart and README.md")
+    add("--write-docs", nargs="?", const=root, type=pathlib.Path, metavar="ROOT", help="update docs/benchmarks.md and README.md")
     add("--out", type=pathlib.Path, default=root / "build/bench-results", metavar="FOLDER", help="for raw results (build/bench-results)")
     add("--dir", help="directory for the servers' data, on the disk to measure (TMPDIR)")
     add("--without", choices=OTHERS, action="append", default=[], metavar="SYSTEM", help="leave out " + ", ".join(OTHERS))
@@ -109,12 +109,6 @@ def write_docs(root: pathlib.Path, name: str, data: dict) -> None:
     docs_writer.replace_blocks(root / "docs/benchmarks.md", {name: SECTIONS[name].render(data)}, keeping_rows)
     if name == "throughput":
         docs_writer.replace_blocks(root / "README.md", {"summary": docs_writer.summary(data)})
-    write_pictures(root / "docs", name, data)
-
-
-def write_pictures(folder: pathlib.Path, name: str, data: dict) -> None:
-    for file, picture in SECTIONS[name].pictures(data).items() if hasattr(SECTIONS[name], "pictures") else ():
-        (folder / file).write_text(picture, encoding="utf-8")
 
 
 def describe(trial: dict | str) -> str:
@@ -148,7 +142,6 @@ def report(options: argparse.Namespace, failed: set[str]) -> int:
             data = json.loads(path.read_text(encoding="utf-8"))
             if not show(name, data, goals):
                 failed.add(name)
-            write_pictures(options.out, name, data)
             if options.write_docs and name in ON_THE_PAGE and name in (options.only or ON_THE_PAGE):
                 write_docs(options.write_docs, name, data)
     are_met = goals.show()

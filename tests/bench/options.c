@@ -10,7 +10,6 @@
 #include <string.h>
 
 #include "keys.h"
-#include "latency_timeline.h"
 
 enum kind {
     FLAG,
@@ -64,8 +63,6 @@ static const struct spec specs[] = {
     {"hold", NUMBER, AT(hold), 1, 100000000, "N", "acquire N keys, leave them held, and exit"},
     {"seed", NUMBER, AT(seed), 0, UINT32_MAX, "N", "random seed for choosing keys (1)"},
     {"json", FLAG, AT(json), 0, 0, NULL, "print one JSON object instead of a table"},
-    {"slices", NUMBER, AT(slices), 1, LQ_BENCH_TIMELINE_MAX_SLICES, "N",
-     "with --json, report acquire latency for N equal intervals"},
     {"floor", TEXT, AT(floor), 0, 0, "FOLDER",
      "run the durable baseline server with its files in FOLDER"},
     {"echo-server", FLAG, AT(echo_server), 0, 0, NULL, "run the echo baseline server"},

@@ -63,7 +63,6 @@ struct lq_bench_options {
     struct lq_bench_pids servers;
     uint32_t hold; /* number of keys to acquire and hold instead of running the workload */
     uint32_t seed;
-    uint32_t slices; /* number of timeline intervals; 0 disables the timeline */
     bool with_value;
     bool claims;
     bool json;

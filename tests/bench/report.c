@@ -129,22 +129,6 @@ static json_t *latency_json(const struct lq_bench_histogram *h)
     return o;
 }
 
-/* Returns the timeline as a JSON array, with null for each interval that had no response. */
-static json_t *slices_json(const struct lq_bench_timeline *t)
-{
-    json_t *all = json_array();
-    for (uint32_t i = 0; i < t->n_slices; i++) {
-        const struct lq_bench_slice *s = &t->slices[i];
-        json_t *one = json_null();
-        if (s->count > 0)
-            one = json_pack("{s:I, s:f, s:f, s:f}", "count", (json_int_t)s->count, "p50",
-                            (double)s->p50_ns / 1e3, "p95", (double)s->p95_ns / 1e3, "max",
-                            (double)s->max_ns / 1e3);
-        json_array_append_new(all, one);
-    }
-    return all;
-}
-
 static json_t *shape_json(const struct lq_bench_options *o)
 {
     return json_pack("{s:s, s:I, s:I, s:s, s:I, s:I, s:I, s:I, s:I}", "target", o->target,
@@ -177,13 +161,11 @@ static void add_measured(json_t *root, const struct lq_bench_load *load)
                         number_or_null(per_pair_us(load, u->machine_s)));
     /* "began_s" is a CLOCK_MONOTONIC time, so other programs can correlate their events with the
      * measurement. */
-    json_object_set_new(root, "began_s", json_real((double)c->timeline.begin_ns / 1e9));
+    json_object_set_new(root, "began_s", json_real((double)u->began_ns / 1e9));
     if (load->options->rate > 0)
         json_object_update_new(
             root, json_pack("{s:I, s:I, s:b}", "offered_per_s", (json_int_t)load->options->rate,
                             "unsent", (json_int_t)c->unsent, "sustained", is_sustained(load)));
-    if (c->timeline.n_slices > 0)
-        json_object_set_new(root, "slices_us", slices_json(&c->timeline));
 }
 
 int lq_bench_report_json(const struct lq_bench_load *load)

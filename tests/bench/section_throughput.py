@@ -1,6 +1,5 @@
 """Closed-loop throughput of three-node clusters: with one request per client, pipelined, and contended."""
 
-from tests.bench import cluster_picture
 from tests.bench.goals import Goals
 from tests.bench.harness import PIPELINED, RIVALS, Harness, Shape
 from tests.bench.reports import NAMES, cell, cpu_without_client, figure, latency_ms, median, rate, ratio, runs_of, server_cpu, table
@@ -11,7 +10,6 @@ COLUMNS = {"1": "1 client", "64": "64 clients", "256": "256 clients", "pipelined
 TUNED = (*RIVALS, "nats")
 SYSTEMS = ("loquet", "spread", "floor", *TUNED)
 SKIPPED = (("floor", "contended"), ("nats", "contended"), ("spread", "256"))
-PICTURE = "cluster-latency.svg"
 
 # Goals, by number of clients.
 LEAST_TIMES = {"etcd": {1: 1.6, 64: 8, 256: 8}, "floor": {1: 1, 64: 0.85, 256: 0.85}}
@@ -33,7 +31,7 @@ def shapes_of(system: str, column: str) -> list[Shape]:
 def measure(harness: Harness) -> dict:
     plan = {}
     for column in COLUMNS:
-        options = {"contended": ("--keys", "shared", "--wait", 60), "64": ("--slices", 25)}.get(column, ())
+        options = ("--keys", "shared", "--wait", 60) if column == "contended" else ()
         for system in harness.selected(*SYSTEMS):
             if (system, column) not in SKIPPED:
                 server = "loquet" if system == "spread" else system
@@ -61,11 +59,6 @@ def render(data: dict) -> str:
         "Latency is p50 / p99 in ms. CPU is that of the three servers, in µs per pair.",
         table(head, [costs(system) for system in SYSTEMS]),
     ))  # fmt: skip
-
-
-def pictures(data: dict) -> dict[str, str]:
-    runs = {NAMES[system]: runs_of(data, system + "/64") for system in ("loquet", *RIVALS) if runs_of(data, system + "/64")}
-    return {PICTURE: cluster_picture.draw(runs)} if runs else {}
 
 
 def judge(data: dict, goals: Goals) -> None:

@@ -49,13 +49,7 @@ class Floor(unittest.TestCase):
             report = load(self.floor, addresses, "--connections", 6, "--depth", 3)
             self.assertGreater(report["pairs"], 0)
             self.assertGreater(report["server_cpu_us_per_pair"], 0)
-
-    def test_slices_cover_the_measurement(self):
-        report = load(self.floor, self.floor.addresses[:1], "--slices", 50)
-        slices = [piece for piece in report["slices_us"] if piece]
-        self.assertEqual(sum(piece["count"] for piece in slices), report["acquire_us"]["count"])
-        self.assertEqual(max(piece["max"] for piece in slices), report["acquire_us"]["max"])
-        self.assertGreater(report["machine_cpu_us_per_pair"], report["server_cpu_us_per_pair"])
+            self.assertGreater(report["machine_cpu_us_per_pair"], report["server_cpu_us_per_pair"])
 
     def test_all_nodes_write_the_same(self):
         report = load(self.floor, self.floor.addresses[1:2], "--connections", 4, "--key-bytes", 20)

@@ -42,7 +42,6 @@ class Measure(unittest.TestCase):
         self.assertRegex(page.read_text(), r"\| Python \| [\d,.]+ / [\d,.]+ \|  \| [\d,.]+ / [\d,.]+ \| \d+ \| 1 / 1 \|")
         self.assertRegex(page.read_text(), r"\| Python library \| [\d,.]+ \| \d\.\d\d \|")
         self.assertRegex(page.read_text(), r"\| Python \| \d+ / \d+ \| [\d.]+ / [\d.]+ \| [\d.]+ / [\d.]+ \|\n")
-        self.assertTrue((root / "docs/cluster-latency.svg").exists())
 
         before = {path.name: path.read_text() for path in out.iterdir()}
         self.assertEqual(run(*options, "--only", "standalone").stderr, "")

@@ -8,7 +8,6 @@ import tempfile
 import unittest
 from contextlib import redirect_stderr, redirect_stdout
 from unittest import mock
-from xml.etree import ElementTree
 
 from tests.bench import docs_writer, harness, lqbench, measure, reports, stall_probe, tail_latency
 from tests.bench.goals import Goals
@@ -18,7 +17,7 @@ def run(rate=1, p50=500, p95=2000, cpu=10, kernel=0, **changes):
     latency = {"count": rate, "p50": p50, "p95": p95, "p99": 9000, "max": 10000}
     return {
         "shape": {"connections": 64}, "seconds": 1, "pairs": rate, "pairs_per_s": rate, "acquire_us": latency, "hand_over_us": latency,
-        "slices_us": [latency, None, latency, latency], "others_busy": 0,
+        "others_busy": 0,
         "server_cpu_us_per_pair": cpu, "client_cpu_us_per_pair": 50, "machine_cpu_us_per_pair": cpu + kernel + 50, **changes,
     }  # fmt: skip
 
@@ -213,8 +212,3 @@ class Docs(unittest.TestCase):
             with self.assertRaisesRegex(ValueError, "must contain"):
                 docs_writer.replace_blocks(self.page, {"x": "new"})
             self.assertEqual(self.page.read_text(), text)
-
-    def test_the_chart(self):
-        (picture,) = measure.SECTIONS["throughput"].pictures({s + "/64": series(run()) for s in ("loquet", "etcd", "zookeeper")}).values()
-        lines = ElementTree.fromstring(picture).findall("{*}g/{*}path[@class='p95']")
-        self.assertEqual([line.get("d").count("M") for line in lines], [2, 2, 2], "three lines with a gap each")
