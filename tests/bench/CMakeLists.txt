@@ -21,9 +21,9 @@ endif()
 
 find_package(OpenSSL 3 REQUIRED)
 add_executable(lq_bench
-    conn.c cpu.c driver_durable_baseline.c driver_echo.c driver_etcd.c driver_etcd_http.c driver_http.c
+    conn.c cpu.c driver_durable_baseline.c driver_etcd.c driver_etcd_http.c driver_http.c
     driver_loquet.c driver_nats.c driver_redis.c driver_zookeeper.c
-    durable_baseline.c durable_baseline_conn.c durable_baseline_journal.c durable_baseline_node.c echo_server.c
+    durable_baseline.c durable_baseline_conn.c durable_baseline_journal.c durable_baseline_node.c
     etcd_wire.c grpc.c histogram.c http_wire.c keys.c load.c load_request_loop.c lq_bench.c net.c
     options.c pacer.c protobuf.c report.c tls.c zookeeper_wire.c)
 target_compile_definitions(lq_bench PRIVATE _GNU_SOURCE)

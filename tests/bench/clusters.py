@@ -1,5 +1,5 @@
 """Starts and stops the systems that the benchmarks compare, on loopback: Loquet, etcd, ZooKeeper, NATS and the durable floor with
-three nodes each, and the single servers Loquet, Redis and echo.
+three nodes each, and the single servers Loquet and Redis.
 
 Each is a context manager with `pids` and with the client `addresses`, the leader's first. It writes only below `folder/<name>`.
 """
@@ -425,13 +425,3 @@ class Redis(Cluster):
         self.spawn(os.path.join(folder, "log"),
                    ["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", folder])
         self.wait_for_line("Ready to accept connections")
-
-
-class Echo(Cluster):
-    """The server that only returns its input."""
-
-    name = "echo"
-
-    def start(self, folder):
-        self.spawn(os.path.join(folder, "log"), [lqbench.find_bench(), "--echo-server"])
-        self.addresses = [self.wait_for_line(r"msg=listening address=(\S+)\s").group(1)]

@@ -47,7 +47,6 @@ struct lq_bench_driver {
 
 extern const struct lq_bench_driver lq_bench_driver_loquet;
 extern const struct lq_bench_driver lq_bench_driver_redis;
-extern const struct lq_bench_driver lq_bench_driver_echo;
 extern const struct lq_bench_driver lq_bench_driver_etcd;
 extern const struct lq_bench_driver lq_bench_driver_floor;
 extern const struct lq_bench_driver lq_bench_driver_zookeeper;

@@ -55,12 +55,12 @@ static int make_journal(const char *folder, unsigned number)
     return lq_bench_baseline_journal_create(path);
 }
 
-static int open_all_fds(struct floor *floor, const char *folder, const char *listen_address)
+static int open_all_fds(struct floor *floor, const char *folder)
 {
     char error[256];
     for (unsigned i = 0; i < LQ_BENCH_BASELINE_NODES; i++) {
         struct lq_bench_baseline_fds *fds = &floor->fds[i];
-        fds->listener = lq_bench_net_listen(listen_address, error, sizeof error);
+        fds->listener = lq_bench_net_listen("127.0.0.1:0", error, sizeof error);
         if (fds->listener < 0) {
             (void)fprintf(stderr, "lq_bench: %s\n", error);
             return LQ_BENCH_UNAVAILABLE;
@@ -148,7 +148,7 @@ static void stop(const struct floor *floor)
     }
 }
 
-int lq_bench_baseline_run(const char *folder, const char *listen_address)
+int lq_bench_baseline_run(const char *folder)
 {
     static struct floor floor;
     sigset_t ends;
@@ -160,7 +160,7 @@ int lq_bench_baseline_run(const char *folder, const char *listen_address)
     /* The forked nodes inherit this signal mask. SIGTERM is thus blocked in them, and they have to
      * be stopped with SIGKILL. */
     (void)sigprocmask(SIG_BLOCK, &ends, NULL);
-    rv = open_all_fds(&floor, folder, listen_address);
+    rv = open_all_fds(&floor, folder);
     if (rv == 0)
         rv = start(&floor);
     if (rv == 0)

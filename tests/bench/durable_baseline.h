@@ -17,11 +17,10 @@ enum {
     LQ_BENCH_BASELINE_OP_BYTES = 64,
 };
 
-/* Starts the three nodes with their files in `folder`. Each node listens on `listen_address`, which
- * must use port 0 so that the nodes get different ports. Logs the addresses and process IDs to
- * stderr, leader first (msg=listening address=A,B,C pids=...). Serves until SIGINT or SIGTERM, or
- * until a node exits, which counts as a failure. Returns an exit status after all nodes have
- * stopped. */
-int lq_bench_baseline_run(const char *folder, const char *listen_address);
+/* Starts the three nodes with their files in `folder`, on free loopback ports. Logs the addresses
+ * and process IDs to stderr, leader first (msg=listening address=A,B,C pids=...). Serves until
+ * SIGINT or SIGTERM, or until a node exits, which counts as a failure. Returns an exit status after
+ * all nodes have stopped. */
+int lq_bench_baseline_run(const char *folder);
 
 #endif

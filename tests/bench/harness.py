@@ -102,7 +102,7 @@ class Harness:
         """Starts a system on empty directories for the duration of a `with` block. Only "loquet" and "standalone" take options."""
         create = {
             "loquet": clusters.Loquet, "standalone": clusters.Standalone, "floor": clusters.Floor, "zookeeper": clusters.ZooKeeper,
-            "redis": clusters.Redis, "echo": clusters.Echo, "etcd": lambda folder: clusters.Etcd(folder, self.options.etcd),
+            "redis": clusters.Redis, "etcd": lambda folder: clusters.Etcd(folder, self.options.etcd),
             "baseline": lambda folder: clusters.Loquet(folder, program=self.options.baseline),
             "baseline-standalone": lambda folder: clusters.Standalone(folder, program=self.options.baseline),
             "http": clusters.LoquetHttp, "etcd-http": lambda folder: clusters.EtcdGateway(folder, self.options.etcd),

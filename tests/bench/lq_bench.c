@@ -3,12 +3,11 @@
  *
  *   options -> warm up, measure, drain -> report
  *   options -> hold keys -> report
- *   options -> run a baseline server (echo, or the minimal durable server) */
+ *   options -> run the durable baseline server */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "durable_baseline.h"
-#include "echo_server.h"
 #include "load.h"
 #include "net.h"
 #include "options.h"
@@ -40,10 +39,8 @@ int main(int argc, char **argv)
         return LQ_BENCH_OK;
     }
     lq_bench_net_raise_limit();
-    if (options.echo_server)
-        return lq_bench_echo_server_run(options.listen);
     if (options.floor != NULL)
-        return lq_bench_baseline_run(options.floor, options.listen);
+        return lq_bench_baseline_run(options.floor);
     load = malloc(sizeof *load);
     if (load == NULL) {
         (void)fprintf(stderr, "lq_bench: out of memory\n");

@@ -39,7 +39,7 @@ SECTIONS = {name: importlib.import_module("tests.bench.section_" + name) for nam
 # These sections continue with the warmed-up systems of the section before them.
 REUSES_SYSTEMS = ("latency", "connections", "failover")
 
-OTHERS = ("etcd", "zookeeper", "nats", "floor", "redis", "echo", "baseline")
+OTHERS = ("etcd", "zookeeper", "nats", "floor", "redis", "baseline")
 
 # A run counts as disturbed if other processes and kernel threads used more than this fraction of a core.
 DISTURBED = 0.5

@@ -36,8 +36,7 @@ static const struct spec specs[] = {
      "servers to connect to, round-robin (127.0.0.1:7311)"},
     {"source", TEXT, AT(source), 0, 0, "IP,...", "IPv4 addresses to connect from, round-robin"},
     {"protocol", CHOICE, AT(protocol), 0, 0,
-     "loquet|redis|echo|etcd|floor|zookeeper|http|etcd-http|nats",
-     "the server's protocol (loquet)"},
+     "loquet|redis|etcd|floor|zookeeper|http|etcd-http|nats", "the server's protocol (loquet)"},
     {"connections", NUMBER, AT(connections), 1, 100000, "N", "connections (64)"},
     {"depth", NUMBER, AT(depth), 1, 65536, "N", "requests in flight on each connection (1)"},
     {"rate", NUMBER, AT(rate), 1, 100000000, "N",
@@ -65,9 +64,6 @@ static const struct spec specs[] = {
     {"json", FLAG, AT(json), 0, 0, NULL, "print one JSON object instead of a table"},
     {"floor", TEXT, AT(floor), 0, 0, "FOLDER",
      "run the durable baseline server with its files in FOLDER"},
-    {"echo-server", FLAG, AT(echo_server), 0, 0, NULL, "run the echo baseline server"},
-    {"listen", TEXT, AT(listen), 0, 0, "HOST:PORT",
-     "address of the baseline server (127.0.0.1:0, a free port)"},
     {"help", FLAG, AT(help), 0, 0, NULL, "show this help"},
 };
 
@@ -75,7 +71,6 @@ static const struct spec specs[] = {
 
 static const struct lq_bench_options defaults = {
     .target = "127.0.0.1:7311",
-    .listen = "127.0.0.1:0",
     .protocol = LQ_BENCH_LOQUET,
     .keys = LQ_BENCH_OWN,
     .connections = 64,

@@ -16,13 +16,12 @@ enum lq_bench_exit {
 enum lq_bench_protocol {
     LQ_BENCH_LOQUET = 0,
     LQ_BENCH_REDIS = 1,
-    LQ_BENCH_ECHO = 2,
-    LQ_BENCH_ETCD = 3,
-    LQ_BENCH_FLOOR = 4,
-    LQ_BENCH_ZOOKEEPER = 5,
-    LQ_BENCH_HTTP = 6,
-    LQ_BENCH_ETCD_HTTP = 7,
-    LQ_BENCH_NATS = 8,
+    LQ_BENCH_ETCD = 2,
+    LQ_BENCH_FLOOR = 3,
+    LQ_BENCH_ZOOKEEPER = 4,
+    LQ_BENCH_HTTP = 5,
+    LQ_BENCH_ETCD_HTTP = 6,
+    LQ_BENCH_NATS = 7,
 };
 
 /* Whether concurrent requests use separate keys or contend for the same keys. See keys.h. */
@@ -44,7 +43,6 @@ struct lq_bench_pids {
 struct lq_bench_options {
     const char *target; /* HOST:PORT[,HOST:PORT...] as given; points into argv */
     const char *source; /* IP[,IP...] to connect from; may be NULL */
-    const char *listen; /* listen address for --echo-server and --floor */
     const char *floor;  /* if not NULL, run the durable baseline with its files in this directory */
     const char *name;   /* client name, to which each connection appends its number; may be NULL */
     uint32_t protocol;  /* enum lq_bench_protocol */
@@ -66,7 +64,6 @@ struct lq_bench_options {
     bool with_value;
     bool claims;
     bool json;
-    bool echo_server;
     bool help;
 };
 

@@ -9,7 +9,7 @@ from collections.abc import Callable
 
 NAMES = {
     "loquet": "Loquet", "spread": "Loquet, clients on all nodes", "floor": "Floor", "etcd": "etcd", "zookeeper": "ZooKeeper",
-    "nats": "NATS", "standalone": "Loquet", "redis": "Redis", "echo": "Echo",
+    "nats": "NATS", "standalone": "Loquet", "redis": "Redis",
 }  # fmt: skip
 
 Value = Callable[[dict], float]

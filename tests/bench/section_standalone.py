@@ -1,15 +1,14 @@
-"""A standalone server against Redis and an echo server."""
+"""A standalone server against Redis."""
 
 from tests.bench.goals import Goals
 from tests.bench.harness import Harness, Shape
 from tests.bench.reports import NAMES, cell, figure, rate, ratio, runs_of, server_cpu, table
 
-SYSTEMS = ("standalone", "redis", "echo")
+SYSTEMS = ("standalone", "redis")
 DEPTHS = (1, 16)
 
 # Goals, by depth. At depth 1, every server mostly pays for the kernel's sockets.
 LEAST_TIMES_REDIS = {1: 0.95, 16: 3.0}
-MOST_CPU_TIMES = {"echo": {1: 1.1, 16: 1.3}, "redis": {1: 1, 16: 1}}
 
 
 def measure(harness: Harness) -> dict:
@@ -35,6 +34,4 @@ def judge(data: dict, goals: Goals) -> None:
         ours, what = runs["standalone"], "standalone, depth %d: " % depth
         if ours and runs["redis"]:
             goals.at_least(what + "pairs/s over redis", ratio(ours, runs["redis"]), LEAST_TIMES_REDIS[depth], "%.2f")
-        for other, most in MOST_CPU_TIMES.items():
-            if ours and runs[other]:
-                goals.at_most(what + "CPU over " + other, ratio(ours, runs[other], server_cpu), most[depth], "%.2f")
+            goals.at_most(what + "CPU over redis", ratio(ours, runs["redis"], server_cpu), 1, "%.2f")

@@ -1,8 +1,7 @@
-"""Tests of lq_bench itself, against scripted servers and its own echo server: does it notice every fault? LQ_BENCH
+"""Tests of lq_bench itself, against scripted servers: does it notice every fault? LQ_BENCH
 names the program."""
 
 import json
-import re
 import socket
 import struct
 import subprocess
@@ -193,24 +192,6 @@ class Hold(unittest.TestCase):
         self.assertEqual(json.loads(done.stdout)["hold"]["refused"], 10)
 
 
-class Echo(unittest.TestCase):
-    def test_echo_server(self):
-        server = subprocess.Popen(
-            [lqbench.find_bench(), "--echo-server", "--listen", "127.0.0.1:0"], stderr=subprocess.PIPE, text=True
-        )
-        try:
-            address = re.search(r"msg=listening address=(\S+)", server.stderr.readline()).group(1)
-            report = lqbench.run("--protocol", "echo", "--target", address, "--depth", 200, "--key-bytes", 1024,
-                                 "--connections", 2, "--duration", 0.2, "--warmup", 0, "--server-pid", server.pid)
-        finally:
-            server.kill()
-            server.wait()
-            server.stderr.close()
-        self.assertGreater(report["pairs"], 0)
-        self.assertGreater(report["server_cpu_us_per_pair"], 0)
-        self.assertGreater(report["client_cpu_us_per_pair"], 0)
-
-
 class OpenLoop(unittest.TestCase):
     def offer(self, answer, *options):
         with Peer(answer) as peer:
@@ -286,5 +267,5 @@ class Options(unittest.TestCase):
         address = "127.0.0.1:%d" % free.getsockname()[1]
         free.close()
         for options in (["--target", address], ["--target", "nowhere"]):
-            for protocol in ("loquet", "redis", "echo", "etcd", "floor", "zookeeper", "http", "etcd-http", "nats"):
+            for protocol in ("loquet", "redis", "etcd", "floor", "zookeeper", "http", "etcd-http", "nats"):
                 self.assertEqual(bench("--protocol", protocol, *options).returncode, 69)

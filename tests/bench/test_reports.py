@@ -114,12 +114,6 @@ class Verdicts(unittest.TestCase):
         self.assertEqual([round(ms) for ms in stall_probe.summary([stalled] * 3)["stalls_ms"]], [10])
         self.assertEqual(stall_probe.summary([stalled, stalled, [0, 0.004, 0.008, 0.012]])["stalls_ms"], [])
 
-    def test_cpu_beside_echo(self):
-        for depth, cpu, count in ((1, 11, 0), (1, 12, 1), (16, 13, 0), (16, 14, 1)):
-            runs = {"standalone": run(3, cpu=cpu), "redis": run(cpu=99), "echo": run()}
-            data = {"%s/%d" % (system, depth): series(report) for system, report in runs.items()}
-            self.assertEqual(len(missed("standalone", data)), count)
-
     def test_only_a_failure_of_loquet_fails_the_run(self):
         for system, status in (("etcd", 0), ("loquet", 2)):
             self.assertEqual(show("connections", {system: series(failures=["no"])})[0], status)
