@@ -104,7 +104,6 @@ class Harness:
             "loquet": clusters.Loquet, "standalone": clusters.Standalone, "floor": clusters.Floor, "zookeeper": clusters.ZooKeeper,
             "redis": clusters.Redis, "etcd": lambda folder: clusters.Etcd(folder, self.options.etcd),
             "baseline": lambda folder: clusters.Loquet(folder, program=self.options.baseline),
-            "baseline-standalone": lambda folder: clusters.Standalone(folder, program=self.options.baseline),
             "http": clusters.LoquetHttp, "etcd-http": lambda folder: clusters.EtcdGateway(folder, self.options.etcd),
             "nats": lambda folder: clusters.Nats(folder, self.options.nats),
         }[system]  # fmt: skip

@@ -1,7 +1,6 @@
 """The client libraries, and etcd's, as conformance drivers (docs/writing-a-client.md)."""
 
 import asyncio
-import json
 import pathlib
 from collections.abc import Coroutine, Iterator
 from contextlib import contextmanager
@@ -10,7 +9,7 @@ from typing import Any
 from tests.bench import lqbench
 from tests.clients.conformance.driver_process import Client, Driver, Failure, Program, drivers
 
-__all__ = ["FIVE", "NAMES", "Client", "Driver", "Program", "build", "build_etcd", "build_released", "run"]
+__all__ = ["FIVE", "NAMES", "Client", "Driver", "Program", "build", "build_etcd", "run"]
 
 NAMES = {"c": "C", "python": "Python", "python-asyncio": "Python, asyncio", "node": "Node.js", "go": "Go", "java": "Java"}
 FIVE = ("c", "python", "node", "go", "java")
@@ -41,20 +40,3 @@ def build_etcd() -> Driver:
     entry = {"build": ["env", "GOTOOLCHAIN=auto", "go", "build", "-buildvcs=false", "-o", "{out}/driver", "."], "run": ["{out}/driver"]}
     with as_trouble():
         return Driver("etcd", pathlib.Path(lqbench.HERE, "etcd_driver"), entry).build()
-
-
-def build_released(name: str, source: pathlib.Path, prefix: pathlib.Path) -> Driver:
-    """Builds the driver of an earlier release from its source tree. Its C library is installed in `prefix`."""
-    for path in sorted(source.glob("tests/conformance/drivers/*/driver.json")):
-        entry = json.loads(path.read_text(encoding="utf-8").replace("{root}", str(source))).get(name)
-        if entry is None:
-            continue
-        if name == "c":
-            files, archives = sorted(path.parent.glob("*.c")), sorted(prefix.glob("lib*/**/libloquet.a"))
-            entry = {"run": ["{out}/driver"], "build": [
-                "cc", "-O2", "-D_GNU_SOURCE", "-I%s/include" % prefix, *map(str, files + archives[:1]), "-o", "{out}/driver",
-                "-lunistring", "-lssl", "-lcrypto", "-pthread",
-            ]}  # fmt: skip
-        with as_trouble():
-            return Driver("released-" + name, path.parent, entry).build()
-    raise lqbench.BenchTrouble("%s has no driver %s" % (source, name))

@@ -65,7 +65,6 @@ def parse() -> argparse.Namespace:
     add("--nats", default=str(root / "build/rivals/nats-server"), metavar="PROGRAM", help="the NATS binary (build/rivals/nats-server)")
     add("--baseline", default=str(root / "build/baseline/0.4.0/bin/loquetd"), metavar="PROGRAM",
         help="an optimized loquetd of the previous release (build/baseline/0.4.0/bin/loquetd)")  # fmt: skip
-    add("--baseline-source", type=pathlib.Path, metavar="FOLDER", help="its source tree, for its libraries (source, beside its bin)")
     add("--client", action="append", metavar="DRIVER", help="measure only this library, named as in tests/clients/conformance (all)")
     add("--rounds", type=int, help="rounds of every measurement (by section); in progress, the number of kills")
     add("--time-factor", type=float, default=1, metavar="X", help="multiplies the duration of every run (1)")

@@ -30,8 +30,7 @@ class Measure(unittest.TestCase):
         page, readme, out = root / "docs/benchmarks.md", root / "README.md", root / "out"
         page.write_text("".join("<!-- measured: %s -->\nold\n<!-- end -->\n" % name for name in measure.ON_THE_PAGE))
         readme.write_text("<!-- measured: summary -->\nold\n<!-- end -->\n")
-        options = (*TINY, "--baseline", lqprograms.find("LOQUETD"), "--baseline-source", lqbench.ROOT, "--out", out,
-                   "--dir", root / "data", "--write-docs", root)  # fmt: skip
+        options = (*TINY, "--baseline", lqprograms.find("LOQUETD"), "--out", out, "--dir", root / "data", "--write-docs", root)
 
         done = run(*options)
         self.assertIn(done.returncode, (0, 1), done.stdout + done.stderr)  # goals mean nothing on this scale
@@ -40,7 +39,7 @@ class Measure(unittest.TestCase):
         self.assertNotIn("\nold\n", page.read_text() + readme.read_text())
         self.assertRegex(readme.read_text(), r"\| Pairs/s, pipelined \| [\d,.]+ \| failed \|")
         self.assertRegex(page.read_text(), r"\| Python \| [\d,.]+ / [\d,.]+ \|  \| [\d,.]+ / [\d,.]+ \| \d+ \| 1 / 1 \|")
-        self.assertRegex(page.read_text(), r"\| Python library \| [\d,.]+ \| \d\.\d\d \|")
+        self.assertRegex(page.read_text(), r"\| Pipelined \| [\d,.]+ \| \d+\.\d\d \|")
         self.assertRegex(page.read_text(), r"\| Python \| \d+ / \d+ \| [\d.]+ / [\d.]+ \| [\d.]+ / [\d.]+ \|\n")
 
         before = {path.name: path.read_text() for path in out.iterdir()}

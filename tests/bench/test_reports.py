@@ -55,12 +55,10 @@ class Verdicts(unittest.TestCase):
         self.assertTrue(missed("throughput", {"spread/contended": series(run(p50=601))}))
 
     def test_release(self):
-        for ours, count in ((95, 0), (94, 1)):
-            for name in ("Pipelined", "go"):
-                self.assertEqual(len(missed("release", {"loquet/" + name: series(run(ours)), "baseline/" + name: series(run(100))})), count)
-        for ours, count in ((204, 0), (205, 1)):
-            data = {"loquet/memory": series({"bytes": ours}), "baseline/memory": series({"bytes": 172})}
-            self.assertEqual(len(missed("release", data)), count)
+        for ours, status in ((95, 0), (94, 1)):
+            found = show("release", {"loquet/Pipelined": series(run(ours, cpu=12)), "baseline/Pipelined": series(run(100))})
+            self.assertEqual(found[0], status)
+            self.assertIn("| Pipelined | 100 | 0.%d | 1.20 |" % ours, found[1])
 
     def test_progress(self):
         def data(name="go", kills=(1, 100, 999), freezes=(1, 999, 2999), failed=()):
