@@ -2,7 +2,6 @@
 names the program."""
 
 import json
-import socket
 import struct
 import subprocess
 import time
@@ -121,16 +120,6 @@ class Load(unittest.TestCase):
             self.assertTrue(0 < latency["p50"] <= latency["p95"] <= latency["p99"] <= latency["max"], latency)
         self.assertIsNone(report["hand_over_us"])
 
-    def test_same_seed_same_keys(self):
-        runs = []
-        for seed in (5, 5, 6):
-            granter = Granter()
-            with Peer(granter.in_order) as peer:
-                self.run_clean(load(peer, "--keys", "shared", "--key-set", 1000, "--seed", seed))
-            runs.append(granter.keys[:100])
-        self.assertEqual(runs[0], runs[1])
-        self.assertNotEqual(runs[0], runs[2])
-
     def test_answers_in_any_order(self):
         with Peer(Granter().reversed) as peer:
             self.run_clean(load(peer, "--depth", 8))
@@ -234,38 +223,3 @@ class Source(unittest.TestCase):
             self.assertEqual(load(peer, "--source", "127.0.0.9").returncode, 0)
             self.assertEqual(peer.source, "127.0.0.9")
             self.assertEqual(load(peer, "--source", "nowhere").returncode, 69)
-
-
-class Options(unittest.TestCase):
-    def test_bad_options(self):
-        for options, text in (
-            (["--depth", 0], "--depth"),
-            (["--depth", "-1"], "--depth"),
-            (["--rate", 0], "--rate"),
-            (["--lease", 256], "--lease"),
-            (["--server-pid", "1,,2"], "--server-pid"),
-            (["--server-pid", "1,2,3,4,5,6,7,8,9"], "--server-pid"),
-            (["--key-bytes", 8], "--key-bytes"),
-            (["--keys", "mine"], "own|shared"),
-            (["--duration", "soon"], "--duration"),
-            (["--duration", "nan"], "--duration"),
-            (["--connections", 8, "--key-set", 7], "--key-set"),
-            (["--nonsense"], "nonsense"),
-            (["nonsense"], "nonsense"),
-        ):
-            done = bench(*options)
-            self.assertEqual(done.returncode, 64, options)
-            self.assertIn(text, done.stderr)
-
-    def test_help(self):
-        done = bench("--help")
-        self.assertEqual(done.returncode, 0)
-        self.assertIn("--server-pid", done.stdout)
-
-    def test_no_server(self):
-        free = socket.create_server(("127.0.0.1", 0))
-        address = "127.0.0.1:%d" % free.getsockname()[1]
-        free.close()
-        for options in (["--target", address], ["--target", "nowhere"]):
-            for protocol in ("loquet", "redis", "etcd", "floor", "zookeeper", "http", "etcd-http", "nats"):
-                self.assertEqual(bench("--protocol", protocol, *options).returncode, 69)

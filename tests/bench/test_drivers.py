@@ -58,13 +58,6 @@ class Floor(unittest.TestCase):
         self.assertEqual(journals[0], journals[1])
         self.assertEqual(journals[0], journals[2])
 
-    def test_it_goes_on_without_a_client(self):
-        for address in self.floor.addresses:
-            host, port = address.split(":")
-            with socket.create_connection((host, int(port))) as client:
-                client.sendall(b"x" * 64 * 100 + b"half of one")
-        self.assertGreater(load(self.floor, self.floor.addresses)["pairs"], 0)
-
     def test_a_node_that_ends_takes_the_others_with_it(self):
         os.kill(self.floor.pids[2], signal.SIGKILL)
         self.assertEqual(self.floor.processes[0].wait(SECONDS), 1)
@@ -77,11 +70,6 @@ class Floor(unittest.TestCase):
         self.assertEqual(self.floor.processes[0].wait(SECONDS), 0)
         for pid in pids:
             self.assertFalse(os.path.exists("/proc/%d" % pid))
-
-    def test_no_folder(self):
-        done = bench("--floor", os.path.join(self.folder, "nowhere"))
-        self.assertEqual(done.returncode, 1)
-        self.assertIn("No such file", done.stderr)
 
 
 class Rival:

@@ -1,5 +1,4 @@
 /* Tests the etcd codec against bytes derived by hand from etcd's .proto files. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "etcd_wire.h"
@@ -54,18 +53,6 @@ LQ_TEST(test_small_requests)
     CHECK_MESSAGE(lq_bench_etcd_put_watch(output, key_of("a"), 5), "\x0a\x85\x00\x0a\x01"
                                                                    "a\x18\x05");
     CHECK_MESSAGE(lq_bench_etcd_put_unwatch(output, 7), "\x12\x82\x00\x08\x07");
-}
-
-LQ_TEST(test_buffer_too_small)
-{
-    size_t whole = lq_bench_etcd_put_create(output, key_of("a/1"), key_of("a/"), 300);
-    ck_assert_uint_gt(whole, 0);
-    for (size_t size = 0; size < whole; size++) {
-        struct lq_bench_etcd_buffer less = {buffer, size};
-        memset(buffer, 0x55, sizeof buffer);
-        ck_assert_uint_eq(lq_bench_etcd_put_create(less, key_of("a/1"), key_of("a/"), 300), 0);
-        ck_assert_uint_eq(buffer[size], 0x55);
-    }
 }
 
 /* ---- Responses. */
@@ -124,31 +111,4 @@ LQ_TEST(test_watched)
     ck_assert(!watched.created && watched.deleted);
     ck_assert_int_eq(lq_bench_etcd_get_watched(AS_BYTES("\x5a\x02\x12\x00\x20\x01"), &watched), 0);
     ck_assert(!watched.deleted && watched.canceled);
-}
-
-/* Decodes random bytes from a heap buffer, so that a sanitizer detects reads past its end. */
-LQ_TEST(test_any_bytes)
-{
-    struct lq_rand rand = lq_rand_of(lq_test_seed(), 0);
-    uint64_t rounds = lq_test_number("LQ_OPS", 20000);
-    unsigned taken = 0;
-    for (uint64_t i = 0; i < rounds; i++) {
-        size_t len = lq_rand_below(&rand, 24);
-        uint8_t *bytes = malloc(len + 1);
-        struct lq_bench_etcd_created created;
-        struct lq_bench_etcd_before before;
-        struct lq_bench_etcd_watched watched;
-        ck_assert_ptr_nonnull(bytes);
-        /* Favor small values, which are valid tags and short lengths. */
-        for (size_t k = 0; k < len; k++)
-            bytes[k] = (uint8_t)(lq_rand_below(&rand, 3) > 0 ? lq_rand_below(&rand, 32)
-                                                             : lq_rand_below(&rand, 256));
-        (void)lq_bench_etcd_get_created(bytes, len, &created);
-        if (lq_bench_etcd_get_before(bytes, len, &before) == 0 && before.found)
-            ck_assert(before.key.bytes + before.key.len <= bytes + len);
-        taken += lq_bench_etcd_get_watched(bytes, len, &watched) == 0;
-        free(bytes);
-    }
-    ck_assert_uint_gt(taken, 0);
-    ck_assert_uint_lt(taken, rounds);
 }

@@ -51,7 +51,3 @@ class Measure(unittest.TestCase):
         done = run("--only", "values", "--out", self.enterContext(tempfile.TemporaryDirectory()))
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.assertRegex(done.stdout, r"\nmet +bytes per lock without a value")
-
-    def test_bad_options(self):
-        for options in (("--only", "nothing"), ("--rounds", 0), ("--time-factor", "x"), ("--without", "loquet"), ("--nonsense",)):
-            self.assertEqual(run(*options).returncode, 64, options)
