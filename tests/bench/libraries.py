@@ -33,7 +33,9 @@ def run(measurement: Coroutine) -> Any:
 
 def build(name: str) -> Driver:
     with as_trouble():
-        return drivers([name])[0]
+        driver = drivers([name])[0]
+    driver.environment["LQ_DEFAULT_GC"] = "1"  # see line_protocol.py of the Python drivers
+    return driver
 
 
 def build_etcd() -> Driver:

@@ -32,7 +32,8 @@ async def measure(address, chosen, options):
     async with contextlib.AsyncExitStack() as stack:
         clients, rates = {}, {driver.name: [] for driver in chosen}
         for driver in chosen:
-            clients[driver.name] = await Client(await stack.enter_async_context(Program(driver))).open([address], **suite_paths.tls_files())
+            program = await stack.enter_async_context(Program(driver, {"LQ_DEFAULT_GC": "1"}))
+            clients[driver.name] = await Client(program).open([address], **suite_paths.tls_files())
         for number in range(1 + options.rounds):
             for name in sorted(clients, reverse=number % 2 == 1):
                 rates[name].append(await rate(clients[name], options))

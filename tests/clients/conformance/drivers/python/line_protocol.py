@@ -2,6 +2,7 @@
 
 import gc
 import logging
+import os
 import sys
 import threading
 from urllib.parse import quote, unquote
@@ -11,8 +12,9 @@ import loquet
 _output = threading.Lock()
 logging.getLogger("loquet").addHandler(logging.NullHandler())  # Many cases provoke warnings.
 # No full collections. They would scan the clients of all earlier cases, which on a busy machine pauses the running cases for
-# most of a second, and the suite does not count a pause of the driver as a stall.
-gc.set_threshold(*gc.get_threshold()[:2], 2**30)
+# most of a second, and the suite does not count a pause of the driver as a stall. Measurements set LQ_DEFAULT_GC.
+if not os.environ.get("LQ_DEFAULT_GC"):
+    gc.set_threshold(*gc.get_threshold()[:2], 2**30)
 
 
 def parse(line):
