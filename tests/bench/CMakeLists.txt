@@ -20,12 +20,15 @@ if(NOT LQ_BENCH_HIREDIS_FOUND OR NOT LQ_BENCH_JANSSON_FOUND OR NOT LQ_BENCH_NGHT
 endif()
 
 find_package(OpenSSL 3 REQUIRED)
-add_executable(lq_bench
-    conn.c cpu.c driver_durable_baseline.c driver_etcd.c driver_etcd_http.c driver_http.c
-    driver_loquet.c driver_nats.c driver_redis.c driver_zookeeper.c
-    durable_baseline.c durable_baseline_conn.c durable_baseline_journal.c durable_baseline_node.c
-    etcd_wire.c grpc.c histogram.c http_wire.c keys.c load.c load_request_loop.c lq_bench.c net.c
-    options.c pacer.c protobuf.c report.c tls.c zookeeper_wire.c)
+set(generator conn.c cpu.c histogram.c keys.c load.c load_request_loop.c lq_bench.c net.c options.c pacer.c report.c tls.c)
+list(TRANSFORM generator PREPEND generator/)
+set(drivers driver_durable_baseline.c driver_etcd.c driver_etcd_http.c driver_http.c driver_loquet.c driver_nats.c
+    driver_redis.c driver_zookeeper.c etcd_wire.c grpc.c http_wire.c protobuf.c zookeeper_wire.c)
+list(TRANSFORM drivers PREPEND generator/drivers/)
+set(floor durable_baseline.c durable_baseline_conn.c durable_baseline_journal.c durable_baseline_node.c)
+list(TRANSFORM floor PREPEND generator/floor/)
+add_executable(lq_bench ${generator} ${drivers} ${floor})
+target_include_directories(lq_bench PRIVATE generator generator/floor)
 target_compile_definitions(lq_bench PRIVATE _GNU_SOURCE)
 target_link_libraries(lq_bench PRIVATE PkgConfig::LQ_BENCH_HIREDIS PkgConfig::LQ_BENCH_JANSSON
     PkgConfig::LQ_BENCH_NGHTTP2 OpenSSL::SSL m)
@@ -37,10 +40,11 @@ endif()
 # they take minutes and need an idle machine.
 enable_testing()
 if(TARGET lq_test)
-    add_executable(test_histogram histogram.c test_histogram.c)
+    add_executable(test_histogram generator/histogram.c generator/test_histogram.c)
     target_link_libraries(test_histogram PRIVATE lq_test m)
     add_test(NAME bench_histogram COMMAND test_histogram)
-    add_executable(test_etcd_wire etcd_wire.c protobuf.c test_etcd_wire.c)
+    add_executable(test_etcd_wire generator/drivers/etcd_wire.c generator/drivers/protobuf.c
+        generator/drivers/test_etcd_wire.c)
     target_link_libraries(test_etcd_wire PRIVATE lq_test)
     add_test(NAME bench_etcd_wire COMMAND test_etcd_wire)
 endif()

@@ -27,14 +27,14 @@ from tests.bench.reports import number, rate
 from tests.support import lqprograms
 from tests.support.lqprocess import allow_all_files
 
-# A section NAME is the module section_NAME, with measure(harness) and render(data), and optionally judge(data, goals). Its data
+# A section NAME is the module sections.NAME, with measure(harness) and render(data), and optionally judge(data, goals). Its data
 # maps "SYSTEM" or "SYSTEM/CASE" to a series (see reports.py). A section with KEEPS_ROWS is one table, whose rows on the page stay
 # unless they were measured again.
 ON_THE_PAGE = (
     "machine", "throughput", "latency", "connections", "failover", "progress", "holding", "disks", "isolation", "release",
     "standalone", "tls", "http", "waiters", "watchers", "notice", "capacity", "values",
 )  # fmt: skip
-SECTIONS = {name: importlib.import_module("tests.bench.section_" + name) for name in (*ON_THE_PAGE, "background")}
+SECTIONS = {name: importlib.import_module("tests.bench.sections." + name) for name in (*ON_THE_PAGE, "background")}
 
 # These sections continue with the warmed-up systems of the section before them.
 REUSES_SYSTEMS = ("latency", "connections", "failover")

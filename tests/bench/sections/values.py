@@ -3,7 +3,7 @@
 from tests.bench.goals import Goals
 from tests.bench.harness import Harness
 from tests.bench.reports import cell, figure, median, runs_of, table
-from tests.bench.section_capacity import LOCKS, bytes_per_lock
+from tests.bench.sections.capacity import LOCKS, bytes_per_lock
 
 GOAL_BYTES = 208  # of which a claim takes 32
 CASES = {"loquet/plain": ("Without a value", ()), "loquet/value": ("With a 32-byte value of its own", ("--with-value",))}
