@@ -1,5 +1,5 @@
-# The command line. main.c has the command table, and commands/ has one file per command. Code that needs no process,
-# socket or terminal is built as a separate library, so that unit tests can link it.
+# The command line. options/ has the tables of commands and options, and commands/ has one file per command. Code that
+# needs no process, socket or terminal is built as a separate library, so that unit tests can link it.
 add_library(lq_cli_core STATIC
     admin/lq_cluster_health.c admin/lq_init_preflight.c admin/lq_limit_report.c admin/lq_locks_parser.c admin/lq_member_report.c
     admin/lq_query_url.c admin/lq_security_report.c admin/lq_status_parser.c files/lq_backup_verify.c options/lq_number.c
@@ -22,7 +22,8 @@ add_executable(loquet
     commands/cmd_why.c files/lq_atomic_file.c files/lq_fence_file.c files/lq_snapshot_download.c
     files/lq_snapshot_retention.c files/lq_snapshot_stream.c locks/lq_acquisition.c locks/lq_blocking_request.c
     locks/lq_client_name.c locks/lq_enclosing_runs.c locks/lq_reservation_query.c locks/lq_single_request.c
-    locks/lq_wait_display.c locks/lq_wait_notes.c options/lq_args.c options/lq_cli_tls.c options/lq_config_defaults.c
+    locks/lq_wait_display.c locks/lq_wait_notes.c options/lq_args.c options/lq_cli_tls.c options/lq_command_table.c
+    options/lq_config_defaults.c
     options/lq_flags.c options/lq_help.c options/lq_pool_file.c options/lq_server_addresses.c output/lq_error_exit.c output/lq_lock_query_output.c
     output/lq_output.c output/lq_prompt.c output/lq_screen.c run/lq_descendants.c run/lq_process.c run/lq_process_group.c
     run/lq_run.c run/lq_run_frontend.c run/lq_run_output.c run/lq_supervisor.c run/lq_supervisor_lock.c
