@@ -23,7 +23,17 @@ int main(void)
     }
 }
 """
-GROUPS = {"BOTH": "General", "STANDALONE": "Standalone mode", "CLUSTER": "Cluster mode", "OFFLINE": "Maintenance commands"}
+GROUPS = {
+    "GENERAL": "General",
+    "ADDRESSES": "Addresses",
+    "SECURITY": "TLS and access control",
+    "LIMITS": "Limits and quotas",
+    "DIAGNOSTICS": "Diagnostics",
+    "STANDALONE": "Standalone mode",
+    "CLUSTER": "Cluster membership",
+    "TUNING": "Raft and storage tuning",
+    "OFFLINE": "Maintenance commands",
+}
 UNITS = {"BYTES": (("G", 1 << 30), ("M", 1 << 20), ("K", 1 << 10)), "TIME": (("h", 3600), ("m", 60), ("s", 1))}
 INTRODUCTION = """# Configuration
 

@@ -1,6 +1,7 @@
-/* Merges the configuration sources in order of precedence, and prints --help. */
+/* Merges the configuration sources in order of precedence. */
 #include "lq_check.h"
 #include "lq_limits.h"
+#include "lq_nearest.h"
 #include "lq_option_parse.h"
 
 #include <getopt.h>
@@ -12,9 +13,6 @@
 
 /* Size of the getopt_long table; it ends with an empty row. */
 #define FLAGS_MAX (LQ_OPTIONS_MAX + 1)
-
-/* Buffer size for a flag name, including its dashes. */
-#define NAME_BYTES 64
 
 /* ---- Configuration sources. */
 
@@ -46,11 +44,59 @@ static void long_options(struct option ret_options[FLAGS_MAX])
     }
 }
 
+/* Returns the argument that getopt_long has just rejected. In a word with one dash, such as -listen,
+ * it stops at the first letter, and moves on to the next argument only if that is also the last. */
+static const char *rejected_argument(char *const argv[])
+{
+    const char only_letter[] = {'-', (char)optopt, '\0'};
+    bool is_short = optopt != 0 && optopt < FLAG_BASE;
+
+    return is_short && strcmp(argv[optind - 1], only_letter) != 0 ? argv[optind] : argv[optind - 1];
+}
+
+/* Returns the name of the flag that is nearest to `argument`, or NULL if none is near. */
+static const char *nearest_flag(const char *argument)
+{
+    size_t n;
+    const struct lq_option *options = lq_options(&n);
+    const char *word = argument + strspn(argument, "-");
+    struct lq_nearest nearest = lq_nearest_start(word, strcspn(word, "="));
+
+    for (size_t i = 0; i < n; i++) {
+        lq_nearest_offer(&nearest, options[i].name);
+    }
+    return nearest.name;
+}
+
+static bool reject_flag(const char *argument, struct lq_config_error *ret_error)
+{
+    bool is_known = optopt >= FLAG_BASE; /* a switch with a value */
+    const char *meant = is_known ? NULL : nearest_flag(argument);
+
+    if (meant != NULL) {
+        return lq_config_fail(ret_error, "%s: unknown or ambiguous option; did you mean --%s?",
+                              argument, meant);
+    }
+    return lq_config_fail(
+        ret_error, "%s: unknown or ambiguous option, or unexpected value; see --help", argument);
+}
+
+static bool reject_argument(const char *argument, struct lq_config_error *ret_error)
+{
+    const char *meant = nearest_flag(argument);
+
+    if (meant != NULL) {
+        return lq_config_fail(ret_error, "unexpected argument '%s'; did you mean --%s?", argument,
+                              meant);
+    }
+    return lq_config_fail(ret_error, "unexpected argument '%s'; see --help", argument);
+}
+
 static bool read_flags(struct lq_config *config, int argc, char *const argv[],
                        struct lq_config_error *ret_error)
 {
     struct option flags[FLAGS_MAX];
-    char where[NAME_BYTES];
+    char where[LQ_OPTION_NAME_BYTES];
     size_t n;
     int found;
     long_options(flags);
@@ -68,14 +114,9 @@ static bool read_flags(struct lq_config *config, int argc, char *const argv[],
         return lq_config_fail(ret_error, "%s: missing value; see --help", argv[optind - 1]);
     }
     if (found != -1) {
-        return lq_config_fail(ret_error,
-                              "%s: unknown or ambiguous option, or unexpected value; see --help",
-                              argv[optind - 1]);
+        return reject_flag(rejected_argument(argv), ret_error);
     }
-    if (optind < argc) {
-        return lq_config_fail(ret_error, "unexpected argument '%s'; see --help", argv[optind]);
-    }
-    return true;
+    return optind >= argc || reject_argument(argv[optind], ret_error);
 }
 
 static bool check_history(const struct lq_config *config, struct lq_config_error *ret_error)
@@ -166,49 +207,4 @@ struct lq_table_limits lq_config_limits(const struct lq_config *config)
                                     .state_bytes = config->max_state_bytes,
                                     .lease_ms = 1000 * config->max_lease_s,
                                     .lock_quota = lq_config_quota(&config->lock_quota)};
-}
-
-static void print_option(const struct lq_option *option)
-{
-    (void)printf("  --%s%s%s\n        %s", option->name, option->argument == NULL ? "" : " ",
-                 option->argument == NULL ? "" : option->argument, option->help);
-    if (option->kind != LQ_OPTION_SWITCH && option->initial[0] != '\0') {
-        (void)printf(" (default %s)", option->initial);
-    }
-    (void)printf("\n");
-}
-
-void lq_config_print_help(void)
-{
-    static const char *const titles[] = {
-        [LQ_GROUP_BOTH] = "Options:",
-        [LQ_GROUP_STANDALONE] = "Standalone mode:",
-        [LQ_GROUP_CLUSTER] = "Cluster mode (with --node-id):",
-        [LQ_GROUP_OFFLINE] = "Maintenance commands (run instead of the server):",
-    };
-    size_t n;
-    const struct lq_option *options = lq_options(&n);
-    (void)printf("loquetd, the Loquet lock server\n\n"
-                 "usage: loquetd [options]\n\n"
-                 "Without options, runs a standalone in-memory lock server on 127.0.0.1:7311.\n"
-                 "With --node-id, runs one node of a Raft cluster, which replicates its locks and\n"
-                 "stores them on disk.\n");
-    for (int group = LQ_GROUP_BOTH; group <= LQ_GROUP_OFFLINE; group++) {
-        (void)printf("\n%s\n", titles[group]);
-        for (size_t i = 0; i < n; i++) {
-            if ((int)options[i].group == group) {
-                print_option(&options[i]);
-            }
-        }
-    }
-    (void)printf(
-        "\nOptions can also be set in the configuration file (libconfig syntax: sweep_ms = 5000;)\n"
-        "or in the environment (LOQUETD_SWEEP_MS=5000). Flags override the environment, which\n"
-        "overrides the file. The file can include others with @include \"FILE\".\n"
-        "Signals: TERM, INT and HUP stop the server; USR1 logs statistics and reloads the\n"
-        "configuration, the certificates and the ACL. With --cert, HUP reloads instead of "
-        "stopping.\n"
-        "Exit status: 0 stopped by a signal; 64 invalid options; 1 failed to start; 3 the node\n"
-        "stopped itself after a disk error, corruption or removal from the cluster (see the "
-        "log).\n");
 }

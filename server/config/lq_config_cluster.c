@@ -15,10 +15,12 @@ static bool check_mode(const struct lq_config *config, struct lq_config_error *r
     const struct lq_option *options = lq_options(&n);
     bool is_offline = config->recover[0] != '\0' || config->restore[0] != '\0';
     for (size_t i = 0; i < n; i++) {
+        bool needs_cluster =
+            options[i].group == LQ_GROUP_CLUSTER || options[i].group == LQ_GROUP_TUNING;
         if (!config->given[i]) {
             continue;
         }
-        if (options[i].group == LQ_GROUP_CLUSTER && config->node_id == 0 && !is_offline) {
+        if (needs_cluster && config->node_id == 0 && !is_offline) {
             return lq_config_fail(
                 ret_error,
                 "--%s: only valid in cluster mode; also set a node ID, for example --node-id 1",

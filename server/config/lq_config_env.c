@@ -20,9 +20,6 @@
 
 #define PREFIX "LOQUETD_"
 
-/* Buffer size for an option name taken from a variable. */
-#define NAME_BYTES 64
-
 /* An environment entry, split at `=`. `name` is not NUL-terminated. */
 struct variable {
     const char *name;
@@ -110,7 +107,7 @@ static bool is_injected(const struct variable *variable)
 
 static const struct lq_option *find_option(const struct variable *variable)
 {
-    char key[NAME_BYTES];
+    char key[LQ_OPTION_NAME_BYTES];
     size_t len = variable->name_len - (sizeof PREFIX - 1);
     if (len >= sizeof key) {
         return NULL;
@@ -126,6 +123,23 @@ static const struct lq_option *find_option(const struct variable *variable)
     return lq_option_find(key);
 }
 
+static bool reject_variable(const char *name, struct lq_config_error *ret_error)
+{
+    const char *word = name + sizeof PREFIX - 1;
+    char meant[LQ_OPTION_NAME_BYTES], advice[2 * LQ_OPTION_NAME_BYTES] = "see --help.";
+
+    if (lq_option_nearest_key(word, strlen(word), meant)) {
+        for (char *at = meant; *at != '\0'; at++) {
+            *at = to_env_char(*at);
+        }
+        (void)snprintf(advice, sizeof advice, "did you mean " PREFIX "%s?", meant);
+    }
+    return lq_config_fail(ret_error,
+                          "%s: unknown option, or one that is only valid as a flag; %s Unset the "
+                          "variable, or rename it so that it does not start with " PREFIX,
+                          name, advice);
+}
+
 static bool read_variable(struct lq_config *config, const struct variable *variable,
                           struct lq_config_error *ret_error)
 {
@@ -135,11 +149,7 @@ static bool read_variable(struct lq_config *config, const struct variable *varia
                    (int)(variable->name_len < sizeof name ? variable->name_len : sizeof name),
                    variable->name);
     if (option == NULL) {
-        return lq_config_fail(
-            ret_error,
-            "%s: unknown option, or one that is only valid as a flag; see --help. Unset the "
-            "variable, or rename it so that it does not start with " PREFIX,
-            name);
+        return reject_variable(name, ret_error);
     }
     return lq_option_set(config, option, variable->value, name, ret_error);
 }

@@ -3,6 +3,7 @@
 #include "lq_address.h"
 #include "lq_duration.h"
 #include "lq_log.h"
+#include "lq_nearest.h"
 #include "lq_secret.h"
 
 #include <ctype.h>
@@ -20,7 +21,33 @@ bool lq_config_fail(struct lq_config_error *ret_error, const char *format, ...)
     (void)vsnprintf(ret_error->text, sizeof ret_error->text, format, arguments);
     va_end(arguments);
     ret_error->text[lq_secret_redact(ret_error->text, strlen(ret_error->text))] = '\0';
+    for (char *at = ret_error->text; *at != '\0'; at++) {
+        if (iscntrl((unsigned char)*at)) {
+            *at = '?';
+        }
+    }
     return false;
+}
+
+bool lq_option_nearest_key(const char *word, size_t len, char ret_key[LQ_OPTION_NAME_BYTES])
+{
+    size_t n;
+    const struct lq_option *options = lq_options(&n);
+    struct lq_nearest nearest = lq_nearest_start(word, len);
+
+    for (size_t i = 0; i < n; i++) {
+        if (!options[i].is_flag_only) {
+            lq_nearest_offer(&nearest, options[i].name);
+        }
+    }
+    if (nearest.name == NULL) {
+        return false;
+    }
+    (void)snprintf(ret_key, LQ_OPTION_NAME_BYTES, "%s", nearest.name);
+    for (char *dash = strchr(ret_key, '-'); dash != NULL; dash = strchr(dash, '-')) {
+        *dash = '_';
+    }
+    return true;
 }
 
 /* Parses a decimal number, with an optional K, M or G if `takes_suffix` is set. Returns false if it

@@ -6,6 +6,9 @@
 
 #include <stddef.h>
 
+/* Buffer size for the name of an option, including the dashes of its flag. */
+#define LQ_OPTION_NAME_BYTES 64
+
 enum lq_option_kind {
     LQ_OPTION_ADDRESS, /* HOST:PORT, or empty */
     LQ_OPTION_TEXT,
@@ -20,12 +23,17 @@ enum lq_option_kind {
     LQ_OPTION_SWITCH,
 };
 
-/* The server mode (standalone or cluster) that an option applies to. --help has one section per
- * group. */
+/* The topic of an option, in the order of the sections of --help. A group applies to both standalone
+ * and cluster mode unless noted. */
 enum lq_option_group {
-    LQ_GROUP_BOTH,       /* standalone and cluster mode */
-    LQ_GROUP_STANDALONE, /* standalone mode only */
-    LQ_GROUP_CLUSTER,    /* cluster mode only; rejected without --node-id */
+    LQ_GROUP_GENERAL,
+    LQ_GROUP_ADDRESSES,
+    LQ_GROUP_SECURITY,
+    LQ_GROUP_LIMITS,
+    LQ_GROUP_DIAGNOSTICS,
+    LQ_GROUP_STANDALONE, /* rejected with --node-id */
+    LQ_GROUP_CLUSTER,    /* rejected without --node-id */
+    LQ_GROUP_TUNING,     /* rejected without --node-id */
     LQ_GROUP_OFFLINE,    /* commands that run instead of the server */
 };
 
@@ -46,6 +54,10 @@ const struct lq_option *lq_options(size_t *ret_n);
 
 /* Returns the option for the configuration file key `key`, or NULL if there is none. */
 const struct lq_option *lq_option_find(const char *key);
+
+/* Writes the configuration file key that is nearest to the first `len` bytes of `word`. Returns false
+ * if none is near. */
+bool lq_option_nearest_key(const char *word, size_t len, char ret_key[LQ_OPTION_NAME_BYTES]);
 
 /* Parses `value` and sets the option. `where` names the source in error messages, such as
  * "--sweep-ms" or "FILE:3: sweep_ms". */
@@ -70,7 +82,7 @@ bool lq_config_read_environment(struct lq_config *config, char *const environmen
 /* Validates combinations of cluster options, and fills config->initial_members. */
 bool lq_config_check_cluster(struct lq_config *config, struct lq_config_error *ret_error);
 
-/* Formats a message into `ret_error`. Always returns false. */
+/* Formats a message into `ret_error`, without secrets or control characters. Always returns false. */
 __attribute__((format(printf, 2, 3))) bool lq_config_fail(struct lq_config_error *ret_error,
                                                           const char *format, ...);
 

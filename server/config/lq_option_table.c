@@ -35,107 +35,108 @@
     }
 
 static const struct lq_option options[] = {
-    TEXT("listen", "HOST:PORT", LQ_OPTION_ADDRESS, LQ_GROUP_BOTH, "127.0.0.1:7311", listen,
+    TEXT("listen", "HOST:PORT", LQ_OPTION_ADDRESS, LQ_GROUP_ADDRESSES, "127.0.0.1:7311", listen,
          "address for client connections; port 0 picks a free port and logs it"),
-    TEXT("admin", "HOST:PORT", LQ_OPTION_ADDRESS, LQ_GROUP_BOTH, "127.0.0.1:7313", admin,
+    TEXT("admin", "HOST:PORT", LQ_OPTION_ADDRESS, LQ_GROUP_ADDRESSES, "127.0.0.1:7313", admin,
          "address of the HTTP admin API, web UI and Prometheus metrics; empty disables them"),
-    TEXT("http", "HOST:PORT", LQ_OPTION_ADDRESS, LQ_GROUP_BOTH, "", http,
+    TEXT("http", "HOST:PORT", LQ_OPTION_ADDRESS, LQ_GROUP_ADDRESSES, "", http,
          "address of the HTTP lock API, such as 127.0.0.1:7314; disabled by default"),
-    TEXT("http-hosts", "LIST", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", http_hosts,
+    TEXT("http-hosts", "LIST", LQ_OPTION_TEXT, LQ_GROUP_ADDRESSES, "", http_hosts,
          "additional host names, separated by commas, that plaintext requests to the HTTP lock API "
          "may have in their Host header, such as the name of a reverse proxy"),
-    TEXT("name", "TEXT", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", name,
+    TEXT("name", "TEXT", LQ_OPTION_TEXT, LQ_GROUP_GENERAL, "", name,
          "display name of this server, shown in its status; also accepted as a host name in "
          "requests to the admin API and the HTTP lock API"),
-    FLAG("config", "FILE", LQ_GROUP_BOTH, config, "read options from this configuration file"),
-    NUMBER("max-keys", "N", LQ_GROUP_BOTH, TEXT_OF(LQ_KEYS_DEFAULT), 1, COUNT_MAX, max_keys,
+    FLAG("config", "FILE", LQ_GROUP_GENERAL, config, "read options from this configuration file"),
+    NUMBER("max-keys", "N", LQ_GROUP_LIMITS, TEXT_OF(LQ_KEYS_DEFAULT), 1, COUNT_MAX, max_keys,
            "maximum number of locked keys; an acquire of another key is rejected as busy"),
-    NUMBER("max-waiters-per-key", "N", LQ_GROUP_BOTH, TEXT_OF(LQ_WAITERS_PER_KEY_DEFAULT), 1,
+    NUMBER("max-waiters-per-key", "N", LQ_GROUP_LIMITS, TEXT_OF(LQ_WAITERS_PER_KEY_DEFAULT), 1,
            COUNT_MAX, max_waiters_per_key,
            "maximum number of waiters on one key; further acquires are rejected as busy"),
-    NUMBER("max-waiters", "N", LQ_GROUP_BOTH, TEXT_OF(LQ_WAITERS_DEFAULT), 1, COUNT_MAX,
+    NUMBER("max-waiters", "N", LQ_GROUP_LIMITS, TEXT_OF(LQ_WAITERS_DEFAULT), 1, COUNT_MAX,
            max_waiters,
            "maximum number of waiters on all keys; further acquires are rejected as busy"),
-    BYTES("max-state-bytes", LQ_GROUP_BOTH, "2G", 4096, BYTES_MAX, max_state_bytes,
+    BYTES("max-state-bytes", LQ_GROUP_LIMITS, "2G", 4096, BYTES_MAX, max_state_bytes,
           "memory limit of the lock table; an acquire that would exceed it is rejected as busy. "
           "This server's watches may take half as much again"),
-    TIME("max-lease", LQ_GROUP_BOTH, "1h", 1, SECONDS_MAX, max_lease_s,
+    TIME("max-lease", LQ_GROUP_LIMITS, "1h", 1, SECONDS_MAX, max_lease_s,
          "maximum lease (TTL) of a lock. In a cluster the leader's value applies, so use the same "
          "on all nodes. With --restore and --recover, specify the old cluster's value"),
     NUMBER(
-        "max-requests", "N", LQ_GROUP_BOTH, TEXT_OF(LQ_REQUESTS_DEFAULT), 1, COUNT_MAX,
+        "max-requests", "N", LQ_GROUP_LIMITS, TEXT_OF(LQ_REQUESTS_DEFAULT), 1, COUNT_MAX,
         max_requests,
         "maximum number of pending requests per connection; further acquires are rejected as busy"),
-    NUMBER("max-watches-per-connection", "N", LQ_GROUP_BOTH,
+    NUMBER("max-watches-per-connection", "N", LQ_GROUP_LIMITS,
            TEXT_OF(LQ_WATCHES_PER_CONNECTION_DEFAULT), 1, COUNT_MAX, max_watches_per_connection,
            "maximum number of watches per connection; further watches are refused"),
-    NUMBER("max-watches", "N", LQ_GROUP_BOTH, TEXT_OF(LQ_WATCHES_DEFAULT), 1, COUNT_MAX,
+    NUMBER("max-watches", "N", LQ_GROUP_LIMITS, TEXT_OF(LQ_WATCHES_DEFAULT), 1, COUNT_MAX,
            max_watches, "maximum number of watches on this server; further watches are refused"),
-    BYTES("max-unread-bytes", LQ_GROUP_BOTH, "64M", 4096, BYTES_MAX, max_unread_bytes,
+    BYTES("max-unread-bytes", LQ_GROUP_LIMITS, "64M", 4096, BYTES_MAX, max_unread_bytes,
           "stop reading a client's requests while this many bytes of responses are waiting for it "
           "to read them"),
-    BYTES("max-unread-total-bytes", LQ_GROUP_BOTH, "1G", 4096, BYTES_MAX, max_unread_total_bytes,
+    BYTES("max-unread-total-bytes", LQ_GROUP_LIMITS, "1G", 4096, BYTES_MAX, max_unread_total_bytes,
           "limit on the unread responses of all clients together; above it, every client with "
           "unread responses is paused"),
-    TIME("unread-timeout", LQ_GROUP_BOTH, TEXT_OF(LQ_UNREAD_TIMEOUT_S_DEFAULT), 1, SECONDS_MAX,
+    TIME("unread-timeout", LQ_GROUP_LIMITS, TEXT_OF(LQ_UNREAD_TIMEOUT_S_DEFAULT), 1, SECONDS_MAX,
          unread_timeout_s,
          "disconnect a client that has not read its pending responses for this long"),
-    NUMBER("max-connections", "N", LQ_GROUP_BOTH, "0", 0, COUNT_MAX, max_connections,
+    NUMBER("max-connections", "N", LQ_GROUP_LIMITS, "0", 0, COUNT_MAX, max_connections,
            "maximum number of client connections; further ones wait in the listen backlog. 0 means "
            "as many as the file descriptor limit allows"),
-    TEXT("lock-quota", "LIST", LQ_OPTION_QUOTA, LQ_GROUP_BOTH, "unlimited", lock_quota,
+    TEXT("lock-quota", "LIST", LQ_OPTION_QUOTA, LQ_GROUP_LIMITS, "unlimited", lock_quota,
          "maximum number of holders plus waiters per identity (certificate name, or else IP "
          "address); further acquires are rejected as busy. A default and overrides, such as "
          "1000,batch=50000,ops=unlimited. In a cluster the leader's value applies, from feature "
          "level 3. An identity may have twice as many watches on this server, plus " TEXT_OF(
              LQ_WATCHES_BEYOND_QUOTA)),
-    TEXT("connection-quota", "LIST", LQ_OPTION_QUOTA, LQ_GROUP_BOTH, "unlimited", connection_quota,
+    TEXT("connection-quota", "LIST", LQ_OPTION_QUOTA, LQ_GROUP_LIMITS, "unlimited",
+         connection_quota,
          "maximum number of client connections per identity to this server, in the syntax of "
          "--lock-quota; further ones are closed"),
-    BYTES("history-bytes", LQ_GROUP_BOTH, "4M", 0, UINT64_C(1) << 30, history_bytes,
+    BYTES("history-bytes", LQ_GROUP_DIAGNOSTICS, "4M", 0, UINT64_C(1) << 30, history_bytes,
           "memory for the history of recent lock events that `loquet why` shows; at least 64K, or "
           "0 to disable it"),
-    TEXT("data-dir", "DIR", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", data_dir,
+    TEXT("data-dir", "DIR", LQ_OPTION_TEXT, LQ_GROUP_GENERAL, "", data_dir,
          "data directory, created if missing. A cluster node stores its journal (write-ahead log) "
          "and snapshots here. A standalone server stores only its highest fencing token, so that "
          "tokens keep increasing even if the wall clock is set back"),
-    TEXT("user", "NAME[:GROUP]", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", user,
+    TEXT("user", "NAME[:GROUP]", LQ_OPTION_TEXT, LQ_GROUP_GENERAL, "", user,
          "when started as root, bind the ports and then permanently switch to this user"),
-    TEXT("log-level", "LEVEL", LQ_OPTION_LEVEL, LQ_GROUP_BOTH, "info", log_level,
+    TEXT("log-level", "LEVEL", LQ_OPTION_LEVEL, LQ_GROUP_DIAGNOSTICS, "info", log_level,
          "debug, info, warn or error"),
-    SWITCH("turn-stats", LQ_GROUP_BOTH, false, turn_stats,
+    SWITCH("turn-stats", LQ_GROUP_DIAGNOSTICS, false, turn_stats,
            "measure the CPU time of every event loop iteration; statistics are logged on SIGUSR1 "
            "and at exit"),
 
     TEXT(
-        "cert", "FILE", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", cert,
+        "cert", "FILE", LQ_OPTION_TEXT, LQ_GROUP_SECURITY, "", cert,
         "this server's certificate followed by its chain, in PEM format; enables TLS on all ports"),
-    TEXT("key", "FILE", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", key,
+    TEXT("key", "FILE", LQ_OPTION_TEXT, LQ_GROUP_SECURITY, "", key,
          "private key for --cert, in PEM format"),
-    TEXT("ca", "FILE", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", ca,
+    TEXT("ca", "FILE", LQ_OPTION_TEXT, LQ_GROUP_SECURITY, "", ca,
          "trusted CA certificates; enables mutual TLS (mTLS), so clients and nodes must present a "
          "certificate issued by one of them"),
     TEXT("peer-ca", "FILE", LQ_OPTION_TEXT, LQ_GROUP_CLUSTER, "", peer_ca,
          "trusted CA certificates for cluster peers, if they differ from --ca"),
-    SWITCH("trust-plain-cn", LQ_GROUP_BOTH, false, trust_plain_cn,
+    SWITCH("trust-plain-cn", LQ_GROUP_SECURITY, false, trust_plain_cn,
            "accept a client that is named only by a CN such as \"worker\" from an intermediate CA "
            "with DNS name constraints, which can then claim any such name in the ACL"),
-    TEXT("revoked", "FILE", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", revoked,
+    TEXT("revoked", "FILE", LQ_OPTION_TEXT, LQ_GROUP_SECURITY, "", revoked,
          "revoked certificates or certificate revocation lists (CRLs), in PEM format"),
-    TEXT("rights", "FILE", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", rights,
+    TEXT("rights", "FILE", LQ_OPTION_TEXT, LQ_GROUP_SECURITY, "", rights,
          "access control list (ACL) with one rule per line: a permission (see, lock, admin or "
          "backup), a "
          "client name and a key. Without it, every valid certificate has full access"),
-    TEXT("http-tokens", "FILE", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", http_tokens,
+    TEXT("http-tokens", "FILE", LQ_OPTION_TEXT, LQ_GROUP_SECURITY, "", http_tokens,
          "bearer tokens that the HTTP lock API accepts instead of a client certificate, one per "
          "line: a client name and sha256:HEX, as `loquet token` prints them"),
-    SWITCH("plain", LQ_GROUP_BOTH, false, plain,
+    SWITCH("plain", LQ_GROUP_SECURITY, false, plain,
            "also accept plaintext connections while migrating to TLS; they are not authenticated "
            "and have full access"),
-    TEXT("tls-min", "VERSION", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "1.3", tls_min,
+    TEXT("tls-min", "VERSION", LQ_OPTION_TEXT, LQ_GROUP_SECURITY, "1.3", tls_min,
          "minimum TLS version: 1.3 or 1.2"),
 
-    TIME("quarantine", LQ_GROUP_BOTH, "0", 0, SECONDS_MAX, quarantine_s,
+    TIME("quarantine", LQ_GROUP_GENERAL, "0", 0, SECONDS_MAX, quarantine_s,
          "grant no locks for this long after a standalone server starts, because a restart loses "
          "locks that clients may still be using; set it to your clients' longest lease. A cluster "
          "waits at least this long after it is created, restored or recovered; use the same value "
@@ -144,7 +145,7 @@ static const struct lq_option options[] = {
            1000 * SECONDS_MAX, sweep_ms,
            "interval at which expired locks without waiters are removed"),
 
-    NUMBER("node-id", "N", LQ_GROUP_BOTH, "0", 0, UINT32_MAX, node_id,
+    NUMBER("node-id", "N", LQ_GROUP_GENERAL, "0", 0, UINT32_MAX, node_id,
            "run as node N of a Raft cluster; never reuse an ID with a different data directory. 0 "
            "selects standalone mode"),
     TEXT("peer", "HOST:PORT", LQ_OPTION_ADDRESS, LQ_GROUP_CLUSTER, "", peer,
@@ -169,30 +170,30 @@ static const struct lq_option options[] = {
     TEXT("cluster-id", "HEX", LQ_OPTION_ID, LQ_GROUP_CLUSTER, "", cluster_id,
          "ID of the cluster to join, as shown by `loquet status`; for a node with an empty data "
          "directory and without --bootstrap"),
-    NUMBER("heartbeat-ms", "MS", LQ_GROUP_CLUSTER, "40", 1, 60000, heartbeat_ms,
+    NUMBER("heartbeat-ms", "MS", LQ_GROUP_TUNING, "40", 1, 60000, heartbeat_ms,
            "Raft heartbeat interval; use the same value on all nodes"),
-    NUMBER("election-ms", "MS", LQ_GROUP_CLUSTER, "250", 3, 600000, election_ms,
+    NUMBER("election-ms", "MS", LQ_GROUP_TUNING, "250", 3, 600000, election_ms,
            "Raft election timeout, randomized between this value and twice this value, and "
            "extended on slow disks and links; use the same on all nodes"),
-    NUMBER("origin-timeout-ms", "MS", LQ_GROUP_CLUSTER, "5000", 6, 3600000, origin_timeout_ms,
+    NUMBER("origin-timeout-ms", "MS", LQ_GROUP_TUNING, "5000", 6, 3600000, origin_timeout_ms,
            "when a node is unreachable for this long, remove its clients from all wait queues"),
-    BYTES("segment-bytes", LQ_GROUP_CLUSTER, "8M", 4096, UINT64_C(1) << 30, segment_bytes,
+    BYTES("segment-bytes", LQ_GROUP_TUNING, "8M", 4096, UINT64_C(1) << 30, segment_bytes,
           "size of a journal (write-ahead log) segment file; must be a multiple of 512"),
-    SWITCH("disk-thread", LQ_GROUP_CLUSTER, false, disk_thread,
+    SWITCH("disk-thread", LQ_GROUP_TUNING, false, disk_thread,
            "write the journal from a thread instead of io_uring, as is done automatically where "
            "io_uring is unavailable"),
     BYTES(
-        "entry-bytes", LQ_GROUP_CLUSTER, "64K", 1024, UINT64_C(1) << 20, entry_bytes,
+        "entry-bytes", LQ_GROUP_TUNING, "64K", 1024, UINT64_C(1) << 20, entry_bytes,
         "maximum size of the batch of commands in one Raft log entry; the leader's value applies"),
-    NUMBER("snapshot-entries", "N", LQ_GROUP_CLUSTER, "262144", 1, COUNT_MAX, snapshot_entries,
+    NUMBER("snapshot-entries", "N", LQ_GROUP_TUNING, "262144", 1, COUNT_MAX, snapshot_entries,
            "take a snapshot after this many Raft log entries"),
-    BYTES("snapshot-bytes", LQ_GROUP_CLUSTER, "64M", 4096, BYTES_MAX, snapshot_bytes,
+    BYTES("snapshot-bytes", LQ_GROUP_TUNING, "64M", 4096, BYTES_MAX, snapshot_bytes,
           "take a snapshot after this many bytes of Raft log entries, if that comes before "
           "--snapshot-entries"),
-    NUMBER("trailing-entries", "N", LQ_GROUP_CLUSTER, "262144", 0, COUNT_MAX, trailing_entries,
+    NUMBER("trailing-entries", "N", LQ_GROUP_TUNING, "262144", 0, COUNT_MAX, trailing_entries,
            "number of log entries retained after taking a snapshot, so that a slightly lagging "
            "follower can catch up without one"),
-    BYTES("outbox-bytes", LQ_GROUP_CLUSTER, "16M", 4096, BYTES_MAX, outbox_bytes,
+    BYTES("outbox-bytes", LQ_GROUP_TUNING, "16M", 4096, BYTES_MAX, outbox_bytes,
           "maximum size of the requests in flight to the leader; above it, clients wait"),
 
     FLAG("inspect", "DIR", LQ_GROUP_OFFLINE, inspect,

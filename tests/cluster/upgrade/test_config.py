@@ -14,7 +14,8 @@ from tests.support.lqprocess import run
 def documented_options(version):
     """Returns {name: default} from --help. The default is "" if the option has none."""
     text = subprocess.run([version.loquetd, "--help"], capture_output=True, text=True, check=True).stdout
-    return dict(re.findall(r"^  --([a-z-]+).*\n {8}.*?(?:\(default (\S+)\))?$", text, re.MULTILINE))
+    unwrapped = text.replace("\n" + 8 * " ", " ")
+    return dict(re.findall(r"^  --([a-z-]+).*?(?:\(default (\S+)\))?$", unwrapped, re.MULTILINE))
 
 
 def config_line(name, value):

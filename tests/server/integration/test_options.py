@@ -86,6 +86,22 @@ class Flags(OptionsCase):
         self.assertRefused(ANY_PORT + ("--no-such-option=1",), "no-such-option")
         self.assertRefused(ANY_PORT + ("-Z",), "Z")
 
+    def test_nearest_is_suggested(self):
+        for word in ("--lisen", "--lisen=x", "-listen", "--LISTEN", "listen"):
+            self.assertRefused(ANY_PORT + (word,), word, "did you mean --listen?")
+        self.assertRefused(("--max_keys", "1"), "did you mean --max-keys?")
+        self.assertRefused(("--config", self.config("max_kys = 1;")), "max_kys: unknown key; did you mean max_keys?")
+        for word in ("--no-such-option", "--plain=yes", "-Z"):
+            self.assertRefused((word, "-listen"), word + ": unknown or ambiguous option, or unexpected value; see --help")
+        self.assertRefused(("--config", self.config("inspect = 1;")), "inspect: unknown key; see loquetd --help")
+
+    def test_control_characters_are_not_printed(self):
+        self.assertRefused(("--lis\x1bten\n",), "--lis?ten?: unknown")
+
+    def test_cluster_options_need_a_node_id(self):
+        for name in ("create-delay-ms", "heartbeat-ms"):
+            self.assertRefused(ANY_PORT + ("--" + name, "50"), "--%s: only valid in cluster mode" % name)
+
     def test_stray_argument(self):
         self.assertRefused(ANY_PORT + ("stray",), "stray")
 
@@ -97,6 +113,12 @@ class Flags(OptionsCase):
         self.assertEqual(status, 0)
         for name in NUMBERS + OTHERS:
             self.assertIn("--" + name, out)
+
+    def test_help_is_grouped_and_fits_a_terminal(self):
+        out = run_to_exit("--help")[1]
+        self.assertLessEqual(max(map(len, out.splitlines())), 80)
+        for title, name in (("TLS and access control", "cert"), ("Limits and quotas", "max-keys"), ("Diagnostics", "log-level")):
+            self.assertIn("\n  --%s " % name, out.partition("\n%s:" % title)[2].partition("\n\n")[0])
 
     def test_version(self):
         status, out, _ = run_to_exit("--version")
@@ -330,6 +352,10 @@ class Environment(OptionsCase):
     def test_unknown_is_named(self):
         lqserver.extra_environment["LOQUETD_PORT"] = "7311"
         self.assertRefused(ANY_PORT, "LOQUETD_PORT")
+
+    def test_nearest_is_suggested(self):
+        lqserver.extra_environment["LOQUETD_MAX_KYS"] = "2"
+        self.assertRefused(ANY_PORT, "LOQUETD_MAX_KYS", "did you mean LOQUETD_MAX_KEYS?")
 
     def test_bad_value_is_named(self):
         lqserver.extra_environment["LOQUETD_SWEEP_MS"] = "often"
