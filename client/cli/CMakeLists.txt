@@ -15,16 +15,18 @@ add_executable(loquet
     admin/lq_cluster_join.c admin/lq_fetch.c admin/lq_member_change.c admin/lq_member_rejoin.c admin/lq_status_poll.c
     commands/cmd_acquire.c commands/cmd_bench.c commands/cmd_check.c commands/cmd_cluster.c commands/cmd_cluster_init.c
     commands/cmd_completion.c
-    commands/cmd_fence.c commands/cmd_force_release.c commands/cmd_force_release_bulk.c commands/cmd_leader.c
+    commands/cmd_fence.c commands/cmd_force_release.c commands/cmd_force_release_bulk.c commands/cmd_help.c
+    commands/cmd_leader.c
     commands/cmd_locks.c commands/cmd_member.c commands/cmd_ping.c commands/cmd_release.c commands/cmd_renew.c commands/cmd_reserve.c
     commands/cmd_revocations.c commands/cmd_revoke.c commands/cmd_run.c commands/cmd_show.c commands/cmd_snapshot.c
     commands/cmd_status.c commands/cmd_token.c commands/cmd_top.c commands/cmd_version.c commands/cmd_watch.c commands/cmd_who.c
     commands/cmd_why.c files/lq_atomic_file.c files/lq_fence_file.c files/lq_snapshot_download.c
     files/lq_snapshot_retention.c files/lq_snapshot_stream.c locks/lq_acquisition.c locks/lq_blocking_request.c
     locks/lq_client_name.c locks/lq_enclosing_runs.c locks/lq_reservation_query.c locks/lq_single_request.c
-    locks/lq_wait_display.c locks/lq_wait_notes.c options/lq_args.c options/lq_cli_tls.c options/lq_command_table.c
+    locks/lq_wait_display.c locks/lq_wait_notes.c options/lq_action_table.c options/lq_args.c options/lq_cli_tls.c options/lq_command_table.c
     options/lq_config_defaults.c
-    options/lq_flags.c options/lq_help.c options/lq_pool_file.c options/lq_server_addresses.c output/lq_error_exit.c output/lq_lock_query_output.c
+    options/lq_flags.c options/lq_help.c options/lq_help_topics.c options/lq_pool_file.c options/lq_server_addresses.c
+    options/lq_suggest.c output/lq_error_exit.c output/lq_lock_query_output.c
     output/lq_output.c output/lq_prompt.c output/lq_screen.c run/lq_descendants.c run/lq_process.c run/lq_process_group.c
     run/lq_run.c run/lq_run_frontend.c run/lq_run_output.c run/lq_supervisor.c run/lq_supervisor_lock.c
     run/lq_supervisor_release.c run/lq_supervisor_signals.c run/lq_tty.c run/lq_witness.c)

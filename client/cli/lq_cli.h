@@ -172,29 +172,67 @@ enum lq_cli_option_set {
     LQ_CLI_ITEM = 1 << 25,
     LQ_CLI_REASON = 1 << 28,
     LQ_CLI_CERTIFICATE = 1 << 29,
+    /* The groups that most commands accept. The help of a command does not explain them again. */
+    LQ_CLI_GLOBAL = LQ_CLI_COMMON | LQ_CLI_CONFIG | LQ_CLI_SERVER | LQ_CLI_ADMIN,
 };
+
+/* The sections of `loquet --help`. */
+enum lq_cli_group {
+    LQ_CLI_UNLISTED,
+    LQ_CLI_LOCKING,
+    LQ_CLI_INSPECTION,
+    LQ_CLI_OPERATION,
+    LQ_CLI_CLUSTER,
+};
+
+/* One form of an action (a subcommand). The forms of an action are consecutive rows. */
+struct lq_cli_action {
+    const char *name;
+    const char *usage; /* synopsis of the arguments after the name */
+    const char *summary, *example;
+    unsigned unused_options; /* the command's option groups that the action's help omits */
+};
+
+/* The description of an option that has different meanings, for one command. */
+struct lq_cli_wording {
+    const char *option, *help;
+};
+
+#define LQ_CLI_EXAMPLES_MAX 3
+#define LQ_CLI_WORDINGS_MAX 2
 
 struct lq_cli_command {
     const char *name;
     const char *usage;   /* argument synopsis, such as "KEY TOKEN" */
     const char *summary; /* one-line description */
     const char *details; /* body of the command's --help, wrapped to 80 columns */
-    unsigned options;    /* bitmask of enum lq_cli_option_set */
-    int n_arguments;     /* number of required arguments */
-    int n_optional;      /* number of optional arguments */
-    bool has_key;        /* the first argument is a key */
-    bool takes_grant;    /* the token may be followed by the words that acquire printed after it */
-    bool has_file;       /* the argument after the action (subcommand) is a file path */
-    bool is_hidden;      /* omitted from the help and from shell completion */
-    bool runs_command;   /* the second and later arguments are a child command and its options */
-    /* Set only for commands whose first argument is an action (a subcommand). Returns the name of
-     * action number `i`, or NULL if `i` is past the last action. */
-    const char *(*action)(size_t i);
+    const char *examples[LQ_CLI_EXAMPLES_MAX]; /* shell commands; actions have their own */
+    struct lq_cli_wording wordings[LQ_CLI_WORDINGS_MAX];
+    enum lq_cli_group group;
+    unsigned options;  /* bitmask of enum lq_cli_option_set */
+    int n_arguments;   /* number of required arguments */
+    int n_optional;    /* number of optional arguments */
+    bool has_key;      /* the first argument is a key */
+    bool takes_grant;  /* the token may be followed by the words that acquire printed after it */
+    bool has_file;     /* the argument after the action (subcommand) is a file path */
+    bool is_hidden;    /* omitted from shell completion */
+    bool runs_command; /* the second and later arguments are a child command and its options */
+    /* Set only if the first argument is an action. Terminated by an entry whose name is NULL. */
+    const struct lq_cli_action *actions;
     enum lq_exit (*run)(const struct lq_cli *cli);
 };
 
 /* The command table, terminated by an entry whose name is NULL. */
 extern const struct lq_cli_command lq_cli_commands[];
+
+extern const struct lq_cli_action lq_cli_member_actions[], lq_cli_cluster_actions[],
+    lq_cli_snapshot_actions[];
+
+/* These return NULL if there is no such name, or if `name` is NULL. Of an action with several forms,
+ * the first is returned. */
+const struct lq_cli_command *lq_cli_find_command(const char *name);
+const struct lq_cli_action *lq_cli_find_action(const struct lq_cli_command *command,
+                                               const char *name);
 
 enum lq_exit lq_cmd_acquire(const struct lq_cli *cli);
 enum lq_exit lq_cmd_release(const struct lq_cli *cli);
@@ -227,10 +265,10 @@ enum lq_exit lq_cmd_revocations(const struct lq_cli *cli);
 enum lq_exit lq_cmd_token(const struct lq_cli *cli);
 enum lq_exit lq_cmd_version(const struct lq_cli *cli);
 enum lq_exit lq_cmd_completion(const struct lq_cli *cli);
+enum lq_exit lq_cmd_help(const struct lq_cli *cli);
 
-/* The `action` callbacks of `member`, `cluster` and `snapshot`. */
-const char *lq_cmd_member_action(size_t i);
-const char *lq_cmd_cluster_action(size_t i);
-const char *lq_cmd_snapshot_action(size_t i);
+/* Prints the help that --help asks for: that of the command and its action, as far as they are
+ * valid. */
+enum lq_exit lq_cmd_help_option(const struct lq_cli *cli);
 
 #endif

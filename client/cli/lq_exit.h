@@ -1,4 +1,4 @@
-/* The exit codes of loquet, and their descriptions for `loquet --help`. */
+/* The exit codes of loquet, and their descriptions for `loquet help exit-codes`. */
 #ifndef LQ_EXIT_H
 #define LQ_EXIT_H
 

@@ -2,7 +2,6 @@
 #include "lq_args.h"
 #include "lq_client_name.h"
 #include "lq_config_defaults.h"
-#include "lq_help.h"
 #include "lq_output.h"
 #include "lq_safe_text.h"
 #include "lq_signals.h"
@@ -94,7 +93,7 @@ int main(int argc, char **argv)
         return LQ_EXIT_USAGE;
     }
     if (cli.help) {
-        return (int)lq_help_print(cli.command);
+        return (int)lq_cmd_help_option(&cli);
     }
     if (cli.command->runs_command) {
         /* Restore the original SIGPIPE disposition, so that the child does not inherit SIG_IGN. */

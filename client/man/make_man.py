@@ -3,7 +3,7 @@
 
 usage: make_man.py FOLDER VERSION LOQUET LOQUETD HEADER...
 
-LOQUET and LOQUETD are the programs: their --help, which they print from their tables of commands and options, becomes
+LOQUET and LOQUETD are the programs: their help, which they print from their tables of commands and options, becomes
 loquet(1) and loquetd(8). The comments of the public HEADERs become section 3: an overview for each header, and a page
 for each function or group of functions under one comment. Pages are written below FOLDER as man1/loquet.1 and so on.
 """
@@ -17,7 +17,7 @@ import sys
 OPTION = re.compile(r"  (--[\w-]+)(?: (\S*) +(\S.*)| (\S+)|)$")  # its text may be on the next line
 ROW = re.compile(r"  (\S.*?)  +(\S.*)$")
 TITLE = re.compile(r"\S.*:$")
-SECTIONS = {"Exit codes": "EXIT STATUS", "Configuration files": "FILES"}
+SECTIONS = {"exit-codes": "EXIT STATUS", "configuration": "FILES"}
 
 SERVICE = """
 The unit loquetd reads /etc/loquet/loquetd.conf and may write /var/lib/loquet; loquetd@NAME has /etc/loquet/loquetd@NAME.conf
@@ -98,9 +98,13 @@ class Page:
 # ---- Programs
 
 
-def help_of(*words):
+def output_of(*words):
     emulator = os.environ.get("LOQUET_EMULATOR", "").split()  # when cross-compiling
-    return subprocess.run([*emulator, *words, "--help"], check=True, capture_output=True, text=True).stdout
+    return subprocess.run([*emulator, *words], check=True, capture_output=True, text=True).stdout
+
+
+def help_of(*words):
+    return output_of(*words, "--help")
 
 
 def sections_of(text):
@@ -140,36 +144,53 @@ def rows(lines):
     return out
 
 
+def section_lines(title, lines):
+    """The rows of a section. Examples, and blocks that are indented by four, are code."""
+    out = []
+    for block in "\n".join(lines).strip("\n").split("\n\n"):
+        is_code = title == "Examples" or block.startswith("    ")
+        out += code([line.strip() for line in block.split("\n")]) if is_code else rows(block.split("\n"))
+    return out
+
+
 def command_lines(loquet, name):
     """A command's part of the page: how it is called, what it does, which options it takes."""
-    text = help_of(loquet, name)
+    text = help_of(loquet, name).partition("\nSee also: ")[0]
     usage = re.match(r"usage: (.*)", text).group(1)
-    options = re.findall(r"^  (--[\w-]+)", text, re.M)
+    options = ", ".join(re.findall(r"^  (--[\w-]+(?:, --[\w-]+)*)", text, re.M))
     out = [".SS " + name, bold(usage)]
     for title, lines in sections_of(text):
-        if title != "Options":
+        if title not in ("Options", "Global options"):
             out += [".PP", escape(title + ":")] if title else []
-            out += rows(lines)
-    return [*out, ".PP", "Options: " + ", ".join(map(escape, options)) + "."]
+            out += section_lines(title, lines)
+    return [*out, ".PP", "Options: " + escape(options) + "."]
+
+
+def topic_lines(loquet, name):
+    """A topic's section of the page, with subsections if it has several titles."""
+    sections = sections_of(output_of(loquet, "help", name))[1:]
+    out = []
+    for title, lines in sections:
+        out += [".SS " + escape(title)] if len(sections) > 1 else []
+        out += section_lines(title, lines)
+    return out
 
 
 def make_loquet(folder, version, loquet):
     page, text = Page("loquet", "1", version), help_of(loquet)
-    sections = dict(sections_of(text))
-    intro = "\n".join(sections.pop("")).strip()
-    commands = [ROW.match(line).group(1) for line in sections.pop("Commands") if ROW.match(line)]
+    overview, _, footer = text.rpartition("\n\n")
+    sections = dict(sections_of(overview))
+    intro = "\n".join(sections[""]).strip()
+    listed = [line for title, lines in sections.items() if title.endswith(" commands") for line in lines]
+    commands = [ROW.match(line).group(1) for line in listed if line]
     page.add("NAME", ["loquet \\- " + escape(intro.rstrip("."))])
     page.add("SYNOPSIS", [bold(re.match(r"usage: (.*)", text).group(1))])
-    page.add("COMMANDS", [line for name in commands for line in command_lines(loquet, name)])
-    for title, lines in sections.items():
-        page.add(SECTIONS.get(title, title.upper()), rows(lines))
-    page.add("ENVIRONMENT", variables(text))
+    page.add("COMMANDS", [line for name in (*commands, "help") for line in command_lines(loquet, name)])
+    for topic in footer.partition("Topics: ")[2].strip().split(", "):
+        page.add(SECTIONS.get(topic, topic.upper()), topic_lines(loquet, topic))
+    page.add("EXAMPLES", section_lines("Examples", sections["Examples"]))
     page.add("SEE ALSO", ["loquet-setup(1), loquetd(8), loquet(3)"])
     page.write(folder, ("loquet.conf", "5"))
-
-
-def variables(text):
-    return [".PP", ", ".join(sorted(set(re.findall(r"\bLOQUET_[A-Z_]+\b", text)))) + ": see above."]
 
 
 def make_loquetd(folder, version, loquetd):

@@ -4,6 +4,7 @@
 #include "lq_output.h"
 #include "lq_server_addresses.h"
 #include "lq_status_poll.h"
+#include "lq_suggest.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -92,20 +93,13 @@ static enum lq_exit send_to_leader(const struct lq_cli *cli, const struct action
                : lq_change_failure_print(cli, &outcome, action->not_done, action->unconfirmed);
 }
 
-const char *lq_cmd_cluster_action(size_t i)
-{
-    const char *names[] = {"init", join.name, end_quarantine.name, raise_level.name};
-    return i < sizeof names / sizeof *names ? names[i] : NULL;
-}
-
 enum lq_exit lq_cmd_cluster(const struct lq_cli *cli)
 {
     const char *name = cli->arguments[0];
     bool is_init = strcmp(name, "init") == 0, is_end = strcmp(name, end_quarantine.name) == 0;
     bool is_join = strcmp(name, join.name) == 0;
     if (!is_init && !is_end && !is_join && strcmp(name, raise_level.name) != 0) {
-        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
-                           "unknown action '%.100s'. Try: loquet cluster --help", name);
+        return lq_suggest_fail_action(cli, cli->command, name);
     }
     if (!is_init && (cli->used & LQ_CLI_QUARANTINE) != 0) {
         return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "--quarantine applies only to init");

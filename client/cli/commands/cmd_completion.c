@@ -5,6 +5,7 @@
  * Keys and tokens are not completed, because only a server knows them. An option's value is
  * completed if its placeholder is FILE or has the form "a|b|c". */
 #include "lq_flags.h"
+#include "lq_help_topics.h"
 #include "lq_output.h"
 
 #include <stdio.h>
@@ -32,9 +33,27 @@ static void print_words(const char *value)
 
 static void print_actions(const struct lq_cli_command *command)
 {
-    const char *name;
-    for (size_t i = 0; (name = command->action(i)) != NULL; i++) {
-        (void)printf("%s%s", i == 0 ? "" : " ", name);
+    for (const struct lq_cli_action *row = command->actions; row->name != NULL; row++) {
+        if (row == lq_cli_find_action(command, row->name)) { /* the first of its forms */
+            (void)printf("%s%s", row == command->actions ? "" : " ", row->name);
+        }
+    }
+}
+
+static void print_commands(void)
+{
+    for (const struct lq_cli_command *command = lq_cli_commands; command->name != NULL; command++) {
+        if (!command->is_hidden) {
+            (void)printf("%s%s", command == lq_cli_commands ? "" : " ", command->name);
+        }
+    }
+}
+
+static void print_commands_and_topics(void)
+{
+    print_commands();
+    for (const struct lq_help_topic *topic = lq_help_topics; topic->name != NULL; topic++) {
+        (void)printf(" %s", topic->name);
     }
 }
 
@@ -64,6 +83,7 @@ static const char bash_actions[] =
     "# _loquet_words COMMAND: prints the choices for its first argument, or COMMAND if it runs "
     "one.\n"
     "# _loquet_words COMMAND/2: prints FILE if its second argument is a path.\n"
+    "# _loquet_words help/COMMAND: prints the actions of COMMAND.\n"
     "_loquet_words()\n"
     "{\n"
     "    case $1 in\n";
@@ -87,7 +107,7 @@ static const char bash_tail[] =
     "\n"
     "_loquet()\n"
     "{\n"
-    "    local words=() word command='' awaits='' options=yes n=0 prefix='' current kind\n"
+    "    local words=() word command='' last='' awaits='' options=yes n=0 prefix='' current kind\n"
     "    read -a words <<<\"${COMP_LINE:0:COMP_POINT}\"\n"
     "    [[ ${COMP_LINE:0:COMP_POINT} == *[[:space:]] ]] && words+=('')\n"
     "    current=${words[-1]} COMPREPLY=()\n"
@@ -100,7 +120,7 @@ static const char bash_tail[] =
     "        elif [[ -z $command ]]; then\n"
     "            command=$word\n"
     "        else\n"
-    "            n=$((n + 1))\n"
+    "            n=$((n + 1)) last=$word\n"
     "            [[ $n -gt 1 && $(_loquet_words \"$command\") == COMMAND ]] && options=no\n"
     "        fi\n"
     "    done\n"
@@ -120,6 +140,8 @@ static const char bash_tail[] =
     "        [[ $n -gt 1 ]] && _loquet_offer FILE '' \"$current\"\n"
     "    elif [[ $n -eq 0 ]]; then\n"
     "        _loquet_offer - \"$(_loquet_words \"$command\")\" \"$current\"\n"
+    "    elif [[ $n -eq 1 && $command == help ]]; then\n"
+    "        _loquet_offer - \"$(_loquet_words \"help/$last\")\" \"$current\"\n"
     "    elif [[ $n -eq 1 && $(_loquet_words \"$command/2\") == FILE ]]; then\n"
     "        _loquet_offer FILE '' \"$current\"\n"
     "    fi\n"
@@ -155,11 +177,9 @@ static void print_bash_value(const struct lq_cli_option *option)
 static void print_bash_words(void)
 {
     (void)printf("    '') echo '");
-    for (const struct lq_cli_command *command = lq_cli_commands; command->name != NULL; command++) {
-        if (!command->is_hidden) {
-            (void)printf("%s%s", command == lq_cli_commands ? "" : " ", command->name);
-        }
-    }
+    print_commands();
+    (void)printf("' ;;\n    help) echo '");
+    print_commands_and_topics();
     (void)printf("' ;;\n");
     for (const struct lq_cli_command *command = lq_cli_commands; command->name != NULL; command++) {
         if (command->has_file) {
@@ -167,8 +187,8 @@ static void print_bash_words(void)
         }
         if (command->runs_command) {
             (void)printf("    %s) echo COMMAND ;;\n", command->name);
-        } else if (command->action != NULL) {
-            (void)printf("    %s) echo '", command->name);
+        } else if (command->actions != NULL) {
+            (void)printf("    %s | help/%s) echo '", command->name, command->name);
             print_actions(command);
             (void)printf("' ;;\n");
         }
@@ -263,10 +283,14 @@ static void print_zsh_command(const struct lq_cli_command *command)
     if (command->runs_command) {
         (void)printf("                '1:%s:()' '*:::command:_normal'\n",
                      command->has_key ? "KEY" : "TOKEN");
-    } else if (command->action != NULL) {
+    } else if (command->actions != NULL) {
         (void)printf("                '1:action:(");
         print_actions(command);
         (void)printf(")' '%s'\n", command->has_file ? "2:file:_files" : "*:argument:()");
+    } else if (command->run == lq_cmd_help) {
+        (void)printf("                '1:command or topic:(");
+        print_commands_and_topics();
+        (void)printf(")' '2:action:(${=actions_of[$line[1]]})'\n");
     } else {
         (void)printf("                '*:%s:()'\n",
                      command->usage[0] == '\0' ? "no argument" : command->usage);
@@ -284,7 +308,15 @@ static void print_zsh(void)
             (void)printf("'\n");
         }
     }
-    (void)printf("    )\n    _arguments -C -S \\\n");
+    (void)printf("    )\n    local -A actions_of\n");
+    for (const struct lq_cli_command *command = lq_cli_commands; command->name != NULL; command++) {
+        if (command->actions != NULL) {
+            (void)printf("    actions_of[%s]='", command->name);
+            print_actions(command);
+            (void)printf("'\n");
+        }
+    }
+    (void)printf("    _arguments -C -S \\\n");
     print_zsh_options(~0U, "        ");
     (void)printf("        '(-)1: :->command' '(-)*:: :->argument'\n"
                  "    case $state in\n"

@@ -12,6 +12,7 @@
 #include "lq_output.h"
 #include "lq_server_addresses.h"
 #include "lq_status_parser.h"
+#include "lq_suggest.h"
 #include "lq_time.h"
 
 #include <inttypes.h>
@@ -445,11 +446,6 @@ static const struct action actions[] = {
     {"transfer", "[NODE]", 0, 1, "/v1/leader/transfer", NULL, "leads", run_transfer},
 };
 
-const char *lq_cmd_member_action(size_t i)
-{
-    return i < sizeof actions / sizeof *actions ? actions[i].name : NULL;
-}
-
 /* Runs the action `name` with the `arguments` that follow it. */
 static enum lq_exit run(const struct lq_cli *cli, const char *name, char **arguments)
 {
@@ -463,8 +459,7 @@ static enum lq_exit run(const struct lq_cli *cli, const char *name, char **argum
             return actions[i].run(&job);
         }
     }
-    return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
-                       "unknown action '%.100s'. Try: loquet member --help", name);
+    return lq_suggest_fail_action(cli, cli->command, name);
 }
 
 enum lq_exit lq_cmd_member(const struct lq_cli *cli)

@@ -6,6 +6,7 @@
 #include "lq_snapshot_download.h"
 #include "lq_snapshot_retention.h"
 #include "lq_snapshot_stream.h"
+#include "lq_suggest.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -13,11 +14,6 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-const char *lq_cmd_snapshot_action(size_t i)
-{
-    return i == 0 ? "save" : i == 1 ? "inspect" : NULL;
-}
 
 static enum lq_exit fail_file(const struct lq_cli *cli, const char *what, const char *path,
                               int error)
@@ -287,16 +283,24 @@ static enum lq_exit save(const struct lq_cli *cli, const char *given)
                : fail_file(cli, "saved, but cannot remove the snapshots older than", path, error);
 }
 
+static enum lq_exit reject_action(const struct lq_cli *cli, const char *action)
+{
+    if (lq_suggest_action(cli->command, action).text[0] != '\0') {
+        return lq_suggest_fail_action(cli, cli->command, action);
+    }
+    return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
+                       "unknown action '%.100s': expected save or inspect. To restore: loquetd "
+                       "--restore FILE --to DIR --node-id N --peer HOST:PORT",
+                       action);
+}
+
 enum lq_exit lq_cmd_snapshot(const struct lq_cli *cli)
 {
     const char *action = cli->arguments[0], *path = cli->arguments[1];
     bool is_save = strcmp(action, "save") == 0;
 
     if (!is_save && strcmp(action, "inspect") != 0) {
-        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
-                           "unknown action '%.100s': expected save or inspect. To restore: loquetd "
-                           "--restore FILE --to DIR --node-id N --peer HOST:PORT",
-                           action);
+        return reject_action(cli, action);
     }
     if (path[0] == '\0') {
         return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "invalid path '': expected a file or -");

@@ -3,11 +3,13 @@
 #include "lq_config_defaults.h"
 #include "lq_duration.h"
 #include "lq_flags.h"
+#include "lq_help.h"
 #include "lq_key.h"
 #include "lq_limits.h"
 #include "lq_number.h"
 #include "lq_output.h"
 #include "lq_safe_text.h"
+#include "lq_suggest.h"
 #include "lq_time.h"
 
 #include <limits.h>
@@ -57,16 +59,6 @@ static const struct lq_cli_option *option_of(const char *text, const char **ret_
     return strncmp(text, "--", 2) == 0 ? lq_flags_find(text + 2, len - 2) : NULL;
 }
 
-static const struct lq_cli_command *command_of(const char *name)
-{
-    for (const struct lq_cli_command *command = lq_cli_commands; command->name != NULL; command++) {
-        if (strcmp(command->name, name) == 0) {
-            return command;
-        }
-    }
-    return NULL;
-}
-
 /* Scans for --json ahead of parsing, so that errors in earlier arguments are also reported
  * as JSON. */
 static void find_json(struct lq_cli *cli, int argc, char **argv)
@@ -77,7 +69,7 @@ static void find_json(struct lq_cli *cli, int argc, char **argv)
         const char *value;
         const struct lq_cli_option *option = option_of(argv[at], &value);
         if (argv[at][0] != '-') {
-            command = n_words == 0 ? command_of(argv[at]) : command;
+            command = n_words == 0 ? lq_cli_find_command(argv[at]) : command;
             if (++n_words == 3 && command != NULL && command->runs_command) {
                 return; /* the remaining arguments belong to the child command */
             }
@@ -97,9 +89,10 @@ static void find_json(struct lq_cli *cli, int argc, char **argv)
 static bool usage_error(struct lq_cli *cli, const char *message)
 {
     const char *command = cli->command == NULL ? "" : cli->command->name;
+    const char *period = message[strlen(message) - 1] == '?' ? "" : ".";
     lq_settings_choose_json(cli);
-    (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "%s. Try: loquet %s%s--help", message, command,
-                      *command == '\0' ? "" : " ");
+    (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "%s%s Try: loquet %s%s--help", message, period,
+                      command, *command == '\0' ? "" : " ");
     return false;
 }
 
@@ -109,6 +102,32 @@ static bool reject(struct lq_cli *cli, const char *what, const char *which, cons
     lq_text_non_ascii_hint(hint, sizeof hint, which);
     (void)snprintf(message, sizeof message, "%s '%.200s': %s%s", what, which, fix, hint);
     return usage_error(cli, message);
+}
+
+static bool reject_command(struct lq_cli *cli, const char *name)
+{
+    struct lq_suggestion suggestion = lq_suggest_command(name);
+    return reject(cli, "unknown command", name,
+                  suggestion.text[0] != '\0' ? suggestion.text : "see the list of commands");
+}
+
+static bool reject_option(struct lq_cli *cli, const char *given)
+{
+    struct lq_suggestion suggestion = lq_suggest_option(cli->command, given);
+    return reject(cli, "unknown option", given,
+                  suggestion.text[0] != '\0' ? suggestion.text
+                                             : "put -- before a key that starts with -");
+}
+
+/* Reports that there is no command. Someone who has typed only "loquet" gets the overview. */
+static bool reject_no_command(struct lq_cli *cli, int argc)
+{
+    if (argc > 1) {
+        return usage_error(cli, "no command given");
+    }
+    lq_out_warn("no command given");
+    lq_help_print_overview(stderr);
+    return false;
 }
 
 static bool reject_value(struct lq_cli *cli, const struct lq_cli_option *option, const char *value,
@@ -201,7 +220,7 @@ static bool parse_option(struct lq_cli *cli, char **argv, int *at)
     const struct lq_cli_option *option = option_of(given, &value);
 
     if (option == NULL) {
-        return reject(cli, "unknown option", given, "put -- before a key that starts with -");
+        return reject_option(cli, given);
     }
     cli->used |= set_of(option, given);
     if (cli->command != NULL && (cli->command->options & set_of(option, given)) == 0) {
@@ -226,9 +245,9 @@ static bool parse_option(struct lq_cli *cli, char **argv, int *at)
 
 static bool choose_command(struct lq_cli *cli, const char *name)
 {
-    cli->command = command_of(name);
+    cli->command = lq_cli_find_command(name);
     if (cli->command == NULL) {
-        return reject(cli, "unknown command", name, "see the list of commands");
+        return reject_command(cli, name);
     }
     return (cli->used & ~cli->command->options) == 0 ||
            reject(cli, "command", name, "does not support an option given before it");
@@ -429,15 +448,18 @@ bool lq_args_parse(struct lq_cli *ret_cli, int argc, char **argv)
         }
     }
     argv[cli->n_arguments] = NULL;
+    if (cli->help && cli->command == NULL) {
+        cli->command = at < argc ? lq_cli_find_command(argv[at]) : NULL; /* loquet --help COMMAND */
+        return true;
+    }
     if (cli->help) {
         /* The arguments of a check come from someone else, and exit code 0 would mean "held". */
-        return cli->command == NULL || cli->command->run != lq_cmd_check ||
-               argc == command_at + 2 ||
+        return cli->command->run != lq_cmd_check || argc == command_at + 2 ||
                usage_error(
                    cli, "a request for help is not a token or key, and must be the only argument");
     }
     if (cli->command == NULL) {
-        return usage_error(cli, "no command given");
+        return reject_no_command(cli, argc);
     }
     if (!check_sharing(cli) || !check_count(cli)) {
         return false;

@@ -9,6 +9,7 @@
 #include "lq_endpoints.h"
 #include "lq_flags.h"
 #include "lq_limits.h"
+#include "lq_nearest.h"
 #include "lq_output.h"
 #include "lq_safe_text.h"
 #include "lq_secret.h"
@@ -36,6 +37,8 @@ enum key { ENDPOINTS, ADMIN, LEASE, WAIT, NAME, JSON, CA, CERT, KEY, TLS, N_KEYS
 
 static const char *const keys[N_KEYS] = {"endpoints", "admin", "lease", "wait", "name",
                                          "json",      "ca",    "cert",  "key",  "tls"};
+
+#define VALID_KEYS "Valid keys: endpoints, admin, lease, wait, name, json, ca, cert, key, tls"
 
 struct settings {
     struct list endpoints, admin;
@@ -95,6 +98,21 @@ static const char *parse_bool(bool *ret_flag, const char *text)
     return *ret_flag || strcmp(text, "false") == 0 ? NULL : "expected true or false";
 }
 
+static const char *explain_unknown_key(const char *name)
+{
+    static char why[160];
+    struct lq_nearest nearest = lq_nearest_start(name, strlen(name));
+
+    for (enum key key = ENDPOINTS; key < N_KEYS; key++) {
+        lq_nearest_offer(&nearest, keys[key]);
+    }
+    if (nearest.name == NULL) {
+        return "unknown key. " VALID_KEYS;
+    }
+    (void)snprintf(why, sizeof why, "unknown key: did you mean '%s'? " VALID_KEYS, nearest.name);
+    return why;
+}
+
 static const char *parse_value(struct settings *settings, enum key key,
                                const struct lq_conf_setting *setting)
 {
@@ -129,7 +147,7 @@ static const char *parse_value(struct settings *settings, enum key key,
     case N_KEYS:
         break;
     }
-    return "unknown key. Valid keys: endpoints, admin, lease, wait, name, json, ca, cert, key";
+    return explain_unknown_key(setting->name);
 }
 
 /* ---- Reading files. */

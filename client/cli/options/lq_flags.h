@@ -27,6 +27,7 @@ struct lq_cli_option {
     const char *invalid; /* the error message; for a count, NULL means one that states the range */
     const char *too_small; /* if set, replaces `invalid` below `min` */
     const char *(*parse)(struct lq_cli *cli, const char *value);
+    const char *brief; /* one line for `loquet --help`; NULL for the options that it omits */
 };
 
 /* The option table, terminated by an entry whose name is NULL. */

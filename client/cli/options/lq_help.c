@@ -1,100 +1,199 @@
 #include "lq_help.h"
 
+#include "lq_check.h"
 #include "lq_flags.h"
-#include "lq_output.h"
+#include "lq_help_topics.h"
+#include "lq_wrap.h"
 
-#include <stdio.h>
 #include <string.h>
 
-#define COLUMNS     80 /* terminal width */
-#define OPTION_TEXT 26 /* column where option descriptions start */
-#define EXIT_TEXT   9
+/* The columns where descriptions start. */
+#define COMMAND_TEXT 17
+#define OPTION_TEXT  26
+#define BRIEF_TEXT   31
 
-/* Prints `text` word-wrapped and indented to column `begin`. The first line already has `used`
- * columns of output. */
-static void print_text(const char *text, int begin, int used)
+/* Buffer sizes for a list of option names, and for a summary. */
+#define LIST_BYTES     256
+#define SENTENCE_BYTES 512
+
+/* ---- Options. */
+
+/* Prints the start of an option's row, and returns its width. */
+static int print_option_name(FILE *stream, const struct lq_cli_option *option)
 {
-    if (used >= begin) {
-        (void)putchar('\n');
-        used = 0;
-    }
-    while (*text != '\0') {
-        int len = (int)strlen(text), room = COLUMNS - begin;
-        if (len > room) {
-            len = room;
-            while (text[len] != ' ') { /* every word is shorter than a line */
-                len--;
-            }
-        }
-        (void)printf("%*s%.*s\n", begin - used, "", len, text);
-        text += len + (text[len] == ' ');
-        used = 0;
-    }
+    const char *value = option->value == NULL ? "" : option->value;
+    return fprintf(stream, "  --%s%s%s", option->name, value[0] == '\0' ? "" : " ", value);
 }
 
-static void print_options(unsigned set)
+static const char *wording_of(const struct lq_cli_option *option,
+                              const struct lq_cli_command *command)
 {
-    (void)printf("\nOptions:\n");
+    for (size_t i = 0; command != NULL && i < LQ_CLI_WORDINGS_MAX; i++) {
+        const struct lq_cli_wording *wording = &command->wordings[i];
+        if (wording->option != NULL && strcmp(wording->option, option->name) == 0) {
+            return wording->help;
+        }
+    }
+    return option->help;
+}
+
+void lq_help_print_options(unsigned set, const struct lq_cli_command *command)
+{
     for (const struct lq_cli_option *option = lq_cli_options; option->name != NULL; option++) {
         if ((option->set & set) != 0) {
-            const char *value = option->value == NULL ? "" : option->value;
-            int used = printf("  --%s%s%s", option->name, value[0] == '\0' ? "" : " ", value);
-            print_text(option->help, OPTION_TEXT, used);
+            int used = print_option_name(stdout, option);
+            lq_wrap_print(stdout, wording_of(option, command), OPTION_TEXT, used);
         }
     }
 }
 
-static void print_exit_codes(void)
+/* Prints one line for each of the global options in `set` that new users need. */
+static void print_brief_options(FILE *stream, unsigned set)
 {
-    (void)printf("\nExit codes:\n");
-    for (const struct lq_exit_row *row = lq_exit_table; row->code != NULL; row++) {
-        print_text(row->text, EXIT_TEXT, printf("  %s", row->code));
+    (void)fprintf(stream, "\nGlobal options:\n");
+    for (const struct lq_cli_option *option = lq_cli_options; option->name != NULL; option++) {
+        if ((option->set & set) != 0 && option->brief != NULL) {
+            lq_wrap_print(stream, option->brief, BRIEF_TEXT, print_option_name(stream, option));
+        }
     }
 }
 
-static void print_loquet(void)
+/* Prints only the names of the other global options in `set`. */
+static void print_other_options(unsigned set)
 {
-    (void)printf("usage: loquet COMMAND [OPTION]... [ARGUMENT]...\n"
-                 "\n"
-                 "Distributed locks with queues, leases and fencing tokens, served by loquetd.\n"
-                 "\n"
-                 "Commands:\n");
+    char list[LIST_BYTES] = "";
+
+    for (const struct lq_cli_option *option = lq_cli_options; option->name != NULL; option++) {
+        size_t len = strlen(list);
+        if ((option->set & set & LQ_CLI_GLOBAL) != 0 && option->brief == NULL) {
+            (void)snprintf(list + len, sizeof list - len, "%s--%s", len == 0 ? "" : ", ",
+                           option->name);
+        }
+    }
+    lq_wrap_print(stdout, list, 2, 0);
+}
+
+/* ---- The overview. */
+
+static void print_group(FILE *stream, enum lq_cli_group group, const char *title)
+{
+    (void)fprintf(stream, "\n%s:\n", title);
     for (const struct lq_cli_command *command = lq_cli_commands; command->name != NULL; command++) {
-        if (!command->is_hidden) {
-            (void)printf("  %-14s %s\n", command->name, command->summary);
+        if (command->group == group) {
+            lq_wrap_print(stream, command->summary, COMMAND_TEXT,
+                          fprintf(stream, "  %s", command->name));
         }
     }
-    print_options(~0U);
-    (void)printf(
-        "\n"
-        "A key is 1 to 1024 bytes of UTF-8. A TIME is in seconds, or has a unit: 30s, 10m,\n"
-        "2h. IPv6 addresses go in brackets: [::1]:7311.\n"
-        "Run loquet COMMAND --help for details on a command.\n"
-        "\n"
-        "Configuration files:\n"
-        "  endpoints, admin, lease, wait, name, json, ca, cert and key can be set in\n"
-        "  ~/.config/loquet/loquet.conf ($XDG_CONFIG_HOME) and in /etc/loquet/loquet.conf,\n"
-        "  as key = value; e.g. endpoints = \"10.0.0.1,10.0.0.2\"; lease = 60; json = true;\n"
-        "  Options take precedence, then environment variables (LOQUET_ENDPOINTS etc.),\n"
-        "  then the user file, then the system file. --config or LOQUET_CONFIG selects\n"
-        "  one file instead of both.\n");
-    print_exit_codes();
 }
 
-static void print_command(const struct lq_cli_command *command)
+void lq_help_print_overview(FILE *stream)
 {
-    (void)printf("usage: loquet %s [OPTION]...%s%s\n\n%s.\n%s", command->name,
-                 command->usage[0] == '\0' ? "" : " ", command->usage, command->summary,
-                 command->details);
-    print_options(command->options);
-}
-
-enum lq_exit lq_help_print(const struct lq_cli_command *command)
-{
-    if (command == NULL) {
-        print_loquet();
-    } else {
-        print_command(command);
+    (void)fprintf(stream,
+                  "usage: loquet COMMAND [OPTION]... [ARGUMENT]...\n"
+                  "Distributed locks with queues, leases and fencing tokens, served by loquetd.\n");
+    print_group(stream, LQ_CLI_LOCKING, "Lock commands");
+    print_group(stream, LQ_CLI_INSPECTION, "Inspection commands");
+    print_group(stream, LQ_CLI_OPERATION, "Operator commands");
+    print_group(stream, LQ_CLI_CLUSTER, "Cluster and diagnostic commands");
+    print_brief_options(stream, LQ_CLI_GLOBAL);
+    (void)fprintf(stream, "\n"
+                          "Examples:\n"
+                          "  loquet run --wait 10m nightly -- ./backup.sh\n"
+                          "  loquet who nightly\n"
+                          "\n"
+                          "For details, run loquet help COMMAND, loquet help TOPIC or man loquet.\n"
+                          "Topics:");
+    for (const struct lq_help_topic *topic = lq_help_topics; topic->name != NULL; topic++) {
+        (void)fprintf(stream, "%s %s", topic == lq_help_topics ? "" : ",", topic->name);
     }
-    return lq_out_end();
+    (void)fputc('\n', stream);
+}
+
+/* ---- One command, or one action of it. */
+
+static void print_usage(const char *command, const char *action, const char *usage)
+{
+    (void)printf("usage: loquet %s%s%s [OPTION]...%s%s\n\n", command, action[0] == '\0' ? "" : " ",
+                 action, usage[0] == '\0' ? "" : " ", usage);
+}
+
+static void print_sentence(const char *text)
+{
+    char sentence[SENTENCE_BYTES];
+
+    LQ_CHECK(snprintf(sentence, sizeof sentence, "%s.", text) < SENTENCE_BYTES);
+    lq_wrap_print(stdout, sentence, 0, 0);
+}
+
+/* Returns true if `row` is a form of `action`. Every row is if `action` is NULL. */
+static bool is_form_of(const struct lq_cli_action *row, const struct lq_cli_action *action)
+{
+    return action == NULL || strcmp(row->name, action->name) == 0;
+}
+
+static void print_forms(const struct lq_cli_command *command, const struct lq_cli_action *action)
+{
+    for (const struct lq_cli_action *row = action; row->name != NULL && is_form_of(row, action);
+         row++) {
+        (void)printf("%s", row == action ? "" : "\n");
+        print_usage(command->name, row->name, row->usage);
+        print_sentence(row->summary);
+    }
+}
+
+static void print_actions(const struct lq_cli_action *actions)
+{
+    size_t widest = 0;
+
+    for (const struct lq_cli_action *row = actions; row->name != NULL; row++) {
+        size_t width = strlen(row->name) + (row->usage[0] != '\0') + strlen(row->usage);
+        widest = width > widest ? width : widest;
+    }
+    (void)printf("\nActions:\n");
+    for (const struct lq_cli_action *row = actions; row->name != NULL; row++) {
+        lq_wrap_print(stdout, row->summary, (int)widest + 4,
+                      printf("  %s %s", row->name, row->usage));
+    }
+}
+
+static void print_examples(const struct lq_cli_command *command, const struct lq_cli_action *action)
+{
+    (void)printf("\nExamples:\n");
+    for (size_t i = 0; i < LQ_CLI_EXAMPLES_MAX && command->examples[i] != NULL; i++) {
+        (void)printf("  %s\n", command->examples[i]);
+    }
+    for (const struct lq_cli_action *row = command->actions; row != NULL && row->name != NULL;
+         row++) {
+        if (is_form_of(row, action)) {
+            (void)printf("  %s\n", row->example);
+        }
+    }
+}
+
+void lq_help_print_command(const struct lq_cli_command *command, const struct lq_cli_action *action)
+{
+    unsigned set = command->options & ~(action == NULL ? 0 : action->unused_options);
+    unsigned own = set & ~(unsigned)LQ_CLI_GLOBAL;
+
+    if (action != NULL) {
+        print_forms(command, action);
+    } else {
+        print_usage(command->name, "", command->usage);
+        print_sentence(command->summary);
+    }
+    (void)printf("%s%s", command->details[0] == '\0' ? "" : "\n", command->details);
+    if (action == NULL && command->actions != NULL) {
+        print_actions(command->actions);
+    }
+    if (command->run == lq_cmd_help) {
+        lq_help_topics_print_list();
+    }
+    if (own != 0) {
+        (void)printf("\nOptions:\n");
+        lq_help_print_options(own, command);
+    }
+    print_brief_options(stdout, set);
+    print_other_options(set);
+    print_examples(command, action);
+    (void)printf("\nSee also: loquet help options, loquet help exit-codes\n");
 }

@@ -1,10 +1,23 @@
-/* Generates the help from the command, option and exit code tables. */
+/* Generates the help from the tables of commands, actions, options and exit codes.
+ *
+ * client/man/make_man.py turns this text into the manual page, so its layout matters: a line that
+ * ends with a colon is a title, and a row has two spaces before its term and at least two after. */
 #ifndef LQ_HELP_H
 #define LQ_HELP_H
 
 #include "lq_cli.h"
 
-/* Prints the help for `command`, or the general help if `command` is NULL. */
-enum lq_exit lq_help_print(const struct lq_cli_command *command);
+#include <stdio.h>
+
+/* Prints the overview, which fits in 50 lines. */
+void lq_help_print_overview(FILE *stream);
+
+/* Prints the help of `command` to standard output, or only that of `action` unless it is NULL. */
+void lq_help_print_command(const struct lq_cli_command *command,
+                           const struct lq_cli_action *action);
+
+/* Prints the options in the groups `set` to standard output. Uses the wording that `command` has for
+ * them, unless it is NULL. */
+void lq_help_print_options(unsigned set, const struct lq_cli_command *command);
 
 #endif

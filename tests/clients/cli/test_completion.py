@@ -2,19 +2,14 @@
 
 import os
 import pty
-import re
 import select
 import subprocess
 import time
 
 from tests.clients.cli.clicase import KILL, PATIENCE, CliCase, program
+from tests.clients.cli.help_text import commands_of, options_of, topics_of
 
 ACTIONS = {"list", "add", "promote", "demote", "remove", "replace", "update", "transfer"}
-
-
-def listed(text, title):
-    """The names that a help text lists below a title."""
-    return set(re.findall(r"^  (\S+)", text.partition(title + ":\n")[2].partition("\n\n")[0], re.M))
 
 
 class Completion(CliCase):
@@ -26,7 +21,7 @@ class Completion(CliCase):
         return out
 
     def commands(self):
-        return listed(self.loquet("--help")[1], "Commands")
+        return {*commands_of(self.output("--help")), "help"}
 
     def test_unknown_shell(self):
         self.assertSays(self.loquet("completion", "fish"), 64, "fish", "bash or zsh")
@@ -65,12 +60,16 @@ class Completion(CliCase):
         ):  # fmt: skip
             self.assertEqual(offered, wanted)
 
+    def test_bash_help(self):
+        offered = self.bash("loquet help ", "loquet help member ", "loquet help run ", "loquet help member add ")
+        self.assertEqual(offered, [self.commands() | set(topics_of(self.output("--help"))), ACTIONS, set(), set()])
+
     def test_bash_options_are_those_of_the_help(self):
         commands = sorted(self.commands())
         offered = self.bash("loquet --", *("loquet %s a:b --" % command for command in commands))
         for command, options in zip([None, *commands], offered):
-            help_text = self.loquet(*([command] if command else []), "--help")[1]
-            self.assertEqual(options, listed(help_text, "Options"), command)
+            help_text = self.output("help", command or "options")
+            self.assertEqual(options, options_of(help_text), command)
         self.assertEqual(self.bash("loquet acquire --le", "loquet acquire -- --le"), [{"--lease"}, set()])
 
     def test_bash_files_and_commands_to_run(self):
@@ -127,7 +126,7 @@ class Completion(CliCase):
     def test_zsh(self):
         lines = (
             "loquet ", "loquet member ", "loquet member prom", "loquet acquire --le", "loquet --json ping --no-",
-            "loquet ping --",
+            "loquet ping --", "loquet help exi", "loquet help member prom",
         )  # fmt: skip
         screens = list(self.zsh(*lines))
         for name in self.commands():
@@ -139,6 +138,8 @@ class Completion(CliCase):
         self.assertIn("ping --no-json", screens[4])
         self.assertNotIn("--lease", screens[5], "only what the command takes")
         self.assertIn("--config", screens[5])
+        self.assertIn("help exit-codes ", screens[6])
+        self.assertIn("help member promote ", screens[7])
 
 
 def shell_word(text):

@@ -89,7 +89,7 @@ class Table(CliCase):
 
     def test_the_documentation_has_the_same(self):
         """The documentation may say more."""
-        status, out, _ = self.loquet("--help")
+        status, out, _ = self.loquet("help", "exit-codes")
         self.assertEqual(status, 0)
         ours = re.findall(r"^ +(\d+(?:\+n)?) +(\S.*)", out[out.lower().index("exit code") :], re.M)
         with open(DOCUMENT, encoding="utf-8") as file:

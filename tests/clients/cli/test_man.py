@@ -8,6 +8,7 @@ import sys
 import unittest
 
 from tests.clients.cli.clicase import CliCase, program
+from tests.clients.cli.help_text import commands_of, options_of, topics_of
 from tests.support import lqprograms
 from tests.support.lqprograms import ROOT
 
@@ -39,13 +40,13 @@ class Man(CliCase):
     def test_every_command_and_option(self):
         loquet, loquetd = self.programs
         helps = [subprocess.run([loquet, "--help"], check=True, capture_output=True, text=True).stdout]
-        commands = re.findall(r"^  ([\w-]+) ", helps[0].partition("Commands:\n")[2].partition("\n\n")[0], re.M)
+        commands = commands_of(helps[0])
         self.assertIn("acquire", commands)
         page = self.of("loquet.1")
         for command in commands:
             self.assertIn("\n.SS %s\n" % command, page)
             helps.append(subprocess.run([loquet, command, "--help"], check=True, capture_output=True, text=True).stdout)
-        for option in {option for text in helps for option in re.findall(r"^  (--[\w-]+)", text, re.M)}:
+        for option in {option for text in helps for option in options_of(text)}:
             self.assertRegex(page, r"\n\.TP\n%s( \S+)?\n\S" % option)
         for code in "0 64 65 69 70 71 73 74 75 76 77 78 79 126 127 128+n".split():
             self.assertIn("\n.TP\n%s\n" % code, page.partition(".SH EXIT STATUS")[2])
@@ -54,6 +55,12 @@ class Man(CliCase):
             self.assertRegex(self.of("loquetd.8"), r"\n\.TP\n%s( \S+)?\n\S" % option)
         self.assertEqual(self.of("loquet.conf.5"), page)
         self.assertEqual(self.of("loquetd.conf.5"), self.of("loquetd.8"))
+
+    def test_every_word_of_the_topics(self):
+        page = set(re.findall(r"\w+", self.of("loquet.1")))
+        for topic in topics_of(self.output("--help")):
+            text = self.output("help", topic).partition("\n")[2]
+            self.assertEqual(set(re.findall(r"\w+", text)) - page, set(), topic)
 
     def test_every_function(self):
         n = 0

@@ -1,41 +1,15 @@
-"""Arguments, help texts, and the exit code 64."""
+"""Arguments and the exit code 64."""
 
 import itertools
 import json
 import os
-import re
 
 from tests.clients.cli.clicase import CliCase
 from tests.support.lqports import free_endpoint
 
-COMMANDS = ("acquire", "release", "renew", "run", "who", "ping", "status", "member", "transfer", "cluster",
-            "bench", "token", "version", "locks", "show", "why", "top", "force-release", "snapshot", "fence", "leader",
-            "watch", "revoke", "unrevoke", "revocations")  # fmt: skip
-
 
 class Usage(CliCase):
     serverless = True
-
-    def test_help_names_commands_options_and_exit_codes(self):
-        status, out, err = self.loquet("--help")
-        self.assertEqual((status, err), (0, ""))
-        for word in COMMANDS + ("--endpoints", "--admin", "--json", "LOQUET_ENDPOINTS", "127.0.0.1:7311"):
-            self.assertIn(word, out)
-        codes = re.findall(r"^  (\S+)", out.partition("Exit codes:\n")[2], re.M)
-        self.assertEqual(codes, "0 64 65 69 70 71 73 74 75 76 77 78 79 126 127 128+n".split())
-
-    def test_help_of_each_command(self):
-        waiting = ("acquire", "run", "member", "transfer", "cluster", "snapshot", "fence", "revoke", "unrevoke")
-        for command in COMMANDS:
-            with self.subTest(command):
-                for words in ((command, "--help"), ("--help", command), (command, "-h")):
-                    status, out, err = self.loquet(*words)
-                    self.assertEqual((status, err), (0, ""))
-                self.assertIn("--json", out)
-                self.assertEqual("--wait TIME" in out, command in waiting)
-                self.assertEqual("--shared" in out, command in ("acquire", "run", "fence"))
-                self.assertEqual("--keep-at-least TIME" in out, command == "run")
-                self.assertLess(max(map(len, out.splitlines())), 84, "it fits a terminal")
 
     def test_version(self):
         self.assertRegex(self.loquet("version")[1], r"^loquet \d+\.\d+\.\d+\n$")
