@@ -3,12 +3,9 @@
 #include "lq_cli_tls.h"
 #include "lq_output.h"
 
-#include <string.h>
-
 bool lq_change_failure_explain_older_leader(struct lq_member_outcome *outcome)
 {
-    bool is_older = outcome->end == LQ_MEMBER_REFUSED &&
-                    strncmp(outcome->message, "there is no '", strlen("there is no '")) == 0;
+    bool is_older = outcome->refusal == LQ_REFUSAL_NO_ROUTE;
     if (is_older) {
         lq_member_explain(outcome, LQ_MEMBER_REFUSED, LQ_OLDER_LEADER);
     }

@@ -105,7 +105,7 @@ static bool runs_elsewhere(const struct round *round, const struct lq_reply_memb
 static enum step add_or_renumber(struct round *round, size_t at)
 {
     enum step step = add(round, &round->poll.nodes[at]);
-    return step == STEP_FAILED && strstr(round->outcome->message, "was a member before") != NULL
+    return step == STEP_FAILED && round->outcome->refusal == LQ_REFUSAL_USED_ID
                ? send_unused_id(round, at)
                : step;
 }

@@ -71,6 +71,7 @@ void lq_member_explain(struct lq_member_outcome *outcome, enum lq_member_end end
     va_list arguments;
     va_start(arguments, format);
     outcome->end = end;
+    outcome->refusal = LQ_REFUSAL_OTHER;
     (void)vsnprintf(outcome->message, sizeof outcome->message, format, arguments);
     va_end(arguments);
 }
@@ -136,6 +137,7 @@ static void handle_reply(struct run *run, struct round *round, size_t at,
     }
     if (reply.message != NULL) {
         SET_MESSAGE(run, "%s", reply.message);
+        run->outcome->refusal = reply.refusal;
     }
 }
 

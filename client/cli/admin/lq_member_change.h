@@ -6,6 +6,7 @@
 #include "lq_cli.h"
 #include "lq_endpoints.h"
 #include "lq_json.h"
+#include "lq_status_parser.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -40,6 +41,7 @@ enum lq_member_end {
 
 struct lq_member_outcome {
     enum lq_member_end end;
+    enum lq_reply_refusal refusal; /* LQ_REFUSAL_OTHER unless `message` is a node's refusal */
     /* the leader that made the change, or else the last known leader; 0 if unknown */
     uint32_t leader;
     char cluster_id[32]; /* "" if unknown */
@@ -49,7 +51,7 @@ struct lq_member_outcome {
 /* Returns the timeout for a change, according to --wait and --no-wait. */
 uint32_t lq_member_wait_ms(const struct lq_cli *cli);
 
-/* Sets the end and the message of an outcome. */
+/* Sets the end and the message of an outcome, and clears its `refusal`. */
 __attribute__((format(printf, 3, 4))) void lq_member_explain(struct lq_member_outcome *outcome,
                                                              enum lq_member_end end,
                                                              const char *format, ...);

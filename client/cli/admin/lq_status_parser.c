@@ -197,6 +197,19 @@ static struct lq_reply_change read_result(long status, const char *result)
     return of_kind(LQ_REPLY_UNEXPECTED);
 }
 
+/* Servers send the code "invalid" for most refusals, so only the message tells those apart. This is
+ * the only place that depends on a server's wording, and it must match that of every release. */
+static enum lq_reply_refusal refusal_of(const char *error, const char *message)
+{
+    if (strcmp(error, "not_found") == 0) {
+        return LQ_REFUSAL_NO_ROUTE;
+    }
+    if (strstr(message, "was a member before") != NULL) {
+        return LQ_REFUSAL_USED_ID;
+    }
+    return strstr(message, "feature level") != NULL ? LQ_REFUSAL_LEVEL : LQ_REFUSAL_OTHER;
+}
+
 struct lq_reply_change lq_reply_change(long status, const json_t *json)
 {
     struct lq_reply_change change = of_kind(LQ_REPLY_UNEXPECTED);
@@ -219,6 +232,7 @@ struct lq_reply_change lq_reply_change(long status, const json_t *json)
         return of_kind(LQ_REPLY_UNEXPECTED);
     }
     change.kind = status == 409 ? LQ_REPLY_BUSY : LQ_REPLY_REFUSED;
+    change.refusal = status == 409 ? LQ_REFUSAL_OTHER : refusal_of(error, change.message);
     return change;
 }
 

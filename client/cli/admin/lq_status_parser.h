@@ -64,13 +64,22 @@ enum lq_reply_kind {
     LQ_REPLY_UNEXPECTED, /* not a valid admin API response */
 };
 
+/* The reasons for a refusal that commands act on. */
+enum lq_reply_refusal {
+    LQ_REFUSAL_OTHER,
+    LQ_REFUSAL_NO_ROUTE, /* the node's release does not know the URL path */
+    LQ_REFUSAL_USED_ID,  /* the new node's ID belonged to an earlier member */
+    LQ_REFUSAL_LEVEL,    /* the cluster's feature level is too low for revocations */
+};
+
 /* The response to a request that changes the cluster, such as adding a member. */
 struct lq_reply_change {
     enum lq_reply_kind kind;
-    uint32_t node;       /* for NOT_LEADER: the responding node, or 0 if unknown */
-    uint32_t leader;     /* for NOT_LEADER: the leader, or 0 if unknown */
-    bool is_done;        /* for NOT_LEADER: the responding node has applied the change */
-    const char *message; /* for BUSY and REFUSED; otherwise NULL */
+    enum lq_reply_refusal refusal; /* for REFUSED */
+    uint32_t node;                 /* for NOT_LEADER: the responding node, or 0 if unknown */
+    uint32_t leader;               /* for NOT_LEADER: the leader, or 0 if unknown */
+    bool is_done;                  /* for NOT_LEADER: the responding node has applied the change */
+    const char *message;           /* for BUSY and REFUSED; otherwise NULL */
 };
 
 /* Parses the response to a change request. `status` is the HTTP status, and `json` is NULL if there

@@ -104,8 +104,7 @@ static enum lq_exit print_success(const struct lq_cli *cli, const struct action 
 static enum lq_exit print_failure(const struct lq_cli *cli, const struct action *action,
                                   struct lq_member_outcome *outcome)
 {
-    if (lq_change_failure_explain_older_leader(outcome) ||
-        (outcome->end == LQ_MEMBER_REFUSED && strstr(outcome->message, "feature level") != NULL)) {
+    if (lq_change_failure_explain_older_leader(outcome) || outcome->refusal == LQ_REFUSAL_LEVEL) {
         return lq_out_fail(cli, "level", LQ_EXIT_REFUSED, "%s: %s", action->not_done,
                            outcome->message);
     }

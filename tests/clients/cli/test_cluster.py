@@ -24,6 +24,16 @@ class Levels(CliCase):
         answer = self.ask("cluster", "raise", "--admin", cluster.admins)
         self.assertEqual((answer["result"], answer["action"], answer["leader"]), ("done", "raise", cluster.leader))
 
+    def test_revoke_tells_an_old_cluster_from_other_refusals(self):
+        cluster = self.cluster(1)
+        for status, error, message, result in (
+            (404, "not_found", "in any words", "level"),
+            (400, "invalid", "revocations need feature level 4, but the cluster is at level 3", "level"),
+            (400, "invalid", "this is a member", "refused"),
+        ):
+            cluster.script = lambda *unused, answer=(status, {"error": error, "message": message}): answer
+            self.assertEqual(self.ask("revoke", "alice", "--admin", cluster.admins, code=78)["result"], result)
+
     def test_no_waiting(self):
         cluster = self.cluster(1)
         status, out, _ = self.loquet("cluster", "raise", "--no-wait", "--admin", cluster.admins)

@@ -144,3 +144,30 @@ LQ_TEST(results_of_changes_are_understood)
     ck_assert_int_eq(lq_reply_change(200, NULL).kind, LQ_REPLY_UNEXPECTED);
     rig_close(&rig);
 }
+
+static enum lq_reply_refusal refusal_of(const char *path, const char *body)
+{
+    struct rig rig;
+    struct client client;
+    struct lq_reply_change change;
+    json_t *json;
+    int status;
+
+    rig_open(&rig);
+    rig.result = LQ_CHANGE_INVALID;
+    status = post(&rig, &client, path, body);
+    json = parsed(&client);
+    change = lq_reply_change(status, json);
+    ck_assert_int_eq(change.kind, LQ_REPLY_REFUSED);
+    json_decref(json);
+    rig_close(&rig);
+    return change.refusal;
+}
+
+LQ_TEST(reasons_of_refusals_are_understood)
+{
+    ck_assert_int_eq(refusal_of("/v1/later", "{}"), LQ_REFUSAL_NO_ROUTE);
+    ck_assert_int_eq(refusal_of("/v1/members", "{\"node\": 9, \"address\": \"n9:7312\"}"),
+                     LQ_REFUSAL_USED_ID);
+    ck_assert_int_eq(refusal_of("/v1/members/9/promote", "{}"), LQ_REFUSAL_OTHER);
+}
