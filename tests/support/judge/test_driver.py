@@ -50,7 +50,7 @@ class DriverTest(unittest.TestCase):
 
     def drive(self, *addresses, name="", seconds=SECONDS, more=()):
         """Starts a driver; its history is in the file driver-NAME."""
-        command = [sys.executable, os.path.join(HERE, "driver.py"), "--out", self.path("driver-" + name), "--seconds", str(seconds)]
+        command = [os.path.join(HERE, "driver.py"), "--out", self.path("driver-" + name), "--seconds", str(seconds)]
         command += ["--seed", str(SEED), "--name", name, *more]
         for number, address in enumerate(addresses, 1):
             command += ["--node", "%d=%s:%d" % (number, *address)]
@@ -66,7 +66,7 @@ class DriverTest(unittest.TestCase):
         return judge.judge(load([self.path(name) for name in names]), LIMITS)
 
     def test_a_good_server_passes(self):
-        store = self.spawn(sys.executable, os.path.join(HERE, "store.py"), self.path("store"))
+        store = self.spawn(os.path.join(HERE, "store.py"), self.path("store"))
         port = store.stdout.readline().strip()
         drivers = [
             self.drive(self.server.address, self.server.address, name=name, more=("--store", port)) for name in "pq"
@@ -85,7 +85,7 @@ class DriverTest(unittest.TestCase):
 
     def test_several_holders(self):
         """Readers and writers, semaphores, times in milliseconds, and questions."""
-        store = self.spawn(sys.executable, os.path.join(HERE, "store.py"), self.path("store"))
+        store = self.spawn(os.path.join(HERE, "store.py"), self.path("store"))
         port = store.stdout.readline().strip()
         self.finish(self.drive(self.server.address, seconds=SECONDS, more=("--store", port, "--mix", "reader=16,slots=12,hot=4")))
         store.stdin.close()
@@ -129,7 +129,7 @@ class DriverTest(unittest.TestCase):
 
     def test_rude_clients_and_those_that_sleep(self):
         """Crowds, clients that do not read, cut connections; and sleepers, whose late writes a store must refuse."""
-        store = self.spawn(sys.executable, os.path.join(HERE, "store.py"), self.path("store"))
+        store = self.spawn(os.path.join(HERE, "store.py"), self.path("store"))
         port = store.stdout.readline().strip()
         mix = "crowd=3,stall=2,cut=8,sleeper=4,hot=4"
         self.finish(self.drive(self.server.address, seconds=2 * SECONDS, more=("--store", port, "--mix", mix)))
