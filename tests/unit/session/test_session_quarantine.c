@@ -85,6 +85,23 @@ LQ_TEST(a_shutdown_in_quarantine_is_reported_as_a_shutdown)
     LQ_RECEIVES(a, "F S 5 1 k; E 6");
 }
 
+LQ_TEST(quarantine_fails_queries_and_watches)
+{
+    lq_rig_send_text(a, "W 0 k; O 0 7 k");
+    lq_rig_run_until_idle(rig);
+    LQ_RECEIVES(a, "F W 6 0 k; F O 6 7 k");
+}
+
+LQ_TEST(a_lease_starts_when_the_quarantine_ends)
+{
+    lq_rig_send_text(a, "A 9 1 1 k; A 9 1 2 k");
+    lq_rig_run_until_idle(rig);
+    lq_rig_advance(rig, 4001);
+    LQ_RECEIVES(a, "A 1 1 k");
+    lq_rig_advance(rig, 1);
+    LQ_RECEIVES(a, "A 2 2 k");
+}
+
 /* A token of the previous run may still hold its key, so "not held" would be a guess. */
 LQ_TEST(quarantine_fails_checks_and_delays_pools)
 {

@@ -261,6 +261,17 @@ LQ_TEST(the_sweep_removes_what_has_expired)
     ck_assert_uint_eq(lq_hub_deadline(rig->hub), LQ_NEVER);
 }
 
+LQ_TEST(the_sweep_respects_renewals)
+{
+    lq_rig_send_text(a, "A 0 1 1 k; A 0 255 2 j; K 60 1 k; K 1 2 j");
+    lq_rig_run_until_idle(rig);
+    LQ_RECEIVES(a, "A 1 1 k; A 2 2 j; K 1 k; K 2 j");
+    lq_rig_advance(rig, LQ_SWEEP_MS_DEFAULT);
+    lq_rig_send_text(a, "R 1 k; R 2 j");
+    lq_rig_run_until_idle(rig);
+    LQ_RECEIVES(a, "R 1 k; N 2 j");
+}
+
 LQ_TEST(release_succeeds_until_the_sweep)
 {
     lq_rig_send_text(a, "A 0 1 1 k");
