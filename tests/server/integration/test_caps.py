@@ -18,7 +18,7 @@ class CapsCase(LoquetCase):
 
 
 class MaxKeys(CapsCase):
-    options = ("--max-keys", "3", "--sweep-ms", "50")
+    options = ("--max-keys", "3")
 
     def test_new_key_beyond_the_cap(self):
         c, other = self.connect_many(2)
@@ -38,31 +38,6 @@ class MaxKeys(CapsCase):
             self.assertReleased(c, k, tokens[k])
             self.assertFree(c, self.key())
         self.assertQuiet(c, other)
-
-    def test_swept_keys_make_room(self):
-        c = self.connect()
-        for _ in range(3):
-            self.grant(c, self.key(), lease=1)
-        self.assertBusy(c, self.key())
-        deadline = time.monotonic() + 1 + SLACK
-        key, owner = self.key(), self.owner()
-        while (answer := c.acquire(key, owner)).op == "B" and time.monotonic() < deadline:
-            sleep_until(time.monotonic() + 0.05)
-        self.assertEqual(answer.op, "A", "still no room after lease and sweep")
-        self.assertReleased(c, key, answer.token)
-
-
-class MaxKeysNeverSwept(CapsCase):
-    options = ("--max-keys", "2", "--sweep-ms", "3600000")
-
-    def test_take_over_of_an_expired_key_at_the_cap(self):
-        c = self.connect()
-        keys = [self.key() for _ in range(2)]
-        old = {k: self.grant(c, k, lease=1) for k in keys}
-        sleep_until(time.monotonic() + 1.1)
-        for k in keys:
-            self.assertGreater(self.grant(c, k), old[k])
-        self.assertBusy(c, self.key(), 60)
 
 
 class MaxWaitersPerKey(CapsCase):

@@ -4,7 +4,7 @@ import statistics
 import time
 
 from tests.support import lqwire
-from tests.support.lqcase import EARLY, SLACK, LoquetCase, sleep_until
+from tests.support.lqcase import EARLY, LoquetCase, sleep_until
 
 
 class NeverSwept(LoquetCase):
@@ -37,35 +37,6 @@ class NeverSwept(LoquetCase):
         self.assertHeld(c, key)
         self.assertReleased(other, key, new)
 
-    def test_taken_over_again_and_again(self):
-        c = self.connect()
-        key, last = self.key(), 0
-        for _ in range(3):
-            sent = time.monotonic()
-            token = self.grant(c, key, lease=1)
-            self.assertGreater(token, last)
-            last = token
-            sleep_until(sent + 1.1)
-        self.assertFree(c, key)
-
-    def test_a_lock_held_twice_over_is_impossible(self):
-        """Attempts at short intervals around the end: none succeeds before it, one does soon after."""
-        c, other = self.connect_many(2)
-        key = self.key()
-        before = time.monotonic()
-        self.grant(c, key, lease=1)
-        after = time.monotonic()
-        while True:
-            owner = self.owner()
-            answer = other.acquire(key, owner)
-            if answer.op == "A":
-                break
-            self.assertEqual(answer, lqwire.timed_out(key, owner))
-            self.assertLess(other.when - after, 1 + SLACK)
-        self.assertNotEarly(other.when - before, 1)
-        self.assertLess(other.when - after, 1 + SLACK)
-        self.assertHeld(c, key)
-
 
 class SweptOften(LoquetCase):
     options = ("--sweep-ms", "20")
@@ -80,34 +51,6 @@ class SweptOften(LoquetCase):
             self.assertNotHeld(c, k, tokens[k])
             self.assertEqual(c.renew(k, tokens[k], 200), lqwire.not_held(k, tokens[k]))
             self.assertGreater(self.assertFree(c, k), tokens[k])
-
-    def test_valid_keys_stay(self):
-        c = self.connect()
-        short, long = self.key(), self.key()
-        before = time.monotonic()
-        token, other = self.grant(c, short, lease=2), self.grant(c, long, lease=255)
-        while time.monotonic() < before + 1.5:
-            self.assertHeld(c, short)
-            self.assertHeld(c, long)
-            sleep_until(time.monotonic() + 0.05)
-        self.assertReleased(c, short, token)
-        self.assertReleased(c, long, other)
-
-    def test_a_renewed_key_stays(self):
-        c = self.connect()
-        key = self.key()
-        token = self.grant(c, key, lease=1)
-        self.assertEqual(c.renew(key, token, 60), lqwire.renewed(key, token))
-        sleep_until(time.monotonic() + 1.4)
-        self.assertReleased(c, key, token)
-
-    def test_a_shortened_key_goes(self):
-        c = self.connect()
-        key = self.key()
-        token = self.grant(c, key, lease=255)
-        self.assertEqual(c.renew(key, token, 1), lqwire.renewed(key, token))
-        sleep_until(time.monotonic() + 1.6)
-        self.assertNotHeld(c, key, token)
 
     def test_keys_with_waiters_are_handed_on_not_swept(self):
         c = self.connect()

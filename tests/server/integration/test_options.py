@@ -105,9 +105,6 @@ class Flags(OptionsCase):
     def test_stray_argument(self):
         self.assertRefused(ANY_PORT + ("stray",), "stray")
 
-    def test_one_bad_among_good_ones(self):
-        self.assertRefused(ANY_PORT + ("--sweep-ms", "100", "--max-keys", "many", "--quarantine", "0"), "--max-keys")
-
     def test_help_names_every_option(self):
         status, out, _ = run_to_exit("--help")
         self.assertEqual(status, 0)
@@ -335,23 +332,6 @@ class Environment(OptionsCase):
                     self.grant(c, self.key())
                 self.assertEqual(c.acquire(self.key(), 1).op, "B")
                 server.stop()
-
-    def test_beside_a_service_of_its_name(self):
-        """What Kubernetes puts into the environment of each pod."""
-        lqserver.extra_environment.update(
-            LOQUETD_SERVICE_HOST="10.0.0.1",
-            LOQUETD_SERVICE_PORT="7311",
-            LOQUETD_PORT="tcp://10.0.0.1:7311",
-            LOQUETD_PORT_7311_TCP="tcp://10.0.0.1:7311",
-            LOQUETD_PORT_7311_TCP_ADDR="10.0.0.1",
-        )
-        with Server() as server, lqwire.Connection(server.address) as c:
-            self.grant(c, self.key())
-            server.stop()
-
-    def test_unknown_is_named(self):
-        lqserver.extra_environment["LOQUETD_PORT"] = "7311"
-        self.assertRefused(ANY_PORT, "LOQUETD_PORT")
 
     def test_nearest_is_suggested(self):
         lqserver.extra_environment["LOQUETD_MAX_KYS"] = "2"

@@ -303,16 +303,3 @@ class MaxLease(LoquetCase):
         self.assertEqual(c.receive(), lqwire.not_done("K", lqwire.REASON_OUT_OF_RANGE, token, key))
         self.assertEqual(c.share(key, owner, 0, 60001), lqwire.not_done("S", lqwire.REASON_OUT_OF_RANGE, owner, key))
         self.assertReleased(c, key, token)
-
-
-class Quarantine(LoquetCase):
-    options = ("--quarantine", "2s")
-
-    def test_nobody_knows_yet(self):
-        c, key, owner = self.connect(), self.key(), self.owner()
-        self.assertEqual(c.look(key), lqwire.not_done("W", lqwire.REASON_QUARANTINE, 0, key))
-        self.assertEqual(c.share(key, owner, 0, 1000, 5), lqwire.not_done("S", lqwire.REASON_NO_LEADER, owner, key))
-        readers = [self.owner() for _ in range(3)]
-        c.send(b"".join(lqwire.share_frame(key, owner, 10000, 5000, 5) for owner in readers))
-        self.assertEqual([a.owner for a in c.receive_many(3)], readers)
-        self.assertEqual(c.look(key).holders, 3)

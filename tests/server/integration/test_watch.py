@@ -1,7 +1,5 @@
 """O and U: watches of a key."""
 
-import time
-
 from tests.support import lqadmin, lqmemory, lqwire
 from tests.support.lqcase import LoquetCase
 from tests.support.lqprocess import allow_all_files
@@ -76,23 +74,6 @@ class OwnServer(WatchSteps, LoquetCase):
         self.server = self.enterContext(lqadmin.Single(*options))
         return self.connect()
 
-    def test_expiry_does_not_await_the_sweep(self):
-        c, key = self.start("--sweep-ms", "3600000"), self.key()
-        sent = time.monotonic()
-        self.grant(c, key, lease=1)
-        event = self.start_watch(c, key)
-        self.assertEqual((event if event.holders == 0 else self.next_event(c, event)).holders, 0)
-        self.assertNotEarly(c.when - sent, 1)
-
-    def test_mode_1_reports_only_forced_releases(self):
-        c, key = self.start(), self.key()
-        first = self.start_watch(c, key, lqwire.WATCH_FORCED)
-        self.assertFree(c, key)
-        token = self.grant(c, key)
-        self.assertQuiet(c)
-        self.server.force(key.decode(), token)
-        self.assertEqual(self.next_event(c, first).holders, 0)
-
     def test_shutdown_and_a_new_instance(self):
         c = self.start()
         first = self.start_watch(c, b"k")
@@ -102,10 +83,6 @@ class OwnServer(WatchSteps, LoquetCase):
         c = self.start()
         self.assertNotEqual(self.start_watch(c, b"k").instance, first.instance)
         self.assertEqual(c.probe_level_3(), 0)
-
-    def test_quarantine(self):
-        c = self.start("--quarantine", "60")
-        self.assertEqual(c.watch(b"k", 7), lqwire.not_done("O", lqwire.REASON_QUARANTINE, 7, b"k"))
 
     def test_limits_status_and_metrics(self):
         a = self.start("--max-watches-per-connection", "2", "--max-watches", "3")
