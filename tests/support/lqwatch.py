@@ -25,12 +25,6 @@ class WatchSteps:
         self.assertGreater(event.revision, last.revision)
         return event
 
-    def event_with(self, c, last, holders):
-        """Returns the first event after `last` that reports this number of holders."""
-        while (last := self.next_event(c, last)).holders != holders:
-            pass
-        return last
-
     def assertWatchEnds(self, c, last, reason):
         """The watch of the event `last` ends with this F, possibly after more events."""
         while (answer := c.event(last.key, last.owner)).op == "O":
