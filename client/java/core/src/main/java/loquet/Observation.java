@@ -10,7 +10,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import loquet.internal.core.Failure;
-import loquet.internal.core.Observe;
+import loquet.internal.core.Observer;
 import loquet.internal.io.Driver;
 import loquet.internal.io.Supervisor;
 
@@ -21,7 +21,7 @@ import loquet.internal.io.Supervisor;
  * thread-safe, and each state goes to one reader.
  */
 public final class Observation implements AutoCloseable {
-    private record Source(Driver driver, Observe operation) {
+    private record Source(Driver driver, Observer operation) {
     }
 
     private final AtomicReference<Source> source = new AtomicReference<>();
@@ -35,7 +35,7 @@ public final class Observation implements AutoCloseable {
     static Observation start(Supervisor supervisor, String key) {
         Observation observation = new Observation();
         Driver driver = supervisor.driver();
-        observation.replace(null, new Source(driver, new Observe(driver.core(), key, observation::offer)));
+        observation.replace(null, new Source(driver, new Observer(driver.core(), key, observation::offer)));
         return observation;
     }
 

@@ -65,7 +65,7 @@ public final class Acquire extends Operation<Lease> {
         }
         // The lease will be acquired in two steps (the "start with a short lease" rule). Renewing token 0 shows whether it is allowed.
         lease.leaseMs = Limits.FIRST_LEASE_MS;
-        IdempotentCall check = new IdempotentCall(core, 'L', 0, key, deadline - scheduler.now);
+        IdempotentRequest check = new IdempotentRequest(core, 'L', 0, key, deadline - scheduler.now);
         check.leaseMs = terms.leaseMs();
         check.retry = retry;
         check.deadline = deadline;
@@ -99,7 +99,7 @@ public final class Acquire extends Operation<Lease> {
         request.sendsList = sendsList;
         request.value = terms.value();
         request.waits = waits;
-        core.pool.submit(request);
+        core.router.submit(request);
         awaitResponse();
     }
 
@@ -114,7 +114,7 @@ public final class Acquire extends Operation<Lease> {
         } else if (scheduler.now < ends) {
             await(Math.min(ends, continuesAt()), this::awaitResponse);
         } else if (request.connection == null) {
-            core.pool.withdraw(request);
+            core.router.withdraw(request);
             conclude();
         } else if (waits) { // the "cancel at the deadline" rule
             request.connection.write(Frame.of('C', key, request.number));
@@ -164,7 +164,7 @@ public final class Acquire extends Operation<Lease> {
         // The "prefer a ready server", "never resend an acquire" and "supersede an unknown attempt" rules.
         boolean mayRetry = failure.kind() == Kind.UNAVAILABLE || failure.kind() == Kind.UNKNOWN && claim.isUnknown();
         if (failure == Failure.INSTANCE_CONFLICT) {
-            attemptAfter(new InstanceCheck(core, key, deadline));
+            attemptAfter(new InstanceConflict(core, key, deadline));
         } else if (failure == Failure.NEEDS_LIST && scheduler.now < deadline) { // the "validate a pool" rule
             sendsList = true;
             attempt();
@@ -175,7 +175,7 @@ public final class Acquire extends Operation<Lease> {
         }
     }
 
-    /** The pool backs off from a server that has failed. One that stays ready gets the next attempt at once, unless it keeps refusing. */
+    /** The router backs off from a server that has failed. One that stays ready gets the next attempt at once, unless it keeps refusing. */
     private void retry() {
         if (request.connection == null || !request.connection.isUsable()) {
             attempt();
@@ -268,7 +268,7 @@ public final class Acquire extends Operation<Lease> {
     @Override
     void cleanUp() {
         if (holderQuery != null) {
-            core.pool.withdraw(holderQuery);
+            core.router.withdraw(holderQuery);
         }
         if (failure() != null) {
             undo();
@@ -288,7 +288,7 @@ public final class Acquire extends Operation<Lease> {
         } else if (request.connection != null && request.isOpen()) {
             new Withdrawal(core, request).detach();
         } else {
-            core.pool.withdraw(request);
+            core.router.withdraw(request);
             core.releases.abandonIfUnknown(request);
         }
     }

@@ -25,10 +25,10 @@ final class Claim {
     private Failure unknown;
 
     /** Numbers an attempt that is about to be sent. */
-    void advance(Secrets secrets) {
+    void advance(ClaimBatch claims) {
         while (high == 0 && low == 0) {
-            high = secrets.next();
-            low = secrets.next();
+            high = claims.next();
+            low = claims.next();
         }
         attempt++;
     }

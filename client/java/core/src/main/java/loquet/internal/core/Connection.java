@@ -42,7 +42,7 @@ public final class Connection {
     boolean expired;
 
     private final Core core;
-    private final Pool pool;
+    private final Router router;
     private final Scheduler scheduler;
     private final PendingRequests pending = new PendingRequests();
     private ByteBuffer output = ByteBuffer.allocate(4 * Protocol.KEY_MAX);
@@ -56,7 +56,7 @@ public final class Connection {
 
     Connection(Core core, Server server) {
         this.core = core;
-        this.pool = core.pool;
+        this.router = core.router;
         this.scheduler = core.scheduler;
         this.server = server;
         liveness = new Liveness(core, this);
@@ -90,7 +90,7 @@ public final class Connection {
     /** Reports that the transport can carry frames. {@code certificateName} is the name in the client's certificate, or null. */
     public void opened(String certificateName) {
         identity = Objects.requireNonNullElse(certificateName, "this client");
-        core.secrets.discard(); // Copies of a process that is restored from a snapshot must connect anew, and must not share claims.
+        core.claims.discard(); // Copies of a process that is restored from a snapshot must connect anew, and must not share claims.
         liveness.probed();
         write(Frame.of('P', "", Protocol.PROBE_3));
         write(Frame.of('P', "", Protocol.PROBE));
@@ -110,7 +110,7 @@ public final class Connection {
         String text = cause == null ? "closed the connection" : (established ? "dropped the connection: " : "is unreachable: ") + cause;
         if (established && ready && load == hints && !retired) {
             close(); // Losing an idle connection does not mean that the server has failed.
-            pool.reportIdleLoss(this, describe(text));
+            router.reportIdleLoss(this, describe(text));
         } else {
             fail(text);
         }
@@ -118,7 +118,7 @@ public final class Connection {
 
     /** Reports that no socket could be created, usually for lack of file descriptors. */
     public void cannotOpen(String cause) {
-        pool.shareConnections();
+        router.shareConnections();
         end(Failure.of(Kind.UNAVAILABLE, "cannot open a connection to " + server.endpoint + ": " + cause));
     }
 
@@ -143,8 +143,8 @@ public final class Connection {
         if (retired) {
             retire();
         }
-        if (pool.needsConnection()) {
-            pool.dispatch();
+        if (router.needsConnection()) {
+            router.dispatch();
         }
     }
 
@@ -175,7 +175,7 @@ public final class Connection {
     void blame(Failure failure) {
         if (!retired) {
             retire();
-            pool.reportFailure(this, failure);
+            router.reportFailure(this, failure);
         }
     }
 
@@ -183,7 +183,7 @@ public final class Connection {
         boolean wasRetired = retired;
         close(failure);
         if (!wasRetired) {
-            pool.reportFailure(this, failure);
+            router.reportFailure(this, failure);
         }
     }
 
@@ -202,7 +202,7 @@ public final class Connection {
         if (!established) {
             server.dials--;
         }
-        pool.connections.remove(this);
+        router.connections.remove(this);
         core.changed.add(this);
     }
 
@@ -247,17 +247,17 @@ public final class Connection {
 
     void send(Request request) {
         request.adaptTo(level, scheduler.now);
-        Failure obstacle = scheduler.now >= request.deadline ? pool.servers.explain() : request.obstacle(this, pool);
+        Failure obstacle = scheduler.now >= request.deadline ? router.servers.explain() : request.obstacle(this, router);
         if (obstacle != null) {
             request.fail(obstacle);
             return;
         }
         if (request.isAttempt()) {
-            request.claim.advance(core.secrets);
+            request.claim.advance(core.claims);
         }
         if (load == 0) {
             liveness.silentSince = scheduler.running;
-            pool.sweepSoon();
+            router.sweepSoon();
         }
         if (request.op == 'R' || request.isAttempt() && request.waits) {
             liveness.planEarlyPing();
@@ -328,7 +328,7 @@ public final class Connection {
             case 'E' -> handleError((int) frame.field(0), frame.key());
             case 'D' -> {
                 instance = frame.field(0);
-                pool.compareInstances();
+                router.compareInstances();
             }
             default -> {
                 if (queryingReason && (frame.op() == 'F' || frame.op() == 'N')) {
@@ -359,10 +359,10 @@ public final class Connection {
         if (nonce != Protocol.PROBE) {
             throw new ProtocolException("an unexpected pong");
         }
-        if (!ready && level >= 3 && !pool.queue.isEmpty()) {
+        if (!ready && level >= 3 && !router.queue.isEmpty()) {
             // Ask why the server is not ready. Renewing token 0 changes nothing, and the F has the reason.
             queryingReason = true;
-            write(Frame.of('X', pool.queue.oldest().key, 0, 0));
+            write(Frame.of('X', router.queue.oldest().key, 0, 0));
         } else {
             finishHandshake();
             reportState(Refusals.NOT_READY);
@@ -373,7 +373,7 @@ public final class Connection {
     private void handleNotReadyReason(int reason) {
         finishHandshake();
         if (!ready && reason != Protocol.F_NO_LEADER && reason != Protocol.F_STOPPING) {
-            pool.sendReleases(this);
+            router.sendReleases(this);
         }
         reportState(reason == Protocol.F_QUARANTINE ? Refusals.outage(reason) : Refusals.NOT_READY);
     }
@@ -389,9 +389,9 @@ public final class Connection {
 
     private void reportState(String whyNotReady) {
         if (isUsable()) {
-            pool.reportReady(this);
+            router.reportReady(this);
         } else if (established && !retired) {
-            pool.reportFailure(this, Failure.reported(Kind.UNAVAILABLE, describe(whyNotReady)));
+            router.reportFailure(this, Failure.reported(Kind.UNAVAILABLE, describe(whyNotReady)));
         }
     }
 
@@ -403,7 +403,7 @@ public final class Connection {
             fail("closed the connection with error " + code + ": " + Text.printable(text));
         } else {
             if (code == Protocol.E_CONNECTION_QUOTA) {
-                pool.shareConnections();
+                router.shareConnections();
             }
             // A server that sends I responds to every request that it has executed before it sends E.
             end(Failure.reported(hasInfo ? Kind.UNAVAILABLE : Kind.UNKNOWN, describe(reason)));
@@ -455,7 +455,7 @@ public final class Connection {
         boolean isOutage = failure.kind() == Kind.UNAVAILABLE && reason != Protocol.F_SILENT && failure != Failure.NEEDS_LIST;
         if (isOutage && request.retry != Request.Retry.ONE_ROUND && !request.isHint && isUsable()) {
             ready = false; // Stop using this connection until the server reports that it is ready. The operation retries the request.
-            pool.reportFailure(this, failure);
+            router.reportFailure(this, failure);
         }
     }
 }

@@ -33,18 +33,18 @@ public final class Core {
 
     final Config config;
     final SplittableRandom random;
-    final Secrets secrets;
+    final ClaimBatch claims;
     final Scheduler scheduler = new Scheduler();
-    final Pool pool;
-    final Releases releases = new Releases(this);
-    final Renewals renewals = new Renewals(scheduler);
-    final LossNotices notices = new LossNotices(this);
+    final Router router;
+    final BackgroundReleases releases = new BackgroundReleases(this);
+    final RenewalQueue renewals = new RenewalQueue(scheduler);
+    final EarlyNotices notices = new EarlyNotices(this);
     final Set<Operation<?>> operations = new LinkedHashSet<>();
     /** The monitored leases, by key. */
     final Map<String, Set<Lease>> leases = new HashMap<>();
     final Set<Connection> changed = new LinkedHashSet<>();
     final ArrayDeque<Endpoint> lookups = new ArrayDeque<>();
-    /** Whether the client accepts no more calls. The pending releases continue until the pool is closed too. */
+    /** Whether the client accepts no more calls. The pending releases continue until the router is closed too. */
     volatile boolean closing;
     /** The failure of the calls that closing ends or refuses. */
     Failure closure = Failure.CLOSED;
@@ -55,9 +55,9 @@ public final class Core {
     public Core(Config config, long seed, IntFunction<byte[]> entropy) {
         this.config = config;
         random = new SplittableRandom(seed);
-        secrets = new Secrets(entropy);
+        claims = new ClaimBatch(entropy);
         nextId = random.nextLong(1, 1L << 62);
-        pool = new Pool(this);
+        router = new Router(this);
     }
 
     /** Sets the time, in positive seconds on a monotonic clock. */
@@ -102,7 +102,7 @@ public final class Core {
 
     /** Reports the distinct addresses of a name. If there are none, {@code problem} says why, and the previous ones stay in use. */
     public void resolved(Endpoint endpoint, List<InetAddress> addresses, String problem) {
-        pool.dialer.resolved(endpoint, addresses, problem);
+        router.dialer.resolved(endpoint, addresses, problem);
     }
 
     /** Closes the client at once after an unexpected error. {@code why} is the message of all further failures. */
@@ -128,13 +128,13 @@ public final class Core {
 
     /** Turns off the warning about never having reached a server, which is the task of a client's first core. */
     public void skipFirstContact() {
-        pool.firstContact.end();
+        router.firstContact.end();
     }
 
     /** Ends all operations, locks and connections at once. Afterwards, no operation needs a timer to finish. */
     void abort(String why) {
         beginClosing(why);
-        pool.close();
+        router.close();
         releases.dropAbandons();
         operations.stream().filter(Close.class::isInstance).toList().forEach(close -> close.succeed(null));
     }

@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Opens connections for the pool's queued requests (the "race connections" and "probe after idleness" rules).
+ * Opens connections for the router's queued requests (the "race connections" and "probe after idleness" rules).
  *
  * <p>Dials race: if a server has not responded within the stagger, the next one is dialed too, and whichever is ready first is used. A slow
  * handshake is not aborted, because it would lose its place in the server's queue. An idle connection may have died unnoticed, so it must
@@ -16,7 +16,7 @@ import java.util.Set;
 final class Dialer {
     private final Core core;
     private final Scheduler scheduler;
-    private final Pool pool;
+    private final Router router;
     private final Set<Endpoint> resolving = new HashSet<>();
     /** The idle connections whose pongs the queued acquires are waiting for. */
     private final Set<Connection> probes = new LinkedHashSet<>();
@@ -25,10 +25,10 @@ final class Dialer {
     private double waitsNotBefore = Limits.LONG_AGO;
     private double refreshAt = Limits.LONG_AGO;
 
-    Dialer(Core core, Pool pool) {
+    Dialer(Core core, Router router) {
         this.core = core;
         this.scheduler = core.scheduler;
-        this.pool = pool;
+        this.router = router;
     }
 
     boolean isIdle(Connection connection) {
@@ -59,19 +59,19 @@ final class Dialer {
         if (probesLeft > 0) {
             return now + probesLeft;
         }
-        boolean needsShared = needsSpare || !pool.queue.hasOnlyWaits();
+        boolean needsShared = needsSpare || !router.queue.hasOnlyWaits();
         if (!needsShared && now < waitsNotBefore) {
             return waitsNotBefore;
         }
-        int forWaits = (pool.queue.waits.size() + Limits.WAITS_PER_CONNECTION - 1) / Limits.WAITS_PER_CONNECTION;
-        int wanted = Math.min((needsShared ? 1 : 0) + Math.min(forWaits, Math.max(pool.roomForWaits(), 1)), Limits.DIALS);
+        int forWaits = (router.queue.waits.size() + Limits.WAITS_PER_CONNECTION - 1) / Limits.WAITS_PER_CONNECTION;
+        int wanted = Math.min((needsShared ? 1 : 0) + Math.min(forWaits, Math.max(router.roomForWaits(), 1)), Limits.DIALS);
         return wanted == 0 ? Limits.NEVER : race(wanted);
     }
 
     private double race(int wanted) {
         double again = Limits.NEVER;
         double stagger = stagger(core.config.tls() ? Limits.STAGGER_TLS : Limits.STAGGER);
-        for (Server server : pool.servers.rotation) {
+        for (Server server : router.servers.rotation) {
             if (scheduler.now < server.notBefore) {
                 again = Math.min(again, server.notBefore);
                 continue;
@@ -79,7 +79,7 @@ final class Dialer {
             if (server.dials == 0) {
                 server.dialedAt = scheduler.running;
             }
-            int dials = pool.works(server) ? wanted : 1;
+            int dials = router.works(server) ? wanted : 1;
             while (server.dials < dials) {
                 dial(server);
             }
@@ -100,13 +100,13 @@ final class Dialer {
             refreshAt = scheduler.now + Limits.LOOKUP_GAP;
             core.config.endpoints().forEach(this::lookUp);
         }
-        return pool.servers.resolvedAt.isEmpty() ? Limits.NEVER : refreshAt;
+        return router.servers.resolvedAt.isEmpty() ? Limits.NEVER : refreshAt;
     }
 
     /** Returns how long one server gets to respond alone. All servers must get a chance before the first deadline. */
     private double stagger(double longest) {
-        double left = pool.queue.earliestDeadline() - scheduler.now;
-        return Math.max(Math.min(longest, left / (2 * pool.servers.rotation.size())), Limits.STAGGER_MIN);
+        double left = router.queue.earliestDeadline() - scheduler.now;
+        return Math.max(Math.min(longest, left / (2 * router.servers.rotation.size())), Limits.STAGGER_MIN);
     }
 
     /** Returns how much longer to wait for pongs before dialing. Stops relying on connections whose pong is overdue. */
@@ -120,7 +120,7 @@ final class Dialer {
         if (left > Limits.EPSILON) {
             return left;
         }
-        for (Connection connection : pool.connections) {
+        for (Connection connection : router.connections) {
             // The other idle connections to the same server are no better, and probing them in turn would take too long.
             if (connection.isUsable() && isIdle(connection) && probes.stream().anyMatch(each -> each.server == connection.server)) {
                 connection.liveness.ping();
@@ -129,9 +129,9 @@ final class Dialer {
         }
         for (Connection connection : probes) {
             lookUp(connection.server.endpoint);
-            pool.servers.avoid(connection.server);
+            router.servers.avoid(connection.server);
         }
-        pool.sendQueued();
+        router.sendQueued();
         return 0;
     }
 
@@ -141,9 +141,9 @@ final class Dialer {
             lookUp(server.endpoint);
         } else {
             Connection connection = new Connection(core, server);
-            pool.connections.add(connection);
+            router.connections.add(connection);
             core.changed.add(connection);
-            pool.sweepSoon();
+            router.sweepSoon();
         }
     }
 
@@ -154,7 +154,7 @@ final class Dialer {
 
     void failOver(Server server, Failure failure) {
         server.fail(failure, scheduler.now, core.random);
-        pool.servers.avoid(server);
+        router.servers.avoid(server);
     }
 
     void lookUp(Endpoint endpoint) {
@@ -165,18 +165,18 @@ final class Dialer {
 
     void resolved(Endpoint endpoint, List<InetAddress> addresses, String problem) {
         resolving.remove(endpoint);
-        pool.servers.resolvedAt.put(endpoint, scheduler.now);
-        Server moved = addresses.isEmpty() ? null : pool.servers.replace(endpoint, addresses);
-        if (moved != null && !pool.works(pool.servers.preferred())) {
-            pool.servers.prefer(moved);
+        router.servers.resolvedAt.put(endpoint, scheduler.now);
+        Server moved = addresses.isEmpty() ? null : router.servers.replace(endpoint, addresses);
+        if (moved != null && !router.works(router.servers.preferred())) {
+            router.servers.prefer(moved);
         }
-        for (Server server : List.copyOf(pool.servers.rotation)) {
+        for (Server server : List.copyOf(router.servers.rotation)) {
             if (server.endpoint.equals(endpoint) && server.address == null) {
                 server.dials = 0;
                 failOver(server, Failure.of(Failure.Kind.UNAVAILABLE, "cannot resolve host '" + endpoint.host() + "': " + problem));
             }
         }
-        pool.failHopeless();
-        pool.dispatch();
+        router.failHopeless();
+        router.dispatch();
     }
 }

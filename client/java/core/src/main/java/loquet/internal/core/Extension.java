@@ -8,7 +8,7 @@ package loquet.internal.core;
  */
 final class Extension extends Operation<Void> {
     /** The creator may set its parameters before the start. */
-    final IdempotentCall call;
+    final IdempotentRequest call;
 
     private final Lease lease;
     private final long leaseMs;
@@ -19,7 +19,7 @@ final class Extension extends Operation<Void> {
         this.lease = lease;
         this.leaseMs = leaseMs;
         long requestedMs = lease.capped && leaseMs == lease.leaseMs ? 0 : leaseMs;
-        call = new IdempotentCall(core, Lease.fitsBasicFrame(requestedMs) ? 'K' : 'L', lease.token, key, seconds);
+        call = new IdempotentRequest(core, Lease.fitsBasicFrame(requestedMs) ? 'K' : 'L', lease.token, key, seconds);
         call.leaseMs = requestedMs;
         call.extendMs = leaseMs;
     }

@@ -6,13 +6,13 @@ package loquet.internal.core;
  */
 final class FirstContact {
     private final Core core;
-    private final Pool pool;
+    private final Router router;
     private final Timer timer = new Timer(this::review);
     private boolean over;
 
-    FirstContact(Core core, Pool pool) {
+    FirstContact(Core core, Router router) {
         this.core = core;
-        this.pool = pool;
+        this.router = router;
     }
 
     /** Reports that a request needs a connection. */
@@ -30,22 +30,22 @@ final class FirstContact {
 
     /** Warns now if every address has failed. */
     void warnIfAllFailed() {
-        if (!over && pool.servers.rotation.stream().allMatch(server -> server.failure != null)) {
+        if (!over && router.servers.rotation.stream().allMatch(server -> server.failure != null)) {
             warn();
         }
     }
 
     private void review() {
         // If the caller gave up before every address was tried, nothing suggests a mistake.
-        if (!pool.queue.isEmpty() || pool.servers.rotation.stream().allMatch(Server::wasTried)) {
+        if (!router.queue.isEmpty() || router.servers.rotation.stream().allMatch(Server::wasTried)) {
             warn();
         }
     }
 
     private void warn() {
         end();
-        StringBuilder text = new StringBuilder(pool.servers.explain().text());
-        pool.servers.rotation.stream().filter(server -> !server.wasTried()).map(server -> server.endpoint).distinct()
+        StringBuilder text = new StringBuilder(router.servers.explain().text());
+        router.servers.rotation.stream().filter(server -> !server.wasTried()).map(server -> server.endpoint).distinct()
                 .forEach(endpoint -> text.append("; ").append(endpoint).append(" has not been tried yet"));
         core.config.warnings().accept("the client has never reached a ready server; check its endpoints and TLS settings: ",
                 text.toString());

@@ -76,7 +76,7 @@ public final class Lease implements Holding {
     /** The scheduler's total of stalls when the last confirmed request was sent. */
     private double stalledBefore;
     private double noticeAt = Limits.NEVER;
-    /** Whether the lease is waiting for its turn in {@link Renewals}. */
+    /** Whether the lease is waiting for its turn in {@link RenewalQueue}. */
     private boolean queued;
     private volatile Object attachment;
     /** An event suggests that the lock may be lost, so a renewal must start as soon as possible. */
@@ -255,7 +255,7 @@ public final class Lease implements Holding {
         monitored = true;
         core.leases.computeIfAbsent(key, unused -> new HashSet<>(2)).add(this);
         if (renews) {
-            core.pool.renewing++;
+            core.router.renewing++;
             noticeAt = scheduler.now + Limits.NOTICE_AFTER;
         }
         review();
@@ -321,7 +321,7 @@ public final class Lease implements Holding {
 
     void stopRenewing() {
         if (renews && monitored) {
-            core.pool.renewing--;
+            core.router.renewing--;
         }
         renews = false;
         noticeAt = Limits.NEVER;

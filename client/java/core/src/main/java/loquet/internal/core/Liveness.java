@@ -16,7 +16,7 @@ final class Liveness {
     double unreadySince = Limits.NEVER;
 
     private final Connection connection;
-    private final Pool pool;
+    private final Router router;
     private final Scheduler scheduler;
     /** When the oldest unanswered ping was sent. */
     private double pingedAt = Limits.NEVER;
@@ -27,7 +27,7 @@ final class Liveness {
 
     Liveness(Core core, Connection connection) {
         this.connection = connection;
-        pool = core.pool;
+        router = core.router;
         scheduler = core.scheduler;
         silentSince = scheduler.running;
     }
@@ -54,7 +54,7 @@ final class Liveness {
 
     /** Records that a waiting claim or a release was written. Further ones do not postpone the early ping. One address gets none. */
     void planEarlyPing() {
-        if (pool.servers.hasSeveral()) {
+        if (router.servers.hasSeveral()) {
             earlyPingAt = Math.min(earlyPingAt, scheduler.running + Limits.EARLY_PING);
         }
     }
@@ -119,6 +119,6 @@ final class Liveness {
     private void writePing() {
         pingedAt = Math.min(pingedAt, scheduler.running);
         connection.write(Frame.of('P', "", 1));
-        pool.sweepSoon();
+        router.sweepSoon();
     }
 }

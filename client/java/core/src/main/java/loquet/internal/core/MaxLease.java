@@ -26,7 +26,7 @@ public final class MaxLease extends Operation<Duration> {
 
     private void probe(long seconds) {
         double left = Math.max(deadline - scheduler.running, Limits.RESPONSE_MIN);
-        IdempotentCall call = new IdempotentCall(core, Lease.fitsBasicFrame(seconds * 1000) ? 'K' : 'L', 0, key, left);
+        IdempotentRequest call = new IdempotentRequest(core, Lease.fitsBasicFrame(seconds * 1000) ? 'K' : 'L', 0, key, left);
         call.leaseMs = seconds * 1000;
         call(call, () -> conclude(seconds, call.failure()));
     }

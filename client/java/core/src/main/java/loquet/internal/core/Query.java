@@ -20,7 +20,7 @@ import loquet.internal.wire.Protocol;
  * @param <T> the result
  */
 public final class Query<T> extends Operation<T> {
-    private final IdempotentCall call;
+    private final IdempotentRequest call;
     private final Function<Request, T> parser;
 
     /** The parts of a client name: "IDENTITY TEXT", and with mTLS two spaces and the address. */
@@ -34,7 +34,7 @@ public final class Query<T> extends Operation<T> {
 
     private Query(Core core, char op, int index, String key, Function<Request, T> parser) {
         super(core, key);
-        this.call = new IdempotentCall(core, op, index, key, Limits.REQUEST_TIMEOUT);
+        this.call = new IdempotentRequest(core, op, index, key, Limits.REQUEST_TIMEOUT);
         this.parser = parser;
     }
 

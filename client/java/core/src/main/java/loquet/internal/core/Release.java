@@ -5,7 +5,7 @@ import loquet.Event;
 /** Releases a lease for the application. It fails if the lock was lost, since the work may then have been unprotected. */
 final class Release extends Operation<Void> {
     private final Lease lease;
-    private IdempotentCall call;
+    private IdempotentRequest call;
     private boolean repeated;
 
     Release(Lease lease) {
@@ -41,7 +41,7 @@ final class Release extends Operation<Void> {
         } else {
             lease.released = true;
             lease.stop();
-            call = new IdempotentCall(core, 'R', lease.token, key, Limits.REQUEST_TIMEOUT);
+            call = new IdempotentRequest(core, 'R', lease.token, key, Limits.REQUEST_TIMEOUT);
             call(call, this::conclude);
         }
     }

@@ -10,7 +10,7 @@ import loquet.internal.wire.Protocol;
  * A single request frame and its outcome. A request is sent at most once, so a retry uses a new one.
  *
  * <pre>
- * queued in the pool --&gt; sent on a connection --&gt; response
+ * queued in the router --&gt; sent on a connection --&gt; response
  *         |                       |
  *         +--&gt; failure            +--&gt; failure, or abandoned
  * </pre>
@@ -141,7 +141,7 @@ final class Request {
     }
 
     /** Returns why the request must not be sent on a connection, or null. */
-    Failure obstacle(Connection target, Pool pool) {
+    Failure obstacle(Connection target, Router router) {
         if (!mayUse(target)) {
             return claim != null ? Claim.OUT_OF_REACH : Failure.OTHER_INSTANCE;
         }
@@ -161,7 +161,7 @@ final class Request {
             return Failure.of(Kind.INVALID, target.describe("is too old: shared locks, holder queries, fractional leases "
                     + "and times above 255 s require Loquet 0.2.0"));
         }
-        return (isAcquire() || op == 'H') && pool.hasInstanceConflict() ? Failure.INSTANCE_CONFLICT : null;
+        return (isAcquire() || op == 'H') && router.hasInstanceConflict() ? Failure.INSTANCE_CONFLICT : null;
     }
 
     Frame frame() {

@@ -17,13 +17,13 @@ final class Shortening {
     }
 
     /** Returns the call that shortens a lease, or null if it ends in time anyway. */
-    static IdempotentCall ifNeeded(Lease lease, double seconds) {
+    static IdempotentRequest ifNeeded(Lease lease, double seconds) {
         long step = stepOf(lease.leaseMs);
         long grantedMs = Lease.fitsBasicFrame(lease.leaseMs) ? lease.leaseMs : (lease.leaseMs + step - 1) / step * step;
         if (lease.confirmedAt + grantedMs / 1000.0 <= lease.lingersUntil + SLACK) {
             return null;
         }
-        IdempotentCall call = new IdempotentCall(lease.core, 'L', lease.token, lease.key, seconds);
+        IdempotentRequest call = new IdempotentRequest(lease.core, 'L', lease.token, lease.key, seconds);
         call.retry = Request.Retry.ENDLESS;
         call.instance = lease.instance;
         call.leaseMs = lease.leaseMs;
@@ -33,8 +33,8 @@ final class Shortening {
 
     /** Starts the call for a client that is closing, whose timeout ends it. */
     static void startIfNeeded(Lease lease) {
-        IdempotentCall call = ifNeeded(lease, Limits.OUTAGE);
-        if (call != null && !lease.core.pool.isClosed()) {
+        IdempotentRequest call = ifNeeded(lease, Limits.OUTAGE);
+        if (call != null && !lease.core.router.isClosed()) {
             call.detach();
         }
     }

@@ -46,7 +46,7 @@ abstract class Watch extends Operation<Void> {
         request = next;
         awaitsFirst = true;
         await(Limits.NEVER, this::poll);
-        core.pool.submit(next);
+        core.router.submit(next);
     }
 
     @Override
@@ -57,7 +57,7 @@ abstract class Watch extends Operation<Void> {
     /** Ends the current request, and ignores its remaining events. */
     final void suspend() {
         if (request != null) {
-            core.pool.withdraw(request);
+            core.router.withdraw(request);
             request = null;
         }
     }

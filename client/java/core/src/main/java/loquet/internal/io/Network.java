@@ -138,7 +138,7 @@ final class Network {
     private void lookUp(Endpoint endpoint) {
         driver.execute(() -> {
             try {
-                InetAddress[] found = Resolver.resolve(endpoint.host());
+                InetAddress[] found = NameLookup.resolve(endpoint.host());
                 List<InetAddress> addresses = Arrays.stream(found).distinct().limit(Limits.ADDRESSES_MAX).toList();
                 driver.run(() -> core.resolved(endpoint, addresses, null));
             } catch (UnknownHostException | SecurityException e) {

@@ -146,7 +146,7 @@ class ClaimTest {
         scene.frozen.addAll(core.config.endpoints());
         scene.pass(0.8);
         assertFalse(first.connection().isClosed());
-        Connection other = core.pool.connections.get(1);
+        Connection other = core.router.connections.get(1);
         scene.send(other, Frame.of('I', "", 4, 1));
         scene.send(other, Frame.of('P', "", Protocol.PROBE));
         assertEquals(other, scene.take('R').connection());
@@ -160,7 +160,7 @@ class ClaimTest {
         scene.respond(scene.take('R'), 'R');
         assertTrue(release.isDone());
         assertNull(release.failure());
-        assertFalse(core.pool.needsConnection());
+        assertFalse(core.router.needsConnection());
     }
 
     @Test
@@ -201,7 +201,7 @@ class ClaimTest {
         scene.level = 3;
         cut(only);
         scene.pass(2);
-        scene.send(core.pool.connections.get(0), Frame.of('I', "", 4, 1));
+        scene.send(core.router.connections.get(0), Frame.of('I', "", 4, 1));
         scene.pass(1);
         assertEquals(attemptOf(only), attemptOf(scene.take('Z')));
     }
@@ -214,7 +214,7 @@ class ClaimTest {
         scene.frozen.addAll(core.config.endpoints());
         cut(scene.take('Q'));
         assertEquals(Limits.ABANDONS, core.releases.abandons.size());
-        assertEquals(Limits.RELEASES, core.pool.queue.snapshot().size());
+        assertEquals(Limits.RELEASES, core.router.queue.snapshot().size());
         Close close = scene.start(new Close(core));
         scene.pass(Limits.CLOSE + 0.01);
         assertTrue(close.isDone() && core.operations.isEmpty());

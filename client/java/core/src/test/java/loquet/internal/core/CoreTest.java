@@ -88,7 +88,7 @@ class CoreTest {
         scene.respond(scene.take('R'), 'R');
         scene.pass(1);
         assertTrue(release.isDone() && core.operations.isEmpty() && core.leases.isEmpty());
-        assertEquals(0, core.pool.renewing);
+        assertEquals(0, core.router.renewing);
         assertEquals(Limits.NEVER, core.due());
     }
 
@@ -148,7 +148,7 @@ class CoreTest {
         scene.hold(30_000, true);
         scene.pass(5);
         assertEquals("", scene.ops());
-        scene.send(core.pool.connections.get(0), Frame.of('I', "", 3, 1));
+        scene.send(core.router.connections.get(0), Frame.of('I', "", 3, 1));
         assertEquals("O", scene.ops());
     }
 
@@ -242,7 +242,7 @@ class CoreTest {
     @Test
     void anObserverDropsStaleAndRepeatedStatesAndMarksResets() {
         List<KeyState> states = new ArrayList<>();
-        scene.start(new Observe(core, "job", states::add));
+        scene.start(new Observer(core, "job", states::add));
         Sent watch = scene.take('O');
         scene.event(watch, 7, 10, 1);
         scene.event(watch, 7, 10, 0);

@@ -70,8 +70,8 @@ class ManyLocksTest {
         hold(4, 240_000);
         scene.pass(2);
         scene.inbox.clear();
-        Observe first = scene.start(new Observe(core, "a", state -> { }));
-        Observe second = scene.start(new Observe(core, "b", state -> { }));
+        Observer first = scene.start(new Observer(core, "a", state -> { }));
+        Observer second = scene.start(new Observer(core, "b", state -> { }));
         List<Sent> watches = List.of(scene.take('O'), scene.take('O'));
         watches.forEach(watch -> scene.refuse(watch, Protocol.F_MAX_WATCHES));
         scene.pass(57);
@@ -87,7 +87,7 @@ class ManyLocksTest {
         hold(1, 240_000);
         scene.pass(2);
         scene.take('O');
-        Observe observe = scene.start(new Observe(core, "a", state -> { }));
+        Observer observe = scene.start(new Observer(core, "a", state -> { }));
         scene.refuse(scene.take('O'), Protocol.F_MAX_WATCHES);
         scene.take('U');
         scene.pass(1);

@@ -30,7 +30,7 @@ class NamesTest {
                 assertEquals(count, Stream.generate(core::nextLookup).takeWhile(name -> name != null).count());
                 scene.run(() -> names.forEach(name -> core.resolved(name, old, null)));
             }
-            Endpoint last = core.pool.servers.rotation.get(count - 1).endpoint;
+            Endpoint last = core.router.servers.rotation.get(count - 1).endpoint;
             scene.frozen.remove(last);
             scene.run(() -> core.resolved(last, moved, null));
             assertEquals(moved.get(0), scene.take('A').connection().server.address);

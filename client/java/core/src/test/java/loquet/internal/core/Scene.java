@@ -95,7 +95,7 @@ final class Scene {
     /** Breaks all connections, and refuses new ones until {@link #down} is cleared. */
     void beginOutage() {
         down.addAll(core.config.endpoints());
-        run(() -> core.changed.addAll(core.pool.connections));
+        run(() -> core.changed.addAll(core.router.connections));
     }
 
     /** Lets time pass while the process is stopped. */

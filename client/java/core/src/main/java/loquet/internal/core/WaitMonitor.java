@@ -13,18 +13,18 @@ import java.util.Set;
  *    +--------------recovers--------------+
  * </pre>
  *
- * <p>The pool dials for as long as any connection is in doubt. Without an alternative, the requests keep waiting where they are.
+ * <p>The router dials for as long as any connection is in doubt. Without an alternative, the requests keep waiting where they are.
  *
  * <p>A release causes doubt only through the early ping. It moves only to another server, and its connection is not closed for that.
  */
-final class Doubts {
+final class WaitMonitor {
     private final Scheduler scheduler;
-    private final Pool pool;
+    private final Router router;
     private final Set<Connection> doubted = new LinkedHashSet<>();
 
-    Doubts(Core core, Pool pool) {
+    WaitMonitor(Core core, Router router) {
         this.scheduler = core.scheduler;
-        this.pool = pool;
+        this.router = router;
     }
 
     boolean isEmpty() {
@@ -69,19 +69,19 @@ final class Doubts {
     }
 
     private void startRace(Connection connection) {
-        for (Connection each : pool.connections) {
+        for (Connection each : router.connections) {
             if (each.isUsable()) {
                 each.liveness.ping();
                 each.suspect = each.server == connection.server;
             }
         }
-        pool.dialer.lookUp(connection.server.endpoint);
-        pool.servers.avoid(connection.server);
+        router.dialer.lookUp(connection.server.endpoint);
+        router.servers.avoid(connection.server);
     }
 
     /** Returns the ready connections that have responded since the race began. */
     private List<Connection> alternatives() {
-        return pool.connections.stream().filter(each -> each.isUsable() && !each.liveness.isPinging()).toList();
+        return router.connections.stream().filter(each -> each.isUsable() && !each.liveness.isPinging()).toList();
     }
 
     private void decide() {
@@ -102,7 +102,7 @@ final class Doubts {
             loser.fail(loser.ready ? "did not respond to a ping" : Refusals.NOT_READY);
         }
         if (changed || !losers.isEmpty()) {
-            pool.dispatch();
+            router.dispatch();
         }
     }
 }

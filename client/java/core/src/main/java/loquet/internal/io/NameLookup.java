@@ -19,11 +19,11 @@ import java.util.Locale;
  * and DNS is not, so each second gets a spelling of its own. The file of {@code jdk.net.hosts.file}, which replaces DNS, is
  * case-sensitive too, and is read directly.
  */
-final class Resolver {
+final class NameLookup {
     /** The spellings repeat after this many seconds, or sooner if the name has fewer than six letters. */
     private static final int SPELLINGS = 64;
 
-    private Resolver() {
+    private NameLookup() {
     }
 
     /** Blocks. */

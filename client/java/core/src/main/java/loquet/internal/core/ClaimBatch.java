@@ -4,13 +4,13 @@ import java.nio.ByteBuffer;
 import java.util.function.IntFunction;
 
 /** Random numbers for claims. They are drawn in batches, because a system call for each acquire would be measurable. */
-final class Secrets {
+final class ClaimBatch {
     private static final int BATCH_BYTES = 1024;
 
     private final IntFunction<byte[]> entropy;
     private ByteBuffer batch = ByteBuffer.allocate(0);
 
-    Secrets(IntFunction<byte[]> entropy) {
+    ClaimBatch(IntFunction<byte[]> entropy) {
         this.entropy = entropy;
     }
 

@@ -12,7 +12,7 @@ import loquet.internal.wire.Protocol;
 import org.junit.jupiter.api.Test;
 
 /** Tests the releases that continue in the background. */
-class ReleasesTest {
+class BackgroundReleasesTest {
     private final Scene scene = new Scene();
     private final Core core = scene.core;
 

@@ -6,21 +6,21 @@ import loquet.internal.wire.Frame;
 import loquet.internal.wire.Protocol;
 
 /** Reports the states of a key, in the order of their revisions. */
-public final class Observe extends Watch {
+public final class Observer extends Watch {
     private final Consumer<KeyState> onState;
     /** The last state that was reported, with the latest revision at which it was seen. */
     private KeyState last;
     private long evictionsBefore;
 
     /** {@code onState} is called during an iteration, and must neither block nor call the core. */
-    public Observe(Core core, String key, Consumer<KeyState> onState) {
+    public Observer(Core core, String key, Consumer<KeyState> onState) {
         super(core, key, Protocol.WATCH_CHANGES);
         this.onState = onState;
     }
 
     /** Returns an operation that continues this finished one in another core. */
-    public Observe resumeIn(Core other) {
-        Observe next = new Observe(other, key, onState);
+    public Observer resumeIn(Core other) {
+        Observer next = new Observer(other, key, onState);
         next.last = last;
         return next;
     }
@@ -39,9 +39,9 @@ public final class Observe extends Watch {
 
     @Override
     void onEvent(Frame event, boolean isFirst) {
-        if (core.pool.hasInstanceConflict()) {
+        if (core.router.hasInstanceConflict()) {
             suspend();
-            call(new InstanceCheck(core, key, Limits.NEVER), this::resumeLater);
+            call(new InstanceConflict(core, key, Limits.NEVER), this::resumeLater);
             return;
         }
         boolean isSameInstance = last != null && last.instance() == event.field(1);

@@ -9,7 +9,7 @@ import java.util.PriorityQueue;
  * <p>After a failover, all leases may be due at once. Sent together, their renewals would queue for longer than their timeout, and the
  * client would leave one healthy server after another.
  */
-final class Renewals {
+final class RenewalQueue {
     private record Entry(double until, Lease lease) {
     }
 
@@ -21,7 +21,7 @@ final class Renewals {
     private final Timer timer = new Timer(this::startDue);
     private int running;
 
-    Renewals(Scheduler scheduler) {
+    RenewalQueue(Scheduler scheduler) {
         this.scheduler = scheduler;
     }
 

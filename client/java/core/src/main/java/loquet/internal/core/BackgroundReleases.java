@@ -17,7 +17,7 @@ import java.util.Set;
  * backlog neither floods a returning server nor delays renewals. Each instance has its own lane, so that the releases for an instance that
  * is gone do not hold up the others. Its abandons have a second lane, because they also need a server that supports claims.
  */
-final class Releases {
+final class BackgroundReleases {
     private record Route(long instance, boolean isAbandon) {
         static Route of(Grant grant) {
             return new Route(grant.instance(), grant.claim() != null);
@@ -30,7 +30,7 @@ final class Releases {
     private final Core core;
     private final Map<Route, Lane> lanes = new HashMap<>();
 
-    Releases(Core core) {
+    BackgroundReleases(Core core) {
         this.core = core;
     }
 
@@ -51,7 +51,7 @@ final class Releases {
         if (last.failure != null) {
             last.claim.giveUp(last, last.failure);
         }
-        if (!last.claim.isUnknown() || core.pool.isClosed()) {
+        if (!last.claim.isUnknown() || core.router.isClosed()) {
             return;
         }
         if (abandons.size() >= Limits.ABANDONS) {
@@ -113,13 +113,13 @@ final class Releases {
         private boolean outOfReach;
 
         Lane(Route route) {
-            super(Releases.this.core, null);
+            super(BackgroundReleases.this.core, null);
             this.route = route;
         }
 
         @Override
         boolean delaysClose() {
-            return !core.pool.isClosed() && !(core.closing && outOfReach);
+            return !core.router.isClosed() && !(core.closing && outOfReach);
         }
 
         @Override
@@ -128,7 +128,7 @@ final class Releases {
         }
 
         private void send() {
-            if (core.pool.isClosed()) {
+            if (core.router.isClosed()) {
                 return; // What is left stays pending, for the driver to report or pass on.
             }
             while (scheduler.now >= pausedUntil && sending.size() < Limits.RELEASES && !waiting.isEmpty()) {
@@ -137,7 +137,7 @@ final class Releases {
                     abandons.remove(grant);
                 } else if (sending.add(grant)) {
                     char op = route.isAbandon() ? 'Z' : 'R';
-                    IdempotentCall call = new IdempotentCall(core, op, grant.token(), grant.key(), Limits.REQUEST_TIMEOUT);
+                    IdempotentRequest call = new IdempotentRequest(core, op, grant.token(), grant.key(), Limits.REQUEST_TIMEOUT);
                     call.retry = Request.Retry.ENDLESS;
                     call.instance = route.instance();
                     call.claim = grant.claim();
@@ -152,7 +152,7 @@ final class Releases {
             }
         }
 
-        private void conclude(Grant grant, IdempotentCall call) {
+        private void conclude(Grant grant, IdempotentRequest call) {
             sending.remove(grant);
             outOfReach = call.request.failure == Failure.OTHER_INSTANCE || call.request.failure == Claim.OUT_OF_REACH;
             if (call.isSettled()) {

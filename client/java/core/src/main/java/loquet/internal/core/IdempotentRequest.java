@@ -5,7 +5,7 @@ import loquet.internal.wire.Protocol;
 import loquet.internal.wire.Text;
 
 /** A release, renewal, abandon or query. It is safe to repeat, so it is retried until it is answered. The result is that request. */
-final class IdempotentCall extends Operation<Request> {
+final class IdempotentRequest extends Operation<Request> {
     // Parameters, which the creator may set before the start.
     Request.Retry retry = Request.Retry.UNLESS_DENIED;
     /** An additional limit in real time. The constructor's timeout does not count stalls of this process. */
@@ -39,7 +39,7 @@ final class IdempotentCall extends Operation<Request> {
     private double patience;
     private boolean shortening;
 
-    IdempotentCall(Core core, char op, long number, String key, double seconds) {
+    IdempotentRequest(Core core, char op, long number, String key, double seconds) {
         super(core, key);
         this.op = op;
         this.number = number;
@@ -80,7 +80,7 @@ final class IdempotentCall extends Operation<Request> {
         request.token = token;
         request.instance = instance;
         request.mode = Protocol.WATCH_ONCE;
-        core.pool.submit(request);
+        core.router.submit(request);
         poll();
     }
 
@@ -93,7 +93,7 @@ final class IdempotentCall extends Operation<Request> {
         request.deadline = realDeadline();
         double left = Math.min(request.sentRunning - scheduler.running, 0) + patience;
         boolean isSlow = left <= Limits.EPSILON;
-        if (!request.isOpen() || scheduler.now >= request.deadline || isSlow && core.pool.servers.hasSeveral()) {
+        if (!request.isOpen() || scheduler.now >= request.deadline || isSlow && core.router.servers.hasSeveral()) {
             conclude();
             return;
         }
@@ -106,7 +106,7 @@ final class IdempotentCall extends Operation<Request> {
 
     private void conclude() {
         if (request.failure == Failure.INSTANCE_CONFLICT) {
-            attemptAfter(new InstanceCheck(core, key, realDeadline()));
+            attemptAfter(new InstanceConflict(core, key, realDeadline()));
         } else if (request.response == null) {
             boolean timedOut = request.isOpen() && request.connection != null;
             settle();
@@ -123,7 +123,7 @@ final class IdempotentCall extends Operation<Request> {
         }
     }
 
-    private void attemptAfter(InstanceCheck check) {
+    private void attemptAfter(InstanceConflict check) {
         call(check, () -> {
             if (check.failure() != null) {
                 fail(check.failure());
@@ -136,7 +136,7 @@ final class IdempotentCall extends Operation<Request> {
     /** Stops waiting for the current attempt, and records whether it may still take effect. */
     private void settle() {
         if (request.response == null) {
-            core.pool.withdraw(request);
+            core.router.withdraw(request);
             if (request.failure == null || request.failure.kind() == Kind.UNKNOWN) {
                 unanswered = true;
                 mayShorten |= (request.op == 'K' || request.op == 'L') && request.leaseMs > 0;

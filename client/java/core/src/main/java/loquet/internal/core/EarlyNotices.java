@@ -11,18 +11,18 @@ import java.util.Set;
  * Decides which leases are watched for early notice. Their number is limited, so that observers find room and a failover has few watches to
  * resume. The other leases rely on their renewals, and wait for a watch in order.
  */
-final class LossNotices {
+final class EarlyNotices {
     /** Counts how often room was made for an observer. */
     long evictions;
 
     private final Core core;
-    private final Map<Lease, LossNotice> active = new LinkedHashMap<>();
+    private final Map<Lease, EarlyNotice> active = new LinkedHashMap<>();
     private final Set<Lease> waiting = new LinkedHashSet<>();
     private final Timer timer = new Timer(this::fill);
     private int lowered;
     private double loweredUntil = Limits.LONG_AGO;
 
-    LossNotices(Core core) {
+    EarlyNotices(Core core) {
         this.core = core;
     }
 
@@ -33,7 +33,7 @@ final class LossNotices {
 
     void remove(Lease lease) {
         waiting.remove(lease);
-        LossNotice notice = active.remove(lease);
+        EarlyNotice notice = active.remove(lease);
         if (notice != null) {
             notice.abandon();
         }
@@ -85,7 +85,7 @@ final class LossNotices {
             Iterator<Lease> oldest = waiting.iterator();
             Lease lease = oldest.next();
             oldest.remove();
-            LossNotice notice = new LossNotice(lease);
+            EarlyNotice notice = new EarlyNotice(lease);
             active.put(lease, notice);
             notice.detach();
         }

@@ -9,11 +9,11 @@ import java.util.List;
  * <p>It pings all connections and closes the dead ones. It succeeds once the others all report the same instance, and fails if servers of
  * two instances respond or the deadline passes.
  */
-final class InstanceCheck extends Operation<Void> {
+final class InstanceConflict extends Operation<Void> {
     private final double deadline;
     private double began;
 
-    InstanceCheck(Core core, String key, double deadline) {
+    InstanceConflict(Core core, String key, double deadline) {
         super(core, key);
         this.deadline = deadline;
     }
@@ -42,7 +42,7 @@ final class InstanceCheck extends Operation<Void> {
     }
 
     private void check() {
-        List<Connection> connections = List.copyOf(core.pool.connections);
+        List<Connection> connections = List.copyOf(core.router.connections);
         String conflict = describeConflict(connections);
         String live = describeConflict(connections.stream().filter(each -> each.liveness.receivedAt > began).toList());
         if (conflict == null) {

@@ -14,8 +14,8 @@ import loquet.internal.wire.Protocol;
  * <p>Waiting acquires use dedicated connections, a few per connection. All other requests share one connection. A request is queued if no
  * connection is available, and the {@link Dialer} works for as long as anything is queued.
  */
-final class Pool {
-    final Servers servers;
+final class Router {
+    final ServerSelection servers;
     final Dialer dialer;
     final FirstContact firstContact;
     final List<Connection> connections = new ArrayList<>();
@@ -27,7 +27,7 @@ final class Pool {
     private final Scheduler scheduler;
     /** The watches for early notice that are waiting for a connection at level 3. */
     private final Set<Request> hints = new LinkedHashSet<>();
-    private final Doubts doubts;
+    private final WaitMonitor monitor;
     private final Timer redial = new Timer(this::dispatch);
     private final Timer sweeper = new Timer(this::sweep);
     private Connection shared;
@@ -38,12 +38,12 @@ final class Pool {
     private boolean mayConflict;
     private boolean closed;
 
-    Pool(Core core) {
+    Router(Core core) {
         this.core = core;
         scheduler = core.scheduler;
-        servers = new Servers(core.config.endpoints(), core.random);
+        servers = new ServerSelection(core.config.endpoints(), core.random);
         dialer = new Dialer(core, this);
-        doubts = new Doubts(core, this);
+        monitor = new WaitMonitor(core, this);
         firstContact = new FirstContact(core, this);
     }
 
@@ -96,7 +96,7 @@ final class Pool {
     }
 
     boolean needsConnection() {
-        return !queue.isEmpty() || !hints.isEmpty() || !doubts.isEmpty();
+        return !queue.isEmpty() || !hints.isEmpty() || !monitor.isEmpty();
     }
 
     /** Sends queued requests on the available connections, and dials new connections for any that are left. */
@@ -104,8 +104,8 @@ final class Pool {
         sendQueued();
         boolean hintsNeedConnection = sendHints();
         standby = (standby || hintsNeedConnection) && renewing > 0 && chooseShared() == null;
-        doubts.review();
-        boolean needsSpare = standby || doubts.lackAlternative();
+        monitor.review();
+        boolean needsSpare = standby || monitor.lackAlternative();
         if (closed || queue.isEmpty() && !needsSpare) {
             dialer.rest();
             scheduler.cancel(redial);
@@ -261,7 +261,7 @@ final class Pool {
     // What the connections report.
 
     void compareInstances() {
-        mayConflict = InstanceCheck.describeConflict(connections) != null;
+        mayConflict = InstanceConflict.describeConflict(connections) != null;
     }
 
     boolean hasInstanceConflict() {
@@ -361,7 +361,7 @@ final class Pool {
                 }
             } else if (connection.load > 0 || connection.liveness.isPinging()) {
                 connection.liveness.check(Limits.PING_AFTER, Limits.PING_TIMEOUT);
-                sweepWithin(doubts.check(connection));
+                sweepWithin(monitor.check(connection));
             } else if (connection == shared) {
                 continue;
             } else {

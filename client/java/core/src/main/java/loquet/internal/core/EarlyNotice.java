@@ -4,10 +4,10 @@ import loquet.internal.wire.Frame;
 import loquet.internal.wire.Protocol;
 
 /** Watches the key of a held lock, and has it renewed on every event (the "notice a loss early" rule). */
-final class LossNotice extends Watch {
+final class EarlyNotice extends Watch {
     private final Lease lease;
 
-    LossNotice(Lease lease) {
+    EarlyNotice(Lease lease) {
         super(lease.core, lease.key, lease.exclusive ? Protocol.WATCH_CHANGES : Protocol.WATCH_FORCED);
         this.lease = lease;
     }

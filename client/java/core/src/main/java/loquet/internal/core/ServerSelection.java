@@ -13,7 +13,7 @@ import java.util.SplittableRandom;
 import java.util.stream.Collectors;
 
 /** The known server addresses. */
-final class Servers {
+final class ServerSelection {
     /** The servers in the order in which they are tried, starting at a random one. */
     final List<Server> rotation = new ArrayList<>();
     /** When the last lookup of each host name ended. Numeric endpoints have no entry. */
@@ -21,7 +21,7 @@ final class Servers {
 
     private final SplittableRandom random;
 
-    Servers(List<Endpoint> endpoints, SplittableRandom random) {
+    ServerSelection(List<Endpoint> endpoints, SplittableRandom random) {
         this.random = random;
         for (Endpoint endpoint : endpoints) {
             rotation.add(new Server(endpoint, endpoint.literal()));

@@ -7,7 +7,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** Tests what the client tells an application that has stopped paying attention. */
-class NoticesTest {
+class EarlyNoticesTest {
     private final Scene scene = new Scene(2);
     private final Core core = scene.core;
 
@@ -53,7 +53,7 @@ class NoticesTest {
         scene.frozen.add(core.config.endpoints().get(1));
         scene.pass(60);
         assertEquals(List.of(), scene.warnings);
-        scene.start(new Observe(core, "job", state -> { }));
+        scene.start(new Observer(core, "job", state -> { }));
         scene.pass(5);
         assertContains("server:1 is unreachable: Connection refused", scene.warnings.get(0));
         assertContains("server:2 did not respond in time", scene.warnings.get(0));
@@ -64,7 +64,7 @@ class NoticesTest {
     @Test
     void oneReadyServerIsEnoughAndALaterOutageIsNoMistake() {
         scene.down.add(core.config.endpoints().get(0));
-        scene.start(new Observe(core, "job", state -> { }));
+        scene.start(new Observer(core, "job", state -> { }));
         scene.pass(10);
         scene.beginOutage();
         scene.pass(10);
