@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.time.Duration;
 import java.util.List;
-import loquet.internal.core.Slots;
+import loquet.internal.core.Pool;
 import loquet.internal.core.Terms;
 import loquet.internal.wire.Protocol;
 
@@ -14,7 +14,7 @@ public final class LockOptions {
     public static final int SHARED = Protocol.LIMIT_MAX;
 
     private static final int UNSET = 0;
-    private static final LockOptions DEFAULTS = new LockOptions(new Terms(0, 30_000, UNSET, true, new byte[0], false, 0, Slots.NONE));
+    private static final LockOptions DEFAULTS = new LockOptions(new Terms(0, 30_000, UNSET, true, new byte[0], false, 0, Pool.NONE));
 
     private final long waitMs;
     private final long leaseMs;
@@ -23,7 +23,7 @@ public final class LockOptions {
     private final boolean autoRenew;
     private final byte[] value;
     private final long maxHoldMs;
-    private final Slots slots;
+    private final Pool pool;
 
     private LockOptions(Terms terms) {
         waitMs = terms.waitMs();
@@ -32,9 +32,9 @@ public final class LockOptions {
         autoRenew = terms.renews();
         value = terms.value();
         maxHoldMs = terms.maxHoldMs();
-        slots = terms.slots();
-        if (slots.isPool() && limit != UNSET && (limit != slots.size() || limit == SHARED)) {
-            throw Arguments.invalid("a pool sets the limit to its size, " + slots.size() + ": remove withLimit(" + limit + ")");
+        pool = terms.pool();
+        if (pool.isPresent() && limit != UNSET && (limit != pool.size() || limit == SHARED)) {
+            throw Arguments.invalid("a pool sets the limit to its size, " + pool.size() + ": remove withLimit(" + limit + ")");
         }
     }
 
@@ -45,7 +45,7 @@ public final class LockOptions {
 
     /** Sets how long to wait, up to a day. A call overruns this by at most 1.5 s. Zero makes one attempt, which may take 5 s. */
     public LockOptions withWait(Duration wait) {
-        return new LockOptions(new Terms(Arguments.waitMs(wait), leaseMs, limit, autoRenew, value, false, maxHoldMs, slots));
+        return new LockOptions(new Terms(Arguments.waitMs(wait), leaseMs, limit, autoRenew, value, false, maxHoldMs, pool));
     }
 
     /**
@@ -53,18 +53,18 @@ public final class LockOptions {
      * after a day.
      */
     public LockOptions withUnlimitedWait() {
-        return new LockOptions(new Terms(Terms.UNLIMITED, leaseMs, limit, autoRenew, value, false, maxHoldMs, slots));
+        return new LockOptions(new Terms(Terms.UNLIMITED, leaseMs, limit, autoRenew, value, false, maxHoldMs, pool));
     }
 
     /** Sets the lease (TTL), from 1 s to the servers' {@code max_lease}. A longer lease is refused, never shortened. */
     public LockOptions withLease(Duration lease) {
-        return new LockOptions(new Terms(waitMs, Arguments.leaseMs(lease), limit, autoRenew, value, false, maxHoldMs, slots));
+        return new LockOptions(new Terms(waitMs, Arguments.leaseMs(lease), limit, autoRenew, value, false, maxHoldMs, pool));
     }
 
     /** Sets the number of holders. Above 1, the key is a semaphore. For a read-write lock, readers pass {@link #SHARED} and writers 1. */
     public LockOptions withLimit(int holders) {
         int valid = Arguments.inRange("the limit", holders, 1, SHARED);
-        return new LockOptions(new Terms(waitMs, leaseMs, valid, autoRenew, value, false, maxHoldMs, slots));
+        return new LockOptions(new Terms(waitMs, leaseMs, valid, autoRenew, value, false, maxHoldMs, pool));
     }
 
     /**
@@ -74,12 +74,12 @@ public final class LockOptions {
      * sets the limit, and requires feature level 4.
      */
     public LockOptions withPool(List<String> items) {
-        return withSlots(Slots.ofItems(items).withCount(slots.count()));
+        return replacePool(Pool.ofItems(items).withCount(pool.count()));
     }
 
     /** Like {@link #withPool(List)}, for slots without items, such as worker IDs. {@link LoquetLock#slot} is then below {@code size}. */
     public LockOptions withPool(int size) {
-        return withSlots(Slots.ofSize(size).withCount(slots.count()));
+        return replacePool(Pool.ofSize(size).withCount(pool.count()));
     }
 
     /**
@@ -87,12 +87,12 @@ public final class LockOptions {
      * least this size. A count above 1 requires feature level 5.
      */
     public LockOptions withCount(int count) {
-        return withSlots(slots.withCount(Arguments.inRange("the count", count, 1, Protocol.COUNT_MAX)));
+        return replacePool(pool.withCount(Arguments.inRange("the count", count, 1, Protocol.COUNT_MAX)));
     }
 
     /** Sets whether the lock is renewed in the background until it is released. */
     public LockOptions withAutoRenew(boolean enabled) {
-        return new LockOptions(new Terms(waitMs, leaseMs, limit, enabled, value, false, maxHoldMs, slots));
+        return new LockOptions(new Terms(waitMs, leaseMs, limit, enabled, value, false, maxHoldMs, pool));
     }
 
     /**
@@ -100,12 +100,12 @@ public final class LockOptions {
      * reached, the lock is lost and no longer renewed. The key is not released, because the work may still be stopping.
      */
     public LockOptions withMaxHold(Duration time) {
-        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, Arguments.maxHoldMs(time), slots));
+        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, Arguments.maxHoldMs(time), pool));
     }
 
     /** Attaches up to 1024 bytes to the grant, which an {@link Election} on the key reports. Requires feature level 3. */
     public LockOptions withValue(byte[] bytes) {
-        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, Arguments.value(bytes), false, maxHoldMs, slots));
+        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, Arguments.value(bytes), false, maxHoldMs, pool));
     }
 
     /** Attaches text to the grant, as UTF-8. */
@@ -117,25 +117,25 @@ public final class LockOptions {
     public String toString() {
         return "LockOptions[wait=" + (waitMs == Terms.UNLIMITED ? "unlimited" : Duration.ofMillis(waitMs))
                 + ", lease=" + Duration.ofMillis(leaseMs) + ", limit=" + holders()
-                + (slots.isPool() ? ", pool=" + slots.size() + (slots.items().isEmpty() ? " slots" : " items") : "")
-                + (slots.count() == UNSET ? "" : ", count=" + slots.count())
+                + (pool.isPresent() ? ", pool=" + pool.size() + (pool.items().isEmpty() ? " slots" : " items") : "")
+                + (pool.count() == UNSET ? "" : ", count=" + pool.count())
                 + ", autoRenew=" + autoRenew + ", value=" + value.length + " bytes"
                 + (maxHoldMs == 0 ? "" : ", maxHold=" + Duration.ofMillis(maxHoldMs)) + "]";
     }
 
     Terms terms(boolean namesHolder) {
-        if (slots.count() > slots.size()) { // The count and the pool may be set in either order.
-            throw Arguments.invalid(slots.isPool() ? "the count " + slots.count() + " exceeds the size of the pool, " + slots.size()
+        if (pool.count() > pool.size()) { // The count and the pool may be set in either order.
+            throw Arguments.invalid(pool.isPresent() ? "the count " + pool.count() + " exceeds the size of the pool, " + pool.size()
                     : "a count needs a pool: call withPool");
         }
-        return new Terms(waitMs, leaseMs, holders(), autoRenew, value, namesHolder, maxHoldMs, slots);
+        return new Terms(waitMs, leaseMs, holders(), autoRenew, value, namesHolder, maxHoldMs, pool);
     }
 
-    private LockOptions withSlots(Slots newSlots) {
-        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, maxHoldMs, newSlots));
+    private LockOptions replacePool(Pool newPool) {
+        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, maxHoldMs, newPool));
     }
 
     private int holders() {
-        return slots.isPool() ? slots.size() : limit == UNSET ? 1 : limit;
+        return pool.isPresent() ? pool.size() : limit == UNSET ? 1 : limit;
     }
 }

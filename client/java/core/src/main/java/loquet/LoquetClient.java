@@ -244,7 +244,7 @@ public class LoquetClient implements AutoCloseable { // Not final, so that frame
     private Acquisition<LeaseSet, LockSet> acquireAll(Collection<String> keys, LockOptions options) {
         List<String> valid = Arguments.keys(keys);
         Terms terms = options.terms(true);
-        if (terms.slots().isPool()) {
+        if (terms.pool().isPresent()) {
             throw Arguments.invalid("a pool cannot be combined with several keys: acquire it separately");
         }
         return new Acquisition<>(supervisor, (core, onLoss) -> new AcquireAll(core, valid, terms, onLoss), LockSet::new);

@@ -37,7 +37,7 @@ class PoolOptionsTest {
             JSONObject vector = (JSONObject) each;
             List<String> items = vector.getJSONArray("items").toList().stream().map(String.class::cast).toList();
             Terms terms = (items.isEmpty() ? DEFAULTS.withPool(vector.getInt("limit")) : DEFAULTS.withPool(items)).terms(false);
-            assertEquals(Long.parseUnsignedLong(vector.getString("pool"), 16), terms.slots().digest(), vector.getString("name"));
+            assertEquals(Long.parseUnsignedLong(vector.getString("pool"), 16), terms.pool().digest(), vector.getString("name"));
             assertEquals(vector.getInt("limit"), terms.limit(), vector.getString("name"));
         }
     }
@@ -71,7 +71,7 @@ class PoolOptionsTest {
         LockOptions options = DEFAULTS.withPool(items).withWait(Duration.ZERO).withLease(Duration.ofSeconds(9)).withAutoRenew(false)
                 .withValue("v").withMaxHold(Duration.ZERO);
         items.clear();
-        assertEquals(List.of("a", "b"), options.terms(false).slots().items());
+        assertEquals(List.of("a", "b"), options.terms(false).pool().items());
         assertContains("limit=2, pool=2 items,", options.toString());
     }
 
@@ -90,7 +90,7 @@ class PoolOptionsTest {
                 return 2;
             }
         };
-        assertEquals(DEFAULTS.withPool(List.of("a", "b")).terms(false).slots(), DEFAULTS.withPool(changing).terms(false).slots());
+        assertEquals(DEFAULTS.withPool(List.of("a", "b")).terms(false).pool(), DEFAULTS.withPool(changing).terms(false).pool());
     }
 
     @Test

@@ -14,7 +14,7 @@ final class Attempt {
     /** Null unless the acquire is a Q or J. */
     Claims.Id claim;
     long number;
-    Pool pool = Pool.NONE;
+    FakePool pool = FakePool.NONE;
     List<Integer> slots = List.of();
     /** Runs if a later attempt or an abandon removes this one from the queue. */
     Runnable onSuperseded;

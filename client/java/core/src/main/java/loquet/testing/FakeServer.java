@@ -21,7 +21,7 @@ import loquet.InvalidRequestException;
 import loquet.LockHeldException;
 import loquet.LoquetClient;
 import loquet.PoolMismatchException;
-import loquet.internal.core.Slots;
+import loquet.internal.core.Pool;
 import loquet.internal.io.Clock;
 import loquet.internal.io.Driver;
 import loquet.internal.wire.Protocol;
@@ -68,12 +68,12 @@ public final class FakeServer implements AutoCloseable {
     public final class Hold implements AutoCloseable {
         private final String key;
         private final Attempt attempt;
-        private final Slots slots;
+        private final Pool pool;
 
-        private Hold(String key, Attempt attempt, Slots slots) {
+        private Hold(String key, Attempt attempt, Pool pool) {
             this.key = key;
             this.attempt = attempt;
-            this.slots = slots;
+            this.pool = pool;
         }
 
         /** Returns the fencing token. */
@@ -83,12 +83,12 @@ public final class FakeServer implements AutoCloseable {
 
         /** Returns the slot, or nothing without a pool. */
         public OptionalInt slot() {
-            return slots.isPool() ? OptionalInt.of(attempt.slots.get(0)) : OptionalInt.empty();
+            return pool.isPresent() ? OptionalInt.of(attempt.slots.get(0)) : OptionalInt.empty();
         }
 
         /** Returns the item of the slot, or nothing unless the pool has items. */
         public Optional<String> item() {
-            return slots.assign(attempt.slots).items().stream().findFirst();
+            return pool.assign(attempt.slots).items().stream().findFirst();
         }
 
         @Override
@@ -160,7 +160,7 @@ public final class FakeServer implements AutoCloseable {
         if (limit < 1 || limit > Protocol.LIMIT_MAX || attempt.value.length > Protocol.VALUE_MAX) {
             throw new InvalidRequestException("the limit must be from 1 to 65535, and the value at most 1024 bytes", key);
         }
-        return call(() -> grant(key, attempt, Slots.NONE));
+        return call(() -> grant(key, attempt, Pool.NONE));
     }
 
     /**
@@ -170,18 +170,18 @@ public final class FakeServer implements AutoCloseable {
      * @throws PoolMismatchException if a holder or waiter of the key uses a pool that does not agree
      */
     public Hold holdSlot(String key, List<String> items) {
-        return holdSlot(key, Slots.ofItems(items));
+        return holdSlot(key, Pool.ofItems(items));
     }
 
     /** Like {@link #holdSlot(String, List)}, for a pool that is only a size. */
     public Hold holdSlot(String key, int size) {
-        return holdSlot(key, Slots.ofSize(size));
+        return holdSlot(key, Pool.ofSize(size));
     }
 
-    private Hold holdSlot(String key, Slots slots) {
-        Attempt attempt = new Attempt("other", slots.size(), Double.POSITIVE_INFINITY, new byte[0], granted -> { });
-        attempt.pool = new Pool(slots.digest(), slots.size(), 1, slots.list());
-        return call(() -> grant(key, attempt, slots));
+    private Hold holdSlot(String key, Pool pool) {
+        Attempt attempt = new Attempt("other", pool.size(), Double.POSITIVE_INFINITY, new byte[0], granted -> { });
+        attempt.pool = new FakePool(pool.digest(), pool.size(), 1, pool.list());
+        return call(() -> grant(key, attempt, pool));
     }
 
     /**
@@ -249,14 +249,14 @@ public final class FakeServer implements AutoCloseable {
         thread.start();
     }
 
-    private Hold grant(String key, Attempt attempt, Slots slots) {
+    private Hold grant(String key, Attempt attempt, Pool pool) {
         if (service.table.entry(key).hasOtherPool(attempt.pool)) {
             throw new PoolMismatchException("cannot hold " + Text.quoted(key) + ": other clients use a different pool", key);
         }
         if (!service.table.acquire(key, attempt, false)) {
             throw new LockHeldException("cannot hold " + Text.quoted(key) + ": it is already held", key, null);
         }
-        return new Hold(key, attempt, slots);
+        return new Hold(key, attempt, pool);
     }
 
     private void accept() {

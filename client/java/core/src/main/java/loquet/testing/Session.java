@@ -170,7 +170,8 @@ final class Session {
             attempt.number = request.field(6);
             long digest = request.field(7);
             int count = request.op() == 'J' ? (int) request.field(8) : 1;
-            attempt.pool = digest == 0 ? Pool.NONE : new Pool(digest, attempt.limit, count, service.lists.getOrDefault(digest, ""));
+            attempt.pool = digest == 0 ? FakePool.NONE
+                    : new FakePool(digest, attempt.limit, count, service.lists.getOrDefault(digest, ""));
             attempt.onSuperseded = () -> {
                 waits.remove(id);
                 refuse(request, Protocol.F_SUPERSEDED);

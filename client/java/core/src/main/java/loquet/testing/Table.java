@@ -19,7 +19,7 @@ final class Table {
         }
 
         /** Returns whether a holder or waiter has a pool that does not agree with this one. */
-        boolean hasOtherPool(Pool pool) {
+        boolean hasOtherPool(FakePool pool) {
             return Stream.concat(holders.stream(), waiters.stream()).anyMatch(each -> !pool.agreesWith(each.pool));
         }
 
@@ -37,7 +37,7 @@ final class Table {
         }
 
         /** Returns the lowest free slots from {@code first} on, up to the pool's count. */
-        List<Integer> freeSlots(Pool pool, int first) {
+        List<Integer> freeSlots(FakePool pool, int first) {
             BitSet taken = new BitSet();
             holders.forEach(each -> each.slots.forEach(taken::set));
             return IntStream.range(first, pool.size()).filter(slot -> !taken.get(slot)).limit(pool.count()).boxed().toList();

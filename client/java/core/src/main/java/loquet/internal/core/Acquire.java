@@ -95,7 +95,7 @@ public final class Acquire extends Operation<Lease> {
         request.retry = retry;
         request.leaseMs = lease.leaseMs;
         request.limit = terms.limit();
-        request.slots = terms.slots();
+        request.pool = terms.pool();
         request.sendsList = sendsList;
         request.value = terms.value();
         request.waits = waits;

@@ -138,7 +138,7 @@ public final class Lease implements Holding {
 
     @Override
     public Lease copyTo(Core other) {
-        Lease copy = new Lease(other, key, new Terms(0, leaseMs, 1, false, new byte[0], false, 0, Slots.NONE), unused -> { });
+        Lease copy = new Lease(other, key, new Terms(0, leaseMs, 1, false, new byte[0], false, 0, Pool.NONE), unused -> { });
         copy.token = token;
         copy.instance = instance;
         copy.longestMs = longestMs;
@@ -228,7 +228,7 @@ public final class Lease implements Holding {
     void grantedBy(Request acquire) {
         token = acquire.response.field(0);
         instance = acquire.connection.instance;
-        assignment = acquire.slots.assign(Assignment.of(acquire.response).slots());
+        assignment = acquire.pool.assign(Assignment.of(acquire.response).slots());
     }
 
     /** Has the lock lost this long from now, or never for 0. */

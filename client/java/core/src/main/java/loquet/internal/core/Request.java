@@ -42,7 +42,7 @@ final class Request {
     /** If finite, the lease of a renewal is cut to end at this time, however late it is sent. */
     double leaseEnds = Limits.NEVER;
     int limit = 1;
-    Slots slots = Slots.NONE;
+    Pool pool = Pool.NONE;
     /** Whether a server has asked for the pool's list. */
     boolean sendsList;
     /** The token of a check. */
@@ -105,11 +105,11 @@ final class Request {
     /** Returns whether a response can belong to this request. */
     boolean accepts(Frame frame) {
         return switch (frame.op()) {
-            case 'A' -> isAcquire() && !slots.isPool();
-            case 'G' -> op == 'Q' && slots.admits(Assignment.of(frame));
-            case 'J' -> op == 'J' && slots.admits(Assignment.of(frame));
+            case 'A' -> isAcquire() && !pool.isPresent();
+            case 'G' -> op == 'Q' && pool.admits(Assignment.of(frame));
+            case 'J' -> op == 'J' && pool.admits(Assignment.of(frame));
             case 'M' -> op == 'J';
-            case 'F' -> op == frame.field(0) && (op != 'J' || frame.field(1) != Protocol.F_NEEDS_LIST || slots.hasList() && !sendsList);
+            case 'F' -> op == frame.field(0) && (op != 'J' || frame.field(1) != Protocol.F_NEEDS_LIST || pool.hasList() && !sendsList);
             case 'T', 'B' -> isAcquire();
             case 'K' -> op == 'K' || op == 'L' || op == 'X';
             case 'N' -> op == 'K' || op == 'L' || op == 'X' || op == 'R';
@@ -123,7 +123,7 @@ final class Request {
             leaseMs = Math.min(leaseMs, Shortening.leaseMsFor(leaseEnds - now));
             op = Lease.fitsBasicFrame(leaseMs) ? 'K' : 'L';
         } else if (level >= Protocol.LEVEL_CLAIMS && isAcquire()) {
-            op = level >= Protocol.LEVEL_LISTS && slots.isPool() ? 'J' : 'Q';
+            op = level >= Protocol.LEVEL_LISTS && pool.isPresent() ? 'J' : 'Q';
         } else if (level >= Protocol.LEVEL_LISTS && op == 'W') {
             op = 'Y';
         } else if (level >= 3 && extendMs > 0) {
@@ -145,11 +145,11 @@ final class Request {
         if (!mayUse(target)) {
             return claim != null ? Claim.OUT_OF_REACH : Failure.OTHER_INSTANCE;
         }
-        if (target.level < Protocol.LEVEL_LISTS && slots.count() > 1) {
+        if (target.level < Protocol.LEVEL_LISTS && pool.count() > 1) {
             return Failure.of(Kind.INVALID, target.describe("does not support counts above 1, which require feature level 5: "
                     + "upgrade all servers, then raise the level"));
         }
-        if (target.level < Protocol.LEVEL_CLAIMS && (slots.isPool() || op == 'H')) {
+        if (target.level < Protocol.LEVEL_CLAIMS && (pool.isPresent() || op == 'H')) {
             return Failure.of(Kind.INVALID, target.describe("does not support pools and token checks, which require feature level 4: "
                     + "upgrade all servers, then raise the level"));
         }
@@ -171,10 +171,10 @@ final class Request {
         return switch (op) {
             case 'A' -> Frame.of(op, key, (Math.min(waitMs, Protocol.BASIC_MAX_MS) + 999) / 1000, leaseMs / 1000, number);
             case 'S', 'V' -> Frame.of(op, key, waitMs, leaseMs, limit, number).with("", value);
-            case 'Q' -> Frame.of(op, key, waitMs, leaseMs, limit, number, claim.high, claim.low, claim.attempt, slots.digest())
+            case 'Q' -> Frame.of(op, key, waitMs, leaseMs, limit, number, claim.high, claim.low, claim.attempt, pool.digest())
                     .with("", value);
-            case 'J' -> Frame.of(op, key, waitMs, leaseMs, limit, number, claim.high, claim.low, claim.attempt, slots.digest(),
-                    slots.wanted(), slots.hasList() ? 1 : 0).with("", value).withText(sendsList ? slots.list() : "");
+            case 'J' -> Frame.of(op, key, waitMs, leaseMs, limit, number, claim.high, claim.low, claim.attempt, pool.digest(),
+                    pool.wanted(), pool.hasList() ? 1 : 0).with("", value).withText(sendsList ? pool.list() : "");
             case 'Y' -> Frame.of(op, key, 0, number);
             case 'Z' -> Frame.of(op, key, number, claim.high, claim.low, claim.attempt);
             case 'H' -> Frame.of(op, key, token, number);

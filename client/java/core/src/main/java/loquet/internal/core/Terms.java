@@ -7,15 +7,15 @@ package loquet.internal.core;
  * @param renews whether the lock is renewed automatically
  * @param namesHolder whether to query the holder for the message if the key is held
  * @param maxHoldMs the maximum hold time, or 0 for none
- * @param slots the pool, or {@link Slots#NONE}
+ * @param pool {@link Pool#NONE} if the acquire has none
  */
 public record Terms(long waitMs, long leaseMs, int limit, boolean renews, byte[] value, boolean namesHolder, long maxHoldMs,
-        Slots slots) {
+        Pool pool) {
     /** A wait that ends only below feature level 4, after the longest wait of one request. */
     public static final long UNLIMITED = Long.MAX_VALUE;
 
     /** Returns the terms for one key of a set, which must stay held while the others are acquired. */
     Terms forMember(long leftMs) {
-        return new Terms(leftMs, leaseMs, limit, true, value, namesHolder, 0, slots);
+        return new Terms(leftMs, leaseMs, limit, true, value, namesHolder, 0, pool);
     }
 }

@@ -1,7 +1,7 @@
 package loquet.testing;
 
 import java.util.List;
-import loquet.internal.core.Slots;
+import loquet.internal.core.Pool;
 import loquet.internal.wire.Assignment;
 
 /**
@@ -9,10 +9,10 @@ import loquet.internal.wire.Assignment;
  *
  * @param list each item followed by a line feed, or empty if the server does not know them
  */
-record Pool(long digest, int size, int count, String list) {
-    static final Pool NONE = new Pool(0, 0, 0, "");
+record FakePool(long digest, int size, int count, String list) {
+    static final FakePool NONE = new FakePool(0, 0, 0, "");
 
-    boolean agreesWith(Pool other) {
+    boolean agreesWith(FakePool other) {
         if (size == 0 || other.size == 0 || digest == other.digest) {
             return true;
         }
@@ -26,6 +26,6 @@ record Pool(long digest, int size, int count, String list) {
     }
 
     private boolean isSize() {
-        return digest == Slots.ofSize(size).digest();
+        return digest == Pool.ofSize(size).digest();
     }
 }

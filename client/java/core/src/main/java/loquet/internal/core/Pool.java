@@ -19,15 +19,15 @@ import loquet.internal.wire.Text;
  * @param list the items as a server stores them, or empty if there are none or they exceed its limits
  * @param count the number of slots to acquire, or 0 if none was given
  */
-public record Slots(int size, List<String> items, long digest, String list, int count) {
+public record Pool(int size, List<String> items, long digest, String list, int count) {
     /** Stands for an acquire without a pool. */
-    public static final Slots NONE = new Slots(0, List.of(), 0, "", 0);
+    public static final Pool NONE = new Pool(0, List.of(), 0, "", 0);
 
     private static final long FNV_OFFSET = 0xcbf29ce484222325L;
     private static final long FNV_PRIME = 0x100000001b3L;
 
     /** Follows the "validate a pool" rule. */
-    public static Slots ofItems(List<String> given) {
+    public static Pool ofItems(List<String> given) {
         List<String> items = new ArrayList<>(given); // Another thread may change the caller's list, so read it only once.
         checkSize("the number of items in a pool", items.size());
         Set<String> seen = new HashSet<>();
@@ -43,22 +43,22 @@ public record Slots(int size, List<String> items, long digest, String list, int 
         return of(items.size(), List.copyOf(items));
     }
 
-    public static Slots ofSize(int size) {
+    public static Pool ofSize(int size) {
         checkSize("the size of a pool", size);
         return of(size, List.of());
     }
 
-    public boolean isPool() {
+    public boolean isPresent() {
         return size > 0;
     }
 
-    public Slots withCount(int newCount) {
-        return new Slots(size, items, digest, list, newCount);
+    public Pool withCount(int newCount) {
+        return new Pool(size, items, digest, list, newCount);
     }
 
     /** Returns the given slots with their items. */
     public Assignment assign(List<Integer> slots) {
-        return isPool() ? new Assignment(slots, items.isEmpty() ? items : slots.stream().map(items::get).toList()) : Assignment.NONE;
+        return isPresent() ? new Assignment(slots, items.isEmpty() ? items : slots.stream().map(items::get).toList()) : Assignment.NONE;
     }
 
     boolean hasList() {
@@ -84,12 +84,12 @@ public record Slots(int size, List<String> items, long digest, String list, int 
         return new InvalidRequestException(message, null);
     }
 
-    private static Slots of(int size, List<String> items) {
+    private static Pool of(int size, List<String> items) {
         String list = items.isEmpty() ? "" : String.join("\n", items) + "\n";
         byte[] bytes = list.getBytes(UTF_8);
         long hash = fnv1a(fnv1a(FNV_OFFSET, new byte[] {(byte) (size >> 8), (byte) size}), bytes);
         boolean fits = size <= Protocol.LIST_ITEMS_MAX && bytes.length <= Protocol.LIST_BYTES_MAX;
-        return new Slots(size, items, hash == 0 ? 1 : hash, fits ? list : "", 0);
+        return new Pool(size, items, hash == 0 ? 1 : hash, fits ? list : "", 0);
     }
 
     private static long fnv1a(long start, byte[] bytes) {
