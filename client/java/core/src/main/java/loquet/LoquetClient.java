@@ -223,7 +223,7 @@ public class LoquetClient implements AutoCloseable { // Not final, so that frame
      */
     @Override
     public void close() {
-        supervisor.close(Limits.CLOSE);
+        supervisor.close(Limits.CLOSE_TIMEOUT);
     }
 
     /** Like {@link #close()}, but waits up to {@code timeout}, which is at most a day. Use it if releases must outlast an outage. */

@@ -118,9 +118,9 @@ public final class Acquire extends Operation<Lease> {
             conclude();
         } else if (waits) { // the "cancel at the deadline" rule
             request.connection.write(Frame.of('C', key, request.number));
-            awaitLateResponse(scheduler.running + Limits.CANCEL_MARGIN);
+            awaitLateResponse(scheduler.running + Limits.DEADLINE_MARGIN);
         } else { // A stall may have used up the deadline. The server still gets its time, so that it is not blamed.
-            awaitLateResponse(request.sentRunning + Limits.RESPONSE_MIN);
+            awaitLateResponse(request.sentRunning + Limits.RESPONSE_TIMEOUT_MIN);
         }
     }
 
@@ -209,7 +209,7 @@ public final class Acquire extends Operation<Lease> {
             failAsHeld(null, isOwn);
             return;
         }
-        holderQuery = new Request(this, 'W', 0, scheduler.now + Limits.AFTERMATH);
+        holderQuery = new Request(this, 'W', 0, scheduler.now + Limits.HOLDER_QUERY_TIMEOUT);
         holderQuery.retry = Request.Retry.ONE_ROUND;
         connection.send(holderQuery);
         awaitHolder(isOwn);
@@ -242,7 +242,8 @@ public final class Acquire extends Operation<Lease> {
             deliver();
             return;
         }
-        Extension extension = new Extension(lease, terms.leaseMs(), Math.min(left, isLong ? Limits.REQUEST_TIMEOUT : Limits.CANCEL_MARGIN));
+        double timeout = Math.min(left, isLong ? Limits.REQUEST_TIMEOUT : Limits.DEADLINE_MARGIN);
+        Extension extension = new Extension(lease, terms.leaseMs(), timeout);
         extension.call.deadline = deadline;
         call(extension, () -> {
             Failure failure = extension.failure();

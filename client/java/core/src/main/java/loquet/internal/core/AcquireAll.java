@@ -88,7 +88,7 @@ public final class AcquireAll extends Operation<LeaseSet> {
         String name = Text.quoted(failure.key());
         Failure named = failure.text().contains(name) ? failure : failure.withText("cannot acquire " + name + ": " + failure.text());
         releaseAll();
-        awaitReleases(scheduler.now + Limits.AFTERMATH, named);
+        awaitReleases(scheduler.now + Limits.ROLLBACK_TIMEOUT, named);
     }
 
     private void awaitReleases(double until, Failure failure) {

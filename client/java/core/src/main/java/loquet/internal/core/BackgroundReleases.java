@@ -54,7 +54,7 @@ final class BackgroundReleases {
         if (!last.claim.isUnknown() || core.router.isClosed()) {
             return;
         }
-        if (abandons.size() >= Limits.ABANDONS) {
+        if (abandons.size() >= Limits.ABANDONS_MAX) {
             Grant oldest = abandons.iterator().next();
             abandons.remove(oldest);
             lanes.get(Route.of(oldest)).waiting.remove(oldest);
@@ -81,7 +81,7 @@ final class BackgroundReleases {
     /** Returns whether a release has yet to end. One that has to queue counts as ended, since it is not worth waiting for. */
     boolean isSending(Grant grant) {
         Lane lane = lanes.get(Route.of(grant));
-        return lane != null && (lane.sending.contains(grant) || lane.waiting.size() <= Limits.RELEASES && lane.waiting.contains(grant));
+        return lane != null && (lane.sending.contains(grant) || lane.waiting.size() <= Limits.RELEASES_MAX && lane.waiting.contains(grant));
     }
 
     /** Ends the pauses, so that each release gets another attempt before the client closes. */
@@ -131,7 +131,7 @@ final class BackgroundReleases {
             if (core.router.isClosed()) {
                 return; // What is left stays pending, for the driver to report or pass on.
             }
-            while (scheduler.now >= pausedUntil && sending.size() < Limits.RELEASES && !waiting.isEmpty()) {
+            while (scheduler.now >= pausedUntil && sending.size() < Limits.RELEASES_MAX && !waiting.isEmpty()) {
                 Grant grant = waiting.poll();
                 if (scheduler.now >= grant.goneAt()) {
                     abandons.remove(grant);

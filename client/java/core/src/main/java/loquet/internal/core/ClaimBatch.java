@@ -5,7 +5,7 @@ import java.util.function.IntFunction;
 
 /** Random numbers for claims. They are drawn in batches, because a system call for each acquire would be measurable. */
 final class ClaimBatch {
-    private static final int BATCH_BYTES = 1024;
+    private static final int CLAIM_BYTES = 16;
 
     private final IntFunction<byte[]> entropy;
     private ByteBuffer batch = ByteBuffer.allocate(0);
@@ -16,7 +16,7 @@ final class ClaimBatch {
 
     long next() {
         if (!batch.hasRemaining()) {
-            batch = ByteBuffer.wrap(entropy.apply(BATCH_BYTES));
+            batch = ByteBuffer.wrap(entropy.apply(Limits.CLAIMS_PER_DRAW * CLAIM_BYTES));
         }
         return batch.getLong();
     }

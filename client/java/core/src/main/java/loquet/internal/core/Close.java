@@ -9,7 +9,7 @@ public final class Close extends Operation<Void> {
     private double deadline;
 
     public Close(Core core) {
-        this(core, Limits.CLOSE);
+        this(core, Limits.CLOSE_TIMEOUT);
     }
 
     public Close(Core core, double patience) {

@@ -60,7 +60,7 @@ public final class Connection {
         this.scheduler = core.scheduler;
         this.server = server;
         liveness = new Liveness(core, this);
-        opensBy = scheduler.running + Limits.DIAL;
+        opensBy = scheduler.running + Limits.DIAL_TIMEOUT;
     }
 
     // What the driver needs and reports.
@@ -84,7 +84,7 @@ public final class Connection {
 
     /** Reports that the TCP connection is open. A TLS handshake may follow. */
     public void connected() {
-        opensBy = scheduler.running + (core.config.tls() ? Limits.HANDSHAKE : Limits.PING_TIMEOUT);
+        opensBy = scheduler.running + (core.config.tls() ? Limits.HANDSHAKE_TIMEOUT : Limits.PING_TIMEOUT);
     }
 
     /** Reports that the transport can carry frames. {@code certificateName} is the name in the client's certificate, or null. */

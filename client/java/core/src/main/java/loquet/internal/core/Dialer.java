@@ -64,13 +64,13 @@ final class Dialer {
             return waitsNotBefore;
         }
         int forWaits = (router.queue.waits.size() + Limits.WAITS_PER_CONNECTION - 1) / Limits.WAITS_PER_CONNECTION;
-        int wanted = Math.min((needsShared ? 1 : 0) + Math.min(forWaits, Math.max(router.roomForWaits(), 1)), Limits.DIALS);
+        int wanted = Math.min((needsShared ? 1 : 0) + Math.min(forWaits, Math.max(router.roomForWaits(), 1)), Limits.DIALS_MAX);
         return wanted == 0 ? Limits.NEVER : race(wanted);
     }
 
     private double race(int wanted) {
         double again = Limits.NEVER;
-        double stagger = stagger(core.config.tls() ? Limits.STAGGER_TLS : Limits.STAGGER);
+        double stagger = stagger(core.config.tls() ? Limits.TLS_STAGGER_MAX : Limits.STAGGER_MAX);
         for (Server server : router.servers.rotation) {
             if (scheduler.now < server.notBefore) {
                 again = Math.min(again, server.notBefore);
@@ -116,7 +116,7 @@ final class Dialer {
             probingSince = Limits.NEVER;
             return 0;
         }
-        double left = probingSince + stagger(Limits.STAGGER) - scheduler.running;
+        double left = probingSince + stagger(Limits.STAGGER_MAX) - scheduler.running;
         if (left > Limits.EPSILON) {
             return left;
         }

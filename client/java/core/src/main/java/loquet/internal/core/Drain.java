@@ -22,7 +22,7 @@ public final class Drain extends Operation<Void> {
 
     @Override
     void begin() {
-        deadline = scheduler.now + Limits.CLOSE;
+        deadline = scheduler.now + Limits.CLOSE_TIMEOUT;
         if (core.closing) {
             succeed(null);
         } else if (closes) {

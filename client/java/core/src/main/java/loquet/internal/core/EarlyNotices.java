@@ -68,16 +68,16 @@ final class EarlyNotices {
 
     private void lowerLimit(int limit) {
         lowered = Math.min(limit, limit());
-        loweredUntil = core.scheduler.now + Limits.NOTICES_LOWERED;
+        loweredUntil = core.scheduler.now + Limits.EARLY_NOTICES_LOWERED;
     }
 
     private int limit() {
-        return core.scheduler.now < loweredUntil ? lowered : Limits.NOTICES;
+        return core.scheduler.now < loweredUntil ? lowered : Limits.EARLY_NOTICES_MAX;
     }
 
     /** Waits for a moment, since the leases that are next may be about to be released too. */
     private void fillSoon() {
-        core.scheduler.set(timer, waiting.isEmpty() ? Limits.NEVER : Math.min(timer.when, core.scheduler.now + Limits.SWEEP));
+        core.scheduler.set(timer, waiting.isEmpty() ? Limits.NEVER : Math.min(timer.when, core.scheduler.now + Limits.SWEEP_INTERVAL));
     }
 
     private void fill() {

@@ -18,7 +18,7 @@ final class FirstContact {
     /** Reports that a request needs a connection. */
     void expect() {
         if (!over && !timer.isSet()) {
-            core.scheduler.set(timer, core.scheduler.now + Limits.FIRST_CONTACT);
+            core.scheduler.set(timer, core.scheduler.now + Limits.FIRST_CONTACT_TIMEOUT);
         }
     }
 

@@ -19,6 +19,6 @@ public record Grant(String key, long token, Claim claim, long instance, double g
     }
 
     private static double goneAt(long leaseMs, double now) {
-        return now + leaseMs / 1000.0 / Limits.TRUSTED_FRACTION + Limits.OUTAGE;
+        return now + leaseMs / 1000.0 / Limits.TRUSTED_FRACTION + Limits.RELEASE_GRACE;
     }
 }

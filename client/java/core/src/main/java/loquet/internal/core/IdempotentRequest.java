@@ -54,7 +54,7 @@ final class IdempotentRequest extends Operation<Request> {
     @Override
     void begin() {
         ends = scheduler.running + seconds;
-        patience = Math.max(Math.min(seconds, Limits.REQUEST_TIMEOUT) / 3, Limits.RESPONSE_MIN);
+        patience = Math.max(Math.min(seconds, Limits.REQUEST_TIMEOUT) / 3, Limits.RESPONSE_TIMEOUT_MIN);
         attempt();
     }
 
@@ -98,8 +98,8 @@ final class IdempotentRequest extends Operation<Request> {
             return;
         }
         if (isSlow) { // There is no other server, so keep waiting, but ping in case this connection is dead.
-            request.connection.liveness.check(Limits.RESPONSE_MIN, Limits.RESPONSE_MIN);
-            left = Math.max((request.deadline - scheduler.now) / 3, Limits.RESPONSE_MIN);
+            request.connection.liveness.check(Limits.RESPONSE_TIMEOUT_MIN, Limits.RESPONSE_TIMEOUT_MIN);
+            left = Math.max((request.deadline - scheduler.now) / 3, Limits.RESPONSE_TIMEOUT_MIN);
         }
         await(Math.min(scheduler.now + left, request.deadline), this::poll);
     }
@@ -147,7 +147,7 @@ final class IdempotentRequest extends Operation<Request> {
     private Failure blameServer() {
         Connection connection = request.connection;
         Failure failure = Failure.of(Kind.UNKNOWN, connection.describe("did not respond in time"));
-        if (scheduler.running >= request.sentRunning + Limits.RESPONSE_MIN - Limits.EPSILON) {
+        if (scheduler.running >= request.sentRunning + Limits.RESPONSE_TIMEOUT_MIN - Limits.EPSILON) {
             connection.blame(failure);
         }
         return failure;

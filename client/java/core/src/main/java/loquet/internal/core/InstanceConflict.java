@@ -52,7 +52,7 @@ final class InstanceConflict extends Operation<Void> {
         } else {
             for (Connection connection : connections) {
                 if (connection.instance != 0 && connection.liveness.receivedAt <= began) {
-                    connection.liveness.check(0, Limits.INSTANCE_CHECK);
+                    connection.liveness.check(0, Limits.INSTANCE_CHECK_TIMEOUT);
                 }
             }
             await(scheduler.now + Limits.RECHECK, this::check);

@@ -245,7 +245,7 @@ public final class Lease implements Holding {
         stalledBefore = request.sentAt - request.sentRunning;
         confirmedAt = scheduler.now;
         until = request.sentAt + validSeconds(ms);
-        renewAt = Math.floor((request.sentAt + Math.min(ms / 3000.0, Limits.RENEW_MAX)) / Limits.RENEW_TICK) * Limits.RENEW_TICK;
+        renewAt = Math.floor((request.sentAt + Math.min(ms / 3000.0, Limits.RENEW_INTERVAL_MAX)) / Limits.RENEW_TICK) * Limits.RENEW_TICK;
     }
 
     // Monitoring.
@@ -256,7 +256,7 @@ public final class Lease implements Holding {
         core.leases.computeIfAbsent(key, unused -> new HashSet<>(2)).add(this);
         if (renews) {
             core.router.renewing++;
-            noticeAt = scheduler.now + Limits.NOTICE_AFTER;
+            noticeAt = scheduler.now + Limits.EARLY_NOTICE_AFTER;
         }
         review();
     }

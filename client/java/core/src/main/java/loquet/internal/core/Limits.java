@@ -7,6 +7,8 @@ public final class Limits {
     public static final int ADDRESSES_MAX = 32;
     /** The most keys in one lock set. */
     public static final int KEYS_MAX = 64;
+    /** If a hook falls this far behind, the oldest events are dropped. */
+    public static final int EVENTS_MAX = 10_000;
 
     static final double LONG_AGO = Double.NEGATIVE_INFINITY;
     /** A remaining time below this counts as over, so that rounding cannot cause a busy loop. */
@@ -17,35 +19,37 @@ public final class Limits {
     /** The timeout of a release, a renewal, a query, or an acquire without a wait. */
     static final double REQUEST_TIMEOUT = 5;
     /** How long to wait for the response to a cancel. */
-    static final double CANCEL_MARGIN = 1.25;
+    static final double DEADLINE_MARGIN = 1.25;
     /** The minimum wait before a server counts as slow. A lost packet costs at least 0.2 s. */
-    static final double RESPONSE_MIN = 0.5;
-    /** How long a failed acquire waits to learn the holder, or for the release of its other keys. */
-    static final double AFTERMATH = 0.25;
+    static final double RESPONSE_TIMEOUT_MIN = 0.5;
+    /** How long a failed acquire waits to learn the holder. */
+    static final double HOLDER_QUERY_TIMEOUT = 0.25;
+    /** How long a failed acquire of several keys waits for the releases of those that it got. */
+    static final double ROLLBACK_TIMEOUT = 0.25;
     /** How long closing the client waits for pending releases, cancels and abandons. */
-    public static final double CLOSE = 2;
+    public static final double CLOSE_TIMEOUT = 2;
     /** How long a release or abandon is repeated beyond its lease, which does not run while a cluster has no leader. */
-    static final double OUTAGE = 3600;
+    static final double RELEASE_GRACE = 3600;
     /** The most background releases in flight to one cluster instance, and likewise the most abandons. */
-    static final int RELEASES = 128;
+    static final int RELEASES_MAX = 128;
     /** The interval at which the core for releases after closing checks whether it is still needed. */
     static final double LINGER = 1;
     /** How long after its first attempt a client that has reached no ready server says so. */
-    static final double FIRST_CONTACT = 4;
+    static final double FIRST_CONTACT_TIMEOUT = 4;
 
     /** The connect timeout, which allows for one lost SYN. */
-    static final double DIAL = 2;
+    static final double DIAL_TIMEOUT = 2;
     /** The TLS handshake timeout. Servers allow this long when thousands of clients connect at once. */
-    static final double HANDSHAKE = 10;
+    static final double HANDSHAKE_TIMEOUT = 10;
     /** If a server takes longer than the stagger to respond, the next one is dialed in parallel. Short deadlines reduce it. */
-    static final double STAGGER = 0.25;
+    static final double STAGGER_MAX = 0.25;
     static final double STAGGER_MIN = 0.005;
     /** The stagger with TLS is longer, so that a reconnect storm does not multiply. */
-    static final double STAGGER_TLS = 1;
+    static final double TLS_STAGGER_MAX = 1;
     /** While a dial is overdue, the host names are resolved again at this interval. */
     static final double LOOKUP_GAP = 1;
     /** The most concurrent dials to a healthy server. */
-    static final int DIALS = 16;
+    static final int DIALS_MAX = 16;
     /** The delay before a failed server, watch or campaign is tried again. */
     static final double BACKOFF_MIN = 0.02;
     static final double BACKOFF_MAX = 1;
@@ -58,49 +62,51 @@ public final class Limits {
     static final double PING_AFTER = 2;
     static final double PING_TIMEOUT = 5;
     /** A connection with a waiting claim sends something this often. Servers allow at least 3 s of silence. */
-    static final double KEEP_ALIVE = 1;
+    static final double WAIT_PING_AFTER = 1;
     /** Such a connection is in doubt if a pong is this late, or the server is not ready for this long. Slow links get more time. */
     static final double DOUBT_AFTER = 1;
     static final int DOUBT_ROUND_TRIPS = 4;
-    /** A server is pinged if it stays silent for this long after a waiting claim or a release. It is at least SWEEP, to need no timer. */
-    static final double EARLY_PING = 0.25;
+    /** The silence after a waiting claim or a release that causes a ping. It is at least SWEEP_INTERVAL, to need no timer. */
+    static final double EARLY_PING_AFTER = 0.25;
     /** Replaces DOUBT_AFTER for that ping, because a busy key pauses until the request has moved. */
-    static final double EARLY_DOUBT = 0.5;
+    static final double EARLY_DOUBT_AFTER = 0.5;
     /** The most pending abandons, which pile up in an outage. Beyond it, the oldest is dropped, and its grant ends with its lease. */
-    static final int ABANDONS = 4096;
+    static final int ABANDONS_MAX = 4096;
+    /** How many claims one read of the random generator supplies. */
+    static final int CLAIMS_PER_DRAW = 64;
     /** If servers report different cluster instances, each has this long to respond to a ping. */
-    static final double INSTANCE_CHECK = 2;
+    static final double INSTANCE_CHECK_TIMEOUT = 2;
     /** The interval between checks for silent servers and idle connections. */
-    static final double SWEEP = 0.25;
+    static final double SWEEP_INTERVAL = 0.25;
     /** Closing a connection to abort one wait aborts all waits on it, so each carries few. */
     static final int WAITS_PER_CONNECTION = 8;
     /** Beyond this many connections for waits, each carries more waits, to save file descriptors. */
-    static final int WAIT_CONNECTIONS = 64;
+    static final int WAIT_CONNECTIONS_MAX = 64;
     /** How long to use only the existing connections when file descriptors or the connection quota run out. */
-    static final double SHARE = 1;
+    static final double SHORTAGE_PAUSE = 1;
     /** How long an idle connection stays open for reuse, and how many may be idle. */
-    static final double IDLE = 10;
-    static final int IDLE_MAX = 2;
+    static final double IDLE_TIMEOUT = 10;
+    static final int IDLE_CONNECTIONS_MAX = 2;
 
     /** An iteration that starts later than this counts as a stall of this process. */
-    static final double STALL = 0.05;
+    static final double STALL_MIN = 0.05;
     /** The longest time between iterations while a timer is set, because timers stop while the machine is suspended. */
-    static final double HEARTBEAT = 1;
+    static final double TIMER_DELAY_MAX = 1;
     /** The polling interval for rare conditions that have no notification. */
     static final double RECHECK = 0.005;
 
     /** The initial lease of an acquire that wants more than the A frame can express. */
     static final long FIRST_LEASE_MS = 60_000;
     /** The longest interval between renewals, and the longest delay after a failed one. */
-    static final double RENEW_MAX = 60;
-    static final double RETRY_MAX = 10;
+    static final double RENEW_INTERVAL_MAX = 60;
+    static final double RENEW_RETRY_MAX = 10;
     /** A renewed lock is watched once it has been held for this long. */
-    static final double NOTICE_AFTER = 1;
+    static final double EARLY_NOTICE_AFTER = 1;
     /** The most locks that are watched, far below a server's default limits, and how long a lower limit applies after a refusal. */
-    static final int NOTICES = 512;
-    static final double NOTICES_LOWERED = 60;
+    static final int EARLY_NOTICES_MAX = 512;
+    static final double EARLY_NOTICES_LOWERED = 60;
     /** The most automatic renewals in flight. It allows 100,000 leases of 30 s at a round trip of 0.2 s. */
-    static final int RENEWALS = 2048;
+    static final int RENEWALS_MAX = 2048;
     /** Renewals are due at multiples of this time, so that many locks share their iterations and writes. */
     static final double RENEW_TICK = 1.0 / 64;
 

@@ -55,7 +55,7 @@ final class Liveness {
     /** Records that a waiting claim or a release was written. Further ones do not postpone the early ping. One address gets none. */
     void planEarlyPing() {
         if (router.servers.hasSeveral()) {
-            earlyPingAt = Math.min(earlyPingAt, scheduler.running + Limits.EARLY_PING);
+            earlyPingAt = Math.min(earlyPingAt, scheduler.running + Limits.EARLY_PING_AFTER);
         }
     }
 
@@ -70,7 +70,7 @@ final class Liveness {
 
     /** Returns the time until the early ping is overdue. It is negative from then on, and infinite without such a ping. */
     double untilEarlyDoubt() {
-        double patience = Math.max(Limits.EARLY_DOUBT, Limits.DOUBT_ROUND_TRIPS * roundTrip); // The link may have become slow.
+        double patience = Math.max(Limits.EARLY_DOUBT_AFTER, Limits.DOUBT_ROUND_TRIPS * roundTrip); // The link may have become slow.
         return pingedEarly ? pongDueAt(patience) - scheduler.running : Limits.NEVER;
     }
 
@@ -113,7 +113,7 @@ final class Liveness {
     private double untilKeepAlive() {
         // Other requests show the server that this client is alive, but must not hide that the server is silent.
         double silence = isPinging() ? 0 : scheduler.running - silentSince;
-        return Limits.KEEP_ALIVE - Math.max(scheduler.now - wroteAt, silence);
+        return Limits.WAIT_PING_AFTER - Math.max(scheduler.now - wroteAt, silence);
     }
 
     private void writePing() {

@@ -25,7 +25,7 @@ public final class MaxLease extends Operation<Duration> {
     }
 
     private void probe(long seconds) {
-        double left = Math.max(deadline - scheduler.running, Limits.RESPONSE_MIN);
+        double left = Math.max(deadline - scheduler.running, Limits.RESPONSE_TIMEOUT_MIN);
         IdempotentRequest call = new IdempotentRequest(core, Lease.fitsBasicFrame(seconds * 1000) ? 'K' : 'L', 0, key, left);
         call.leaseMs = seconds * 1000;
         call(call, () -> conclude(seconds, call.failure()));

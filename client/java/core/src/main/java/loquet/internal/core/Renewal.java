@@ -96,7 +96,7 @@ public final class Renewal extends Operation<Void> {
         if (failure.kind() == Failure.Kind.INVALID && !lease.capped) {
             lease.capped = true;
         } else {
-            lease.renewAt = scheduler.now + Math.min(lease.leaseMs / 10_000.0, Limits.RETRY_MAX);
+            lease.renewAt = scheduler.now + Math.min(lease.leaseMs / 10_000.0, Limits.RENEW_RETRY_MAX);
         }
     }
 

@@ -42,7 +42,7 @@ final class RenewalQueue {
     }
 
     private void startDue() {
-        while (!due.isEmpty() && running < (scheduler.now >= urgentAt() ? 2 * Limits.RENEWALS : Limits.RENEWALS)) {
+        while (!due.isEmpty() && running < (scheduler.now >= urgentAt() ? 2 * Limits.RENEWALS_MAX : Limits.RENEWALS_MAX)) {
             running++;
             if (!due.poll().lease.takeTurn()) {
                 running--;

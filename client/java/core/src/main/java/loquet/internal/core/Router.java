@@ -215,12 +215,12 @@ final class Router {
     /** Returns how many more connections may be opened for waits. */
     int roomForWaits() {
         long inUse = connections.stream().filter(each -> (each.isUsable() || each.suspect) && each != shared).count();
-        return Limits.WAIT_CONNECTIONS - (int) inUse;
+        return Limits.WAIT_CONNECTIONS_MAX - (int) inUse;
     }
 
     /** Reports that no further connection can be opened. For a while, all requests use the existing ones. */
     void shareConnections() {
-        shareUntil = scheduler.now + Limits.SHARE;
+        shareUntil = scheduler.now + Limits.SHORTAGE_PAUSE;
     }
 
     private boolean isSharing() {
@@ -340,7 +340,7 @@ final class Router {
     // Periodic checks for unresponsive and spare connections. An idle client runs no timer.
 
     void sweepSoon() {
-        sweepWithin(Limits.SWEEP);
+        sweepWithin(Limits.SWEEP_INTERVAL);
     }
 
     private void sweepWithin(double seconds) {
@@ -366,7 +366,8 @@ final class Router {
                 continue;
             } else {
                 spares += connection.ready ? 1 : 0;
-                if (connection.ready && spares > Limits.IDLE_MAX || scheduler.running >= connection.liveness.silentSince + Limits.IDLE) {
+                if (connection.ready && spares > Limits.IDLE_CONNECTIONS_MAX
+                        || scheduler.running >= connection.liveness.silentSince + Limits.IDLE_TIMEOUT) {
                     connection.close();
                 }
             }

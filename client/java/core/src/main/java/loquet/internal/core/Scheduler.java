@@ -26,7 +26,7 @@ final class Scheduler {
 
     void advance(double time) {
         if (time > now) {
-            if (time > due + Limits.STALL) {
+            if (time > due + Limits.STALL_MIN) {
                 stalled += time - due;
                 due = time;
             }
@@ -44,7 +44,7 @@ final class Scheduler {
         if (timer.isSet()) {
             timer.order = nextOrder++;
             timers.add(timer);
-            due = Math.min(due, Math.max(now, Math.min(when, now + Limits.HEARTBEAT)));
+            due = Math.min(due, Math.max(now, Math.min(when, now + Limits.TIMER_DELAY_MAX)));
         }
     }
 
@@ -76,6 +76,6 @@ final class Scheduler {
             timer.action.run();
             runReady();
         }
-        due = timers.isEmpty() ? Limits.NEVER : Math.min(timers.first().when, now + Limits.HEARTBEAT);
+        due = timers.isEmpty() ? Limits.NEVER : Math.min(timers.first().when, now + Limits.TIMER_DELAY_MAX);
     }
 }

@@ -33,7 +33,7 @@ final class Shortening {
 
     /** Starts the call for a client that is closing, whose timeout ends it. */
     static void startIfNeeded(Lease lease) {
-        IdempotentRequest call = ifNeeded(lease, Limits.OUTAGE);
+        IdempotentRequest call = ifNeeded(lease, Limits.RELEASE_GRACE);
         if (call != null && !lease.core.router.isClosed()) {
             call.detach();
         }

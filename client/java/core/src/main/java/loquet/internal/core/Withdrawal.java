@@ -26,7 +26,7 @@ final class Withdrawal extends Operation<Void> {
         request.operation = this;
         request.connection.write(Frame.of('C', key, request.number));
         // A claim need not wait long for a grant, and closing the client must leave time to abandon it.
-        ends = scheduler.running + (request.isAttempt() ? Limits.CANCEL_MARGIN : Limits.REQUEST_TIMEOUT);
+        ends = scheduler.running + (request.isAttempt() ? Limits.DEADLINE_MARGIN : Limits.REQUEST_TIMEOUT);
         poll();
     }
 

@@ -11,6 +11,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import loquet.Event;
+import loquet.internal.core.Limits;
 import loquet.internal.core.Report;
 import loquet.internal.wire.Text;
 
@@ -18,8 +19,6 @@ import loquet.internal.wire.Text;
 public final class Reporter {
     static final String STOPPED = "the client has ended all its calls and locks after an unexpected error";
 
-    /** If the hook falls this far behind, the oldest events are dropped. */
-    private static final int BACKLOG_MAX = 10_000;
     /** Each kind of message is logged at most BURST times in PERIOD seconds. */
     private static final int BURST = 10;
     private static final double PERIOD = 60;
@@ -92,7 +91,7 @@ public final class Reporter {
             return;
         }
         backlog.add(report);
-        if (backlogSize.incrementAndGet() > BACKLOG_MAX) {
+        if (backlogSize.incrementAndGet() > Limits.EVENTS_MAX) {
             takeOldest();
         }
         drainSoon();

@@ -102,7 +102,7 @@ class BackgroundReleasesTest {
         leases.forEach(lease -> scene.start(lease.release()));
         scene.pass(7);
         endOutage();
-        assertEquals(Limits.RELEASES, scene.inbox.size());
+        assertEquals(Limits.RELEASES_MAX, scene.inbox.size());
         for (int i = 0; i < 1000; i++) {
             scene.respond(scene.take('R'), 'R');
         }

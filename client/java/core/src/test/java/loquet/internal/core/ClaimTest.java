@@ -187,7 +187,7 @@ class ClaimTest {
         cut(first);
         assertEquals(Kind.UNKNOWN, acquire.failure().kind());
         assertFalse(acquire.failure().text().contains("abandoning"));
-        scene.pass(30 + Limits.OUTAGE);
+        scene.pass(30 + Limits.RELEASE_GRACE);
         assertEquals(1, core.releases.abandons.size());
         scene.pass(5);
         assertEquals("", scene.ops());
@@ -208,15 +208,15 @@ class ClaimTest {
 
     @Test
     void pendingAbandonsAreBoundedAndEndWithTheClient() {
-        for (int i = 0; i < Limits.ABANDONS + 10; i++) {
+        for (int i = 0; i < Limits.ABANDONS_MAX + 10; i++) {
             acquire(0);
         }
         scene.frozen.addAll(core.config.endpoints());
         cut(scene.take('Q'));
-        assertEquals(Limits.ABANDONS, core.releases.abandons.size());
-        assertEquals(Limits.RELEASES, core.router.queue.snapshot().size());
+        assertEquals(Limits.ABANDONS_MAX, core.releases.abandons.size());
+        assertEquals(Limits.RELEASES_MAX, core.router.queue.snapshot().size());
         Close close = scene.start(new Close(core));
-        scene.pass(Limits.CLOSE + 0.01);
+        scene.pass(Limits.CLOSE_TIMEOUT + 0.01);
         assertTrue(close.isDone() && core.operations.isEmpty());
     }
 

@@ -22,20 +22,20 @@ class ManyLocksTest {
     @Test
     void renewalsAreBoundedAndTheEarliestExpiryGoesFirst() {
         scene.level = 2;
-        hold(Limits.RENEWALS + 100, 60_000);
+        hold(Limits.RENEWALS_MAX + 100, 60_000);
         scene.pass(11);
         Lease sooner = scene.hold(30_000, true);
         scene.pass(10.1);
-        assertEquals(Limits.RENEWALS, scene.inbox.size());
+        assertEquals(Limits.RENEWALS_MAX, scene.inbox.size());
         scene.respond(scene.take('K'), 'K');
-        assertEquals(Limits.RENEWALS, scene.inbox.size());
-        assertEquals(sooner.token, scene.inbox.get(Limits.RENEWALS - 1).number());
+        assertEquals(Limits.RENEWALS_MAX, scene.inbox.size());
+        assertEquals(sooner.token, scene.inbox.get(Limits.RENEWALS_MAX - 1).number());
     }
 
     @Test
     void aShortLeaseDoesNotWaitForRenewalsThatAreStuck() {
         scene.level = 2;
-        hold(Limits.RENEWALS + 1, 60_000);
+        hold(Limits.RENEWALS_MAX + 1, 60_000);
         scene.pass(20.1);
         scene.inbox.clear();
         Lease brief = scene.hold(1000, true);
@@ -47,18 +47,18 @@ class ManyLocksTest {
     @Test
     void everyLossInAnOutageNamesTheCause() {
         scene.level = 2;
-        hold(3 * Limits.RENEWALS, 30_000);
+        hold(3 * Limits.RENEWALS_MAX, 30_000);
         scene.beginOutage();
         scene.pass(27);
-        assertEquals(3 * Limits.RENEWALS, scene.losses.size());
+        assertEquals(3 * Limits.RENEWALS_MAX, scene.losses.size());
         scene.losses.forEach(loss -> assertContains("Connection refused", loss.text()));
     }
 
     @Test
     void aLockBeyondTheLimitIsWatchedWhenAnotherEnds() {
-        List<Lease> leases = hold(Limits.NOTICES + 2, 60_000);
+        List<Lease> leases = hold(Limits.EARLY_NOTICES_MAX + 2, 60_000);
         scene.pass(2);
-        assertEquals("O".repeat(Limits.NOTICES), scene.ops());
+        assertEquals("O".repeat(Limits.EARLY_NOTICES_MAX), scene.ops());
         scene.inbox.clear();
         scene.run(leases.get(0)::detach);
         scene.pass(1);

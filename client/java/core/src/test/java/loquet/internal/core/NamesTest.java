@@ -23,7 +23,7 @@ class NamesTest {
             scene.frozen.addAll(names);
             scene.run(() -> names.forEach(name -> core.resolved(name, old, null)));
             scene.start(new Acquire(core, "job", Scene.terms(60_000, 30_000, false), scene.losses::add));
-            for (double pause : new double[] {Limits.STAGGER, 1}) {
+            for (double pause : new double[] {Limits.STAGGER_MAX, 1}) {
                 scene.pass(pause - 0.01);
                 assertNull(core.nextLookup());
                 scene.pass(0.011);
