@@ -31,7 +31,8 @@ class PoolOptionsTest {
 
     @Test
     void digestsMatchTheGoldenVectors() throws IOException {
-        JSONArray pools = new JSONObject(Files.readString(Support.ROOT.resolve("tests/unit/golden/requests_pools.json"))).getJSONArray("pools");
+        JSONArray pools = new JSONObject(Files.readString(Support.ROOT.resolve("tests/unit/golden/requests_pools.json")))
+                .getJSONArray("pools");
         assertFalse(pools.isEmpty());
         for (Object each : pools) {
             JSONObject vector = (JSONObject) each;
