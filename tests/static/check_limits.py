@@ -10,70 +10,66 @@ from tests.support import junit
 
 PAGE = "docs/clients.md"
 CLIENTS = ("C", "Python", "Node.js", "Go", "Java")
-JAVA = "client/java/core/src/main/java/loquet/internal"
 # The form of a definition, and the files that have them. Python's file is simply run.
 SOURCES = {
     "C": (r"^#define (\w+) +(.+)", "client/c/core/lq_client_limits.h", "client/c/include/loquet.h", "protocol/base/lq_limits.h"),
     "Node.js": (r"^  (\w+): (.+),", "client/node/lib/limits.js"),
     "Go": (r"^\t(\w+) += (.+)", "client/go/limits.go"),
-    "Java": (r"static final \w+ (\w+) = (.+);", f"{JAVA}/core/Limits.java", f"{JAVA}/io/Reporter.java"),
+    "Java": (r"static final \w+ (\w+) = (.+);", "client/java/core/src/main/java/loquet/internal/core/Limits.java"),
 }
 PYTHON_SOURCE = "client/python/src/loquet/_limits.py"
 GO_UNITS = {"time.Millisecond": "0.001", "time.Second": "1", "time.Minute": "60", "time.Hour": "3600"}
 
-# For each row, its constant in each of the CLIENTS, or "-". Times are in seconds, unless the name ends in _MS.
+# The constant of each row, from which `spellings` derives its name in each client.
 CONSTANTS = {
-    "Timeout of a call that does not wait": "LQ_REQUEST_TIMEOUT_MS REQUEST_TIMEOUT REQUEST_TIMEOUT_MS requestTimeout REQUEST_TIMEOUT",
-    "Wait for the response to a cancel at the deadline": "LQ_DEADLINE_MARGIN_MS DEADLINE_MARGIN DEADLINE_MARGIN_MS deadlineMargin DEADLINE_MARGIN",
-    "Wait for a canceled call to end": "LQ_CANCEL_MARGIN_MS - - cancelMargin -",
-    "Shortest wait before a release or renewal fails over":
-        "LQ_RESPONSE_TIMEOUT_MIN_MS RESPONSE_TIMEOUT_MIN RESPONSE_TIMEOUT_MIN_MS minResponseTimeout RESPONSE_TIMEOUT_MIN",
-    "Timeout for naming the holder": "LQ_HOLDER_QUERY_TIMEOUT_MS HOLDER_QUERY_TIMEOUT HOLDER_QUERY_TIMEOUT_MS holderQueryTimeout HOLDER_QUERY_TIMEOUT",
-    "Timeout for closing": "LQ_CLOSE_TIMEOUT_MS CLOSE_TIMEOUT CLOSE_TIMEOUT_MS closeTimeout CLOSE_TIMEOUT",
-    "Keys in one call": "LOQUET_KEYS_MAX KEYS_MAX KEYS_MAX maxKeys KEYS_MAX",
-    "Initial lease, if more than 255 s are requested": "LQ_FIRST_LEASE_MS FIRST_LEASE_MS FIRST_LEASE_MS firstLease FIRST_LEASE_MS",
-    "Longest renewal interval": "LQ_RENEW_INTERVAL_MAX_MS RENEW_INTERVAL_MAX RENEW_INTERVAL_MAX_MS maxRenewInterval RENEW_INTERVAL_MAX",
-    "Longest pause after a failed renewal": "LQ_RENEW_RETRY_MAX_MS RENEW_RETRY_MAX RENEW_RETRY_MAX_MS maxRenewRetry RENEW_RETRY_MAX",
-    "Renewals in flight": "LQ_RENEWALS_MAX RENEWALS_MAX RENEWALS_MAX maxRenewals RENEWALS_MAX",
-    "Time held before a lock is watched": "LQ_EARLY_NOTICE_AFTER_MS EARLY_NOTICE_AFTER EARLY_NOTICE_AFTER_MS earlyNoticeAfter EARLY_NOTICE_AFTER",
-    "Watched locks": "LQ_EARLY_NOTICES_MAX EARLY_NOTICES_MAX EARLY_NOTICES_MAX maxEarlyNotices EARLY_NOTICES_MAX",
-    "Time with fewer, after a refused watch": "LQ_EARLY_NOTICES_LOWERED_MS EARLY_NOTICES_LOWERED EARLY_NOTICES_LOWERED_MS earlyNoticesLowered EARLY_NOTICES_LOWERED",
-    "Releases or abandons in flight": "LQ_RELEASES_MAX RELEASES_MAX RELEASES_MAX maxReleases RELEASES_MAX",
-    "Pending releases": "LQ_PENDING_RELEASES_MAX - - - -",
-    "Time beyond the lease that a release or abandon continues":
-        "LQ_RELEASE_GRACE_MS RELEASE_GRACE RELEASE_GRACE_MS releaseGrace RELEASE_GRACE",
-    "Pending abandons": "LQ_ABANDONS_MAX ABANDONS_MAX ABANDONS_MAX maxAbandons ABANDONS_MAX",
-    "Queued events": "LQ_EVENTS_MAX EVENTS_MAX - maxEvents EVENTS_MAX",
-    "Delay that counts as a stall of the process": "LQ_STALL_MIN_MS STALL_MIN STALL_MIN_MS minStall STALL_MIN",
-    "Endpoints": "LQ_ENDPOINTS_MAX ENDPOINTS_MAX ENDPOINTS_MAX maxEndpoints ENDPOINTS_MAX",
-    "Addresses per host name (C: in all)": "LQ_ADDRESSES_MAX ADDRESSES_MAX ADDRESSES_MAX maxAddresses ADDRESSES_MAX",
-    "Connect timeout": "LQ_DIAL_TIMEOUT_MS DIAL_TIMEOUT DIAL_TIMEOUT_MS dialTimeout DIAL_TIMEOUT",
-    "TLS handshake timeout": "LQ_HANDSHAKE_TIMEOUT_MS HANDSHAKE_TIMEOUT HANDSHAKE_TIMEOUT_MS handshakeTimeout HANDSHAKE_TIMEOUT",
-    "Probe timeout, if there are other servers": "LQ_PROBE_TIMEOUT_MS - - - -",
-    "Longest wait before also dialing the next server": "LQ_STAGGER_MAX_MS STAGGER_MAX STAGGER_MAX_MS maxStagger STAGGER_MAX",
-    "The same with TLS": "LQ_TLS_STAGGER_MAX_MS TLS_STAGGER_MAX TLS_STAGGER_MAX_MS maxTLSStagger TLS_STAGGER_MAX",
-    "The same at the least": "LQ_STAGGER_MIN_MS STAGGER_MIN STAGGER_MIN_MS minStagger STAGGER_MIN",
-    "Interval of name lookups while a dial is overdue": "LQ_LOOKUP_GAP_MS LOOKUP_GAP LOOKUP_GAP_MS lookupGap LOOKUP_GAP",
-    "Concurrent dials": "LQ_DIALS_MAX DIALS_MAX DIALS_MAX maxDials DIALS_MAX",
-    "Shortest backoff": "LQ_BACKOFF_MIN_MS BACKOFF_MIN BACKOFF_MIN_MS minBackoff BACKOFF_MIN",
-    "Longest backoff": "LQ_BACKOFF_MAX_MS BACKOFF_MAX BACKOFF_MAX_MS maxBackoff BACKOFF_MAX",
-    "Longest jitter before a TLS reconnect": "LQ_RECONNECT_JITTER_MS RECONNECT_JITTER RECONNECT_JITTER_MS reconnectJitter RECONNECT_JITTER",
-    "Time until the warning that no server was reached":
-        "LQ_FIRST_CONTACT_TIMEOUT_MS FIRST_CONTACT_TIMEOUT FIRST_CONTACT_TIMEOUT_MS firstContactTimeout FIRST_CONTACT_TIMEOUT",
-    "Waits per connection": "LQ_WAITS_PER_CONNECTION WAITS_PER_CONNECTION WAITS_PER_CONNECTION waitsPerConnection WAITS_PER_CONNECTION",
-    "Connections for waits": "LQ_WAIT_CONNECTIONS_MAX WAIT_CONNECTIONS_MAX WAIT_CONNECTIONS_MAX maxWaitConnections WAIT_CONNECTIONS_MAX",
-    "Pause in dialing when descriptors or the quota run out": "LQ_SHORTAGE_PAUSE_MS SHORTAGE_PAUSE SHORTAGE_PAUSE_MS shortagePause SHORTAGE_PAUSE",
-    "Idle timeout": "LQ_IDLE_TIMEOUT_MS IDLE_TIMEOUT IDLE_TIMEOUT_MS idleTimeout IDLE_TIMEOUT",
-    "Silence after which an acquire needs a ping first": "LQ_PROBE_AFTER_MS PROBE_AFTER PROBE_AFTER_MS probeAfter PROBE_AFTER",
-    "Silence after which a pending request causes a ping": "LQ_PING_AFTER_MS PING_AFTER PING_AFTER_MS pingAfter PING_AFTER",
-    "Ping timeout": "LQ_PING_TIMEOUT_MS PING_TIMEOUT PING_TIMEOUT_MS pingTimeout PING_TIMEOUT",
-    "Ping timeout if cluster instances differ": "LQ_INSTANCE_CHECK_TIMEOUT_MS INSTANCE_CHECK_TIMEOUT INSTANCE_CHECK_TIMEOUT_MS instanceCheckTimeout INSTANCE_CHECK_TIMEOUT",
-    "Ping interval of a waiting claim": "LQ_WAIT_PING_AFTER_MS WAIT_PING_AFTER WAIT_PING_AFTER_MS waitPingAfter WAIT_PING_AFTER",
-    "Wait for a pong or a leader before a claim moves": "LQ_DOUBT_AFTER_MS DOUBT_AFTER DOUBT_AFTER_MS doubtAfter DOUBT_AFTER",
-    "Silence after a new claim or release until the early ping": "LQ_EARLY_PING_AFTER_MS EARLY_PING_AFTER EARLY_PING_AFTER_MS earlyPingAfter EARLY_PING_AFTER",
-    "Wait for its pong before they move": "LQ_EARLY_DOUBT_AFTER_MS EARLY_DOUBT_AFTER EARLY_DOUBT_AFTER_MS earlyDoubtAfter EARLY_DOUBT_AFTER",
-    "Wait for either pong in round trips, if that is longer": "LQ_DOUBT_ROUND_TRIPS DOUBT_ROUND_TRIPS DOUBT_ROUND_TRIPS doubtRoundTrips DOUBT_ROUND_TRIPS",
-    "TCP timeout for unacknowledged data": "LQ_USER_TIMEOUT_MS - - - -",
+    "Timeout of a call that does not wait": "REQUEST_TIMEOUT",
+    "Wait for the response to a cancel at the deadline": "DEADLINE_MARGIN",
+    "Wait for a canceled call to end": "CANCEL_MARGIN",
+    "Shortest wait before a release or renewal fails over": "RESPONSE_TIMEOUT_MIN",
+    "Timeout for naming the holder": "HOLDER_QUERY_TIMEOUT",
+    "Timeout for closing": "CLOSE_TIMEOUT",
+    "Keys in one call": "KEYS_MAX",
+    "Initial lease, if more than 255 s are requested": "FIRST_LEASE",
+    "Longest renewal interval": "RENEW_INTERVAL_MAX",
+    "Longest pause after a failed renewal": "RENEW_RETRY_MAX",
+    "Renewals in flight": "RENEWALS_MAX",
+    "Time held before a lock is watched": "EARLY_NOTICE_AFTER",
+    "Watched locks": "EARLY_NOTICES_MAX",
+    "Time with fewer, after a refused watch": "EARLY_NOTICES_LOWERED",
+    "Releases or abandons in flight": "RELEASES_MAX",
+    "Pending releases": "PENDING_RELEASES_MAX",
+    "Time beyond the lease that a release or abandon continues": "RELEASE_GRACE",
+    "Pending abandons": "ABANDONS_MAX",
+    "Queued events": "EVENTS_MAX",
+    "Delay that counts as a stall of the process": "STALL_MIN",
+    "Endpoints": "ENDPOINTS_MAX",
+    "Addresses per host name (C: in all)": "ADDRESSES_MAX",
+    "Connect timeout": "DIAL_TIMEOUT",
+    "TLS handshake timeout": "HANDSHAKE_TIMEOUT",
+    "Probe timeout, if there are other servers": "PROBE_TIMEOUT",
+    "Longest wait before also dialing the next server": "STAGGER_MAX",
+    "The same with TLS": "TLS_STAGGER_MAX",
+    "The same at the least": "STAGGER_MIN",
+    "Interval of name lookups while a dial is overdue": "LOOKUP_GAP",
+    "Concurrent dials": "DIALS_MAX",
+    "Shortest backoff": "BACKOFF_MIN",
+    "Longest backoff": "BACKOFF_MAX",
+    "Longest jitter before a TLS reconnect": "RECONNECT_JITTER",
+    "Time until the warning that no server was reached": "FIRST_CONTACT_TIMEOUT",
+    "Waits per connection": "WAITS_PER_CONNECTION",
+    "Connections for waits": "WAIT_CONNECTIONS_MAX",
+    "Pause in dialing when descriptors or the quota run out": "SHORTAGE_PAUSE",
+    "Idle timeout": "IDLE_TIMEOUT",
+    "Silence after which an acquire needs a ping first": "PROBE_AFTER",
+    "Silence after which a pending request causes a ping": "PING_AFTER",
+    "Ping timeout": "PING_TIMEOUT",
+    "Ping timeout if cluster instances differ": "INSTANCE_CHECK_TIMEOUT",
+    "Ping interval of a waiting claim": "WAIT_PING_AFTER",
+    "Wait for a pong or a leader before a claim moves": "DOUBT_AFTER",
+    "Silence after a new claim or release until the early ping": "EARLY_PING_AFTER",
+    "Wait for its pong before they move": "EARLY_DOUBT_AFTER",
+    "Wait for either pong in round trips, if that is longer": "DOUBT_ROUND_TRIPS",
+    "TCP timeout for unacknowledged data": "USER_TIMEOUT",
 }
 
 
@@ -103,13 +99,24 @@ def documented() -> dict[str, dict[str, float]]:
     return rows
 
 
+def spellings(name: str, client: str) -> list[str]:
+    """The names that a constant may have in a client. A time is in seconds, unless its name ends in _MS."""
+    if client == "C":
+        return [f"LQ_{name}", f"LQ_{name}_MS", f"LOQUET_{name}"]
+    if client == "Go":
+        first, *rest = re.sub(r"(.+)_(MIN|MAX)$", r"\2_\1", name).split("_")
+        return [first.lower() + "".join(word if word == "TLS" else word.title() for word in rest)]
+    return [name, f"{name}_MS"]
+
+
 def faults(row: str, values: dict[str, float], defined: dict[str, dict[str, str]]) -> Iterator[str]:
-    for client, name in zip(CLIENTS, CONSTANTS[row].split(), strict=True):
-        actual = None
-        if name in defined[client]:
-            actual = round(evaluate(name, defined[client]) / (1000 if name.endswith("_MS") else 1), 9)
-        if actual != values.get(client) or (actual is None and name != "-"):
-            yield f"{name} of {client} is {actual}, but {PAGE} says {values.get(client)}"
+    """A client has the constant exactly once if the row applies to it, and otherwise not at all."""
+    for client in CLIENTS:
+        names = [name for name in spellings(CONSTANTS[row], client) if name in defined[client]]
+        actual = [round(evaluate(name, defined[client]) / (1000 if name.endswith("_MS") else 1), 9) for name in names]
+        expected = [values[client]] if client in values else []
+        if actual != expected:
+            yield f"{CONSTANTS[row]} of {client} is {actual or 'missing'}, but {PAGE} says {expected or 'nothing'}"
 
 
 def main() -> int:
