@@ -145,8 +145,10 @@ async def close_awaits(s):
     closing = client.close()
     await asyncio.sleep(0.6)
     first.conn.cut()
-    s.succeed(await s.next("R", RESUMES))
+    resent = await s.next("R", RESUMES)
+    s.succeed(resent)
     await closing.gives("ok")
+    need(closing.ended >= resent.at, "close ended before the release did")
     await call.gives("ok", "unknown", "closed")
 
 
