@@ -10,11 +10,16 @@ from contextlib import redirect_stderr, redirect_stdout
 from unittest import mock
 
 from tests.bench import docs_writer, harness, lqbench, measure, reports, stall_probe
+from tests.bench.goals import Goals
 
 
-def run(rate=1, cpu=10, **changes):
-    latency = {"count": rate, "p50": 500, "p99": 9000}
-    return {"seconds": 1, "pairs": rate, "pairs_per_s": rate, "acquire_us": latency, "server_cpu_us_per_pair": cpu, **changes}
+def run(rate=1, p50=500, p95=2000, cpu=10, kernel=0, **changes):
+    latency = {"count": rate, "p50": p50, "p95": p95, "p99": 9000, "max": 10000}
+    return {
+        "shape": {"connections": 64}, "seconds": 1, "pairs": rate, "pairs_per_s": rate, "acquire_us": latency, "hand_over_us": latency,
+        "others_busy": 0,
+        "server_cpu_us_per_pair": cpu, "client_cpu_us_per_pair": 50, "machine_cpu_us_per_pair": cpu + kernel + 50, **changes,
+    }  # fmt: skip
 
 
 def series(*runs, failures=()):
@@ -27,12 +32,34 @@ def show(section, data):
         return measure.report(argparse.Namespace(out=pathlib.Path(folder), write_docs=None), set()), out.getvalue()
 
 
+def missed(section, data):
+    goals = Goals()
+    measure.SECTIONS[section].judge(data, goals)
+    return [what for good, what, *_ in goals.rows if not good]
+
+
 class Verdicts(unittest.TestCase):
+    def test_work_that_moved_to_the_kernel_is_no_gain(self):
+        for cpu, kernel, count in ((15, 0, 0), (10, 6, 1), (16, 0, 2)):
+            data = {"loquet/256": series(run(cpu=cpu, kernel=kernel)), "floor/256": series(run())}
+            self.assertEqual(len(missed("throughput", data)), count)
+
     def test_release(self):
         for ours, status in ((95, 0), (94, 1)):
             found = show("release", {"loquet/Pipelined": series(run(ours, cpu=12)), "baseline/Pipelined": series(run(100))})
             self.assertEqual(found[0], status)
             self.assertIn("| Pipelined | 100 | 0.%d | 1.20 |" % ours, found[1])
+
+    def test_progress(self):
+        def data(name="go", kills=(1, 100, 999), freezes=(1, 999, 2999), failed=()):
+            return {name + "/kill": series(*({"ms": ms, "failed": []} for ms in kills)),
+                    name + "/freeze": series(*({"ms": ms, "failed": failed} for ms in freezes))}  # fmt: skip
+
+        self.assertFalse(missed("progress", data()))
+        for change in ({"kills": (1, 101, 999)}, {"kills": (1, 100, 1000)}, {"freezes": (1, 1000, 2999)}, {"freezes": (1, 999, 3000)},
+                       {"failed": ["release gave unknown"]}):
+            self.assertEqual(len(missed("progress", data(**change))), 1)
+            self.assertFalse(missed("progress", data("etcd", **change)))
 
     def test_turns_on_one_key(self):
         turns = measure.SECTIONS["progress"].Turns()
@@ -43,6 +70,17 @@ class Verdicts(unittest.TestCase):
         turns.enter(13, 4)
         turns.enter(14, 5)
         self.assertEqual(turns.violations, ["token 4 followed token 4", "two workers held the key at once"])
+
+    def test_isolation(self):
+        good = {"calm": {"quiet": run(p50=100)}, "flooded": {"quiet": run(p50=2500)}, "lost": 0, "elections": 0}
+        self.assertFalse(missed("isolation", {"loquet/32": series(good)}))
+        for change in ({"flooded": {"quiet": run(p50=2501)}}, {"lost": 1}, {"elections": 1}):
+            self.assertEqual(len(missed("isolation", {"loquet/32": series({**good, **change})})), 1)
+
+    def test_tail_latency_fails_unless_the_baseline_has_it_too(self):
+        for ours, floor, count in ((4000, 1000, 0), (4001, 1000, 1), (6000, 3000, 0), (6001, 3000, 1)):
+            cases = {"loquet": run(), "floor": run(p95=floor), "snapshots": run(p95=ours, events=1)}
+            self.assertEqual(len(missed("background", {"loquet": series(cases)})), count)
 
     def test_a_stall_stops_all_writers(self):
         stalled = [0, 0.001, 0.011, 0.012]
