@@ -10,9 +10,11 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"runtime"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 )
@@ -121,14 +123,23 @@ func (p *process) waitForLine(t *testing.T, pattern string) string {
 	}
 }
 
-// serve starts the loquetd in $LOQUETD, or in PATH, and returns its endpoint.
-func serve(t *testing.T, options ...string) (string, *process) {
-	t.Helper()
+// findLoquetd returns $LOQUETD, or the release build. If that is missing, it ends the test run with one message.
+var findLoquetd = sync.OnceValue(func() string {
 	program := os.Getenv("LOQUETD")
 	if program == "" {
-		program = "loquetd"
+		program, _ = filepath.Abs("../../build/release/server/loquetd")
 	}
-	p := start(t, exec.Command(program, append([]string{"--listen", "127.0.0.1:0", "--admin", ""}, options...)...))
+	if _, err := exec.LookPath(program); err != nil {
+		fmt.Println(program, "is missing. Build it with: tests/parts.sh build release (or set LOQUETD)")
+		os.Exit(1)
+	}
+	return program
+})
+
+// serve starts a loquetd, and returns its endpoint.
+func serve(t *testing.T, options ...string) (string, *process) {
+	t.Helper()
+	p := start(t, exec.Command(findLoquetd(), append([]string{"--listen", "127.0.0.1:0", "--admin", ""}, options...)...))
 	return p.waitForLine(t, `msg=listening .*?address=(\S+)`), p
 }
 

@@ -47,7 +47,7 @@ step_test() {
     LQ_JDK_21=$(LQ_BUILD=$out tests/support/conda_tool.sh jdk-21) || [ $? -eq 77 ] || return
     export LQ_JDK_21
     rm -rf client/java/*/target/surefire-reports
-    maven "$@" --fail-at-end surefire:test '-Dtest=*Test,*IT' || status=$?
+    maven "$@" --fail-at-end surefire:test -DforkCount=1 '-Dtest=*Test,*IT' || status=$?
     for report in client/java/*/target/surefire-reports/TEST-*.xml; do
         cat "$report" >"$(new_report surefire)" || status=1
     done

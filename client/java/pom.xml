@@ -25,6 +25,8 @@
     <spring-integration.version>7.2.1</spring-integration.version>
     <spring-boot.version>4.2.1</spring-boot.version>
     <maven.compiler.release>17</maven.compiler.release>
+    <!-- The tests mostly wait, so two classes run at a time. -->
+    <forkCount>2</forkCount>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- A fixed time for the entries of the jars, which makes them reproducible. -->
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
@@ -86,7 +88,15 @@
           <artifactId>maven-surefire-plugin</artifactId>
           <version>3.5.3</version>
           <configuration>
-            <!-- Tests named *IT need a server and the installed jars. check.sh selects them too. -->
+            <includes>
+              <include>**/*Test.java</include>
+              <include>**/*IT.java</include>
+            </includes>
+            <!-- These need the installed jars. check.sh selects them too. -->
+            <excludes>
+              <exclude>**/BootIT.java</exclude>
+              <exclude>**/ManualIT.java</exclude>
+            </excludes>
             <failIfNoSpecifiedTests>false</failIfNoSpecifiedTests>
             <useModulePath>false</useModulePath>
             <argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</argLine>

@@ -36,6 +36,5 @@ quietly "$tools" -m build --no-isolation --outdir dist source # builds the sdist
 "${LQ_PYTHON:-$tools}" -m venv --without-pip --system-site-packages venv
 packages=$(venv/bin/python -c 'import sysconfig; print(sysconfig.get_path("purelib"))')
 quietly "$tools" -m pip install --no-index --no-cache-dir --target "$packages" dist/loquet-*.whl
-# Some tests check what the library logs or prints by default, so pytest must capture neither.
-PYTEST_PYTHON=venv/bin/python PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 run_pytest -c "$here/pyproject.toml" -p no:cacheprovider \
-    -p no:logging --capture=no --quiet "$here/tests" "$@"
+PYTEST_PYTHON=venv/bin/python PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 run_pytest -c "$here/pyproject.toml" -o pythonpath= \
+    --quiet "$here/tests" "$@"

@@ -11,9 +11,11 @@ import (
 	"math/rand"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -21,13 +23,22 @@ import (
 	"loquet/loquettest"
 )
 
-// serve starts the loquetd in $LOQUETD, or in PATH, and returns its endpoint.
-func serve(t *testing.T) string {
+// findLoquetd returns $LOQUETD, or the release build. If that is missing, it ends the test run with one message.
+var findLoquetd = sync.OnceValue(func() string {
 	program := os.Getenv("LOQUETD")
 	if program == "" {
-		program = "loquetd"
+		program, _ = filepath.Abs("../../../build/release/server/loquetd")
 	}
-	server := exec.Command(program, "--listen", "127.0.0.1:0", "--admin", "")
+	if _, err := exec.LookPath(program); err != nil {
+		fmt.Println(program, "is missing. Build it with: tests/parts.sh build release (or set LOQUETD)")
+		os.Exit(1)
+	}
+	return program
+})
+
+// serve starts a loquetd, and returns its endpoint.
+func serve(t *testing.T) string {
+	server := exec.Command(findLoquetd(), "--listen", "127.0.0.1:0", "--admin", "")
 	server.Env = []string{}
 	log, err := server.StderrPipe()
 	is(t, err, nil)

@@ -10,6 +10,7 @@ const test = require('node:test');
 const { inspect } = require('node:util');
 const vm = require('node:vm');
 const { block, open, serve, start, until } = require('./helpers');
+const { findLoquetd } = require('./programs');
 
 /** Replaces every timer with one that never fires, and moves Date, as the most thorough frameworks do. */
 const FAKE_TIMERS = `
@@ -91,7 +92,7 @@ test('a confirmation that a stall kept unread still extends the lease', async (t
 
 test('the first acquire after a name has moved succeeds', async (t) => {
   const { server, port } = await serve(t);
-  await start(t, process.env.LOQUETD, ['--listen', `127.0.0.2:${port}`, '--admin', '']).waitForOutput(/msg=listening/);
+  await start(t, findLoquetd(), ['--listen', `127.0.0.2:${port}`, '--admin', '']).waitForOutput(/msg=listening/);
   let address = '127.0.0.1';
   let pending = 0;
   t.mock.method(dns, 'lookup', (host, _, done) => {

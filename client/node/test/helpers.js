@@ -9,8 +9,7 @@ const os = require('node:os');
 const path = require('node:path');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { Client } = require('..');
-
-const ROOT = path.join(__dirname, '../../..');
+const { ROOT, findLoquetd } = require('./programs');
 
 for (const name of Object.keys(process.env)) if (/^LOQUETD?_/.test(name)) delete process.env[name];
 
@@ -34,7 +33,8 @@ function folder() {
 }
 
 function start(t, program, args, { cwd, env } = {}) {
-  const child = spawn(program, args, { cwd, env: { ...process.env, ...env } });
+  // `node --test` sets NODE_TEST_CONTEXT, which would make a child report its own tests in a binary format.
+  const child = spawn(program, args, { cwd, env: { ...process.env, NODE_TEST_CONTEXT: undefined, ...env } });
   let output = '';
   let closed = false;
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += text));
@@ -58,7 +58,7 @@ function open(t, options) {
 }
 
 async function serve(t, ...options) {
-  const server = start(t, process.env.LOQUETD, ['--listen', '127.0.0.1:0', '--admin', '', ...options]);
+  const server = start(t, findLoquetd(), ['--listen', '127.0.0.1:0', '--admin', '', ...options]);
   const [, endpoints, port] = await server.waitForOutput(/msg=listening .*?(127\.0\.0\.1:(\d+))\s/);
   return { server, endpoints, port, client: open(t, { endpoints, name: 'tester' }) };
 }

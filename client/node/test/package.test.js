@@ -6,6 +6,7 @@ const { execSync } = require('node:child_process');
 const fs = require('node:fs');
 const test = require('node:test');
 const { ROOT, certify, folder, serve, serveTls, start, until } = require('./helpers');
+const { findTsc } = require('./programs');
 
 const cwd = folder();
 const read = (path) => fs.readFileSync(path, 'utf8');
@@ -48,8 +49,7 @@ test('the types compile; block.mjs runs compiled, and as it is where Node.js can
     'block.mts': `${cwd}/block.mjs` };
   for (const [name, from] of Object.entries(sources)) fs.copyFileSync(from, `${cwd}/${name}`);
   const flags = '--strict --skipDefaultLibCheck --module node16 --target es2022 --lib es2022,esnext.disposable,dom';
-  await start(t, `${process.env.LQ_NODE_TOOLS}/.bin/tsc`,
-    [...flags.split(' '), '--outDir', 'compiled', ...Object.keys(sources)], { cwd }).succeeds();
+  await start(t, findTsc(), [...flags.split(' '), '--outDir', 'compiled', ...Object.keys(sources)], { cwd }).succeeds();
   for (const name of ['compiled/block.mjs', ...parseInt(process.versions.node) >= 24 ? ['block.mjs'] : []]) {
     assert.match(await run(t, name, endpoints).succeeds(), /^reading with token \d+\n$/);
     assert.equal((await client.who('report')).holder, null);

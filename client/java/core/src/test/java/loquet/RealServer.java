@@ -7,7 +7,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -42,8 +41,7 @@ public final class RealServer implements AutoCloseable {
 
     /** Starts the server, on the same port as before. */
     public void start() throws Exception {
-        List<String> command = new ArrayList<>(List.of(Objects.requireNonNull(System.getenv("LOQUETD"), "LOQUETD is not set"),
-                "--listen", endpoint, "--admin", ""));
+        List<String> command = new ArrayList<>(List.of(Support.findLoquetd(), "--listen", endpoint, "--admin", ""));
         command.addAll(options);
         process = Support.process(command, log).start();
         Support.eventually("the server's start", () -> {

@@ -79,6 +79,16 @@ public final class Support {
         return home.isEmpty() ? Optional.of(JAVA).filter(unused -> Runtime.version().feature() >= 21) : Optional.of(home + "/bin/java");
     }
 
+    /** Returns the path of the server: LOQUETD, or the release build. */
+    public static String findLoquetd() {
+        String variable = System.getenv().getOrDefault("LOQUETD", "");
+        Path program = variable.isEmpty() ? ROOT.resolve("build/release/server/loquetd").normalize() : Path.of(variable);
+        if (!Files.exists(program)) {
+            throw new IllegalStateException(program + " is missing. Build it with: tests/parts.sh build release (or set LOQUETD)");
+        }
+        return program.toString();
+    }
+
     /** Returns a process without Loquet's variables, whose output goes to a file. */
     public static ProcessBuilder process(List<String> command, Path log) {
         ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(log.toFile());

@@ -12,7 +12,6 @@ import java.net.URLConnection;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.regex.Pattern;
 import loquet.Support;
 
@@ -28,7 +27,7 @@ final class Cluster implements AutoCloseable {
     Cluster(Path folder) throws IOException {
         String members = "1=%s,2=%s,3=%s".formatted(addresses.subList(NODES, 2 * NODES).toArray());
         for (int i = 0; i < NODES; i++) {
-            nodes.add(Support.process(List.of(Objects.requireNonNull(System.getenv("LOQUETD"), "LOQUETD is not set"),
+            nodes.add(Support.process(List.of(Support.findLoquetd(),
                     "--node-id", String.valueOf(i + 1), "--data-dir", folder.resolve("node" + i).toString(), "--listen", addresses.get(i),
                     "--peer", addresses.get(NODES + i), "--admin", addresses.get(2 * NODES + i), "--initial-cluster", members,
                     "--bootstrap", "--create-delay-ms", "100"), folder.resolve("node" + i + ".log")).start());
