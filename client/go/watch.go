@@ -16,7 +16,7 @@ type watch struct {
 	router *router
 	key    string
 	mode   byte
-	// A hint only serves to notice a loss early, so it must not affect any call. Below feature level 3 it is parked.
+	// An early notice only serves to notice a loss early, so it must not affect any call. Below feature level 3 it is parked.
 	isEarlyNotice bool
 	onEvent       func(event *response, isFirst bool) // isFirst is set for the first event after each start
 	onError       func(*Error)                        // called at most once, when the watch ends without being stopped

@@ -16,8 +16,8 @@ from support import TIMEOUT, Case, until
 
 class Fake(unittest.TestCase):
     def setUp(self):
-        self.pool = ThreadPoolExecutor(4)
-        self.addCleanup(self.pool.shutdown)
+        self.executor = ThreadPoolExecutor(4)
+        self.addCleanup(self.executor.shutdown)
         self.server = FakeServer()
         self.addCleanup(self.server.close)
         self.client = self.server.client(name="app")
@@ -76,7 +76,7 @@ class Observers(Fake):
     def test_another_thread_can_end_the_iteration(self):
         for end in (lambda observer: observer.close(), lambda observer: self.election.cancel()):
             next(observer := self.election.observe())
-            rest = self.pool.submit(list, observer)
+            rest = self.executor.submit(list, observer)
             until(lambda: observer._watch[1].readers)
             end(observer)
             self.assertEqual(rest.result(TIMEOUT), [])
@@ -84,7 +84,7 @@ class Observers(Fake):
 
     def test_closing_the_client_ends_all_calls(self):
         self.server.hold("k")
-        calls = [self.pool.submit(list, self.election.observe()), self.pool.submit(self.election.run, "v", self.fail)]
+        calls = [self.executor.submit(list, self.election.observe()), self.executor.submit(self.election.run, "v", self.fail)]
         until(lambda: self.server.watches("k") and self.server.waiters("k"))
         self.client.close()
         self.assertEqual([(type(each.exception(TIMEOUT)), each.exception().key) for each in calls], [(loquet.Closed, "k")] * 2)
@@ -93,7 +93,7 @@ class Observers(Fake):
 class Campaigns(Fake):
     def test_cancel_ends_present_and_later_calls(self):
         self.server.hold("k")
-        campaign = self.pool.submit(self.election.campaign, "v")
+        campaign = self.executor.submit(self.election.campaign, "v")
         until(lambda: self.server.waiters("k"))
         self.election.cancel()
         self.assertIsInstance(campaign.exception(TIMEOUT), loquet.Canceled)
@@ -141,7 +141,7 @@ class Campaigns(Fake):
             leadership.check()
 
         steps, finish = queue.Queue(), threading.Event()
-        run = self.pool.submit(self.election.run, "v", lead)
+        run = self.executor.submit(self.election.run, "v", lead)
         steps.get(timeout=TIMEOUT)
         self.election.cancel()
         self.assertEqual((steps.get(timeout=TIMEOUT), self.election.leader().holders), (True, 1))

@@ -54,7 +54,7 @@ class Invalid(LoquetError, ValueError):
 
 
 class PoolMismatch(LoquetError):
-    """The lock was not acquired because its router does not agree with that of a holder, waiter or reserved item."""
+    """The lock was not acquired because its pool does not agree with that of a holder, waiter or reserved item."""
 
 
 class Canceled(LoquetError):

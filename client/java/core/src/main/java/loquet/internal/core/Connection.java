@@ -49,7 +49,7 @@ public final class Connection {
     private String identity;
     /** The part of the load that consists of watches, and the part of those that serves early notice. */
     private int watches;
-    private int hints;
+    private int earlyNotices;
     /** True while the handshake waits for the server to say why it is not ready. */
     private boolean queryingReason;
     private boolean closed;
@@ -108,7 +108,7 @@ public final class Connection {
     /** Reports that the transport failed, or that the server closed it if {@code cause} is null. */
     public void lost(String cause) {
         String text = cause == null ? "closed the connection" : (established ? "dropped the connection: " : "is unreachable: ") + cause;
-        if (established && ready && load == hints && !retired) {
+        if (established && ready && load == earlyNotices && !retired) {
             close(); // Losing an idle connection does not mean that the server has failed.
             router.reportIdleLoss(this, describe(text));
         } else {
@@ -164,7 +164,7 @@ public final class Connection {
     }
 
     void failForSilence() {
-        if (suspect && load == hints) {
+        if (suspect && load == earlyNotices) {
             lost("no response to a ping"); // The race has replaced this connection, perhaps at the same server.
         } else {
             fail("did not respond to a ping");
@@ -316,7 +316,7 @@ public final class Connection {
         watches += request.isWatch() ? change : 0;
         waitingClaims += request.isAttempt() && request.waits ? change : 0;
         releases += request.op == 'R' ? change : 0;
-        hints += request.isHint ? change : 0;
+        earlyNotices += request.isEarlyNotice ? change : 0;
     }
 
     // The handshake and notifications.
@@ -453,7 +453,7 @@ public final class Connection {
         Failure failure = Refusals.failure(request, reason, identity);
         request.fail(failure);
         boolean isOutage = failure.kind() == Kind.UNAVAILABLE && reason != Protocol.F_SILENT && failure != Failure.NEEDS_LIST;
-        if (isOutage && request.retry != Request.Retry.ONE_ROUND && !request.isHint && isUsable()) {
+        if (isOutage && request.retry != Request.Retry.ONE_ROUND && !request.isEarlyNotice && isUsable()) {
             ready = false; // Stop using this connection until the server reports that it is ready. The operation retries the request.
             router.reportFailure(this, failure);
         }

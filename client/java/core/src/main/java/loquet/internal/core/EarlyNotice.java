@@ -14,7 +14,7 @@ final class EarlyNotice extends Watch {
 
     @Override
     void prepare(Request next) {
-        next.isHint = true;
+        next.isEarlyNotice = true;
     }
 
     @Override

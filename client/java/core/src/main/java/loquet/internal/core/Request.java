@@ -59,7 +59,7 @@ final class Request {
     /** Receives the events of a watch that stays open after its first event. */
     Consumer<Frame> onEvent;
     /** Whether this watch serves early notice, and so must not disturb other requests. */
-    boolean isHint;
+    boolean isEarlyNotice;
 
     // State.
     double queuedAt = Limits.NEVER;

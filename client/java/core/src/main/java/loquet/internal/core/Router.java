@@ -26,13 +26,13 @@ final class Router {
     private final Core core;
     private final Scheduler scheduler;
     /** The watches for early notice that are waiting for a connection at level 3. */
-    private final Set<Request> hints = new LinkedHashSet<>();
+    private final Set<Request> earlyNotices = new LinkedHashSet<>();
     private final WaitMonitor monitor;
     private final Timer redial = new Timer(this::dispatch);
     private final Timer sweeper = new Timer(this::sweep);
     private Connection shared;
     private double shareUntil = Limits.LONG_AGO;
-    /** Whether to dial although nothing is queued, so that the next renewal or hint finds a connection. */
+    /** Whether to dial although nothing is queued, so that the next renewal or early notice finds a connection. */
     private boolean standby;
     /** Whether the connections led to different cluster instances when they were last compared. */
     private boolean mayConflict;
@@ -66,8 +66,8 @@ final class Router {
     void submit(Request request) {
         if (closed) {
             request.fail(core.closure);
-        } else if (request.isHint) {
-            hints.add(request);
+        } else if (request.isEarlyNotice) {
+            earlyNotices.add(request);
             dispatch();
         } else if (!queue.lane(request).isEmpty() || !trySend(request)) {
             request.queuedAt = scheduler.now;
@@ -84,8 +84,8 @@ final class Router {
     void withdraw(Request request) {
         if (request.connection != null) {
             request.connection.abandon(request);
-        } else if (request.isHint) {
-            hints.remove(request);
+        } else if (request.isEarlyNotice) {
+            earlyNotices.remove(request);
         } else if (request.isOpen()) {
             request.fail(servers.explain());
             queue.remove(request);
@@ -96,14 +96,14 @@ final class Router {
     }
 
     boolean needsConnection() {
-        return !queue.isEmpty() || !hints.isEmpty() || !monitor.isEmpty();
+        return !queue.isEmpty() || !earlyNotices.isEmpty() || !monitor.isEmpty();
     }
 
     /** Sends queued requests on the available connections, and dials new connections for any that are left. */
     void dispatch() {
         sendQueued();
-        boolean hintsNeedConnection = sendHints();
-        standby = (standby || hintsNeedConnection) && renewing > 0 && chooseShared() == null;
+        boolean noticesNeedConnection = sendEarlyNotices();
+        standby = (standby || noticesNeedConnection) && renewing > 0 && chooseShared() == null;
         monitor.review();
         boolean needsSpare = standby || monitor.lackAlternative();
         if (closed || queue.isEmpty() && !needsSpare) {
@@ -126,9 +126,9 @@ final class Router {
         }
     }
 
-    /** Sends the hints if the servers support them. Returns whether only a connection for them is missing. */
-    private boolean sendHints() {
-        if (hints.isEmpty()) {
+    /** Sends the watches for early notice if the servers support them. Returns whether only a connection for them is missing. */
+    private boolean sendEarlyNotices() {
+        if (earlyNotices.isEmpty()) {
             return false;
         }
         Connection connection = findShared(isSharing());
@@ -136,8 +136,8 @@ final class Router {
             return connections.stream().anyMatch(each -> each.isUsable() && each.level >= 3);
         }
         if (connection.level >= 3) {
-            hints.forEach(connection::send);
-            hints.clear();
+            earlyNotices.forEach(connection::send);
+            earlyNotices.clear();
         }
         return false;
     }

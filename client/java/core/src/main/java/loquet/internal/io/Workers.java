@@ -22,7 +22,7 @@ final class Workers {
             Arrays.stream(Thread.class.getMethods()).filter(method -> method.getName().equals("isVirtual")).findAny().orElse(null);
 
     private final ClassLoader loader;
-    private final ThreadPoolExecutor pool = new ThreadPoolExecutor(0, Integer.MAX_VALUE, IDLE_SECONDS, TimeUnit.SECONDS,
+    private final ThreadPoolExecutor executor = new ThreadPoolExecutor(0, Integer.MAX_VALUE, IDLE_SECONDS, TimeUnit.SECONDS,
             new SynchronousQueue<>(), task -> newThread("loquet-worker", task));
     private final Queue<Runnable> backlog = new ConcurrentLinkedQueue<>();
     /** Whether a worker has been called for and has yet to look at the backlog. */
@@ -57,7 +57,7 @@ final class Workers {
     boolean startQueued() {
         if (!backlog.isEmpty() && starting.compareAndSet(false, true)) {
             try {
-                pool.execute(this::work);
+                executor.execute(this::work);
             } catch (OutOfMemoryError e) {
                 starting.set(false);
                 return false;
@@ -68,7 +68,7 @@ final class Workers {
 
     /** Lets threads end as soon as they are idle. Tasks are still accepted, because closed clients still complete futures. */
     void close() {
-        pool.setKeepAliveTime(1, TimeUnit.NANOSECONDS);
+        executor.setKeepAliveTime(1, TimeUnit.NANOSECONDS);
     }
 
     private void work() {
