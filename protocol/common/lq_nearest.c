@@ -65,9 +65,14 @@ void lq_nearest_offer(struct lq_nearest *nearest, const char *name)
         return;
     }
     distance = distance_of(nearest->word, nearest->len, name, name_len);
-    if (distance < nearest->distance && (distance <= least(longer / BYTES_PER_EDIT, EDITS_MAX) ||
-                                         abbreviates(nearest, name, name_len))) {
+    if (distance < nearest->distance && distance <= least(longer / BYTES_PER_EDIT, EDITS_MAX)) {
         nearest->name = name;
         nearest->distance = distance;
+    } else if (nearest->distance == SIZE_MAX && abbreviates(nearest, name, name_len)) {
+        if (nearest->abbreviated == NULL) {
+            nearest->name = nearest->abbreviated = name;
+        } else if (strcmp(nearest->abbreviated, name) != 0) {
+            nearest->name = NULL;
+        }
     }
 }

@@ -56,7 +56,11 @@ enum lq_exit lq_cmd_help(const struct lq_cli *cli)
 
 enum lq_exit lq_cmd_help_option(const struct lq_cli *cli)
 {
-    return print_page(cli->command, cli->command == NULL
-                                        ? NULL
-                                        : lq_cli_find_action(cli->command, cli->arguments[0]));
+    const char *word = cli->arguments[0];
+
+    if (cli->command != NULL) {
+        return print_page(cli->command, lq_cli_find_action(cli->command, word));
+    }
+    return word != NULL && lq_help_topics_find(word) != NULL ? print_subject(cli, word, NULL)
+                                                             : print_page(NULL, NULL);
 }

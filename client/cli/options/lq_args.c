@@ -114,9 +114,10 @@ static bool reject_command(struct lq_cli *cli, const char *name)
 static bool reject_option(struct lq_cli *cli, const char *given)
 {
     struct lq_suggestion suggestion = lq_suggest_option(cli->command, given);
-    return reject(cli, "unknown option", given,
-                  suggestion.text[0] != '\0' ? suggestion.text
-                                             : "put -- before a key that starts with -");
+    const char *fix = cli->command != NULL && cli->command->has_key
+                          ? "put -- before a key that starts with -"
+                          : "see the list of options";
+    return reject(cli, "unknown option", given, suggestion.text[0] != '\0' ? suggestion.text : fix);
 }
 
 /* Reports that there is no command. Someone who has typed only "loquet" gets the overview. */
@@ -449,7 +450,9 @@ bool lq_args_parse(struct lq_cli *ret_cli, int argc, char **argv)
     }
     argv[cli->n_arguments] = NULL;
     if (cli->help && cli->command == NULL) {
-        cli->command = at < argc ? lq_cli_find_command(argv[at]) : NULL; /* loquet --help COMMAND */
+        /* loquet --help COMMAND [ACTION], or loquet --help TOPIC */
+        cli->command = at < argc ? lq_cli_find_command(argv[at]) : NULL;
+        cli->arguments = argv + at + (cli->command != NULL);
         return true;
     }
     if (cli->help) {

@@ -316,8 +316,8 @@ const struct lq_cli_command lq_cli_commands[] = {
      .usage = "ACTION [ARGUMENT]...",
      .summary = "List or change cluster members, or transfer leadership",
      .details = "The Raft leader makes all changes, so pass the admin addresses of all nodes.\n"
-                "Every action is idempotent. Unless --no-wait is given, loquet waits for the\n"
-                "change to take effect.\n",
+                "Every action is idempotent. One that makes a change waits for it to take\n"
+                "effect, unless --no-wait is given.\n",
      .wordings = {WAIT_FOR_CHANGE},
      .group = LQ_CLI_CLUSTER,
      .options = ADMIN | LQ_CLI_WAIT | LQ_CLI_NO_WAIT,
@@ -351,8 +351,8 @@ const struct lq_cli_command lq_cli_commands[] = {
      .details = "FILE can be - for standard output or input. Nothing is written to a pipe until\n"
                 "the whole snapshot has been verified.\n"
                 "\n"
-                "The file appears under its name only after it has been verified and synced. Only\n"
-                "its owner can read it, because it contains all keys and tokens. Use\n"
+                "A saved file appears under its name only after it has been verified and synced.\n"
+                "Only its owner can read it, because it contains all keys and tokens. Use\n"
                 "loquetd --restore to create a new cluster from it.\n",
      .wordings = {{"wait",
                    "how long to wait for a node that is busy (default 60), not ready or silent"}},
@@ -433,7 +433,7 @@ const struct lq_cli_command lq_cli_commands[] = {
      .summary = "Explain a command, an action or a topic",
      .details = "Without arguments, lists the commands.\n",
      .examples = {"loquet help member add", "loquet help exit-codes"},
-     .options = LQ_CLI_COMMON,
+     .options = LQ_CLI_COMMON | LQ_CLI_SERVER | LQ_CLI_ADMIN, /* an alias may pass the addresses */
      .n_optional = 2,
      .run = lq_cmd_help},
     {.name = "completion",

@@ -35,8 +35,10 @@ class Overview(HelpCase):
 
     def test_every_way_to_ask(self):
         text = self.page("--help")
-        for words in (("-h",), ("help",), ("--help", "frob")):
+        for words in (("-h",), ("help",), ("--help", "frob"), ("--endpoints", "127.0.0.1:1", "help")):
             self.assertEqual(self.output(*words), text, words)
+        for words in (("tls",), ("member", "add")):
+            self.assertEqual(self.output("--help", *words), self.output("help", *words))
         self.assertEqual(self.loquet(), (64, "", "loquet: no command given\n" + text))
 
 

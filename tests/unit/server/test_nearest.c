@@ -51,10 +51,16 @@ LQ_TEST(abbreviation_needs_three_bytes)
     ck_assert_str_eq(nearest_to("acx"), "");
 }
 
+LQ_TEST(abbreviation_of_several_names_stands_for_none)
+{
+    ck_assert_str_eq(nearest_to("lea"), "");
+    ck_assert_str_eq(nearest_to("max"), "");
+}
+
 LQ_TEST(nearest_name_wins_and_then_the_first)
 {
-    ck_assert_str_eq(nearest_to("lea"), "lease");
-    ck_assert_str_eq(nearest_to("max"), "max-waiters");
+    ck_assert_str_eq(nearest_to("max-waiter"), "max-waiters");
+    ck_assert_str_eq(nearest_to("max-waiters-per"), "max-waiters-per-key");
     ck_assert_str_eq(nearest_to("whx"), "who");
 }
 
