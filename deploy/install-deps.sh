@@ -23,7 +23,7 @@ has_llhttp_package=yes
 pytest=(python3-pytest python3-pytest-timeout python3-pytest-xdist)
 test=(check libsubunit-dev libsqlite3-dev g++ valgrind libc6-dbg clang clang-tidy clang-format libclang-rt-dev python3
     netcat-openbsd shellcheck git procps iproute2 nftables ethtool libfaketime zsh mandoc python3-cryptography
-    strace socat curl xxd spin "${pytest[@]}")
+    strace socat curl xxd spin python3-yaml "${pytest[@]}")
 bench=(libhiredis-dev redis-server libnghttp2-dev etcd-server python3)
 # The library package contains the server too, and installs no service.
 zookeeper=(libzookeeper-java)

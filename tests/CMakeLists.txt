@@ -11,7 +11,8 @@ set(LOQUET_TEST_LAUNCHER "" CACHE STRING "Command that runs the unit tests (a li
 function(loquet_add_test area name)
     if(NOT TARGET check-${area})
         # Most of the time of a slow test is spent waiting, so more of them run at once than a small machine has cores.
-        add_custom_target(check-${area} USES_TERMINAL VERBATIM COMMAND ${CMAKE_CTEST_COMMAND} --test-dir ${PROJECT_BINARY_DIR}
+        add_custom_target(check-${area} USES_TERMINAL VERBATIM COMMAND_EXPAND_LISTS
+            COMMAND env $<$<BOOL:${LOQUET_SANITIZE}>:CK_TIMEOUT_MULTIPLIER=5> ${CMAKE_CTEST_COMMAND} --test-dir ${PROJECT_BINARY_DIR}
             --label-regex ^${area}$ --parallel 3 --output-on-failure --no-tests=error)
     endif()
     add_dependencies(check-${area} test_${name})

@@ -7,5 +7,6 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 
 # Tests start other programs of this package, in any directory.
-os.environ["PYTHONPATH"] = str(ROOT)
+_paths = [str(ROOT), *os.environ.get("PYTHONPATH", "").split(os.pathsep)]
+os.environ["PYTHONPATH"] = os.pathsep.join(dict.fromkeys(filter(None, _paths)))
 sys.dont_write_bytecode = True

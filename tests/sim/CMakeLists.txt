@@ -37,4 +37,4 @@ add_executable(test_sim_world test_sim_world.c)
 target_link_libraries(test_sim_world PRIVATE lq_sim)
 loquet_add_test(sim sim_world)
 
-# loquet_sim is not registered with CTest. tests/run.sh runs it in the sim-* parts.
+# loquet_sim is not registered with CTest. tests/run.sh runs it in the parts whose names start with sim.

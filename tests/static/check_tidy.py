@@ -5,6 +5,7 @@ usage: python3 -m tests.static.check_tidy [--since COMMIT] [--no-analyzer] STAMP
 The compile commands come from the build folders (presets dev, fuzz and planted). A file that was clean is not looked at again
 as long as it, the headers it includes, its command and .clang-tidy stay the same: its stamp lies in STAMP_FOLDER.
 With --since, only the files that differ from that commit are checked, and for each header that differs, a file that includes it.
+A file that only moved does not differ. --no-analyzer leaves out the static analyzer, which takes most of the time.
 LQ_JOBS files are checked at the same time, 2 if not set.
 """
 

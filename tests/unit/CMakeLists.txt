@@ -86,6 +86,9 @@ target_sources(test_client_random PRIVATE support/client_fake_servers.c support/
 # Most tests of the command line run the program.
 if(TARGET check-cli)
     add_dependencies(check-cli loquet loquetd)
+    if(NOT LOQUET_SANITIZE)
+        add_dependencies(check-cli lqpause lqslew)
+    endif()
     add_custom_command(TARGET check-cli POST_BUILD VERBATIM
         COMMAND env LOQUETD=$<TARGET_FILE:loquetd> ${PROJECT_SOURCE_DIR}/tests/parts.sh suite clients/cli 6)
 endif()

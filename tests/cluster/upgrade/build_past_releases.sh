@@ -35,17 +35,18 @@ build_c_program() {
 }
 
 build_test_programs() {
-    local tests=$prefix/source/tests
+    local tests=$prefix/source/tests drivers
+    drivers=$(find "$tests" -path '*/conformance/drivers') # the folder differs between releases
     if [ "$version" = 0.1.0 ]; then # 0.1.0 has no conformance drivers
         # Add a pause between lock operations. Without it, the threads use all available CPU.
         sed -i 's/acts\[user->kind\](user);/& lq_user_sleep_ms(20);/' "$tests/client/users_kinds.c"
         build_c_program lq_users "$tests"/client/users*.c
     else
-        build_c_program lq_conformance "$tests"/conformance/drivers/c/*.c
-        step env -C "$tests/conformance/drivers/go" go build -buildvcs=false -o "$prefix/bin/lq_conformance_go" .
+        build_c_program lq_conformance "$drivers"/c/*.c
+        step env -C "$drivers/go" go build -buildvcs=false -o "$prefix/bin/lq_conformance_go" .
     fi
-    if [ -d "$tests/conformance/drivers/java" ]; then # since 0.3.0
-        step "$tests/conformance/drivers/java/build.sh" "$prefix/bin"
+    if [ -d "$drivers/java" ]; then # since 0.3.0
+        step "$drivers/java/build.sh" "$prefix/bin"
     fi
 }
 

@@ -10,7 +10,6 @@ from pathlib import Path
 from tests.cluster.upgrade.upgradecase import HERE, TODAY, V0_1_0, Load
 from tests.support.lqwait import wait_until
 
-DRIVERS = "tests/conformance/drivers"  # in the source of a release
 JAVA = ["java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData"]
 
 
@@ -78,22 +77,22 @@ def drivers(release, folder):
     """Returns a release's conformance drivers as {name: driver.json entry}. Each driver appears twice: with that
     release's client library, and with the current library."""
     # The Node.js, Go and Java drivers find their library by a relative path, so copy them next to the current client/.
-    tree = Path(folder, "tree")
-    shutil.copytree(release.source / DRIVERS, tree / DRIVERS)
+    tree, place = Path(folder, "tree"), next(release.source.glob("tests/**/conformance/drivers")).relative_to(release.source)
+    shutil.copytree(release.source / place, tree / place)
     (tree / "client").symlink_to(TODAY.source / "client")
-    subprocess.run(["go", "build", "-buildvcs=false", "-o", tree / "lq_conformance_go", "."], cwd=tree / DRIVERS / "go", check=True)
-    has_java = (tree / DRIVERS / "java").exists()
+    subprocess.run(["go", "build", "-buildvcs=false", "-o", tree / "lq_conformance_go", "."], cwd=tree / place / "go", check=True)
+    has_java = (tree / place / "java").exists()
     if has_java:
-        subprocess.run([tree / DRIVERS / "java/build.sh", tree], check=True)
+        subprocess.run([tree / place / "java/build.sh", tree], check=True)
 
     found, bin_dir = {}, Path(release.loquet).parent
     for library, root, built in ((release, release.source, bin_dir), (TODAY, tree, tree)):
         environment = {"LD_LIBRARY_PATH": library_path(library), "PYTHONPATH": str(root / "client/python/src")}
         commands = {
             "c": [bin_dir / "lq_conformance"],
-            "python": [sys.executable, root / DRIVERS / "python/with_threads.py"],
-            "asyncio": [sys.executable, root / DRIVERS / "python/with_asyncio.py"],
-            "node": ["node", root / DRIVERS / "node/driver.js"],
+            "python": [sys.executable, root / place / "python/with_threads.py"],
+            "asyncio": [sys.executable, root / place / "python/with_asyncio.py"],
+            "node": ["node", root / place / "node/driver.js"],
             "go": [built / "lq_conformance_go"],
         }
         if has_java:
