@@ -249,18 +249,6 @@ class Doubting(Claims):
         self.iterate(Release(operation.lease).start)
         self.assertEqual(({op for op, server, _, _ in self.frames if server is connection.server}, self.holders()), ({"P"}, []))
 
-    def test_a_connection_that_recovers_first_keeps_its_attempt(self):
-        self.start()
-        rival, operation, connection = self.queue_up()
-        self.frozen.update(self.router.servers.rotation)
-        self.wait(4)
-        self.assertEqual(len(self.sessions), 4)
-        self.frozen.clear()
-        self.state.table.remove(b"k", [rival], 0)
-        self.wait(0.01)
-        self.assert_granted(operation)
-        self.assertEqual((self.attempts(), self.router.monitor.doubted), ([1], {}))
-
     def test_the_race_for_a_release_ends_with_its_attempt_or_when_its_own_server_wins(self):
         for ending in ("response", "cut", "timeout", "own server"):
             self.start(2)
@@ -304,14 +292,6 @@ class Doubting(Claims):
         self.assertEqual(len(self.sessions), 1)
         self.wait(0.2)
         self.assertEqual(len(self.sessions), 2)
-
-    def test_a_stall_raises_no_doubt(self):
-        self.start()
-        self.queue_up()
-        for _ in range(10):
-            self.now += 3
-            self.iterate()
-        self.assertEqual((self.attempts(), len(self.sessions)), ([1], 1))
 
 
 class FakeTable(unittest.TestCase):

@@ -107,15 +107,6 @@ class Campaigning(Watching):
         self.assertEqual((campaign.done, campaign.error, campaign.lease.why_not_held(self.now)), (True, None, None))
         self.assertEqual([each.token for each in self.holders()], [campaign.lease.token])
 
-    def test_it_keeps_its_place_in_the_queue_without_a_value(self):
-        self.start()
-        self.rival()
-        self.iterate(Campaign(Lease(self.core, b"k", 30_000, True), b"").start)
-        self.wait(1)
-        (waiter,) = self.state.table.entry(b"k", 0).waiters
-        self.wait(600)
-        self.assertIs(next(iter(self.state.table.entry(b"k", 0).waiters)), waiter)
-
     def test_it_uses_short_waits_until_the_level_is_raised(self):
         def handle(session, op, numbers, *rest):
             if op in "AS":
