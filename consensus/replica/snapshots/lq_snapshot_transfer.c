@@ -213,11 +213,8 @@ void lq_transfer_install(struct lq_replica *replica, struct lq_raftlog_point poi
     lq_snapshotter_retire_table(replica, replica->table);
     replica->table = snapshots->restored;
     snapshots->restored = NULL;
-    snapshots->newest = snapshots->incoming;
-    snapshots->is_marking = snapshots->is_installing = true;
-    snapshots->mark_position = lq_store_put(
-        &replica->store, &(struct lq_journal_record){
-                             .kind = LQ_JOURNAL_RESTART, .index = point.index, .term = point.term});
+    snapshots->is_installing = true;
+    lq_snapshotter_use(replica, &snapshots->incoming, LQ_JOURNAL_RESTART);
     snapshots->bytes_at = replica->applied_bytes;
     replica->applied = point.index;
     lq_apply_install(replica);

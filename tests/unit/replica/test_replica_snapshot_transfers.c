@@ -69,6 +69,22 @@ LQ_TEST(a_large_snapshot_is_sent_in_chunks)
     check_node_3();
 }
 
+LQ_TEST(only_two_files_stay_after_repeated_installs)
+{
+    struct lq_snapshot_name name;
+    uint64_t newest, oldest;
+    for (int i = 0; i < 4; i++) {
+        lq_nodes_partition(&nodes, 3, true);
+        take_locks(SNAPSHOT_ENTRIES + 8);
+        lq_nodes_partition(&nodes, 3, false);
+        lq_nodes_advance(&nodes, 500);
+    }
+    ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], 4);
+    ck_assert_uint_eq(lq_nodes_finished_files(&nodes, 3, &newest, &oldest), 2);
+    ck_assert(lq_replica_want_snapshot(replica_of(3), newest, &name) && !name.is_incoming);
+    check_node_3();
+}
+
 /* The transfer resumes from the follower's current offset. */
 LQ_TEST(lost_chunks_are_resent)
 {
