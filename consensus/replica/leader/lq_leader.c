@@ -72,7 +72,6 @@ void lq_lead_begin(struct lq_replica *replica)
     struct lq_lead *lead = &replica->lead;
     lq_cluster_clock_lead(&replica->clock, replica->term, replica->now_ms);
     lead->is_leading = true;
-    lead->is_ready = false;
     lead->first_index = lead->proposed = lead->expire_at_ms = 0;
     lead->expires_index = lead->admits_index = lead->barrier_index = 0;
     lead->is_reserved = false;
@@ -85,8 +84,6 @@ void lq_lead_begin(struct lq_replica *replica)
         struct lq_peer *peer = &replica->peers[i];
         peer->received_loop = replica->loop_ms; /* start the peer's silence timeout now */
         peer->refused_loop = replica->loop_ms;
-        peer->n_outcomes = 0;
-        peer->has_progress = false;
     }
     propose_first(replica);
 }

@@ -167,7 +167,6 @@ void lq_store_no_space(struct lq_store *store, uint64_t now_ms)
 void lq_store_segment_ready(struct lq_store *store)
 {
     LQ_CHECK(store->state == LQ_STORE_BEGINNING);
-    store->state = LQ_STORE_IDLE;
     start_write(store);
 }
 
