@@ -90,6 +90,18 @@ LQ_TEST(lookup_among_many_names)
     lq_acl_free(acl);
 }
 
+LQ_TEST(permissions_list_only_the_rules_for_the_given_names)
+{
+    struct lq_acl_fault fault;
+    struct lq_acl *acl = parse_acl("lock web-* jobs/*\nadmin ops *", &fault);
+    struct lq_acl_permission found[2];
+    ck_assert_uint_eq(lq_acl_permissions(acl, "other web-1", found, 2), 1);
+    ck_assert(found[0].right == LQ_RIGHT_LOCK && found[0].is_prefix && found[0].key_len == 5);
+    ck_assert_mem_eq(found[0].key, "jobs/", 5);
+    ck_assert_uint_eq(lq_acl_permissions(acl, "other", found, 2), 0);
+    lq_acl_free(acl);
+}
+
 static uint64_t digest_of(const char *text)
 {
     struct lq_acl_fault fault;

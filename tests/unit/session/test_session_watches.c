@@ -90,6 +90,19 @@ LQ_TEST(only_mode_0_and_1_report_a_forced_release)
     LQ_RECEIVES(c, "O 5 1 '' '' k; O 5 0 '' '' k");
 }
 
+LQ_TEST(forced_releases_report_their_outcomes_to_the_operator)
+{
+    struct lq_operator_request *force =
+        lq_operator_request_new(&(struct lq_operator_params){"", "", ""});
+    send(a, "A 0 9 1 k");
+    lq_operator_release(force, rig->hub, (const uint8_t *)"k", 1, 1);
+    lq_operator_release(force, rig->hub, (const uint8_t *)"k", 1, 9);
+    lq_rig_run_until_idle(rig);
+    ck_assert_uint_eq(force->counts[LQ_OPERATOR_RELEASED], 1);
+    ck_assert_uint_eq(force->counts[LQ_OPERATOR_NOT_HELD], 1);
+    lq_operator_request_drop(force);
+}
+
 LQ_TEST(only_a_level_3_client_sees_the_address_of_a_certificate_holder)
 {
     lq_session_set_names(a->session, "worker", "host");

@@ -48,6 +48,16 @@ LQ_TEST(a_later_attempt_takes_the_position_of_a_waiter)
          "1/5 released; 2/2 granted 2; 1/6 released; 2/1 granted 3; 1/7 released; 1/4 granted 4");
 }
 
+LQ_TEST(an_origin_counts_the_claims_that_still_wait)
+{
+    struct lq_origin_state origin;
+    lq_table_rig_do(&rig, "A 1 0 5 1 k; T 1 a1 9 1 k; T 1 b1 9 1 k; T 1 c1 9 1 k; A 1 9 5 2 k");
+    RUNS("R 2 1 k; C 1 3", "2/1 released; 1/2 granted 2; 1/3 cancelled");
+    ck_assert(lq_table_origin(rig.table, 1, &origin));
+    ck_assert_uint_eq(origin.n_waiters, 2);
+    ck_assert_uint_eq(origin.n_claimed, 1);
+}
+
 LQ_TEST(a_repeated_or_late_attempt_has_no_effect)
 {
     RUNS("T 1 a2 9 1 k; T 2 a2 9 1 k; T 2 a1 9 1 k",

@@ -107,6 +107,24 @@ LQ_TEST(distinguishes_level_2_states)
     ck_assert_uint_ne(digest_at_2(BASE), digest_at(1000, BASE));
 }
 
+static uint64_t digest_at_4(const char *script)
+{
+    struct lq_table_rig rig;
+    uint64_t digest;
+    lq_table_rig_init(&rig);
+    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 4, .instance = 1});
+    (void)lq_table_rig_do(&rig, script);
+    digest = lq_table_digest(rig.table);
+    lq_table_rig_done(&rig);
+    return digest;
+}
+
+LQ_TEST(distinguishes_the_pools_of_waiters)
+{
+    ck_assert_uint_ne(digest_at_4("A 1 0 5 7 k; T 1 a1 9 2 #5 k"),
+                      digest_at_4("A 1 0 5 7 k; T 1 a1 9 2 #6 k"));
+}
+
 /* Different command sequences that lead to the same state have the same digest. */
 LQ_TEST(does_not_depend_on_command_history)
 {
