@@ -4,6 +4,8 @@
 
 #include "replica_rig.h"
 
+#include <string.h>
+
 static struct lq_nodes nodes;
 
 /* Configures three voters, so that the test can change their options before it starts them. */
@@ -46,6 +48,30 @@ static inline struct lq_replica *replica_of(uint32_t id)
 static inline struct lq_replica *leader_replica(void)
 {
     return replica_of(lq_nodes_leader(&nodes));
+}
+
+/* Kills a node, and starts it again once its peers have noticed. */
+static inline void restart_node(uint32_t id)
+{
+    lq_nodes_kill(&nodes, id);
+    lq_nodes_advance(&nodes, 2);
+    lq_nodes_start(&nodes, id);
+}
+
+/* Makes the leader append `n` entries, with acquires of one key. */
+static inline void append_entries(unsigned n)
+{
+    struct lq_rig_client *filler = lq_nodes_connect(&nodes, lq_nodes_leader(&nodes));
+    for (unsigned i = 0; i < n; i++) {
+        lq_rig_send_text(filler, "A 0 60 7 filler");
+        lq_nodes_advance(&nodes, 4);
+    }
+}
+
+static inline void assert_contains(const char *text, const char *part)
+{
+    ck_assert_msg(text != NULL && strstr(text, part) != NULL, "\"%s\" lacks \"%s\"",
+                  text == NULL ? "" : text, part);
 }
 
 /* A filter that keeps log entries from node 2, but not heartbeats. */

@@ -7,6 +7,7 @@
 #include "lq_mem.h"
 #include "lq_test.h"
 #include "replica_disk.h"
+#include "replica_notes.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -85,6 +86,7 @@ static void stop_process(struct lq_nodes *nodes, struct lq_nodes_node *node)
     node->hub = NULL;
     node->replica = NULL;
     node->n_pending = 0;
+    node->noted = (struct lq_nodes_noted){0};
     drop_inbox(node);
 }
 
@@ -143,9 +145,15 @@ void lq_nodes_refuse(struct lq_nodes *nodes, uint32_t one, uint32_t two, bool is
     }
 }
 
-static bool can_link(const struct lq_nodes_node *node)
+static bool is_running(const struct lq_nodes_node *node)
 {
-    return node->replica != NULL && !node->is_paused && lq_replica_status(node->replica).boot != 0;
+    return node->replica != NULL && !node->is_paused;
+}
+
+static bool can_link(const struct lq_nodes_node *one, const struct lq_nodes_node *two)
+{
+    return is_running(one) && is_running(two) && lq_replica_status(one->replica).boot != 0 &&
+           lq_replica_status(two->replica).boot != 0;
 }
 
 static void make_links(struct lq_nodes *nodes)
@@ -153,7 +161,7 @@ static void make_links(struct lq_nodes *nodes)
     for (uint32_t a = 1; a <= LQ_NODES_MAX; a++) {
         for (uint32_t b = a + 1; b <= LQ_NODES_MAX; b++) {
             struct lq_nodes_node *one = &nodes->nodes[a], *two = &nodes->nodes[b];
-            if (one->is_linked[b] || nodes->is_refusing[a][b] || !can_link(one) || !can_link(two)) {
+            if (one->is_linked[b] || nodes->is_refusing[a][b] || !can_link(one, two)) {
                 continue;
             }
             one->is_linked[b] = two->is_linked[a] = true;
@@ -192,6 +200,7 @@ static void send_one(struct lq_nodes *nodes, uint32_t from, uint32_t to, const u
     enum lq_nodes_fate fate = LQ_NODES_PASS;
     struct lq_message message;
     LQ_FAST_ASSERT(lq_message_decode(body, len, &message));
+    nodes->nodes[from].n_sent[message.kind]++;
     if (nodes->is_cut[from][to] || !nodes->nodes[from].is_linked[to]) {
         return;
     }
@@ -279,14 +288,23 @@ static void act_on_all(struct lq_nodes *nodes, struct lq_nodes_node *node)
     }
 }
 
+bool lq_nodes_offer(struct lq_nodes *nodes, uint32_t from, uint32_t to,
+                    const struct lq_message *message, const struct lq_message_entry *entries)
+{
+    struct lq_buffer bytes = {0};
+    bool is_valid;
+    lq_message_put(&bytes, message, entries, NULL);
+    is_valid =
+        lq_replica_receive(nodes->nodes[to].replica, from, bytes.bytes + LQ_MESSAGE_LEN_BYTES,
+                           bytes.len - LQ_MESSAGE_LEN_BYTES, lq_nodes_local_ms(nodes, to));
+    lq_buffer_done(&bytes);
+    return is_valid;
+}
+
 void lq_nodes_deliver(struct lq_nodes *nodes, uint32_t from, uint32_t to,
                       const struct lq_message *message)
 {
-    struct lq_buffer bytes = {0};
-    lq_message_put(&bytes, message, NULL, NULL);
-    ck_assert(lq_replica_receive(nodes->nodes[to].replica, from, bytes.bytes + LQ_MESSAGE_LEN_BYTES,
-                                 bytes.len - LQ_MESSAGE_LEN_BYTES, lq_nodes_local_ms(nodes, to)));
-    lq_buffer_done(&bytes);
+    ck_assert(lq_nodes_offer(nodes, from, to, message, NULL));
 }
 
 /* ---- Clients. */
@@ -365,22 +383,34 @@ static void serve(struct lq_rig_client *client)
 
 /* ---- Event loop iterations. */
 
+static void obey_stop(struct lq_nodes *nodes, struct lq_nodes_node *node,
+                      const struct lq_effect *stop)
+{
+    struct lq_effect next;
+    (void)snprintf(node->stop_text, sizeof node->stop_text, "%s", stop->text);
+    node->is_rolled_back = stop->is_rolled_back;
+    if (!node->may_stop) {
+        ck_abort_msg("node %u stops: %s", node->id, stop->text);
+    }
+    LQ_FAST_ASSERT(!lq_replica_next_effect(node->replica, &next));
+    LQ_FAST_ASSERT(lq_replica_deadline(node->replica) == LQ_NEVER);
+    lq_nodes_kill(nodes, node->id);
+}
+
 static void take_effects(struct lq_nodes *nodes, struct lq_nodes_node *node)
 {
     struct lq_effect effect;
-    while (lq_replica_next_effect(node->replica, &effect)) {
+    while (node->replica != NULL && lq_replica_next_effect(node->replica, &effect)) {
         if (effect.kind == LQ_EFFECT_SEND) {
             send_all(nodes, node->id, &effect);
         } else if (effect.kind == LQ_EFFECT_NOTE) {
-            node->notes[effect.note]++;
+            lq_nodes_record_note(node, &effect);
         } else if (effect.kind == LQ_EFFECT_STOP) {
-            (void)snprintf(node->stop_text, sizeof node->stop_text, "%s", effect.text);
-            if (!node->may_stop) {
-                ck_abort_msg("node %u stops: %s", node->id, effect.text);
-            }
-            lq_nodes_kill(nodes, node->id);
-            return;
-        } else if (effect.kind != LQ_EFFECT_UNLINK) {
+            obey_stop(nodes, node, &effect);
+        } else if (effect.kind == LQ_EFFECT_UNLINK) {
+            node->unlinked = effect.node;
+            node->unlink_text = effect.text;
+        } else {
             lq_nodes_queue_disk_effect(node, &effect);
         }
     }
@@ -423,13 +453,15 @@ static void run_iteration(struct lq_nodes *nodes, struct lq_nodes_node *node)
     }
     lq_replica_flush(node->replica);
     take_effects(nodes, node);
+    if (node->replica != NULL) {
+        lq_nodes_check_notes(node);
+    }
 }
 
 static bool is_due(const struct lq_nodes *nodes, const struct lq_nodes_node *node)
 {
-    return node->replica != NULL && !node->is_paused &&
-           (has_input(nodes, node) || has_client_input(nodes, node->id) ||
-            lq_hub_deadline(node->hub) <= lq_nodes_local_ms(nodes, node->id));
+    return is_running(node) && (has_input(nodes, node) || has_client_input(nodes, node->id) ||
+                                lq_hub_deadline(node->hub) <= lq_nodes_local_ms(nodes, node->id));
 }
 
 /* Runs event loop iterations until nothing is left to do at the current time. */

@@ -1,8 +1,8 @@
 /* A test fixture of complete in-memory nodes. Each has a replica, client sessions managed by an
  * lq_hub, and an I/O layer that executes the replica's I/O requests (effects) immediately unless a
  * test stalls it. Clients use the text notation of session_frame_notation.h. The nodes' clocks differ by
- * fixed offsets. The fixture itself only checks that links are accepted and that nodes do not stop
- * unexpectedly. */
+ * fixed offsets. The fixture itself only checks that links are accepted, that nodes do not stop
+ * unexpectedly, and that each node's log lines agree with its status (replica_notes.h). */
 #ifndef LQ_REPLICA_RIG_H
 #define LQ_REPLICA_RIG_H
 
@@ -16,6 +16,7 @@
 #define LQ_NODES_SEGMENTS 4096
 #define LQ_NODES_PENDING  64
 #define LQ_NODES_NOTES    32
+#define LQ_NODES_KINDS    32
 
 /* A wall clock time in the year 2027. */
 #define LQ_NODES_WALL_US UINT64_C(1800000000000000)
@@ -45,6 +46,13 @@ struct lq_nodes_file {
     size_t len;
 };
 
+/* What the notes of a node's current process have told its operator. */
+struct lq_nodes_noted {
+    enum lq_replica_role role;
+    uint64_t term, leader, incarnation;
+    bool is_full, is_quarantined;
+};
+
 struct lq_nodes_node {
     uint32_t id;
     struct lq_replica *replica; /* NULL while the node is down */
@@ -57,8 +65,17 @@ struct lq_nodes_node {
     bool holds_disk;       /* the disk is stalled: queued I/O requests do not complete */
     bool is_full;          /* the disk has no space for another segment */
     bool may_stop;
-    char stop_text[256]; /* why the node stopped; "" if it did not */
-    uint64_t notes[LQ_NODES_NOTES];
+    char stop_text[256];            /* why the node stopped; "" if it did not */
+    bool is_rolled_back;            /* it stopped because its disk is an old copy */
+    uint64_t notes[LQ_NODES_NOTES]; /* how often each enum lq_note was logged */
+    struct {
+        uint64_t a, b;
+    } last_note[LQ_NODES_NOTES];
+    struct lq_nodes_noted noted;
+    uint64_t n_sent[LQ_NODES_KINDS]; /* indexed by enum lq_message_kind */
+    /* The peer of the latest LQ_EFFECT_UNLINK, and the reason. The fixture leaves the link up. */
+    uint32_t unlinked;
+    const char *unlink_text;
     uint8_t *segments[LQ_NODES_SEGMENTS]; /* indexed by segment number */
     size_t segment_lens[LQ_NODES_SEGMENTS];
     size_t allocated_len; /* size of the file allocated for the next segment */
@@ -112,6 +129,10 @@ void lq_nodes_lead(struct lq_nodes *nodes, uint32_t id);
 /* Partitions node `id` from all others, or heals the partition. Links stay up but drop all
  * messages. */
 void lq_nodes_partition(struct lq_nodes *nodes, uint32_t id, bool is_cut);
+
+/* Hands a message to node `to`, bypassing the network. Returns false if the node finds it invalid. */
+bool lq_nodes_offer(struct lq_nodes *nodes, uint32_t from, uint32_t to,
+                    const struct lq_message *message, const struct lq_message_entry *entries);
 
 /* Hands a message without a payload to node `to`, bypassing the network. The node must accept it. */
 void lq_nodes_deliver(struct lq_nodes *nodes, uint32_t from, uint32_t to,
