@@ -30,6 +30,9 @@ function(loquet_unit_test file)
     if(name MATCHES "^(members|engine_memory)$") # these check libraft's encoding and its memory use
         target_link_libraries(test_${name} PRIVATE lq_libraft)
     endif()
+    if(name STREQUAL libraft_probe) # makes libraft misbehave
+        target_link_libraries(test_${name} PRIVATE lq_libraft -Wl,--wrap=raft_step)
+    endif()
     loquet_add_test(${folder} ${name})
 endfunction()
 

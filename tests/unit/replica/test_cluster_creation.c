@@ -57,6 +57,9 @@ LQ_TEST(empty_nodes_wait_for_init_and_write_nothing)
         ck_assert_ptr_null(lq_replica_not_ready(replica_of(id)));
         ck_assert_uint_eq(lq_nodes_status(&nodes, id).instance, CREATED);
     }
+    ck_assert(lq_replica_creation(replica_of(2)).is_initialized);
+    nodes.options.cluster = CREATED;
+    restart_node(2); /* the journal has the new id */
 }
 
 LQ_TEST(init_is_refused_while_an_existing_cluster_is_heard)
@@ -139,6 +142,32 @@ LQ_LOOP_TEST(a_node_that_learns_of_its_cluster_never_creates_it, 0, 2)
     ck_assert_int_eq(state_of(1), LQ_CREATION_FORBIDDEN);
     hello = lq_replica_hello(replica_of(2), 1);
     ck_assert_int_eq(lq_replica_link_up(replica_of(1), &hello), LQ_LINK_LOST_DISK);
+}
+
+LQ_TEST(a_node_that_learns_of_its_cluster_logs_it_and_drops_its_empty_peers)
+{
+    struct lq_hello hello = survivor(nodes.options.cluster, 1);
+    lq_nodes_start(&nodes, 1);
+    lq_nodes_start(&nodes, 2);
+    lq_nodes_advance(&nodes, 10);
+    (void)observe_hello(1, hello);
+    lq_nodes_advance(&nodes, 100);
+    ck_assert_uint_eq(nodes.nodes[1].last_note[LQ_NOTE_CREATION_FORBIDDEN].a, hello.from);
+    ck_assert_uint_eq(nodes.nodes[1].unlinked, 2);
+}
+
+static const struct {
+    enum lq_creation_record record;
+    enum lq_creation_state state;
+} records[] = {{LQ_CREATION_WAS_FORBIDDEN, LQ_CREATION_FORBIDDEN},
+               {LQ_CREATION_WAS_INITIALIZED, LQ_CREATION_FORMING}};
+
+LQ_TABLE_TEST(a_restarted_empty_node_keeps_its_recorded_decision, records)
+{
+    nodes.options.create_delay_ms = DELAY_MS;
+    nodes.options.creation_record = records[_i].record;
+    lq_nodes_start(&nodes, 1);
+    ck_assert_int_eq(state_of(1), records[_i].state);
 }
 
 /* A HELLO from node 3 does not prove that node 3 agrees to create the cluster. If node 3 knew of an

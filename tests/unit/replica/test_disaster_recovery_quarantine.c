@@ -98,6 +98,23 @@ LQ_TABLE_TEST(quarantine_outlasts_every_known_or_allowed_lease, lengths)
     ck_assert(result.is_lease_assumed == lengths[_i].is_assumed);
 }
 
+/* Below feature level 3, only the log entries record the leader's max_lease. */
+LQ_TEST(a_recovery_takes_the_lease_limit_from_the_log)
+{
+    const struct lq_stamp stamp = {.time_ms = 6000, .limits.lease_ms = 5 * HOUR_MS};
+    struct lq_buffer entry = {0};
+    lq_level_put(&entry, &(struct lq_level_entry){.level = 2});
+    put_bytes(&old, LAST_INDEX + 1, LQ_ENTRY_LEVEL, &entry);
+    entry.len = 0;
+    lq_entry_begin(&entry, &stamp, 2);
+    lq_entry_end(&entry, &stamp);
+    put_bytes(&old, LAST_INDEX + 2, LQ_ENTRY_COMMANDS, &entry);
+    rig_flush(&old);
+    lq_buffer_done(&entry);
+    recover(&old.files, NULL, &result);
+    ck_assert_uint_eq(result.lease_ms, 5 * HOUR_MS);
+}
+
 LQ_TEST(an_unfinished_quarantine_is_inherited)
 {
     options.address = "new:1";

@@ -293,6 +293,17 @@ LQ_TEST(a_timed_out_node_loses_only_requests_already_submitted)
     ck_assert_int_eq(held->end, LQ_RIG_CONNECTED);
 }
 
+LQ_TEST(a_timed_out_node_discards_its_unapplied_commands)
+{
+    nodes.is_cut[2][1] = true;
+    lq_rig_send_text(lq_nodes_connect(&nodes, 2), "A 60 60 7 key");
+    lq_nodes_advance(&nodes, 1000);
+    ck_assert_uint_gt(lq_nodes_status(&nodes, 2).outbox_bytes, 0);
+    lq_nodes_advance(&nodes, nodes.options.origin_timeout_ms);
+    ck_assert_uint_eq(nodes.nodes[2].notes[LQ_NOTE_ORIGIN_CLOSED], 1);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 2).outbox_bytes, 0);
+}
+
 LQ_TEST(the_waiters_of_a_process_that_died_leave_the_queue_soon)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 2);

@@ -1,4 +1,5 @@
-/* Tests cluster time on a node with slow event loop iterations. */
+/* Tests cluster time, and that a node wakes when one of its timers is due. */
+#include "lq_sync_times.h"
 #include "lq_test.h"
 #include "replica_fixture.h"
 
@@ -32,4 +33,113 @@ LQ_TEST(a_message_read_late_is_timed_when_it_is_read)
     ck_assert_uint_gt(lq_replica_status(replica).cluster_ms, ping.time_ms + 900);
     ck_assert_uint_lt(lq_replica_status(replica).cluster_ms, ping.time_ms + 1000);
     nodes.now_ms += 1000; /* catch up with that node's clock */
+}
+
+LQ_LOOP_TEST(a_restarted_node_resumes_from_the_time_in_its_log_or_snapshot, 0, 2)
+{
+    uint64_t logged_ms;
+    nodes.options.snapshot_entries = _i == 0 ? 1000 : 1;
+    form_under_node_1();
+    lq_nodes_advance(&nodes, 2000);
+    lq_replica_wake(replica_of(1), lq_nodes_local_ms(&nodes, 1));
+    logged_ms = lq_nodes_status(&nodes, 1).cluster_ms;
+    append_entries(1);
+    lq_nodes_advance(&nodes, 100);
+    restart_node(2);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 2).cluster_ms, logged_ms);
+}
+
+/* ---- Timers. A single node with a long heartbeat interval has no other reason to wake. */
+
+static struct lq_rig_client *start_alone(void)
+{
+    lq_nodes_start(&nodes, 1);
+    lq_nodes_advance(&nodes, 200);
+    ck_assert_uint_eq(lq_nodes_leader(&nodes), 1);
+    return lq_nodes_connect(&nodes, 1);
+}
+
+static void set_up_alone(void)
+{
+    lq_nodes_init(&nodes, 1);
+    nodes.options.heartbeat_ms = 20000;
+    nodes.options.election_ms = 60000;
+    nodes.options.origin_timeout_ms = 120000;
+}
+
+LQ_FIXTURE(.setup = set_up_alone, .teardown = tear_down, .timeout_s = 60);
+
+LQ_TEST(a_waiter_gets_the_lock_as_soon_as_the_lease_ends)
+{
+    struct lq_rig_client *client = start_alone();
+    lq_rig_send_text(client, "A 0 1 7 key");
+    lq_nodes_advance(&nodes, 300);
+    lq_rig_send_text(client, "A 9 1 8 key");
+    lq_nodes_advance(&nodes, 699);
+    LQ_RECEIVES(client, "A 1 7 key");
+    lq_nodes_advance(&nodes, 3);
+    LQ_RECEIVES(client, "A 2 8 key");
+}
+
+LQ_TEST(the_time_is_logged_each_second_only_while_a_lock_is_held)
+{
+    struct lq_rig_client *client = start_alone();
+    uint64_t last = lq_nodes_status(&nodes, 1).last_index;
+    lq_rig_send_text(client, "A 0 60 7 key");
+    lq_nodes_advance(&nodes, 3000);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 1).last_index, last + 4);
+    lq_rig_send_text(client, "R 1 key");
+    lq_nodes_advance(&nodes, 3000);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 1).last_index, last + 5);
+}
+
+LQ_TEST(a_quarantine_ends_on_time)
+{
+    nodes.options.quarantine_ms = 1500;
+    (void)start_alone();
+    lq_nodes_advance(&nodes, 1290);
+    ck_assert(nodes.nodes[1].noted.is_quarantined);
+    lq_nodes_advance(&nodes, 20);
+    ck_assert(!nodes.nodes[1].noted.is_quarantined);
+}
+
+LQ_TEST(a_hung_disk_and_its_recovery_are_logged)
+{
+    struct lq_nodes_node *node = &nodes.nodes[1];
+    lq_rig_send_text(start_alone(), "A 0 60 7 key");
+    node->holds_disk = true;
+    lq_nodes_advance(&nodes, LQ_SYNC_HUNG_MIN_MS);
+    ck_assert_uint_eq(node->last_note[LQ_NOTE_DISK_SPEED].a, LQ_HEALTH_HUNG_DISK);
+    node->holds_disk = false;
+    lq_nodes_advance(&nodes, 1);
+    ck_assert_uint_eq(node->notes[LQ_NOTE_DISK_SPEED], 2);
+}
+
+LQ_TEST(a_wait_for_disk_space_does_not_count_as_sync_time)
+{
+    lq_rig_send_text(start_alone(), "A 0 60 7 key");
+    nodes.nodes[1].holds_disk = true;
+    lq_nodes_advance(&nodes, 1);
+    lq_replica_waiting_for_space(replica_of(1), true);
+    lq_nodes_advance(&nodes, 1000);
+    assert_contains(lq_replica_not_ready(replica_of(1)), "disk is full");
+    ck_assert_uint_gt(lq_nodes_status(&nodes, 1).pending_sync_ms, 0);
+    lq_replica_waiting_for_space(replica_of(1), false);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 1).pending_sync_ms, 0);
+    lq_nodes_advance(&nodes, 100);
+}
+
+/* The log is freed in several batches. It fits into one segment, so no deletion wakes the node. */
+LQ_TEST(compaction_finishes_without_further_events)
+{
+    struct lq_rig_client *client;
+    nodes.options.snapshot_entries = 9000;
+    nodes.options.trailing_entries = 0;
+    nodes.options.segment_bytes = 8 << 20;
+    client = start_alone();
+    while (lq_nodes_status(&nodes, 1).last_index < 9000) {
+        lq_rig_send_text(client, "A 0 60 7 key");
+        lq_nodes_advance(&nodes, 0);
+    }
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 1).first_index, 9000);
 }

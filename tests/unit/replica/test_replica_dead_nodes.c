@@ -123,6 +123,31 @@ LQ_TEST(a_confirmed_grant_can_still_be_superseded)
     LQ_RECEIVES(holder, "R 1 key; A 3 4 key");
 }
 
+LQ_TEST(a_claim_is_superseded_and_abandoned_through_another_node)
+{
+    set_up(LQ_LEVEL_MAX, 2, "Q 60000 60000 1 2 a1 key");
+    lq_rig_send_text(holder, "Q 60000 60000 1 4 a2 key");
+    lq_nodes_advance(&nodes, 20);
+    LQ_RECEIVES(first, "F Q 14 2 key");
+    lq_rig_send_text(first, "Z 5 a2 key");
+    lq_nodes_advance(&nodes, 20);
+    LQ_RECEIVES(first, "Z 5 key");
+    ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 1);
+}
+
+LQ_TEST(a_new_leader_gives_a_silent_node_the_whole_timeout)
+{
+    set_up(LQ_LEVEL_MAX, 2, "A 60 60 2 key");
+    lq_nodes_partition(&nodes, 2, true);
+    lq_nodes_advance(&nodes, 3000);
+    lq_nodes_lead(&nodes, 3);
+    lq_nodes_advance(&nodes, nodes.options.origin_timeout_ms - 200);
+    ck_assert_uint_eq(lq_nodes_waiters(&nodes, 3), 2);
+    lq_nodes_advance(&nodes, 300);
+    ck_assert_uint_eq(lq_nodes_waiters(&nodes, 3), 1);
+    ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_ORIGIN_DEAD], 1);
+}
+
 /* A client that can ping (0) learns of the partition from `ready`, and decides for itself. */
 LQ_LOOP_TEST(a_node_without_a_quorum_disconnects_a_claim_that_cannot_ping, 0, 2)
 {

@@ -18,6 +18,63 @@ LQ_TABLE_TEST(slow_nodes_elect_a_leader, slow_ms)
     ck_assert_str_eq(readiness(3), "ready");
 }
 
+LQ_TEST(the_lowest_id_succeeds_a_dead_leader_without_a_split_vote)
+{
+    uint64_t term = lq_nodes_status(&nodes, 1).term;
+    nodes.latency_ms = 4;
+    lq_nodes_kill(&nodes, 1);
+    advance(30);
+    ck_assert_uint_eq(lq_nodes_leader(&nodes), 2);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 2).term, term + 1);
+    ck_assert_uint_eq(nodes.nodes[2].last_note[LQ_NOTE_FAST_ELECTION].a, 1);
+    ck_assert_uint_eq(nodes.nodes[3].last_note[LQ_NOTE_FAST_ELECTION].a, 0);
+}
+
+/* The votes on their disks are not an election in progress. */
+LQ_TEST(nodes_that_restart_together_elect_a_leader_before_any_timeout)
+{
+    for (uint32_t id = 1; id <= 3; id++) {
+        lq_nodes_kill(&nodes, id);
+    }
+    start_all();
+    advance(nodes.options.election_ms / 2);
+    ck_assert_uint_eq(lq_nodes_leader(&nodes), 1);
+}
+
+LQ_TEST(terms_that_commit_do_not_raise_the_election_timeout)
+{
+    for (uint32_t i = 1; i <= 5; i++) {
+        lq_nodes_lead(&nodes, 1 + i % 3);
+    }
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 2).election_ms, nodes.options.election_ms);
+    restart_node(2);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 2).election_ms, nodes.options.election_ms);
+}
+
+static uint64_t refusal_term;
+
+static enum lq_nodes_fate record_refusal(uint32_t from, uint32_t to,
+                                         const struct lq_message *message)
+{
+    if (from == 2 && to == 3 && message->kind == LQ_MESSAGE_VOTE_RESULT && !message->is_granted) {
+        refusal_term = message->term;
+    }
+    return LQ_NODES_PASS;
+}
+
+LQ_TEST(a_refused_pre_vote_tells_the_candidate_the_current_term)
+{
+    nodes.filter = record_refusal;
+    lq_nodes_deliver(&nodes, 3, 2,
+                     &(struct lq_message){.kind = LQ_MESSAGE_VOTE,
+                                          .is_pre_vote = true,
+                                          .term = 1,
+                                          .last_index = 1,
+                                          .last_term = 1});
+    advance(50);
+    ck_assert_uint_eq(refusal_term, lq_nodes_status(&nodes, 2).term);
+}
+
 static uint64_t lost_term;
 
 static enum lq_nodes_fate lose_request_of_three(uint32_t from, uint32_t to,

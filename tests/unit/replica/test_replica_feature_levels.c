@@ -65,6 +65,8 @@ LQ_TEST(an_initial_member_of_an_earlier_release_keeps_level_1)
     for (uint32_t id = 1; id <= 2; id++) {
         ck_assert_uint_eq(nodes.nodes[id].notes[LQ_NOTE_LEVEL_NOT_RAISED],
                           lq_nodes_leader(&nodes) == id);
+        ck_assert_uint_eq(nodes.nodes[id].last_note[LQ_NOTE_LEVEL_NOT_RAISED].a,
+                          lq_nodes_leader(&nodes) == id ? 3 : 0);
     }
 }
 

@@ -133,6 +133,25 @@ LQ_TEST(a_node_with_a_hung_disk_is_not_ready)
     ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_DISK_SPEED], 2);
 }
 
+LQ_TEST(a_follower_that_gets_no_entries_reports_that_it_is_behind)
+{
+    nodes.filter = no_entries_to_two;
+    work(500);
+    ck_assert_str_eq(health_seen(3, 2), "ok");
+    work(1500);
+    ck_assert_str_eq(health_seen(3, 2), "behind");
+    nodes.filter = NULL;
+    work(300);
+    assert_all_see(2, "ok");
+}
+
+LQ_TEST(a_full_disk_is_not_mistaken_for_a_slow_one)
+{
+    fill_disk();
+    ck_assert_str_eq(readiness(3), "its disk is full");
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 3).pending_sync_ms, 0);
+}
+
 /* The node writes nothing while it is cut off, so its slow write remains the latest one. */
 LQ_TEST(a_slow_write_does_not_keep_a_node_ready_that_cannot_reach_the_leader)
 {

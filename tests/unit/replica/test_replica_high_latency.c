@@ -58,6 +58,34 @@ LQ_TEST(a_distant_voter_is_healthy)
     }
 }
 
+/* Each row has the delays from node 1 to nodes 2 and 3, and which nodes need a longer timeout. */
+static const struct {
+    uint64_t delay_ms[2];
+    bool is_longer[3];
+} distances[] = {{{160, 0}, {false, true, false}},
+                 {{0, 160}, {false, false, true}},
+                 {{160, 160}, {true, true, true}}};
+
+LQ_TABLE_TEST(timeouts_follow_the_round_trip_to_the_leader_or_its_nearest_quorum, distances)
+{
+    uint64_t term;
+    set_up_serving();
+    term = lq_nodes_status(&nodes, 1).term;
+    for (uint64_t percent = 10; percent <= 100; percent += 10) {
+        for (uint32_t id = 2; id <= 3; id++) {
+            nodes.links[1][id].kbit_per_s = nodes.links[id][1].kbit_per_s = 1000000;
+            nodes.links[1][id].delay_ms = nodes.links[id][1].delay_ms =
+                distances[_i].delay_ms[id - 2] * percent / 100;
+        }
+        lq_nodes_advance(&nodes, 2000);
+    }
+    for (uint32_t id = 1; id <= 3; id++) {
+        uint64_t ms = lq_nodes_status(&nodes, id).election_ms;
+        ck_assert(distances[_i].is_longer[id - 1] ? ms >= 750 && ms <= 1000 : ms == 250);
+        ck_assert_uint_eq(lq_nodes_status(&nodes, id).term, term);
+    }
+}
+
 /* ---- Pacing for slow voters. */
 
 /* Forms a cluster of `n` nodes with node 1 as the leader, and drops its messages to node 3. */

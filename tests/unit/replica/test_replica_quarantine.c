@@ -181,6 +181,38 @@ LQ_TEST(own_members_are_not_mistaken_for_another_cluster)
     ck_assert(status().is_active);
 }
 
+LQ_TEST(the_status_counts_the_probed_addresses_and_names_the_other_cluster)
+{
+    ck_assert(lq_members_add(&nodes.options.configured, 9, "configured:1", LQ_ROLE_VOTER));
+    form_as_restored();
+    other_answers(1000);
+    ck_assert(status().is_probing && !status().is_drill);
+    ck_assert_uint_eq(status().n_former, 3);
+    ck_assert_uint_eq(status().other_cluster, OTHER);
+}
+
+LQ_TEST(a_node_warns_if_a_new_cluster_has_a_shorter_quarantine_than_it_wants)
+{
+    nodes.options.quarantine_ms = 1000;
+    lq_nodes_start(&nodes, 1);
+    lq_nodes_start(&nodes, 2);
+    nodes.options.quarantine_ms = LENGTH_MS;
+    lq_nodes_start(&nodes, 3);
+    lq_nodes_advance(&nodes, 500);
+    ck_assert_uint_eq(nodes.nodes[2].notes[LQ_NOTE_QUARANTINE_SHORT], 0);
+    ck_assert_uint_eq(nodes.nodes[3].last_note[LQ_NOTE_QUARANTINE_SHORT].a, 1000);
+}
+
+LQ_TEST(an_operator_cannot_end_a_quarantine_below_level_3)
+{
+    nodes.options.level_max = 2;
+    nodes.options.quarantine_ms = LENGTH_MS;
+    start_all();
+    lq_nodes_advance(&nodes, 500);
+    ck_assert_int_eq(lq_replica_end_quarantine(leader_replica(), LQ_QUARANTINE_END),
+                     LQ_CHANGE_INVALID);
+}
+
 /* ---- What a node of the old cluster reports to a probe. */
 
 static bool is_leaderless(uint32_t id)

@@ -60,6 +60,26 @@ LQ_TEST(not_ready_until_added)
     is_not_ready(4, "added");
 }
 
+LQ_TEST(a_restarted_node_needs_a_leader_and_then_its_registration)
+{
+    form_under_node_1();
+    restart_node(2);
+    is_not_ready(2, "no leader is known");
+    nodes.filter = no_entries_to_two;
+    lq_nodes_advance(&nodes, 100);
+    is_not_ready(2, "not registered");
+}
+
+LQ_TEST(a_new_leader_is_not_ready_until_it_has_committed_an_entry)
+{
+    form_under_node_1();
+    (void)lq_replica_change(replica_of(1), LQ_CHANGE_TRANSFER, 2, NULL);
+    for (int i = 0; i < 200 && lq_nodes_leader(&nodes) != 2; i++) {
+        lq_nodes_advance(&nodes, 1);
+    }
+    is_not_ready(2, "just been elected");
+}
+
 /* A node notices a partition within an election timeout plus a ping interval, before any leader
  * change. */
 LQ_TEST(not_ready_when_partitioned)
@@ -124,6 +144,19 @@ LQ_TEST(not_ready_during_shutdown)
     uint32_t leader = lq_nodes_form(&nodes, 3);
     lq_replica_leave(replica_of(leader));
     is_not_ready(leader, "shutting down");
+}
+
+LQ_TEST(a_shutdown_without_a_leader_takes_four_election_timeouts)
+{
+    form_under_node_1();
+    lq_nodes_partition(&nodes, 2, true);
+    lq_nodes_advance(&nodes, 7);
+    lq_replica_wake(replica_of(2), lq_nodes_local_ms(&nodes, 2));
+    lq_replica_leave(replica_of(2));
+    lq_nodes_advance(&nodes, 4 * (uint64_t)nodes.options.election_ms - 1);
+    ck_assert(!lq_replica_has_left(replica_of(2)));
+    lq_nodes_advance(&nodes, 1);
+    ck_assert(lq_replica_has_left(replica_of(2)));
 }
 
 /* The node learns that it was removed from the cluster, and its clock then jumps ahead. Calling

@@ -379,6 +379,69 @@ LQ_TEST(a_concurrent_replacement_is_refused)
     ck_assert(lq_members_is_voter(lq_replica_members(leader_replica()), 5));
 }
 
+LQ_TEST(removing_the_new_node_cancels_a_replacement)
+{
+    ck_assert_int_eq(replace(3, 4, "node4:1"), LQ_CHANGE_STARTED);
+    lq_nodes_advance(&nodes, 200);
+    change_and_wait(LQ_CHANGE_REMOVE, 4, NULL);
+    lq_nodes_advance(&nodes, 200);
+    ck_assert_uint_eq(lq_replica_members(replica_of(1))->n, 3);
+}
+
+LQ_TEST(a_replacement_whose_address_gets_taken_fails_once)
+{
+    ck_assert_int_eq(replace(3, 4, "new:1"), LQ_CHANGE_STARTED);
+    ck_assert_int_eq(lq_replica_change(replica_of(1), LQ_CHANGE_ADD, 5, "new:1"),
+                     LQ_CHANGE_STARTED);
+    lq_nodes_advance(&nodes, 200);
+    ck_assert_uint_eq(nodes.nodes[1].notes[LQ_NOTE_CHANGE_FAILED], 1);
+    ck_assert_uint_eq(nodes.nodes[1].last_note[LQ_NOTE_CHANGE_FAILED].a, 4);
+}
+
+LQ_TEST(a_member_moves_to_a_free_address_only)
+{
+    ck_assert_int_eq(lq_replica_change(replica_of(1), LQ_CHANGE_UPDATE, 9, "b:1"),
+                     LQ_CHANGE_INVALID);
+    ck_assert_int_eq(lq_replica_change(replica_of(1), LQ_CHANGE_UPDATE, 2, "node3:1"),
+                     LQ_CHANGE_INVALID);
+    change_and_wait(LQ_CHANGE_UPDATE, 2, "b:1");
+    lq_nodes_advance(&nodes, 10);
+    ck_assert_str_eq(lq_members_find(lq_replica_members(replica_of(3)), 2)->address, "b:1");
+    ck_assert_uint_eq(nodes.nodes[3].last_note[LQ_NOTE_MEMBERS].a,
+                      lq_nodes_status(&nodes, 3).last_index);
+}
+
+static enum lq_nodes_fate drop_removed(uint32_t from, uint32_t to, const struct lq_message *message)
+{
+    (void)from;
+    (void)to;
+    return message->kind == LQ_MESSAGE_REMOVED ? LQ_NODES_DROP : LQ_NODES_PASS;
+}
+
+LQ_TEST(a_removed_leader_stops_without_being_told)
+{
+    nodes.filter = drop_removed;
+    nodes.nodes[1].may_stop = true;
+    ck_assert_int_eq(lq_replica_change(replica_of(1), LQ_CHANGE_REMOVE, 1, NULL),
+                     LQ_CHANGE_STARTED);
+    lq_nodes_advance(&nodes, 400);
+    ck_assert_ptr_nonnull(replica_of(1));
+    lq_nodes_advance(&nodes, 200);
+    assert_contains(nodes.nodes[1].stop_text, "removed from the cluster (log index");
+}
+
+LQ_TEST(a_removed_standby_that_never_served_is_told)
+{
+    lq_nodes_start(&nodes, 4);
+    nodes.nodes[4].may_stop = true;
+    lq_nodes_partition(&nodes, 4, true);
+    change_and_wait(LQ_CHANGE_ADD, 4, "node4:1");
+    change_and_wait(LQ_CHANGE_REMOVE, 4, NULL);
+    lq_nodes_partition(&nodes, 4, false);
+    lq_nodes_advance(&nodes, 200);
+    assert_contains(nodes.nodes[4].stop_text, "removed");
+}
+
 LQ_TEST(an_address_in_use_is_refused)
 {
     ck_assert_int_eq(replace(3, 4, "node2:1"), LQ_CHANGE_INVALID);

@@ -85,6 +85,55 @@ LQ_TEST(only_two_files_stay_after_repeated_installs)
     check_node_3();
 }
 
+LQ_TEST(a_restarted_leader_sends_the_snapshot_that_it_started_from)
+{
+    lq_nodes_kill(&nodes, 3);
+    take_locks(3 * SNAPSHOT_ENTRIES);
+    start_again(1);
+    start_again(2);
+    lq_nodes_start(&nodes, 3);
+    wait_for_node_3();
+    ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], 1);
+    ck_assert_uint_eq(n_refused, 0);
+}
+
+LQ_TEST(the_monitor_records_the_entries_that_a_snapshot_skipped)
+{
+    struct lq_monitor monitor;
+    lq_monitor_init(&monitor, 0);
+    lq_nodes_kill(&nodes, 3);
+    take_locks(SNAPSHOT_ENTRIES + 8);
+    lq_nodes_start(&nodes, 3);
+    lq_replica_monitor(replica_of(3), &monitor);
+    wait_for_node_3();
+    ck_assert_uint_eq(monitor.n_gaps, 2);
+    ck_assert(monitor.gaps[0].kind == LQ_GAP_SNAPSHOT && monitor.gaps[1].kind == LQ_GAP_START);
+    ck_assert_uint_eq(monitor.gaps[0].index, lq_nodes_status(&nodes, 3).snapshot_index);
+    ck_assert_uint_eq(monitor.index, lq_nodes_status(&nodes, 3).applied_index);
+    lq_nodes_kill(&nodes, 3);
+    lq_monitor_done(&monitor);
+}
+
+LQ_TEST(a_transfer_postpones_snapshots_until_the_log_is_four_times_as_long)
+{
+    uint64_t index;
+    lq_nodes_kill(&nodes, 3);
+    take_locks(SNAPSHOT_ENTRIES + 8);
+    pass_below = 1024;
+    lq_nodes_start(&nodes, 3);
+    lq_nodes_advance(&nodes, 500);
+    index = lq_nodes_status(&nodes, 1).snapshot_index;
+    take_locks(3 * SNAPSHOT_ENTRIES);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 1).snapshot_index, index);
+    take_locks(SNAPSHOT_ENTRIES + 8);
+    ck_assert_uint_gt(lq_nodes_status(&nodes, 1).snapshot_index, index);
+    /* Another leader has another snapshot, which replaces the partial file. */
+    ck_assert_ptr_nonnull(lq_nodes_temporary_file(&nodes, 3));
+    lq_nodes_lead(&nodes, 2);
+    pass_below = UINT64_MAX;
+    wait_for_node_3();
+}
+
 /* The transfer resumes from the follower's current offset. */
 LQ_TEST(lost_chunks_are_resent)
 {
@@ -141,6 +190,7 @@ LQ_TEST(a_disk_that_stays_full_only_delays_the_transfer)
         }
     }
     ck_assert_uint_ge(n_refused, 2);
+    ck_assert_uint_le(n_refused, 5); /* the leader pauses for 2 s after each */
     ck_assert_uint_eq(lq_nodes_finished_files(&nodes, 3, &newest, &oldest), 0);
     pass_below = UINT64_MAX;
     wait_for_node_3();
@@ -189,6 +239,39 @@ LQ_TEST(a_corrupt_incoming_file_is_discarded)
     wait_for_node_3();
     ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], 1);
     check_node_3();
+}
+
+/* Runs node 3's stalled disk until the received file has its final name. */
+static void finish_the_file(void)
+{
+    for (int i = 0; i < 10 && lq_nodes_temporary_file(&nodes, 3) != NULL; i++) {
+        lq_nodes_advance(&nodes, 100);
+        lq_nodes_run_disk(&nodes, &nodes.nodes[3]);
+    }
+    nodes.nodes[3].holds_disk = false;
+}
+
+LQ_TEST(a_restart_completes_an_install_that_the_journal_lacks)
+{
+    lag_and_hold_before_verification();
+    finish_the_file();
+    start_again(3);
+    wait_for_node_3();
+    ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], 0);
+    check_node_3();
+}
+
+LQ_TEST(a_file_that_is_finished_without_a_leader_is_deleted)
+{
+    uint64_t newest, oldest;
+    lag_and_hold_before_verification();
+    lq_nodes_kill(&nodes, 1);
+    lq_nodes_kill(&nodes, 2);
+    finish_the_file();
+    lq_nodes_advance(&nodes, 100);
+    ck_assert_uint_eq(lq_nodes_finished_files(&nodes, 3, &newest, &oldest), 0);
+    lq_nodes_start(&nodes, 1);
+    wait_for_node_3();
 }
 
 /* The file is valid, but finishing it fails because the disk is full. */

@@ -56,6 +56,30 @@ LQ_TEST(a_requested_snapshot_is_taken_once)
     ck_assert_uint_eq(n_locks_at(2), n_locks);
 }
 
+LQ_TEST(snapshot_bytes_triggers_snapshots_and_limits_the_log)
+{
+    nodes.options.snapshot_entries = nodes.options.trailing_entries = 100000;
+    nodes.options.snapshot_bytes = 10000;
+    start_again(2);
+    for (int i = 0; i < 45; i++) {
+        take_lock(900);
+        lq_nodes_advance(&nodes, 10);
+    }
+    ck_assert_uint_eq(nodes.nodes[2].notes[LQ_NOTE_SNAPSHOT], 4);
+    ck_assert_uint_eq(nodes.nodes[2].last_note[LQ_NOTE_SNAPSHOT].a,
+                      lq_nodes_status(&nodes, 2).snapshot_index);
+    ck_assert_uint_le(lq_nodes_status(&nodes, 2).log_bytes, 2 * nodes.options.snapshot_bytes);
+}
+
+LQ_TEST(a_snapshot_that_the_journal_lacks_is_recorded_at_the_next_start)
+{
+    hold_an_own_snapshot();
+    lq_nodes_run_disk(&nodes, &nodes.nodes[2]);
+    nodes.nodes[2].holds_disk = false;
+    start_again(2);
+    ck_assert_uint_eq(replica_of(2)->store.journal.state.tail.mark.index, SNAPSHOT_ENTRIES);
+}
+
 static void fill_a_segment_by_restarts(void)
 {
     uint64_t number = replica_of(2)->store.journal.segment.number;

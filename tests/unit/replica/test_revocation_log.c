@@ -82,6 +82,36 @@ LQ_TEST(a_change_is_done_once_every_node_enforces_it)
     ck_assert(may_submit(2) && may_submit(3));
 }
 
+LQ_TEST(the_version_grows_only_with_a_change)
+{
+    uint64_t version;
+    form();
+    version = lq_replica_revocations_version(replica_of(2));
+    add_entries(2);
+    ck_assert_uint_eq(lq_replica_revocations_version(replica_of(2)), version);
+    complete(&add);
+    ck_assert_uint_gt(lq_replica_revocations_version(replica_of(2)), version);
+}
+
+/* Node 2 has the change only in its snapshot, and node 3 does not have it at all. */
+LQ_TEST(a_leader_that_started_from_a_snapshot_still_waits_for_every_node)
+{
+    nodes.options.snapshot_entries = 1;
+    form();
+    lq_nodes_partition(&nodes, 3, true);
+    ck_assert_int_eq(ask(1, &add), LQ_CHANGE_STARTED);
+    lq_nodes_advance(&nodes, 100);
+    restart_node(2);
+    lq_nodes_lead(&nodes, 2);
+    for (int i = 0; i < 19; i++) {
+        ck_assert_int_eq(ask(2, &add), LQ_CHANGE_STARTED);
+        lq_nodes_advance(&nodes, 100);
+    }
+    ck_assert(may_submit(3));
+    complete(&add);
+    ck_assert(!may_submit(3));
+}
+
 LQ_TEST(it_needs_its_feature_level)
 {
     nodes.options.level_max = LQ_REVOCATION_LEVEL - 1;

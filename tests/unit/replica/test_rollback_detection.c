@@ -144,6 +144,72 @@ LQ_TEST(a_late_hello_does_not_block_the_next_boot)
     ck_assert_int_eq(lq_replica_link_up(replica_of(1), &hello), LQ_LINK_OK);
 }
 
+/* Returns a HELLO to node 1 from a disk whose boot `boot` directly follows the boot `before`. */
+static struct lq_hello hello_of(uint32_t from, uint64_t before, uint64_t boot)
+{
+    return (struct lq_hello){.level = LQ_LEVEL_MAX,
+                             .cluster = nodes.options.cluster,
+                             .from = from,
+                             .to = 1,
+                             .boot = boot,
+                             .since = boot,
+                             .before = before};
+}
+
+/* The second HELLO alone is plausible, because the logged boot could precede its `before`. */
+LQ_TEST(a_refused_disk_stays_refused_after_a_restart)
+{
+    uint64_t boot = lq_nodes_status(&nodes, 2).boot;
+    struct lq_hello copy = hello_of(2, boot - 1, boot + 100),
+                    again = hello_of(2, boot + 100, boot + 200);
+    ck_assert_int_eq(lq_replica_link_up(replica_of(1), &copy), LQ_LINK_ROLLED_BACK);
+    ck_assert_int_eq(lq_replica_link_up(replica_of(1), &again), LQ_LINK_ROLLED_BACK);
+}
+
+/* Node 1 is cut off while node 4 joins, and then accepts node 4 on an old (0) or empty (1) disk. */
+LQ_LOOP_TEST(a_link_is_closed_once_the_log_shows_that_the_peer_lost_data, 0, 2)
+{
+    struct lq_hello hello = hello_of(4, 0, 1);
+    struct lq_replica_peer peer;
+    lq_nodes_lead(&nodes, 2);
+    lq_nodes_partition(&nodes, 1, true);
+    lq_nodes_refuse(&nodes, 1, 4, true);
+    lq_nodes_start(&nodes, 4);
+    ck_assert_int_eq(lq_replica_change(replica_of(2), LQ_CHANGE_ADD, 4, "node4:1"),
+                     LQ_CHANGE_STARTED);
+    lq_nodes_advance(&nodes, 200);
+    hello.is_blank = _i == 1;
+    ck_assert_int_eq(lq_replica_link_up(replica_of(1), &hello), LQ_LINK_OK);
+    lq_nodes_partition(&nodes, 1, false);
+    lq_nodes_advance(&nodes, 500);
+    ck_assert_uint_eq(nodes.nodes[1].unlinked, 4);
+    assert_contains(nodes.nodes[1].unlink_text, hello.is_blank ? "empty disk" : "old copy");
+    ck_assert(lq_replica_peer(replica_of(1), 4, &peer) && !peer.is_linked);
+}
+
+LQ_TEST(a_node_stops_at_a_log_entry_of_a_boot_that_its_disk_lacks)
+{
+    const struct lq_message open = {.kind = LQ_MESSAGE_OPEN,
+                                    .incarnation = (lq_nodes_status(&nodes, 2).boot + 1) << 32 | 1};
+    lq_nodes_lead(&nodes, 1);
+    nodes.nodes[2].may_stop = true;
+    lq_nodes_deliver(&nodes, 2, 1, &open);
+    append_entries(1);
+    ck_assert(nodes.nodes[2].is_rolled_back);
+}
+
+/* Once node 1 has restarted, it knows node 2's boot only from its log (0) or its snapshot (1). */
+LQ_LOOP_TEST(a_restarted_node_refuses_an_old_copy_before_it_has_a_leader, 0, 2)
+{
+    uint64_t boot = lq_nodes_status(&nodes, 2).boot;
+    struct lq_hello copy = hello_of(2, boot - 1, boot + 100);
+    nodes.options.snapshot_entries = _i == 0 ? 1000 : 1;
+    restart_node(1);
+    lq_nodes_advance(&nodes, 1000);
+    restart_node(1);
+    ck_assert_int_eq(lq_replica_link_up(replica_of(1), &copy), LQ_LINK_ROLLED_BACK);
+}
+
 static unsigned n_opens;
 
 static enum lq_nodes_fate count_opens(uint32_t from, uint32_t to, const struct lq_message *message)
@@ -344,6 +410,7 @@ LQ_LOOP_TEST(a_follower_that_denies_its_acknowledgments_is_stopped, 1, LQ_LEVEL_
     ck_assert_uint_eq(match_of(1, 2), 0);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 1).term, term);
     ck_assert(lq_nodes_status(&nodes, 1).is_serving);
+    assert_contains(nodes.nodes[1].unlink_text, "lacks log entries that it has acknowledged");
 }
 
 /* Of five nodes, only 1 and 2 store the entry. Once node 2 has lost it, node 3 makes no quorum. */

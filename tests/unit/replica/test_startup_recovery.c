@@ -226,6 +226,7 @@ LQ_TEST(a_torn_last_batch_is_discarded)
     ck_assert_uint_eq(lq_recovery_summary(recovery).last_index, 4);
     ck_assert_uint_eq(lq_recovery_summary(recovery).vote, 2);
     ck_assert_ptr_nonnull(strstr(lq_recovery_text(recovery), "torn"));
+    ck_assert_uint_eq(lq_recovery_fault_segment(recovery), last_write.number);
 }
 
 LQ_TEST(a_corrupt_batch_is_refused)
@@ -236,6 +237,7 @@ LQ_TEST(a_corrupt_batch_is_refused)
     /* Flip one bit. Every sector was written, so this is corruption and not a torn write. */
     files[last_write.number][last_write.offset + 100] ^= 1;
     refuses_with("segment");
+    ck_assert_uint_eq(lq_recovery_fault_segment(recovery), last_write.number);
 }
 
 LQ_TEST(a_corrupt_batch_before_good_ones_is_refused)
@@ -300,6 +302,7 @@ LQ_TEST(a_snapshot_within_the_log_keeps_the_log)
     ck_assert_uint_eq(lq_recovery_summary(recovery).first_index, 1);
     ck_assert_uint_eq(lq_recovery_summary(recovery).last_index, 40);
     ck_assert(!recovery->needs_restart);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).snapshot_term, 4);
 }
 
 /* The snapshot file was renamed, but the journal has no MARK record for it yet. */

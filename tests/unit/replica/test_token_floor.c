@@ -105,6 +105,14 @@ LQ_LOOP_TEST(one_wrong_clock_has_no_effect, 0, 3 * N_ERRORS)
     }
 }
 
+LQ_TEST(a_running_term_advances_the_tokens_once_the_clocks_are_set)
+{
+    form_under_node_1();
+    nodes.wall_us += HOUR_US;
+    lq_nodes_advance(&nodes, 1100);
+    ck_assert_uint_eq(next_token(), nodes.wall_us + 1);
+}
+
 LQ_LOOP_TEST(raising_the_level_ignores_the_leaders_wrong_clock, 0, N_ERRORS)
 {
     uint32_t leader;

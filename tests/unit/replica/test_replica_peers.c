@@ -1,0 +1,262 @@
+/* Tests what a node accepts from its peers, and how much it sends them. Node 1 is the leader. */
+#include "lq_engine.h"
+#include "lq_replica_limits.h"
+#include "lq_test.h"
+#include "replica_fixture.h"
+
+#include <stdio.h>
+
+static void set_up(void)
+{
+    set_up_serving();
+    lq_nodes_advance(&nodes, 200);
+    for (uint32_t id = 1; id <= 3; id++) {
+        memset(nodes.nodes[id].n_sent, 0, sizeof nodes.nodes[id].n_sent);
+    }
+}
+
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
+
+static uint64_t n_sent(uint32_t id, enum lq_message_kind kind)
+{
+    return nodes.nodes[id].n_sent[kind];
+}
+
+/* ---- Links. */
+
+static enum lq_link_verdict link_as(uint32_t id)
+{
+    struct lq_hello hello = lq_replica_hello(replica_of(2), 1);
+    hello.from = id;
+    return lq_replica_link_up(replica_of(1), &hello);
+}
+
+LQ_TEST(a_hello_for_another_node_or_with_the_own_id_is_refused)
+{
+    struct lq_hello hello = lq_replica_hello(replica_of(2), 3);
+    ck_assert_int_eq(lq_replica_link_up(replica_of(1), &hello), LQ_LINK_WRONG_NODE);
+    ck_assert_int_eq(link_as(1), LQ_LINK_WRONG_NODE);
+}
+
+LQ_TEST(a_removed_node_is_refused)
+{
+    lq_nodes_kill(&nodes, 3);
+    ck_assert_int_eq(lq_replica_change(replica_of(1), LQ_CHANGE_REMOVE, 3, NULL),
+                     LQ_CHANGE_STARTED);
+    lq_nodes_advance(&nodes, 200);
+    ck_assert_int_eq(link_as(3), LQ_LINK_NOT_MEMBER);
+}
+
+LQ_TEST(links_of_non_members_are_limited_until_one_closes)
+{
+    for (uint32_t id = 10; id < 10 + LQ_NON_MEMBERS_MAX; id++) {
+        ck_assert_int_eq(link_as(id), LQ_LINK_OK);
+    }
+    ck_assert_int_eq(link_as(99), LQ_LINK_WRONG_NODE);
+    lq_replica_link_down(replica_of(1), 12, false);
+    ck_assert_int_eq(link_as(99), LQ_LINK_OK);
+}
+
+LQ_TEST(a_full_link_gets_its_entries_once_it_has_space)
+{
+    uint64_t last = lq_nodes_status(&nodes, 3).last_index;
+    lq_replica_link_full(replica_of(1), 3, true);
+    append_entries(3);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 3).last_index, last);
+    lq_replica_link_full(replica_of(1), 3, false);
+    lq_nodes_advance(&nodes, 50);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 3).last_index, last + 3);
+}
+
+LQ_TEST(commands_that_a_full_link_kept_back_are_resent_on_the_next_link)
+{
+    struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
+    struct lq_hello hello = lq_replica_hello(replica_of(1), 2);
+    lq_replica_link_full(replica_of(2), 1, true);
+    lq_rig_send_text(client, "A 0 60 7 key");
+    lq_nodes_advance(&nodes, 10);
+    ck_assert_uint_eq(n_sent(2, LQ_MESSAGE_SUBMIT), 0);
+    ck_assert_int_eq(lq_replica_link_up(replica_of(2), &hello), LQ_LINK_OK);
+    lq_nodes_advance(&nodes, 60);
+    LQ_RECEIVES(client, "A 1 7 key");
+}
+
+/* ---- Invalid messages. */
+
+/* Offers node 2 one more entry from the leader, as already committed. */
+static bool offer_entry(uint8_t type, uint64_t checksum_error)
+{
+    static const uint8_t bytes[] = "nonsense";
+    const struct lq_replica_status status = lq_nodes_status(&nodes, 2);
+    const struct lq_message append = {.kind = LQ_MESSAGE_APPEND,
+                                      .term = status.term,
+                                      .prev_index = status.last_index,
+                                      .prev_term = status.term,
+                                      .commit = status.last_index + 1,
+                                      .count = 1};
+    struct lq_message_entry entry = {
+        .term = status.term, .type = type, .len = sizeof bytes, .bytes = bytes};
+    entry.check = lq_journal_entry_check(append.commit, entry.term, type, bytes, sizeof bytes) +
+                  checksum_error;
+    return lq_nodes_offer(&nodes, 1, 2, &append, &entry);
+}
+
+LQ_TEST(garbage_a_damaged_entry_or_an_implausible_term_closes_the_link)
+{
+    const struct lq_message vote = {.kind = LQ_MESSAGE_VOTE, .term = UINT64_C(1) << 40};
+    ck_assert(!lq_replica_receive(replica_of(2), 1, (const uint8_t *)"garbage", 7,
+                                  lq_nodes_local_ms(&nodes, 2)));
+    ck_assert(!offer_entry(LQ_ENTRY_COMMANDS, 1));
+    ck_assert(!lq_nodes_offer(&nodes, 1, 2, &vote, NULL));
+}
+
+LQ_TEST(malformed_commands_or_those_of_another_node_close_the_link)
+{
+    const struct lq_replica_status status = lq_nodes_status(&nodes, 2);
+    const struct lq_command release = {
+        .type = LQ_COMMAND_RELEASE, .token = 1, .key_len = 3, .key = (const uint8_t *)"key"};
+    struct lq_message submit = {.kind = LQ_MESSAGE_SUBMIT, .term = status.term};
+    struct lq_buffer bytes = {0};
+    struct lq_segment_writer at =
+        lq_segment_begin(&bytes, LQ_SEGMENT_ORIGIN,
+                         (struct lq_origin_id){.node = 2, .incarnation = status.incarnation}, 1);
+    lq_segment_add(&bytes, &at, &release);
+    submit.bytes = bytes.bytes;
+    submit.len = bytes.len;
+    bytes.bytes[LQ_SEGMENT_HEADER] ^= 0x7F; /* the command's type */
+    ck_assert(!lq_nodes_offer(&nodes, 2, 1, &submit, NULL));
+    bytes.bytes[LQ_SEGMENT_HEADER] ^= 0x7F;
+    ck_assert(!lq_nodes_offer(&nodes, 3, 1, &submit, NULL));
+    ck_assert(lq_nodes_offer(&nodes, 2, 1, &submit, NULL));
+    lq_buffer_done(&bytes);
+}
+
+LQ_TEST(a_message_that_arrives_after_its_link_closed_is_ignored)
+{
+    lq_replica_link_down(replica_of(2), 3, false);
+    lq_nodes_deliver(&nodes, 3, 2, &(struct lq_message){.kind = LQ_MESSAGE_REMOVED, .index = 1000});
+    ck_assert_ptr_null(lq_replica_not_ready(replica_of(2)));
+}
+
+LQ_TEST(only_the_leader_can_report_commands_as_applied)
+{
+    const struct lq_replica_status status = lq_nodes_status(&nodes, 2);
+    const struct lq_message progress = {.kind = LQ_MESSAGE_OUTCOMES_2,
+                                        .term = status.term,
+                                        .incarnation = status.incarnation,
+                                        .through = 1};
+    nodes.is_cut[2][1] = true;
+    lq_rig_send_text(lq_nodes_connect(&nodes, 2), "A 0 60 7 key");
+    lq_nodes_advance(&nodes, 1);
+    lq_nodes_deliver(&nodes, 3, 2, &progress);
+    ck_assert_uint_gt(lq_nodes_status(&nodes, 2).outbox_bytes, 0);
+    lq_nodes_deliver(&nodes, 1, 2, &progress);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 2).outbox_bytes, 0);
+}
+
+static const struct {
+    uint8_t type;
+    const char *why;
+} fatal_entries[] = {{LQ_ENTRY_LAST + 1, "needs a later release"},
+                     {LQ_ENTRY_COMMANDS, "is committed but makes no sense"}};
+
+LQ_TABLE_TEST(an_entry_that_cannot_be_applied_stops_the_node, fatal_entries)
+{
+    char index[32];
+    (void)snprintf(index, sizeof index, " %u ",
+                   (unsigned)lq_nodes_status(&nodes, 2).last_index + 1);
+    nodes.nodes[2].may_stop = true;
+    ck_assert(offer_entry(fatal_entries[_i].type, 0));
+    lq_replica_link_refused(replica_of(2), 1,
+                            LQ_LINK_ROLLED_BACK); /* only the first reason counts */
+    lq_nodes_advance(&nodes, 100);
+    assert_contains(nodes.nodes[2].stop_text, fatal_entries[_i].why);
+    assert_contains(nodes.nodes[2].stop_text, index);
+    ck_assert(!nodes.nodes[2].is_rolled_back);
+}
+
+/* The other two nodes see the difference as well, and must keep running. */
+LQ_LOOP_TEST(a_node_whose_state_differs_from_the_majority_stops, 1, 4)
+{
+    const struct lq_revocation_change damage = {.action = LQ_REVOCATION_ADD,
+                                                .revocation.subject = "x"};
+    uint32_t id = (uint32_t)_i;
+    lq_table_change_revocation(lq_replica_table(replica_of(id)), &damage);
+    nodes.nodes[id].may_stop = true;
+    append_entries(LQ_DIGEST_STEP);
+    assert_contains(nodes.nodes[id].stop_text, "at log index 64 differs");
+}
+
+/* ---- Traffic. */
+
+LQ_TEST(an_idle_cluster_sends_only_heartbeats_pings_and_reports)
+{
+    lq_nodes_advance(&nodes, 2000);
+    ck_assert_uint_eq(n_sent(1, LQ_MESSAGE_APPEND), 2 * 2000 / nodes.options.heartbeat_ms);
+    ck_assert_uint_eq(n_sent(1, LQ_MESSAGE_OUTCOMES_2), 0);
+    ck_assert_uint_eq(n_sent(1, LQ_MESSAGE_REPORT), 2 * 2);
+    /* Only the other follower needs pings, and a report replaces one. */
+    ck_assert_uint_eq(n_sent(2, LQ_MESSAGE_PING) + n_sent(2, LQ_MESSAGE_REPORT) / 2,
+                      2000 / LQ_PING_MS);
+}
+
+LQ_TEST(the_requests_of_one_iteration_share_a_message_each_way)
+{
+    struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
+    uint64_t last = lq_nodes_status(&nodes, 1).last_index;
+    nodes.latency_ms = 20;
+    lq_rig_send_text(client, "A 0 60 7 a; A 0 60 8 b; A 0 60 9 c");
+    lq_nodes_advance(&nodes, 500);
+    LQ_RECEIVES(client, "A 1 7 a; A 2 8 b; A 3 9 c");
+    ck_assert_uint_eq(n_sent(2, LQ_MESSAGE_SUBMIT), 1);
+    ck_assert_uint_eq(n_sent(1, LQ_MESSAGE_OUTCOMES_2), 1);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 1).last_index, last + 1);
+}
+
+LQ_TEST(followers_learn_of_a_commit_before_the_next_heartbeat)
+{
+    for (int i = 0; i < 3; i++) {
+        append_entries(1);
+        lq_nodes_advance(&nodes, 2);
+        ck_assert_uint_eq(lq_nodes_status(&nodes, 3).applied_index,
+                          lq_nodes_status(&nodes, 1).last_index);
+    }
+}
+
+/* A waiting acquire has no outcome to report, and node 2 does not see it in its log. */
+LQ_TEST(the_leader_acknowledges_a_waiter_and_repeats_that_if_it_is_resent)
+{
+    struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
+    nodes.filter = no_entries_to_two;
+    append_entries(1);
+    lq_rig_send_text(client, "A 60 60 8 filler");
+    lq_nodes_advance(&nodes, 10);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 2).outbox_bytes, 0);
+    nodes.is_cut[1][2] = true;
+    lq_rig_send_text(client, "A 60 60 9 filler");
+    lq_nodes_advance(&nodes, 10);
+    nodes.is_cut[1][2] = false;
+    lq_nodes_advance(&nodes, 139);
+    ck_assert_uint_eq(n_sent(2, LQ_MESSAGE_SUBMIT), 2);
+    lq_nodes_advance(&nodes, 3); /* the retry is due after 150 ms */
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 2).outbox_bytes, 0);
+}
+
+LQ_TEST(repeated_resend_requests_cause_one_resend_per_round_trip)
+{
+    const struct lq_replica_status status = lq_nodes_status(&nodes, 2);
+    const struct lq_message resend = {.kind = LQ_MESSAGE_RESEND,
+                                      .term = status.term,
+                                      .incarnation = status.incarnation,
+                                      .next_seq = 1};
+    struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
+    nodes.latency_ms = 50;
+    lq_nodes_advance(&nodes, 1000);
+    lq_rig_send_text(client, "A 0 60 7 key");
+    for (int i = 0; i < 50; i++) {
+        lq_nodes_advance(&nodes, 1);
+        lq_nodes_deliver(&nodes, 1, 2, &resend);
+        lq_rig_send_text(client, "P 1"); /* wakes the node */
+    }
+    ck_assert_uint_eq(n_sent(2, LQ_MESSAGE_SUBMIT), 2);
+}
