@@ -58,18 +58,8 @@ void sim_add_to_hash(struct sim *sim, uint64_t value);
 /* ---- Nodes. Ids range from 1 to sim_n_nodes, including nodes added during the run. */
 
 unsigned sim_n_nodes(const struct sim *sim);
-bool sim_node_is_up(const struct sim *sim, uint32_t node);
 
-/* Returns the node's replica, or NULL while the node is down. Each restart creates a new replica.
- */
-struct lq_replica *sim_node_replica(struct sim *sim, uint32_t node);
-
-/* Returns the current time on the node's own clock, in ms. */
-uint64_t sim_node_clock_ms(const struct sim *sim, uint32_t node);
-
-/* The first function returns the time of the node's last start. The second returns whether the
- * node's process is paused. */
-uint64_t sim_node_started_us(const struct sim *sim, uint32_t node);
+/* Returns whether the node's process is paused. */
 bool sim_node_is_paused(const struct sim *sim, uint32_t node);
 
 /* Returns whether the run is in its final, fault-free phase. */
@@ -116,12 +106,6 @@ bool sim_node_is_impaired(const struct sim *sim, uint32_t node);
 
 /* Returns whether no injected fault separates the two nodes right now. */
 bool sim_nodes_are_connected(const struct sim *sim, uint32_t a, uint32_t b);
-
-/* Returns the node's hub, which manages its client sessions, or NULL while the node is down. */
-struct lq_hub *sim_node_hub(struct sim *sim, uint32_t node);
-
-/* Returns the run's invariant checker (sim_checks.h), or NULL if the run has none. */
-struct sim_checks *sim_checks_of(struct sim *sim);
 
 /* ---- Client connections. Callbacks run from the event queue, never from inside these calls. */
 

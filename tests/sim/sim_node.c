@@ -345,31 +345,6 @@ unsigned sim_n_nodes(const struct sim *sim)
     return sim->n_nodes;
 }
 
-bool sim_node_is_up(const struct sim *sim, uint32_t node)
-{
-    return sim->nodes[node].is_up;
-}
-
-struct lq_replica *sim_node_replica(struct sim *sim, uint32_t node)
-{
-    return sim->nodes[node].replica;
-}
-
-struct lq_hub *sim_node_hub(struct sim *sim, uint32_t node)
-{
-    return sim->nodes[node].hub;
-}
-
-uint64_t sim_node_clock_ms(const struct sim *sim, uint32_t node)
-{
-    return clock_ms(&sim->nodes[node]);
-}
-
-uint64_t sim_node_started_us(const struct sim *sim, uint32_t node)
-{
-    return sim->nodes[node].started_us;
-}
-
 bool sim_node_is_paused(const struct sim *sim, uint32_t node)
 {
     return sim->nodes[node].is_paused;

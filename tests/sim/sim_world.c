@@ -84,11 +84,6 @@ unsigned sim_load_per_minute(const struct sim *sim)
     return sim->load_per_minute;
 }
 
-struct sim_checks *sim_checks_of(struct sim *sim)
-{
-    return sim->checks;
-}
-
 static void count_event(struct sim *sim, uint64_t us)
 {
     sim->n_events_here = us == sim->now_us ? sim->n_events_here + 1 : 0;
