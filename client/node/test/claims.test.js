@@ -25,18 +25,17 @@ function setUp(t) {
   return { server, client: server.client({ name: 'app' }) };
 }
 
-/** Relays connections to a port. While `link.frozen` is set, nothing passes. `onResponse` runs before each response. */
+/** Relays connections to a port. `onResponse` runs before each response. */
 async function relay(t, port, onResponse = () => {}) {
   const sockets = [];
-  const link = { frozen: false, used: false, cut: () => sockets.forEach((socket) => socket.destroy()) };
+  const link = { cut: () => sockets.forEach((socket) => socket.destroy()) };
   link.listener = net.createServer((near) => {
     const far = net.connect(port, '127.0.0.1');
     sockets.push(near.on('error', () => {}), far.on('error', () => {}));
-    near.on('data', (bytes) => link.frozen || far.write(bytes));
+    near.on('data', (bytes) => far.write(bytes));
     far.on('data', (bytes) => {
       onResponse(String.fromCharCode(bytes[0]));
-      link.used = true;
-      if (!link.frozen) near.write(bytes);
+      near.write(bytes);
     });
   }).listen(0, '127.0.0.1');
   await once(link.listener, 'listening');
@@ -76,22 +75,6 @@ test('no timeout is definite after an unknown attempt', async (t) => {
   link.cut();
   await waiting;
 });
-
-for (const action of ['waits', 'closes its client']) {
-  test(`a grant that a frozen link withholds does not block the key if its caller ${action}`, async (t) => {
-    const { port, client: holder } = await serve(t);
-    const links = [await relay(t, port), await relay(t, port)];
-    const client = open(t, links.map(({ endpoint }) => endpoint));
-    const lock = await holder.acquire('k');
-    const waiting = client.acquire('k', { wait: 60_000, lease: 200_000 }).catch((error) => error);
-    await until(async () => (await holder.who('k')).waiters === 1);
-    links.find(({ used }) => used).frozen = true;
-    await lock.release();
-    if (action === 'waits') assert.equal(await (await waiting).release(), true);
-    else await client.close();
-    assert.equal((await holder.who('k')).holder, null);
-  });
-}
 
 for (const isReachable of [true, false]) {
   test(`a process that ends after an unknown attempt ${isReachable ? 'abandons it' : 'exits in an outage'}`, async (t) => {

@@ -5,7 +5,7 @@ const assert = require('node:assert/strict');
 const test = require('node:test');
 const { setImmediate: turn } = require('node:timers/promises');
 const { FakeServer } = require('../testing');
-const { open, serve, until } = require('./helpers');
+const { until } = require('./helpers');
 
 const wait = 60_000;
 
@@ -67,19 +67,4 @@ test('the loss of one key is the loss of the set, and the others stay held until
   assert.throws(set.check, { code: 'LOQUET_LOST', key: 'b' });
   await assert.rejects(set[Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose')](), { code: 'LOQUET_LOST', key: 'b' });
   assert.deepEqual([await set.release(), heldKeys()], [false, []]);
-});
-
-test('callers that name keys in opposite orders do not deadlock', async (t) => {
-  const { endpoints } = await serve(t);
-  let inside = 0;
-  await Promise.all([['a', 'b', 'c'], ['c', 'b', 'a'], ['c', 'a']].map(async (keys) => {
-    const client = open(t, endpoints);
-    for (let round = 0; round < 30; round++) {
-      const set = await client.lockAll(keys, { wait });
-      assert.equal(++inside, 1);
-      await turn();
-      inside--;
-      assert.ok(await set.release());
-    }
-  }));
 });

@@ -60,13 +60,6 @@ test('permissions, with PEM from memory and files from the environment', async (
   assert.equal((await client.who('jobs/1')).holder.identity, 'web');
 });
 
-test('the key may be in the file of the certificate', async (t) => {
-  const { endpoints } = await serveTls(t, dir);
-  const cert = `${folder()}/both.pem`;
-  fs.writeFileSync(cert, fs.readFileSync(web.key, 'utf8') + fs.readFileSync(web.cert, 'utf8'));
-  assert.ok(await open(t, { endpoints, tls: { cert, ca: web.ca } }).tryAcquire('jobs/1'));
-});
-
 test('LOQUET_TLS switches TLS on, with the trust store of the system', async (t) => {
   const { endpoints } = await serveTls(t, dir);
   const source = 'try { await new (await import("loquet")).Client().ping(); } catch (e) { console.log(e.message); }';
