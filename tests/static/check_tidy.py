@@ -91,7 +91,8 @@ def changed_since(commit: str, paths: list[str], includes: dict[str, list[str]])
     def git(*words: str) -> set[str]:
         return set(subprocess.run(["git", *words], cwd=tree.ROOT, check=True, capture_output=True, text=True).stdout.splitlines())
 
-    unseen = git("diff", "--name-only", "--find-renames=100%", "--diff-filter=r", commit) | git("ls-files", "--others", "--exclude-standard")
+    unseen = git("diff", "--name-only", "--find-renames=100%", "--diff-filter=r", commit)
+    unseen |= git("ls-files", "--others", "--exclude-standard")
     selected = []
     for path in sorted(paths, key=lambda path: path not in unseen):
         reads = {os.path.relpath(name, tree.ROOT) for name in includes.get(path, [])}
