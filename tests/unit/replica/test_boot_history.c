@@ -266,3 +266,9 @@ LQ_TEST(boots_older_than_the_history_are_accepted)
                          i < 2 * LQ_BOOT_HISTORY_KEPT - 1);
     }
 }
+
+/* A replaced disk is thus unlikely to repeat a number of its predecessor. */
+LQ_TEST(the_first_boot_number_of_a_disk_has_a_wide_range)
+{
+    ck_assert_uint_gt(lq_boot_next(&(struct lq_boot){0}, 1000000000), 1000000000);
+}

@@ -115,6 +115,23 @@ LQ_TEST(a_recovery_takes_the_lease_limit_from_the_log)
     ck_assert_uint_eq(result.lease_ms, 5 * HOUR_MS);
 }
 
+LQ_TEST(a_restore_reports_the_revocations_that_it_keeps)
+{
+    struct lq_table *table = table_at(LAST_INDEX);
+    struct lq_buffer file;
+    lq_table_raise_level(table, &(struct lq_level_entry){.level = LQ_LEVEL_MAX, .instance = 7});
+    lq_table_change_revocation(table,
+                               &(struct lq_revocation_change){.action = LQ_REVOCATION_ADD,
+                                                              .revocation.subject = "billing"});
+    file = file_of(
+        (struct lq_snapfile_head){.cluster = CLUSTER, .index = 9, .term = 2, .members_index = 1},
+        table);
+    restore_file(&file);
+    ck_assert_uint_eq(result.revocations, 1);
+    lq_buffer_done(&file);
+    lq_table_free(table);
+}
+
 LQ_TEST(an_unfinished_quarantine_is_inherited)
 {
     options.address = "new:1";

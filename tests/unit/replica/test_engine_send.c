@@ -160,6 +160,21 @@ LQ_TEST(a_frozen_peer_is_not_flooded)
     ck_assert_uint_eq(lq_engine_commit(one->engine), lq_raftlog_last(&one->log).index);
 }
 
+LQ_TEST(a_silent_peer_is_probed_with_entries_once_per_heartbeat)
+{
+    struct piece pieces[64];
+    uint64_t since;
+    engines.is_cut[3][1] = true;
+    lq_engines_advance(&engines, 600);
+    lq_engine_peer_linked(one->engine, 3, false);
+    since = engines.n_sent;
+    for (int i = 0; i < 30; i++) {
+        ck_assert(lq_engines_submit(&engines, 1, "command"));
+        lq_engines_advance(&engines, 1);
+    }
+    ck_assert_uint_eq(pieces_since(since, pieces, 64), 1);
+}
+
 LQ_TEST(peer_with_full_send_queue_gets_only_heartbeats)
 {
     uint64_t since;

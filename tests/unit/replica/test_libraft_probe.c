@@ -6,7 +6,7 @@
 
 #include <raft.h>
 
-enum flaw { NONE, IGNORES, REFUSES, MISPLACES, FREES_ENTRIES, HIDES_UPDATE };
+enum flaw { NONE, IGNORES, REFUSES, MISPLACES, FREES_ENTRIES, HIDES_UPDATE, MOVES_FIELDS, COMMITS };
 
 struct defect {
     enum flaw flaw;
@@ -44,6 +44,12 @@ int spoiled_step(struct raft *raft, struct raft_event *event, struct raft_update
         raft_free(update->entries.batch[0].batch);
     } else if (flaw == HIDES_UPDATE) {
         update->flags = 0;
+    } else if (flaw == MOVES_FIELDS) { /* so they read as zero */
+        raft->follower_state.match = 0;
+        raft->configuration_committed_index = raft->configuration_uncommitted_index = 0;
+        raft->snapshot.installing = false;
+    } else if (flaw == COMMITS) {
+        raft->commit_index++;
     }
     return code;
 }
@@ -58,6 +64,11 @@ static const struct defect defects[] = {
     {MISPLACES, RAFT_RECEIVE, RAFT_APPEND_ENTRIES, 4, "does not return the entries"},
     {FREES_ENTRIES, RAFT_SUBMIT, 0, 1, "frees memory that belongs to its caller"},
     {IGNORES, RAFT_PERSISTED_ENTRIES, 0, 1, "struct layout"},
+    {MOVES_FIELDS, RAFT_RECEIVE, RAFT_APPEND_ENTRIES, 3, "struct layout"},
+    {MOVES_FIELDS, RAFT_PERSISTED_ENTRIES, 0, 3, "struct layout"},
+    {MOVES_FIELDS, RAFT_RECEIVE, RAFT_INSTALL_SNAPSHOT, 1, "struct layout"},
+    {MOVES_FIELDS, RAFT_CONFIGURATION, 0, 2, "does not commit a configuration"},
+    {COMMITS, RAFT_RECEIVE, RAFT_APPEND_ENTRIES_RESULT, 1, "commits without a quorum"},
     {IGNORES, RAFT_SNAPSHOT, 0, 1, "does not record a snapshot"},
     {HIDES_UPDATE, RAFT_RECEIVE, RAFT_INSTALL_SNAPSHOT, 1, "does not install a snapshot"},
     {IGNORES, RAFT_PERSISTED_SNAPSHOT, 0, 1, "does not install a snapshot"},
@@ -106,4 +117,13 @@ LQ_LOOP_TEST(commands_are_resent_if_libraft_refuses_their_entry, 1, 3)
     lq_rig_send_text(client, "A 0 60 7 key");
     lq_nodes_advance(&nodes, 200);
     LQ_RECEIVES(client, "A 1 7 key");
+}
+
+LQ_TEST(a_dead_node_is_deregistered_again_if_libraft_refuses_the_entry)
+{
+    form_under_node_1();
+    lq_nodes_kill(&nodes, 3);
+    defect = (struct defect){.flaw = REFUSES, .event = RAFT_SUBMIT, .nth = 1};
+    lq_nodes_advance(&nodes, 200);
+    ck_assert_uint_eq(nodes.nodes[1].notes[LQ_NOTE_ORIGIN_DEAD], 2);
 }

@@ -304,6 +304,23 @@ LQ_TEST(a_timed_out_node_discards_its_unapplied_commands)
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).outbox_bytes, 0);
 }
 
+/* Each step follows the last one sooner than a request would be retried. */
+LQ_TEST(a_node_registers_and_deregisters_without_waiting_for_a_retry)
+{
+    struct lq_message close = {.kind = LQ_MESSAGE_CLOSE};
+    restart_node(2);
+    for (int i = 0; i < 200 && !lq_nodes_status(&nodes, 2).is_serving; i++) {
+        lq_nodes_advance(&nodes, 1);
+    }
+    close.incarnation = lq_nodes_status(&nodes, 2).incarnation;
+    lq_nodes_deliver(&nodes, 2, 1, &close);
+    append_entries(4);
+    ck_assert_uint_eq(nodes.nodes[2].last_note[LQ_NOTE_SERVING].a, close.incarnation + 1);
+    lq_replica_leave(replica_of(2));
+    lq_nodes_advance(&nodes, 10);
+    ck_assert(lq_replica_has_left(replica_of(2)));
+}
+
 LQ_TEST(the_waiters_of_a_process_that_died_leave_the_queue_soon)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 2);

@@ -151,3 +151,16 @@ LQ_TEST(an_entry_of_the_log_can_be_appended_again)
     }
     lq_raftlog_done(&log);
 }
+
+LQ_TEST(byte_offsets_continue_across_a_compaction)
+{
+    struct lq_raftlog log;
+    lq_raftlog_init(&log, (struct lq_raftlog_point){0, 0});
+    for (size_t len = 1; len <= 3; len++) {
+        lq_raftlog_append(&log, 1, 0, 5, (const uint8_t *)"abc", len);
+    }
+    lq_raftlog_compact(&log, 2);
+    ck_assert_uint_eq(lq_raftlog_end(&log, 2), 1 + 2);
+    ck_assert_uint_eq(lq_raftlog_end(&log, 3), 1 + 2 + 3);
+    lq_raftlog_done(&log);
+}

@@ -49,6 +49,18 @@ LQ_LOOP_TEST(a_restarted_node_resumes_from_the_time_in_its_log_or_snapshot, 0, 2
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).cluster_ms, logged_ms);
 }
 
+LQ_TEST(a_leader_that_steps_down_advances_the_time_as_slowly_as_a_follower)
+{
+    uint64_t before_ms;
+    form_under_node_1();
+    lq_nodes_partition(&nodes, 1, true);
+    lq_nodes_advance(&nodes, 1000);
+    lq_replica_wake(replica_of(1), lq_nodes_local_ms(&nodes, 1));
+    before_ms = lq_nodes_status(&nodes, 1).cluster_ms;
+    lq_replica_wake(replica_of(1), lq_nodes_local_ms(&nodes, 1) + 1000);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 1).cluster_ms, before_ms + 980);
+}
+
 /* ---- Timers. A single node with a long heartbeat interval has no other reason to wake. */
 
 static struct lq_rig_client *start_alone(void)
@@ -81,6 +93,17 @@ LQ_TEST(a_waiter_gets_the_lock_as_soon_as_the_lease_ends)
     LQ_RECEIVES(client, "A 2 8 key");
 }
 
+LQ_TEST(an_ended_lease_takes_one_entry_however_slow_the_commit)
+{
+    uint64_t last;
+    lq_rig_send_text(start_alone(), "A 0 1 7 key");
+    lq_nodes_advance(&nodes, 1000);
+    last = lq_nodes_status(&nodes, 1).last_index;
+    nodes.nodes[1].holds_disk = true;
+    lq_nodes_advance(&nodes, 500);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 1).last_index, last + 1);
+}
+
 LQ_TEST(the_time_is_logged_each_second_only_while_a_lock_is_held)
 {
     struct lq_rig_client *client = start_alone();
@@ -101,6 +124,16 @@ LQ_TEST(a_quarantine_ends_on_time)
     ck_assert(nodes.nodes[1].noted.is_quarantined);
     lq_nodes_advance(&nodes, 20);
     ck_assert(!nodes.nodes[1].noted.is_quarantined);
+}
+
+LQ_TEST(a_cluster_is_created_as_soon_as_the_delay_ends)
+{
+    nodes.options.create_delay_ms = 700;
+    lq_nodes_start(&nodes, 1);
+    lq_nodes_advance(&nodes, 699);
+    ck_assert_uint_eq(lq_nodes_leader(&nodes), 0);
+    lq_nodes_advance(&nodes, 1);
+    ck_assert_uint_eq(lq_nodes_leader(&nodes), 1);
 }
 
 LQ_TEST(a_hung_disk_and_its_recovery_are_logged)

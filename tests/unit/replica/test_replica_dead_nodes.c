@@ -99,6 +99,19 @@ LQ_TEST(a_dead_node_without_waiters_delays_nothing)
     LQ_RECEIVES(first, "A 2 2 key");
 }
 
+/* The grace period is shorter for a waiter with a claim. */
+LQ_LOOP_TEST(a_dead_node_is_deregistered_once_when_its_grace_period_ends, 0, 2)
+{
+    set_up(LQ_LEVEL_MAX, 2, _i == 0 ? "A 60 60 2 key" : "Q 60000 60000 1 2 a1 key");
+    lq_nodes_kill(&nodes, 2);
+    lq_nodes_advance(&nodes, _i == 0 ? 100 : 30);
+    ck_assert_uint_eq(nodes.nodes[1].notes[LQ_NOTE_ORIGIN_DEAD], 0);
+    lq_nodes_advance(&nodes, 1);
+    ck_assert_uint_eq(nodes.nodes[1].notes[LQ_NOTE_ORIGIN_DEAD], 1);
+    lq_nodes_advance(&nodes, 100);
+    ck_assert_uint_eq(nodes.nodes[1].notes[LQ_NOTE_ORIGIN_DEAD], 1);
+}
+
 LQ_LOOP_TEST(a_claim_returns_to_its_position_through_another_node, 0, 2)
 {
     set_up(LQ_LEVEL_MAX, 1 + (uint32_t)_i, "Q 60000 60000 1 2 a1 key");

@@ -30,6 +30,23 @@ LQ_TEST(the_lowest_id_succeeds_a_dead_leader_without_a_split_vote)
     ck_assert_uint_eq(nodes.nodes[3].last_note[LQ_NOTE_FAST_ELECTION].a, 0);
 }
 
+LQ_TEST(voters_do_not_wait_for_a_candidate_that_died)
+{
+    uint64_t term;
+    tear_down();
+    lq_nodes_init(&nodes, 5);
+    (void)lq_nodes_form(&nodes, 5);
+    lq_nodes_lead(&nodes, 1);
+    term = lq_nodes_status(&nodes, 1).term;
+    lq_nodes_kill(&nodes, 1);
+    for (int i = 0; i < 50 && lq_nodes_status(&nodes, 3).term == term; i++) {
+        lq_nodes_advance(&nodes, 1);
+    }
+    lq_nodes_kill(&nodes, 2);
+    lq_nodes_advance(&nodes, 50);
+    ck_assert_uint_eq(lq_nodes_leader(&nodes), 3);
+}
+
 /* The votes on their disks are not an election in progress. */
 LQ_TEST(nodes_that_restart_together_elect_a_leader_before_any_timeout)
 {

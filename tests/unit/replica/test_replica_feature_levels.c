@@ -54,6 +54,20 @@ LQ_TEST(a_new_cluster_raises_its_level_before_serving)
     ck_assert_uint_eq(first_token(2), LQ_NODES_WALL_US + 1);
 }
 
+LQ_TEST(a_restarted_node_knows_the_level_of_its_log_and_tells_clients_that_of_its_snapshot)
+{
+    struct lq_snapshot_name name;
+    form_under_node_1();
+    restart_node(2);
+    ck_assert_uint_eq(lq_replica_peer_level(replica_of(2)), LQ_LEVEL_MAX);
+    (void)lq_replica_want_snapshot(replica_of(3), 1, &name);
+    lq_nodes_advance(&nodes, 100);
+    restart_node(3);
+    ck_assert_uint_eq(lq_replica_backend(replica_of(3))->level, LQ_LEVEL_MAX);
+    ck_assert_uint_eq(lq_replica_backend(replica_of(3))->instance,
+                      lq_nodes_status(&nodes, 1).instance);
+}
+
 LQ_TEST(an_initial_member_of_an_earlier_release_keeps_level_1)
 {
     nodes.nodes[3].level_max = 1;

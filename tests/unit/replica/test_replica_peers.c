@@ -47,6 +47,15 @@ LQ_TEST(a_removed_node_is_refused)
     ck_assert_int_eq(link_as(3), LQ_LINK_NOT_MEMBER);
 }
 
+LQ_TEST(a_hello_from_a_new_boot_of_the_leader_ends_its_leadership)
+{
+    struct lq_hello hello = lq_replica_hello(replica_of(1), 2);
+    hello.before = hello.boot;
+    hello.boot = hello.since = hello.before + 10;
+    ck_assert_int_eq(lq_replica_link_up(replica_of(2), &hello), LQ_LINK_OK);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 2).leader, 0);
+}
+
 LQ_TEST(links_of_non_members_are_limited_until_one_closes)
 {
     for (uint32_t id = 10; id < 10 + LQ_NON_MEMBERS_MAX; id++) {
@@ -101,34 +110,62 @@ static bool offer_entry(uint8_t type, uint64_t checksum_error)
     return lq_nodes_offer(&nodes, 1, 2, &append, &entry);
 }
 
-LQ_TEST(garbage_a_damaged_entry_or_an_implausible_term_closes_the_link)
+LQ_TEST(a_short_message_a_damaged_entry_or_an_implausible_term_closes_the_link)
 {
     const struct lq_message vote = {.kind = LQ_MESSAGE_VOTE, .term = UINT64_C(1) << 40};
-    ck_assert(!lq_replica_receive(replica_of(2), 1, (const uint8_t *)"garbage", 7,
+    ck_assert(!lq_replica_receive(replica_of(2), 1, (const uint8_t[]){LQ_MESSAGE_PING}, 1,
                                   lq_nodes_local_ms(&nodes, 2)));
     ck_assert(!offer_entry(LQ_ENTRY_COMMANDS, 1));
     ck_assert(!lq_nodes_offer(&nodes, 1, 2, &vote, NULL));
 }
 
-LQ_TEST(malformed_commands_or_those_of_another_node_close_the_link)
+/* Offers the leader node 2's commands `first_seq` and on, as a message from `from`. */
+static bool offer_commands(uint32_t from, uint64_t first_seq, unsigned n, uint8_t type_error)
 {
     const struct lq_replica_status status = lq_nodes_status(&nodes, 2);
+    const struct lq_origin_id origin = {.node = 2, .incarnation = status.incarnation};
+    uint8_t key[1000];
     const struct lq_command release = {
-        .type = LQ_COMMAND_RELEASE, .token = 1, .key_len = 3, .key = (const uint8_t *)"key"};
-    struct lq_message submit = {.kind = LQ_MESSAGE_SUBMIT, .term = status.term};
+        .type = LQ_COMMAND_RELEASE, .token = 1, .key_len = sizeof key, .key = key};
     struct lq_buffer bytes = {0};
-    struct lq_segment_writer at =
-        lq_segment_begin(&bytes, LQ_SEGMENT_ORIGIN,
-                         (struct lq_origin_id){.node = 2, .incarnation = status.incarnation}, 1);
-    lq_segment_add(&bytes, &at, &release);
-    submit.bytes = bytes.bytes;
-    submit.len = bytes.len;
-    bytes.bytes[LQ_SEGMENT_HEADER] ^= 0x7F; /* the command's type */
-    ck_assert(!lq_nodes_offer(&nodes, 2, 1, &submit, NULL));
-    bytes.bytes[LQ_SEGMENT_HEADER] ^= 0x7F;
-    ck_assert(!lq_nodes_offer(&nodes, 3, 1, &submit, NULL));
-    ck_assert(lq_nodes_offer(&nodes, 2, 1, &submit, NULL));
+    struct lq_segment_writer at = lq_segment_begin(&bytes, LQ_SEGMENT_ORIGIN, origin, first_seq);
+    bool is_valid;
+    memset(key, 'k', sizeof key);
+    for (unsigned i = 0; i < n; i++) {
+        lq_segment_add(&bytes, &at, &release);
+    }
+    bytes.bytes[LQ_SEGMENT_HEADER] ^= type_error;
+    is_valid = lq_nodes_offer(
+        &nodes, from, 1,
+        &(struct lq_message){
+            .kind = LQ_MESSAGE_SUBMIT, .term = status.term, .bytes = bytes.bytes, .len = bytes.len},
+        NULL);
     lq_buffer_done(&bytes);
+    return is_valid;
+}
+
+LQ_TEST(malformed_commands_or_those_of_another_node_close_the_link)
+{
+    ck_assert(!offer_commands(2, 1, 1, 0x7F));
+    ck_assert(!offer_commands(3, 1, 1, 0));
+    ck_assert(offer_commands(2, 1, 1, 0));
+}
+
+LQ_TEST(a_leader_with_a_full_queue_asks_once_for_the_commands_that_it_dropped)
+{
+    for (uint64_t seq = 1; seq < LQ_LEADER_QUEUE_BYTES_MAX / 1000; seq += 16) {
+        ck_assert(offer_commands(2, seq, 16, 0));
+    }
+    lq_nodes_advance(&nodes, 50);
+    ck_assert_uint_eq(n_sent(1, LQ_MESSAGE_RESEND), 0);
+    lq_nodes_advance(&nodes, 1000);
+    ck_assert_uint_eq(n_sent(1, LQ_MESSAGE_RESEND), 1);
+}
+
+LQ_TEST(only_the_leader_can_advance_the_cluster_time)
+{
+    lq_nodes_deliver(&nodes, 3, 2, &(struct lq_message){.kind = LQ_MESSAGE_PING, .time_ms = 60000});
+    ck_assert_uint_le(lq_nodes_status(&nodes, 2).cluster_ms, 1000);
 }
 
 LQ_TEST(a_message_that_arrives_after_its_link_closed_is_ignored)
@@ -221,6 +258,41 @@ LQ_TEST(followers_learn_of_a_commit_before_the_next_heartbeat)
         ck_assert_uint_eq(lq_nodes_status(&nodes, 3).applied_index,
                           lq_nodes_status(&nodes, 1).last_index);
     }
+}
+
+/* Besides heartbeats, an entry takes a message to each follower, and a reply to the one that
+ * completes the quorum. */
+LQ_TEST(a_busy_leader_sends_its_commit_index_along_with_entries)
+{
+    struct lq_rig_client *client = lq_nodes_connect(&nodes, 1);
+    for (int i = 0; i < 80; i++) {
+        lq_rig_send_text(client, "A 0 60 7 key");
+        lq_nodes_advance(&nodes, 1);
+    }
+    ck_assert_uint_le(n_sent(1, LQ_MESSAGE_APPEND), 3 * 80 + 2 * 80 / nodes.options.heartbeat_ms);
+}
+
+LQ_TEST(commands_share_entries_while_commits_are_slow)
+{
+    uint64_t last = lq_nodes_status(&nodes, 1).last_index;
+    nodes.latency_ms = 50;
+    append_entries(20);
+    ck_assert_uint_le(lq_nodes_status(&nodes, 1).last_index,
+                      last + LQ_INFLIGHT_MAX + 80 / LQ_INFLIGHT_PAUSE_MS);
+}
+
+LQ_TEST(an_entry_takes_at_most_an_eighth_of_a_segment)
+{
+    struct lq_rig_client *client = lq_nodes_connect(&nodes, 1);
+    const struct lq_replica_status before = lq_nodes_status(&nodes, 1);
+    struct lq_replica_status after;
+    for (int i = 0; i < 64; i++) {
+        lq_rig_send_text(client, "A 0 60 7 %0500d", i);
+    }
+    lq_nodes_advance(&nodes, 50);
+    after = lq_nodes_status(&nodes, 1);
+    ck_assert_uint_le((after.log_bytes - before.log_bytes) / (after.last_index - before.last_index),
+                      nodes.options.segment_bytes / 8);
 }
 
 /* A waiting acquire has no outcome to report, and node 2 does not see it in its log. */

@@ -1,4 +1,6 @@
 /* Tests when a node reports that it is ready, and the reason it gives when it is not. */
+#include "lq_quarantine.h"
+#include "lq_revocation_log.h"
 #include "lq_sync_times.h"
 #include "lq_test.h"
 #include "replica_fixture.h"
@@ -72,12 +74,16 @@ LQ_TEST(a_restarted_node_needs_a_leader_and_then_its_registration)
 
 LQ_TEST(a_new_leader_is_not_ready_until_it_has_committed_an_entry)
 {
+    const struct lq_revocation_change revocation = {.action = LQ_REVOCATION_ADD,
+                                                    .revocation.subject = "billing"};
     form_under_node_1();
     (void)lq_replica_change(replica_of(1), LQ_CHANGE_TRANSFER, 2, NULL);
     for (int i = 0; i < 200 && lq_nodes_leader(&nodes) != 2; i++) {
         lq_nodes_advance(&nodes, 1);
     }
     is_not_ready(2, "just been elected");
+    ck_assert_int_eq(lq_replica_end_quarantine(replica_of(2), LQ_QUARANTINE_END), LQ_CHANGE_BUSY);
+    ck_assert_int_eq(lq_replica_change_revocation(replica_of(2), &revocation), LQ_CHANGE_BUSY);
 }
 
 /* A node notices a partition within an election timeout plus a ping interval, before any leader

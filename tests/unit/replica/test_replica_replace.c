@@ -379,6 +379,23 @@ LQ_TEST(a_concurrent_replacement_is_refused)
     ck_assert(lq_members_is_voter(lq_replica_members(leader_replica()), 5));
 }
 
+/* Node 1 starts to promote node 4 (0), or to replace node 3 with it (1), while node 4 is paused. */
+LQ_LOOP_TEST(a_leader_forgets_its_changes_when_its_term_ends, 0, 2)
+{
+    add_four();
+    nodes.nodes[4].is_paused = true;
+    ck_assert_int_eq(_i == 0 ? lq_replica_change(replica_of(1), LQ_CHANGE_PROMOTE, 4, NULL)
+                             : replace(3, 4, "node4:1"),
+                     LQ_CHANGE_STARTED);
+    lq_nodes_advance(&nodes, 100);
+    lq_nodes_lead(&nodes, 2);
+    nodes.nodes[4].is_paused = false;
+    lq_nodes_lead(&nodes, 1);
+    lq_nodes_advance(&nodes, 500);
+    ck_assert(!lq_members_is_voter(lq_replica_members(replica_of(1)), 4));
+    ck_assert_uint_eq(nodes.nodes[1].notes[LQ_NOTE_CHANGE_FAILED], 0);
+}
+
 LQ_TEST(removing_the_new_node_cancels_a_replacement)
 {
     ck_assert_int_eq(replace(3, 4, "node4:1"), LQ_CHANGE_STARTED);

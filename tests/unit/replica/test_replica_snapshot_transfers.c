@@ -274,6 +274,39 @@ LQ_TEST(a_file_that_is_finished_without_a_leader_is_deleted)
     wait_for_node_3();
 }
 
+LQ_TEST(a_node_that_has_stopped_installs_nothing)
+{
+    lag_and_hold_before_verification();
+    lq_nodes_run_disk(&nodes, &nodes.nodes[3]);
+    lq_nodes_advance(&nodes, 100);
+    lq_replica_link_refused(replica_of(3), 1, LQ_LINK_NOT_MEMBER);
+    lq_replica_snapshot_finished(replica_of(3), true);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 3).snapshot_index, 0);
+}
+
+/* The disk finishes node 3's own snapshot only after the one from the leader. */
+LQ_TEST(an_install_discards_the_snapshot_that_the_node_was_taking)
+{
+    struct lq_nodes_node *node = &nodes.nodes[3];
+    struct lq_snapshot_name name;
+    struct lq_effect finish;
+    uint64_t newest, oldest;
+    lq_nodes_partition(&nodes, 3, true);
+    take_locks(SNAPSHOT_ENTRIES + 8);
+    node->holds_disk = true;
+    ck_assert(!lq_replica_want_snapshot(replica_of(3), 1, &name));
+    lq_nodes_advance(&nodes, 100);
+    finish = node->pending[--node->n_pending];
+    ck_assert_int_eq(finish.kind, LQ_EFFECT_SNAPSHOT_FINISH);
+    node->holds_disk = false;
+    lq_nodes_partition(&nodes, 3, false);
+    lq_nodes_advance(&nodes, 500);
+    lq_nodes_queue_disk_effect(node, &finish);
+    wait_for_node_3();
+    ck_assert_uint_eq(lq_nodes_finished_files(&nodes, 3, &newest, &oldest), 1);
+    check_node_3();
+}
+
 /* The file is valid, but finishing it fails because the disk is full. */
 LQ_TEST(a_valid_file_is_resent_if_the_disk_fills_at_the_end)
 {

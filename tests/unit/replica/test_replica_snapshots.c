@@ -71,6 +71,16 @@ LQ_TEST(snapshot_bytes_triggers_snapshots_and_limits_the_log)
     ck_assert_uint_le(lq_nodes_status(&nodes, 2).log_bytes, 2 * nodes.options.snapshot_bytes);
 }
 
+LQ_TEST(segments_are_deleted_as_the_log_is_compacted)
+{
+    size_t n = 0;
+    take_locks(6 * SNAPSHOT_ENTRIES);
+    for (size_t i = 0; i < LQ_NODES_SEGMENTS; i++) {
+        n += nodes.nodes[2].segments[i] != NULL;
+    }
+    ck_assert_uint_le(n, 3);
+}
+
 LQ_TEST(a_snapshot_that_the_journal_lacks_is_recorded_at_the_next_start)
 {
     hold_an_own_snapshot();
