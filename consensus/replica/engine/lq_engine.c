@@ -92,7 +92,7 @@ void lq_engine_release_configuration(const struct lq_engine *engine, enum lq_lib
 
 /* ---- The engine's copy of the configuration. */
 
-static void refresh_members(struct lq_engine *engine)
+void lq_engine_refresh_members(struct lq_engine *engine)
 {
     const struct raft_configuration *from = lq_libraft_configuration(&engine->raft);
     uint64_t uncommitted = lq_libraft_uncommitted_configuration_index(&engine->raft);
@@ -207,7 +207,7 @@ static void handle_update(struct lq_engine *engine, const struct raft_update *up
     if (update->flags & RAFT_UPDATE_SNAPSHOT) {
         begin_install(engine, update);
     }
-    refresh_members(engine);
+    lq_engine_refresh_members(engine);
     if (update->flags & RAFT_UPDATE_MESSAGES) {
         for (unsigned i = 0; i < update->messages.n; i++) {
             lq_engine_send(engine, &update->messages.batch[i]);

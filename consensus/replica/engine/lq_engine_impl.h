@@ -84,6 +84,9 @@ void lq_engine_configuration(const struct lq_members *members,
 void lq_engine_release_configuration(const struct lq_engine *engine, enum lq_libraft_memory memory,
                                      struct raft_configuration *configuration);
 
+/* Copies libraft's configuration to `members` if it has changed, or if `members_from` is NULL. */
+void lq_engine_refresh_members(struct lq_engine *engine);
+
 struct lq_engine_peer *lq_engine_peer(struct lq_engine *engine, uint32_t node);
 
 /* Converts and sends a message that libraft produced. */

@@ -230,6 +230,7 @@ static void receive_vote(struct lq_engine *engine, uint32_t node, const struct l
     (void)lq_libraft_swap_own_role(&engine->raft, role);
     /* `engine->members` may have been copied with the temporary role, so force a new copy */
     engine->members_from = NULL;
+    lq_engine_refresh_members(engine);
     if (raft_current_term(&engine->raft) != term) {
         lq_engine_forget_leader(engine); /* libraft would keep naming the leader of the old term */
     }

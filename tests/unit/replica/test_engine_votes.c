@@ -296,3 +296,17 @@ LQ_TEST(a_standby_never_becomes_a_candidate)
     lq_engines_advance(&engines, 2000);
     ck_assert_int_eq(lq_engine_role(engines.nodes[3].engine), LQ_ENGINE_FOLLOWER);
 }
+
+LQ_TEST(a_standby_that_votes_stays_a_standby)
+{
+    const struct lq_message request = {
+        .kind = LQ_MESSAGE_VOTE, .term = 2, .last_index = 1, .last_term = 1};
+    lq_engines_done(&engines);
+    lq_engines_init(&engines, 2, 3);
+    lq_engines_start(&engines, 3);
+    for (int i = 0; i < 2; i++) {
+        lq_engines_feed(&engines, 3, 1, &request, NULL);
+        ck_assert(lq_engines_last(&engines, 3, 1, LQ_MESSAGE_VOTE_RESULT)->message.is_granted);
+        ck_assert(!lq_members_is_voter(lq_engine_members(engines.nodes[3].engine), 3));
+    }
+}
