@@ -2,6 +2,8 @@
 #include "lq_limits.h"
 #include "support/disaster_recovery_rig.h"
 
+#include <stdio.h>
+
 #define HOUR_MS UINT64_C(3600000)
 
 static struct lq_disaster_recovery result;
@@ -128,6 +130,35 @@ LQ_TEST(a_restore_reports_the_revocations_that_it_keeps)
         table);
     restore_file(&file);
     ck_assert_uint_eq(result.revocations, 1);
+    lq_buffer_done(&file);
+    lq_table_free(table);
+}
+
+/* The new snapshot is written in batches of 100,000 locks. */
+LQ_TEST(a_restore_of_many_locks_can_be_restored_again)
+{
+    const struct lq_stamp stamp = {.time_ms = 6000,
+                                   .limits = {.keys = 200000, .state_bytes = UINT64_MAX}};
+    struct lq_table *table = table_at(LAST_INDEX);
+    struct lq_outcomes outcomes = {0};
+    struct lq_buffer file;
+    for (unsigned i = 0; i < 100000; i++) {
+        char key[16];
+        struct lq_command command;
+        (void)snprintf(key, sizeof key, "%u", i);
+        command = acquire(key, 0, 9);
+        command.origin = one;
+        command.seq = 4 + i;
+        lq_table_apply(table, &command, &stamp, &outcomes);
+    }
+    file = file_of(
+        (struct lq_snapfile_head){.cluster = CLUSTER, .index = 9, .term = 2, .members_index = 1},
+        table);
+    restore_file(&file);
+    options.cluster++;
+    restore_file(&result.snapshot);
+    ck_assert_uint_eq(result.keys, 2 + 100000);
+    lq_outcomes_done(&outcomes);
     lq_buffer_done(&file);
     lq_table_free(table);
 }

@@ -197,6 +197,22 @@ LQ_TEST(peer_with_full_send_queue_gets_only_heartbeats)
                       lq_raftlog_last(&one->log).index);
 }
 
+/* In run 1, the peer acknowledges the first entry, which it got on an earlier link. */
+LQ_LOOP_TEST(a_queue_with_space_gets_the_unacknowledged_entries_at_once, 0, 2)
+{
+    struct lq_message result = {.kind = LQ_MESSAGE_APPEND_RESULT,
+                                .term = lq_engine_term(one->engine),
+                                .last_index = lq_raftlog_last(&one->log).index + (uint64_t)_i};
+    struct piece piece;
+    uint64_t since = engines.n_sent;
+    lq_engine_peer_full(one->engine, 3, true);
+    ck_assert(lq_engines_submit(&engines, 1, "first") && lq_engines_submit(&engines, 1, "second"));
+    lq_engines_feed(&engines, 1, 3, &result, NULL);
+    lq_engine_peer_full(one->engine, 3, false);
+    ck_assert_uint_eq(pieces_since(since, &piece, 1), 1);
+    ck_assert_uint_eq(piece.prev_index, result.last_index);
+}
+
 /* A lost entry is resent within about two heartbeat intervals. */
 LQ_TEST(lost_entries_are_resent)
 {

@@ -73,6 +73,19 @@ LQ_TEST(a_node_restarts_from_a_snapshot)
     ck_assert_uint_ge(three->applied, 40);
 }
 
+LQ_TEST(a_late_append_that_the_snapshot_covers_is_acknowledged_up_to_the_snapshot)
+{
+    struct lq_message late = {.kind = LQ_MESSAGE_APPEND, .prev_index = 1, .prev_term = 1};
+    const struct lq_engines_sent *result;
+    lead_far(40);
+    take_snapshot(30, 29);
+    late.term = lq_engine_term(one->engine) + 1;
+    lq_engines_feed(&engines, 1, 2, &late, NULL);
+    result = lq_engines_last(&engines, 1, 2, LQ_MESSAGE_APPEND_RESULT);
+    ck_assert(result != NULL && result->message.rejected == 0);
+    ck_assert_uint_eq(result->message.last_index, 30);
+}
+
 LQ_TEST(follower_within_the_retained_log_needs_no_snapshot)
 {
     lead_far(40);

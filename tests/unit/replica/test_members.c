@@ -1,6 +1,7 @@
 /* Tests member lists, and that their encoding matches libraft's. */
 #include "lq_mem.h"
 #include "lq_members.h"
+#include "lq_snapshot_format.h"
 #include "lq_test.h"
 
 #include <raft.h>
@@ -191,4 +192,11 @@ LQ_TEST(decode_refuses_each_fault)
         out.bytes[faults[i].at] = old;
     }
     lq_buffer_done(&out);
+}
+
+LQ_TEST(decode_refuses_an_empty_list)
+{
+    const uint8_t bytes[16] = {LQ_MEMBERS_FORMAT};
+    struct lq_members decoded;
+    ck_assert(!lq_members_decode(&decoded, bytes, sizeof bytes));
 }

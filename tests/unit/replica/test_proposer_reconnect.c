@@ -3,6 +3,7 @@
  * - a grant arrives late;
  * - the leader no longer accepts the node's commands;
  * - the node installs a snapshot, and so misses the outcomes of its commands. */
+#include "lq_replica_impl.h"
 #include "lq_test.h"
 #include "support/replica_fixture.h"
 
@@ -472,6 +473,32 @@ LQ_TEST(an_installed_snapshot_has_all_slots_of_a_grant)
     log_much(holder);
     heal_with_a_snapshot();
     LQ_RECEIVES(client, "J 2 2 1,2,3 key");
+}
+
+static size_t list_len_of_last_request(void)
+{
+    const struct lq_proposer *proposer = &replica_of(2)->proposer;
+    const struct lq_map_node *node = lq_map_chain(&proposer->by_seq, proposer->last_seq);
+    ck_assert_ptr_nonnull(node);
+    return LQ_CONTAINER(node, const struct lq_request, by_seq)->list_len;
+}
+
+/* The node learns that the request waits from its outcome (0) or from a snapshot (1). */
+LQ_LOOP_TEST(a_waiter_frees_its_copy_of_the_list, 0, 2)
+{
+    struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3);
+    lq_rig_send_text(holder, "J 0 90000 1 1 a1 x, key");
+    lq_nodes_advance(&nodes, 50);
+    cut_inbound(_i == 1);
+    lq_rig_send_text(lq_nodes_connect(&nodes, 2), "J 90000 90000 1 2 b1 x, key");
+    lq_nodes_advance(&nodes, 0);
+    ck_assert_uint_gt(list_len_of_last_request(), 0);
+    lq_nodes_advance(&nodes, 20);
+    if (_i == 1) {
+        log_much(holder);
+        heal_with_a_snapshot();
+    }
+    ck_assert_uint_eq(list_len_of_last_request(), 0);
 }
 
 /* A submitted command that never reached the leader is resent and applied. */

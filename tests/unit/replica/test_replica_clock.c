@@ -61,6 +61,26 @@ LQ_TEST(a_leader_that_steps_down_advances_the_time_as_slowly_as_a_follower)
     ck_assert_uint_eq(lq_nodes_status(&nodes, 1).cluster_ms, before_ms + 980);
 }
 
+/* Node 1 is cut off with an expiry in flight and commands in its queue, and loses both. */
+LQ_TEST(a_leader_that_is_elected_again_ends_leases_on_time)
+{
+    struct lq_rig_client *client;
+    form_under_node_1();
+    client = lq_nodes_connect(&nodes, 1);
+    lq_rig_send_text(client, "A 0 1 7 first");
+    lq_nodes_advance(&nodes, 850);
+    lq_nodes_partition(&nodes, 1, true);
+    append_entries(100);
+    lq_nodes_advance(&nodes, 500);
+    lq_nodes_partition(&nodes, 1, false);
+    lq_nodes_lead(&nodes, 1);
+    lq_rig_send_text(client, "A 0 1 8 second");
+    lq_nodes_advance(&nodes, 990);
+    ck_assert_uint_ne(lq_nodes_holder(&nodes, 1, "second"), 0);
+    lq_nodes_advance(&nodes, 20);
+    ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "second"), 0);
+}
+
 /* ---- Timers. A single node with a long heartbeat interval has no other reason to wake. */
 
 static struct lq_rig_client *start_alone(void)
@@ -102,6 +122,47 @@ LQ_TEST(an_ended_lease_takes_one_entry_however_slow_the_commit)
     nodes.nodes[1].holds_disk = true;
     lq_nodes_advance(&nodes, 500);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 1).last_index, last + 1);
+}
+
+static unsigned n_entries, n_expires; /* the latter in the first entry */
+
+static void count_applied(void *context, uint64_t index, const struct lq_stamp *stamp,
+                          const struct lq_command *command, const struct lq_outcome *outcomes,
+                          size_t n_outcomes)
+{
+    (void)context;
+    (void)index;
+    (void)stamp;
+    (void)outcomes;
+    (void)n_outcomes;
+    n_entries += command == NULL;
+    n_expires += n_entries == 0 && command != NULL && command->type == LQ_COMMAND_EXPIRE;
+}
+
+LQ_TEST(acquires_that_find_the_same_ended_lease_share_one_expiry)
+{
+    struct lq_rig_client *client = start_alone();
+    lq_rig_send_text(client, "A 0 1 7 key");
+    lq_nodes_advance(&nodes, 1000);
+    lq_replica_observe(replica_of(1), count_applied, NULL);
+    nodes.now_ms++;
+    lq_rig_send_text(client, "A 0 9 8 key; A 0 9 9 key");
+    lq_nodes_advance(&nodes, 0);
+    LQ_RECEIVES(client, "A 1 7 key; A 2 8 key; T 9 key");
+    ck_assert_uint_eq(n_expires, 1);
+    ck_assert_uint_gt(n_entries, 0);
+}
+
+LQ_TEST(a_leader_without_a_successor_wakes_when_its_shutdown_times_out)
+{
+    uint64_t until_ms;
+    (void)start_alone();
+    lq_replica_wake(replica_of(1), lq_nodes_local_ms(&nodes, 1));
+    lq_replica_leave(replica_of(1));
+    until_ms = lq_nodes_local_ms(&nodes, 1) + 4 * (uint64_t)nodes.options.election_ms;
+    nodes.now_ms += 4 * (uint64_t)nodes.options.election_ms - 1;
+    lq_nodes_advance(&nodes, 0);
+    ck_assert_uint_eq(lq_replica_deadline(replica_of(1)), until_ms);
 }
 
 LQ_TEST(the_time_is_logged_each_second_only_while_a_lock_is_held)

@@ -1,6 +1,7 @@
 /* Tests that a failed node does not block a key: the leader grants nothing to the waiters of a dead
  * node, spares a live one that was refused for a moment, and lets claims continue on other nodes. */
 #include "lq_feature_level.h"
+#include "lq_replica_limits.h"
 #include "lq_test.h"
 #include "support/replica_fixture.h"
 
@@ -159,6 +160,22 @@ LQ_TEST(a_new_leader_gives_a_silent_node_the_whole_timeout)
     lq_nodes_advance(&nodes, 300);
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 3), 1);
     ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_ORIGIN_DEAD], 1);
+}
+
+/* Opening the new incarnation would drop all waiters of the old one in a single command. */
+LQ_TEST(an_incarnation_with_many_waiters_is_closed_before_its_successor_opens)
+{
+    struct lq_message open = {.kind = LQ_MESSAGE_OPEN};
+    set_up(LQ_LEVEL_MAX, 2, "A 60 60 2 key");
+    for (int i = 0; i < LQ_ENTRY_DROPS; i++) {
+        lq_rig_send_text(first, "A 60 60 2 key");
+    }
+    lq_nodes_advance(&nodes, 200);
+    open.incarnation = lq_nodes_status(&nodes, 2).incarnation + 1;
+    lq_nodes_deliver(&nodes, 2, 1, &open);
+    lq_nodes_advance(&nodes, 200);
+    ck_assert_uint_eq(nodes.nodes[2].notes[LQ_NOTE_ORIGIN_CLOSED], 1);
+    ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 1);
 }
 
 /* A client that can ping (0) learns of the partition from `ready`, and decides for itself. */

@@ -54,6 +54,25 @@ LQ_TEST(a_new_cluster_raises_its_level_before_serving)
     ck_assert_uint_eq(first_token(2), LQ_NODES_WALL_US + 1);
 }
 
+LQ_TEST(an_earlier_release_rejects_the_messages_and_entries_of_later_ones)
+{
+    nodes.options.level_max = 1;
+    form_under_node_1();
+    ck_assert(!lq_nodes_offer(&nodes, 1, 2, &(struct lq_message){.kind = LQ_MESSAGE_REPORT}, NULL));
+    ck_assert_int_eq(lq_engine_check_entry(LQ_ENTRY_REVOCATION, (const uint8_t *)"x", 1, 3),
+                     LQ_ENTRY_TOO_NEW);
+}
+
+LQ_TEST(every_node_records_the_highest_max_lease_of_any_leader)
+{
+    form_under_node_1();
+    nodes.options.limits.lease_ms = 7200000;
+    restart_node(2);
+    lq_nodes_lead(&nodes, 2);
+    append_entries(3);
+    ck_assert_uint_eq(lq_table_instance(lq_replica_table(replica_of(3)))->max_lease_ms, 7200000);
+}
+
 LQ_TEST(a_restarted_node_knows_the_level_of_its_log_and_tells_clients_that_of_its_snapshot)
 {
     struct lq_snapshot_name name;

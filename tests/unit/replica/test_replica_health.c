@@ -152,6 +152,17 @@ LQ_TEST(a_full_disk_is_not_mistaken_for_a_slow_one)
     ck_assert_uint_eq(lq_nodes_status(&nodes, 3).pending_sync_ms, 0);
 }
 
+LQ_TEST(a_grant_that_is_only_as_old_as_the_disks_are_slow_needs_no_confirmation)
+{
+    struct lq_rig_client *other = lq_nodes_connect(&nodes, 2);
+    set_sync_times(2000, 2000, 2000);
+    work(12000);
+    advance(8000);
+    lq_rig_send_text(other, "A 0 60 7 other");
+    advance(4100);
+    ck_assert_uint_eq(lq_rig_recv_count(other, LQ_OP_ACQUIRE), 1);
+}
+
 /* The node writes nothing while it is cut off, so its slow write remains the latest one. */
 LQ_TEST(a_slow_write_does_not_keep_a_node_ready_that_cannot_reach_the_leader)
 {

@@ -66,6 +66,41 @@ LQ_TEST(links_of_non_members_are_limited_until_one_closes)
     ck_assert_int_eq(link_as(99), LQ_LINK_OK);
 }
 
+/* Each standby gets a probe and reports a digest, which takes a slot in two arrays. */
+LQ_TEST(former_members_use_up_no_slots)
+{
+    struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
+    for (uint32_t id = 10; id < 10 + 4 * LQ_MEMBERS_MAX; id++) {
+        ck_assert_int_eq(lq_replica_change(replica_of(1), LQ_CHANGE_ADD, id, "new:1"),
+                         LQ_CHANGE_STARTED);
+        lq_nodes_advance(&nodes, 50);
+        ck_assert_int_eq(link_as(id), LQ_LINK_OK);
+        lq_nodes_deliver(&nodes, id, 1, &(struct lq_message){.kind = LQ_MESSAGE_DIGEST});
+        lq_replica_link_down(replica_of(1), id, false);
+        ck_assert_int_eq(lq_replica_change(replica_of(1), LQ_CHANGE_REMOVE, id, NULL),
+                         LQ_CHANGE_STARTED);
+        lq_nodes_advance(&nodes, 50);
+    }
+    lq_rig_send_text(client, "A 0 60 7 key");
+    lq_nodes_advance(&nodes, 10);
+    LQ_RECEIVES(client, "A 1 7 key");
+}
+
+/* The link is replaced (0) or closed (1). */
+LQ_LOOP_TEST(a_response_is_not_sent_on_a_later_link, 0, 2)
+{
+    const struct lq_message vote = {.kind = LQ_MESSAGE_VOTE, .is_pre_vote = true, .term = 1};
+    struct lq_hello hello = lq_replica_hello(replica_of(3), 2);
+    lq_nodes_deliver(&nodes, 3, 2, &vote);
+    if (_i == 0) {
+        ck_assert_int_eq(lq_replica_link_up(replica_of(2), &hello), LQ_LINK_OK);
+    } else {
+        lq_replica_link_down(replica_of(2), 3, false);
+    }
+    lq_nodes_advance(&nodes, 100);
+    ck_assert_uint_eq(n_sent(2, LQ_MESSAGE_VOTE_RESULT), 0);
+}
+
 LQ_TEST(a_full_link_gets_its_entries_once_it_has_space)
 {
     uint64_t last = lq_nodes_status(&nodes, 3).last_index;
@@ -248,6 +283,16 @@ LQ_TEST(the_requests_of_one_iteration_share_a_message_each_way)
     ck_assert_uint_eq(n_sent(2, LQ_MESSAGE_SUBMIT), 1);
     ck_assert_uint_eq(n_sent(1, LQ_MESSAGE_OUTCOMES_2), 1);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 1).last_index, last + 1);
+    ck_assert_uint_eq(lq_replica_backend(replica_of(2))->commit_ms, 4 * nodes.latency_ms);
+}
+
+LQ_TEST(a_distant_node_waits_two_round_trips_before_it_resends)
+{
+    nodes.latency_ms = 60;
+    lq_nodes_advance(&nodes, 1000);
+    lq_rig_send_text(lq_nodes_connect(&nodes, 2), "A 0 60 7 key");
+    lq_nodes_advance(&nodes, 230);
+    ck_assert_uint_eq(n_sent(2, LQ_MESSAGE_SUBMIT), 1);
 }
 
 LQ_TEST(followers_learn_of_a_commit_before_the_next_heartbeat)

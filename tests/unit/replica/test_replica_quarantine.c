@@ -191,6 +191,16 @@ LQ_TEST(the_status_counts_the_probed_addresses_and_names_the_other_cluster)
     ck_assert_uint_eq(status().other_cluster, OTHER);
 }
 
+LQ_TEST(the_status_shows_a_drill)
+{
+    struct lq_instance instance;
+    form_under_node_1();
+    instance = *lq_table_instance(lq_replica_table(leader_replica()));
+    instance.is_restored = instance.is_drill = true;
+    lq_table_set_instance(lq_replica_table(leader_replica()), &instance);
+    ck_assert(status().is_drill && !status().is_probing);
+}
+
 LQ_TEST(a_node_warns_if_a_new_cluster_has_a_shorter_quarantine_than_it_wants)
 {
     nodes.options.quarantine_ms = 1000;

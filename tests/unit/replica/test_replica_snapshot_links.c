@@ -175,3 +175,35 @@ LQ_TEST(chunks_postpone_an_election)
     ck_assert_uint_eq(seen.sent_bytes, seen.total);
     ck_assert_uint_eq(seen.n_votes, 0);
 }
+
+/* ---- The window alone. */
+
+LQ_FIXTURE(.timeout_s = 60);
+
+/* Sends a whole window at `now_ms`, and has each chunk acknowledged `took_ms` later. */
+static void send_window(struct lq_snapshot_window *window, uint64_t now_ms, uint64_t took_ms)
+{
+    size_t len;
+    while ((len = lq_snapshot_window_next_len(window, UINT64_MAX)) > 0) {
+        ck_assert_uint_eq((window->next + len) % 1024, 0);
+        lq_snapshot_window_sent(window, len, now_ms);
+    }
+    while (window->count > 0) {
+        lq_snapshot_window_acked(window, window->chunks[window->first].end, now_ms + took_ms);
+    }
+}
+
+LQ_TEST(a_restarted_window_realigns_its_chunks_and_survives_one_late_round_trip)
+{
+    struct lq_snapshot_window window = {.count = LQ_SNAPSHOT_WINDOW_CHUNKS};
+    uint64_t size;
+    lq_snapshot_window_init(&window, 100);
+    for (uint64_t i = 0; i < 6; i++) {
+        send_window(&window, 100 * i, 100);
+    }
+    size = window.size_bytes;
+    ck_assert_uint_ge(size, 16 * LQ_SNAPSHOT_WINDOW_MIN);
+    send_window(&window, 600, 10000);
+    ck_assert_uint_ge(window.size_bytes, size / 2);
+    ck_assert_uint_lt(window.size_bytes, size);
+}

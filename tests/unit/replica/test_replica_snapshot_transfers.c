@@ -307,6 +307,29 @@ LQ_TEST(an_install_discards_the_snapshot_that_the_node_was_taking)
     check_node_3();
 }
 
+/* Writing these locks takes node 3 longer than receiving them. Run 1 ends early, to reveal leaks. */
+LQ_LOOP_TEST(an_install_deletes_the_partial_file_of_an_own_snapshot, 0, 2)
+{
+    struct lq_snapshot_name name;
+    for (int i = 0; i < 3000; i++) {
+        take_lock(5);
+    }
+    lq_nodes_advance(&nodes, 200);
+    lq_nodes_partition(&nodes, 3, true);
+    take_locks(SNAPSHOT_ENTRIES + 16);
+    lq_nodes_partition(&nodes, 3, false);
+    for (int i = 0; i < 1000 && n_chunks == 0; i++) {
+        lq_nodes_advance(&nodes, 1);
+    }
+    ck_assert(
+        !lq_replica_want_snapshot(replica_of(3), lq_nodes_status(&nodes, 3).applied_index, &name));
+    lq_nodes_advance(&nodes, 2);
+    ck_assert_ptr_nonnull(replica_of(3)->snapshots.taking.snapshot);
+    if (_i == 0) {
+        wait_for_node_3();
+    }
+}
+
 /* The file is valid, but finishing it fails because the disk is full. */
 LQ_TEST(a_valid_file_is_resent_if_the_disk_fills_at_the_end)
 {

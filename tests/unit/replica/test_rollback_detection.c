@@ -198,6 +198,25 @@ LQ_TEST(a_node_stops_at_a_log_entry_of_a_boot_that_its_disk_lacks)
     ck_assert(nodes.nodes[2].is_rolled_back);
 }
 
+LQ_TEST(a_node_stops_at_once_if_its_journal_is_older_than_its_snapshot)
+{
+    struct lq_nodes_node *node = &nodes.nodes[2];
+    struct copy copy;
+    stop(2);
+    take_copy(2, &copy);
+    nodes.options.snapshot_entries = 1;
+    lq_nodes_start(&nodes, 2);
+    lq_nodes_advance(&nodes, 1000);
+    stop(2);
+    for (size_t i = 0; i < LQ_NODES_SEGMENTS; i++) {
+        lq_free(node->segments[i]);
+        node->segments[i] = copy.segments[i];
+    }
+    node->may_stop = true;
+    lq_nodes_start(&nodes, 2);
+    ck_assert(node->is_rolled_back);
+}
+
 /* Once node 1 has restarted, it knows node 2's boot only from its log (0) or its snapshot (1). */
 LQ_LOOP_TEST(a_restarted_node_refuses_an_old_copy_before_it_has_a_leader, 0, 2)
 {

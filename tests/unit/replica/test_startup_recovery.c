@@ -305,6 +305,27 @@ LQ_TEST(a_snapshot_within_the_log_keeps_the_log)
     ck_assert_uint_eq(lq_recovery_summary(recovery).snapshot_term, 4);
 }
 
+/* The node crashed before the first batch of a new segment, whose predecessor is obsolete. */
+LQ_TEST(a_segment_without_records_gives_the_log_position_and_the_boot)
+{
+    struct lq_journal_write header, seal;
+    write_log(5);
+    put_mark(5, 4);
+    flush();
+    put_entry(6, 4);
+    lq_journal_begin_segment(&journal, 9, &header, &seal);
+    files[header.number] = lq_calloc(1, SEGMENT_BYTES);
+    write_out(&header);
+    lq_free(files[1]);
+    files[1] = NULL;
+    ck_assert(offer_snapshot(5, 4));
+    ck_assert_int_eq(offer_journal(), LQ_RECOVERY_GOOD);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).last_index, 5);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).members.n, 3);
+    ck_assert_uint_eq(recovery->boots.latest.boot, 3);
+    ck_assert(!recovery->needs_restart);
+}
+
 /* The snapshot file was renamed, but the journal has no MARK record for it yet. */
 LQ_TEST(a_snapshot_not_yet_recorded_in_the_journal_keeps_the_log)
 {

@@ -131,6 +131,8 @@ static void act(struct lq_nodes *nodes, struct lq_nodes_node *node, const struct
     } else if (effect->kind == LQ_EFFECT_SNAPSHOT_FINISH) {
         finish_snapshot(node, effect);
     } else {
+        LQ_FAST_ASSERT(effect->kind != LQ_EFFECT_SNAPSHOT_LOAD ||
+                       memcmp(effect->secret, nodes->options.secret, sizeof effect->secret) == 0);
         load(node, effect);
     }
 }
