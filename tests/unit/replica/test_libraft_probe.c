@@ -6,7 +6,17 @@
 
 #include <raft.h>
 
-enum flaw { NONE, IGNORES, REFUSES, MISPLACES, FREES_ENTRIES, HIDES_UPDATE, MOVES_FIELDS, COMMITS };
+enum flaw {
+    NONE,
+    IGNORES,
+    REFUSES,
+    MISPLACES,
+    FREES_ENTRIES,
+    HIDES_UPDATE,
+    MOVES_FIELDS,
+    COMMITS,
+    PROMOTES
+};
 
 struct defect {
     enum flaw flaw;
@@ -50,6 +60,8 @@ int spoiled_step(struct raft *raft, struct raft_event *event, struct raft_update
         raft->snapshot.installing = false;
     } else if (flaw == COMMITS) {
         raft->commit_index++;
+    } else if (flaw == PROMOTES) {
+        raft->leader_state.promotee_id = 4;
     }
     return code;
 }
@@ -78,6 +90,7 @@ static const struct defect defects[] = {
     {HIDES_UPDATE, RAFT_RECEIVE, RAFT_REQUEST_VOTE_RESULT, 1, "does not report a new term"},
     {IGNORES, RAFT_RECEIVE, RAFT_REQUEST_VOTE_RESULT, 3, "does not begin its term"},
     {IGNORES, RAFT_RECEIVE, RAFT_APPEND_ENTRIES_RESULT, 2, "does not commit with a quorum"},
+    {PROMOTES, RAFT_RECEIVE, RAFT_APPEND_ENTRIES_RESULT, 2, "struct layout"},
     {IGNORES, RAFT_CATCH_UP, 0, 1, "struct layout"},
 };
 

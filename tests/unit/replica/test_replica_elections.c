@@ -425,6 +425,53 @@ LQ_TEST(a_leader_that_a_stale_candidate_deposes_does_not_wait_for_it)
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 1);
 }
 
+/* The candidate's log is shorter (0), or as long but of an earlier term (1). */
+LQ_LOOP_TEST(a_voter_does_not_wait_for_a_candidate_whose_log_is_older, 0, 2)
+{
+    struct lq_message request = {.kind = LQ_MESSAGE_VOTE, .is_disrupting = true};
+    struct lq_replica_status status;
+    uint64_t n_campaigns = nodes.nodes[2].notes[LQ_NOTE_CANDIDATE];
+    set_sync_times(1000, 1000, 1000);
+    work(4000);
+    advance(2000);
+    status = lq_nodes_status(&nodes, 2);
+    request.term = status.term + 1;
+    request.last_index = status.last_index - (_i == 0);
+    request.last_term = status.term - (_i == 1);
+    set_sync_times(0, 0, 0);
+    nodes.is_cut[1][2] = true;
+    lq_nodes_deliver(&nodes, 3, 2, &request);
+    advance(600);
+    ck_assert_uint_gt(nodes.nodes[2].notes[LQ_NOTE_CANDIDATE], n_campaigns);
+}
+
+/* Node 1 stays responsive, but learns nothing of the election and sends no entries. */
+static enum lq_nodes_fate only_pings(uint32_t from, uint32_t to, const struct lq_message *message)
+{
+    (void)from;
+    (void)to;
+    return message->kind == LQ_MESSAGE_PING || message->kind == LQ_MESSAGE_REPORT ? LQ_NODES_PASS
+                                                                                  : LQ_NODES_DROP;
+}
+
+LQ_TEST(a_voter_does_not_wait_for_a_candidate_that_froze)
+{
+    struct lq_message request = {.kind = LQ_MESSAGE_VOTE, .is_disrupting = true};
+    set_sync_times(1000, 1000, 1000);
+    work(4000);
+    advance(2000);
+    request.last_index = lq_nodes_status(&nodes, 3).last_index;
+    request.last_term = lq_nodes_status(&nodes, 3).term;
+    request.term = request.last_term + 1;
+    set_sync_times(0, 0, 0);
+    nodes.is_cut[3][2] = nodes.is_cut[2][3] = true;
+    nodes.filter = only_pings;
+    lq_nodes_deliver(&nodes, 2, 3, &request);
+    ck_assert_int_eq(lq_nodes_status(&nodes, 3).role, LQ_REPLICA_FOLLOWER);
+    advance(600);
+    ck_assert_int_eq(lq_nodes_status(&nodes, 3).role, LQ_REPLICA_CANDIDATE);
+}
+
 /* ---- The election timeout. */
 
 LQ_TEST(the_election_timeout_follows_the_sync_time)

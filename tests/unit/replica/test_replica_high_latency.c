@@ -129,6 +129,16 @@ LQ_TEST(a_leader_slows_down_for_a_lagging_third_voter)
     ck_assert_uint_eq(pause_for(leader, 3, 3000, 10), 250);
 }
 
+LQ_TEST(a_leader_slows_down_for_a_voter_on_a_narrow_link)
+{
+    uint64_t last;
+    set_up_serving();
+    nodes.links[1][3].kbit_per_s = 200;
+    last = lq_nodes_status(&nodes, 1).last_index;
+    append_entries(1000);
+    ck_assert_uint_le(lq_nodes_status(&nodes, 1).last_index, last + 900);
+}
+
 LQ_TEST(a_leader_does_not_wait_for_a_stalled_or_distant_voter)
 {
     struct lq_replica *leader = partition_node_3(3);

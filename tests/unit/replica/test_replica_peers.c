@@ -186,6 +186,21 @@ LQ_TEST(malformed_commands_or_those_of_another_node_close_the_link)
     ck_assert(offer_commands(2, 1, 1, 0));
 }
 
+LQ_TEST(commands_of_a_deregistered_node_take_no_entry)
+{
+    const struct lq_message close = {.kind = LQ_MESSAGE_CLOSE,
+                                     .incarnation = lq_nodes_status(&nodes, 2).incarnation};
+    uint64_t last;
+    nodes.is_cut[1][2] = true;
+    lq_nodes_deliver(&nodes, 2, 1, &close);
+    lq_nodes_advance(&nodes, 50);
+    last = lq_nodes_status(&nodes, 1).last_index;
+    ck_assert(offer_commands(2, 1, 1, 0));
+    lq_nodes_deliver(&nodes, 2, 1, &close);
+    lq_nodes_advance(&nodes, 50);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 1).last_index, last);
+}
+
 LQ_TEST(a_leader_with_a_full_queue_asks_once_for_the_commands_that_it_dropped)
 {
     for (uint64_t seq = 1; seq < LQ_LEADER_QUEUE_BYTES_MAX / 1000; seq += 16) {
@@ -293,6 +308,29 @@ LQ_TEST(a_distant_node_waits_two_round_trips_before_it_resends)
     lq_rig_send_text(lq_nodes_connect(&nodes, 2), "A 0 60 7 key");
     lq_nodes_advance(&nodes, 230);
     ck_assert_uint_eq(n_sent(2, LQ_MESSAGE_SUBMIT), 1);
+}
+
+LQ_TEST(a_retry_resends_the_oldest_sixteen_submissions)
+{
+    struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
+    nodes.is_cut[2][1] = true;
+    for (int i = 0; i < 20; i++) {
+        lq_rig_send_text(client, "A 0 60 7 key");
+        lq_nodes_advance(&nodes, 1);
+    }
+    lq_nodes_advance(&nodes, 200);
+    ck_assert_uint_eq(n_sent(2, LQ_MESSAGE_SUBMIT), 20 + 16);
+}
+
+LQ_TEST(a_node_asks_a_new_leader_to_register_it_without_waiting_for_a_retry)
+{
+    restart_node(3);
+    for (int i = 0; i < 200 && n_sent(3, LQ_MESSAGE_OPEN) == 0; i++) {
+        lq_nodes_advance(&nodes, 1);
+    }
+    lq_nodes_kill(&nodes, 1);
+    lq_nodes_advance(&nodes, 40);
+    ck_assert_uint_eq(n_sent(3, LQ_MESSAGE_OPEN), 2);
 }
 
 LQ_TEST(followers_learn_of_a_commit_before_the_next_heartbeat)

@@ -114,6 +114,29 @@ LQ_TEST(the_monitor_records_the_entries_that_a_snapshot_skipped)
     lq_monitor_done(&monitor);
 }
 
+/* Node 4 never served, so only the members before the snapshot show that it was removed. */
+LQ_TEST(a_node_tells_a_peer_that_a_snapshot_shows_to_be_removed)
+{
+    const struct lq_message ping = {.kind = LQ_MESSAGE_PING};
+    lq_nodes_start(&nodes, 4);
+    lq_nodes_partition(&nodes, 4, true);
+    ck_assert_int_eq(lq_replica_change(replica_of(1), LQ_CHANGE_ADD, 4, "node4:1"),
+                     LQ_CHANGE_STARTED);
+    lq_nodes_advance(&nodes, 100);
+    lq_nodes_partition(&nodes, 3, true);
+    ck_assert_int_eq(lq_replica_change(replica_of(1), LQ_CHANGE_REMOVE, 4, NULL),
+                     LQ_CHANGE_STARTED);
+    take_locks(SNAPSHOT_ENTRIES + 8);
+    nodes.is_cut[1][3] = nodes.is_cut[3][1] = false;
+    lq_nodes_advance(&nodes, 500);
+    lq_nodes_deliver(&nodes, 4, 3, &ping);
+    lq_nodes_deliver(&nodes, 4, 3, &ping);
+    lq_nodes_advance(&nodes, 100);
+    ck_assert_uint_eq(nodes.nodes[3].n_sent[LQ_MESSAGE_REMOVED], 1);
+    ck_assert_uint_eq(nodes.nodes[3].last_note[LQ_NOTE_MEMBERS].a,
+                      nodes.nodes[1].last_note[LQ_NOTE_MEMBERS].a);
+}
+
 LQ_TEST(a_transfer_postpones_snapshots_until_the_log_is_four_times_as_long)
 {
     uint64_t index;
