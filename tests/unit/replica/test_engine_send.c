@@ -110,6 +110,24 @@ LQ_LOOP_TEST(healthy_peers_stay_pipelining, 0, 12)
     ck_assert_uint_le(engines.n_sent - before, 8 * submissions + 4 * 30);
 }
 
+LQ_TEST(a_late_rejection_neither_ends_a_stream_nor_affects_a_follower)
+{
+    struct lq_message late = {.kind = LQ_MESSAGE_APPEND_RESULT,
+                              .term = lq_engine_term(one->engine),
+                              .rejected = 2,
+                              .last_index = 1};
+    struct piece pieces[2];
+    uint64_t since = engines.n_sent;
+    engines.is_cut[3][1] = true;
+    lq_engines_feed(&engines, 1, 3, &late, NULL);
+    ck_assert(lq_engines_submit(&engines, 1, "first") && lq_engines_submit(&engines, 1, "second"));
+    ck_assert_uint_eq(pieces_since(since, pieces, 2), 2);
+    ck_assert_uint_eq(pieces[1].count, 1);
+    late.term++;
+    lq_engines_feed(&engines, 2, 3, &late, NULL);
+    ck_assert_uint_eq(lq_engine_leader(engines.nodes[2].engine), 1);
+}
+
 LQ_TEST(an_idle_leader_sends_one_heartbeat_per_interval)
 {
     uint64_t before = engines.n_sent;

@@ -54,6 +54,16 @@ LQ_TEST(a_new_cluster_raises_its_level_before_serving)
     ck_assert_uint_eq(first_token(2), LQ_NODES_WALL_US + 1);
 }
 
+LQ_TEST(a_new_cluster_waits_a_second_before_it_settles_for_a_lower_level)
+{
+    nodes.nodes[3].level_max = 3;
+    start_all();
+    lq_nodes_advance(&nodes, 1000);
+    ck_assert(all_at(1));
+    lq_nodes_advance(&nodes, 300);
+    ck_assert(all_at(3));
+}
+
 LQ_TEST(an_earlier_release_rejects_the_messages_and_entries_of_later_ones)
 {
     nodes.options.level_max = 1;

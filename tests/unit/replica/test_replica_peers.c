@@ -364,6 +364,23 @@ LQ_TEST(commands_share_entries_while_commits_are_slow)
                       last + LQ_INFLIGHT_MAX + 80 / LQ_INFLIGHT_PAUSE_MS);
 }
 
+LQ_TEST(many_shared_waiters_are_admitted_with_one_entry_at_a_time)
+{
+    struct lq_rig_client *client = lq_nodes_connect(&nodes, 1);
+    lq_rig_send_text(client, "A 0 60 1 key");
+    for (int i = 0; i < 1000; i++) {
+        lq_rig_send_text(client, "V 60000 60000 1000 2 v key");
+    }
+    lq_nodes_advance(&nodes, 100);
+    lq_rig_send_text(client, "R 1 key");
+    for (int i = 0; i < 100; i++) {
+        lq_nodes_advance(&nodes, 1);
+        ck_assert_uint_le(lq_nodes_status(&nodes, 1).last_index,
+                          lq_nodes_status(&nodes, 1).applied_index + 1);
+    }
+    ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 0);
+}
+
 LQ_TEST(an_entry_takes_at_most_an_eighth_of_a_segment)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 1);
