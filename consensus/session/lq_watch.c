@@ -71,9 +71,9 @@ void lq_session_watches_init(struct lq_session *session)
 
 /* ---- Events. */
 
-static enum lq_change_kind kind_of(const struct lq_watch *watch)
+static enum lq_key_change_kind kind_of(const struct lq_watch *watch)
 {
-    return watch->mode == LQ_WATCH_FORCED ? LQ_CHANGE_FORCED : LQ_CHANGE_ANY;
+    return watch->mode == LQ_WATCH_FORCED ? LQ_KEY_CHANGE_FORCED : LQ_KEY_CHANGE_ANY;
 }
 
 size_t lq_watch_put_event(struct lq_watch *watch)

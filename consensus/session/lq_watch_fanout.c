@@ -95,7 +95,7 @@ static struct lq_watch *next_due(const struct lq_watched_keys *keys,
                                  const struct lq_watched_key *key)
 {
     struct lq_watch *due = NULL;
-    for (enum lq_change_kind kind = 0; kind < LQ_CHANGE_KINDS; kind++) {
+    for (enum lq_key_change_kind kind = 0; kind < LQ_KEY_CHANGE_KINDS; kind++) {
         struct lq_watch *first =
             lq_list_is_empty(&key->watches[kind]) ? NULL : first_in(&key->watches[kind]);
         if (first != NULL && first->seen_at < lq_watched_key_changed_at(keys, key, kind) &&

@@ -151,7 +151,7 @@ static struct lq_watched_key *add(struct lq_table *table, const uint8_t *bytes, 
                                    .expiry_ms = LQ_NEVER,
                                    .len = len};
     memcpy(key->bytes, bytes, len);
-    for (int kind = 0; kind < LQ_CHANGE_KINDS; kind++) {
+    for (int kind = 0; kind < LQ_KEY_CHANGE_KINDS; kind++) {
         lq_list_init(&key->watches[kind]);
     }
     lq_map_insert(&set->by_key, &key->by_key, hash);
@@ -232,14 +232,14 @@ static bool is_imposed(const struct lq_apply *apply, const struct lq_grant *gran
 }
 
 static void record_change(const struct lq_apply *apply, struct lq_watched_key *key,
-                          enum lq_change_kind kind)
+                          enum lq_key_change_kind kind)
 {
     struct lq_watched_keys *set = apply->table->watched;
     /* A key that is already in `changed` keeps its place, or a hot key would never get its turn. */
-    if (lq_watched_key_changed_at(set, key, LQ_CHANGE_ANY) <= key->settled_at) {
+    if (lq_watched_key_changed_at(set, key, LQ_KEY_CHANGE_ANY) <= key->settled_at) {
         move_to(&set->changed, key);
     }
-    key->changed_at[LQ_CHANGE_ANY] = ++set->clock;
+    key->changed_at[LQ_KEY_CHANGE_ANY] = ++set->clock;
     key->changed_at[kind] = set->clock;
 }
 
@@ -261,6 +261,6 @@ void lq_watched_keys_on_grant(const struct lq_apply *apply, const struct lq_gran
     }
     if (step != LQ_GRANT_RENEWED) {
         record_change(apply, key,
-                      is_imposed(apply, grant, step) ? LQ_CHANGE_FORCED : LQ_CHANGE_ANY);
+                      is_imposed(apply, grant, step) ? LQ_KEY_CHANGE_FORCED : LQ_KEY_CHANGE_ANY);
     }
 }

@@ -15,20 +15,20 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum lq_change_kind {
-    LQ_CHANGE_ANY,    /* a grant began or ended, or the change below */
-    LQ_CHANGE_FORCED, /* a forced release, or another identity ended or shortened a grant */
-    LQ_CHANGE_KINDS,
+enum lq_key_change_kind {
+    LQ_KEY_CHANGE_ANY,    /* a grant began or ended, or the change below */
+    LQ_KEY_CHANGE_FORCED, /* a forced release, or another identity ended or shortened a grant */
+    LQ_KEY_CHANGE_KINDS,
 };
 
 struct lq_watched_key {
     struct lq_map_node by_key;
     struct lq_list in_set; /* in `quiet` or `changed` */
     /* The caller's watches of each kind of change. This module only initializes the lists. */
-    struct lq_list watches[LQ_CHANGE_KINDS];
-    uint64_t changed_at[LQ_CHANGE_KINDS]; /* see lq_watched_key_changed_at */
-    uint64_t settled_at;                  /* `clock` when the key last entered `quiet` */
-    uint64_t hash;                        /* lq_key_hash */
+    struct lq_list watches[LQ_KEY_CHANGE_KINDS];
+    uint64_t changed_at[LQ_KEY_CHANGE_KINDS]; /* see lq_watched_key_changed_at */
+    uint64_t settled_at;                      /* `clock` when the key last entered `quiet` */
+    uint64_t hash;                            /* lq_key_hash */
     uint64_t n_references;
     /* Standalone tables only: in `expiries`, no later than the key's next lease expiry. */
     struct lq_heap_node by_expiry;
@@ -66,7 +66,7 @@ void lq_watched_key_drop(struct lq_watched_keys *set, struct lq_watched_key *key
 /* Returns the value of `clock` at the key's latest change of this kind. */
 static inline uint64_t lq_watched_key_changed_at(const struct lq_watched_keys *set,
                                                  const struct lq_watched_key *key,
-                                                 enum lq_change_kind kind)
+                                                 enum lq_key_change_kind kind)
 {
     return lq_later(key->changed_at[kind], set->attached_at);
 }
