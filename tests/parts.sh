@@ -59,8 +59,9 @@ with_long() {
 
 # The unit tests that the quick run executes under sanitizers: those that parse untrusted input or generate random
 # histories.
-quick_units=(admin_hostile client_random config datadir entry frame_stream proposer_reconnect journal_damage journal_forged
-    links_hostile members message message_hello replica_replace session_random session_unsent_grants snapfile table_model)
+quick_units=(admin_hostile client_random config datadir entry frame_stream proposer_reconnect proposer_snapshots
+    journal_damage journal_forged links_hostile members message message_hello replica_replace session_random
+    session_unsent_grants snapfile table_model)
 
 # packages GROUP...: installs these dependency groups with deploy/install-deps.sh.
 packages() {

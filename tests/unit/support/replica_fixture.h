@@ -58,6 +58,12 @@ static inline void restart_node(uint32_t id)
     lq_nodes_start(&nodes, id);
 }
 
+/* Drops, or stops dropping, all messages to node 2. Its outgoing messages are still delivered. */
+static inline void cut_inbound(bool is_cut)
+{
+    nodes.is_cut[1][2] = nodes.is_cut[3][2] = is_cut;
+}
+
 /* Makes the leader append `n` entries, with acquires of one key. */
 static inline void append_entries(unsigned n)
 {
