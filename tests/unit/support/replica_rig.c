@@ -201,7 +201,7 @@ static void send_one(struct lq_nodes *nodes, uint32_t from, uint32_t to, const u
     struct lq_message message;
     LQ_FAST_ASSERT(lq_message_decode(body, len, &message));
     nodes->nodes[from].n_sent[message.kind]++;
-    if (nodes->is_cut[from][to] || !nodes->nodes[from].is_linked[to]) {
+    if (to > LQ_NODES_MAX || nodes->is_cut[from][to] || !nodes->nodes[from].is_linked[to]) {
         return;
     }
     if (nodes->filter != NULL) {
