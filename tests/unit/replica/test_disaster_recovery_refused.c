@@ -245,3 +245,26 @@ LQ_TEST(replay_validates_each_entry)
     lq_table_free(table);
     lq_buffer_done(&bytes);
 }
+
+static const struct {
+    uint8_t level, type;
+    enum lq_replay_fault fault;
+} malformed[] = {{1, LQ_ENTRY_LEVEL, LQ_REPLAY_LEVEL},
+                 {1, LQ_ENTRY_REVOCATION, LQ_REPLAY_LEVEL},
+                 {LQ_LEVEL_MAX, LQ_ENTRY_REVOCATION, LQ_REPLAY_COMMANDS}};
+
+LQ_TABLE_TEST(replay_refuses_a_malformed_level_or_revocation, malformed)
+{
+    uint8_t bytes[] = "x";
+    struct lq_table *table = table_at(3);
+    struct lq_raftlog_entry entry = {
+        .term = 1, .type = malformed[_i].type, .bytes = bytes, .len = 1};
+    struct lq_replay replay;
+    lq_table_raise_level(table,
+                         &(struct lq_level_entry){.level = malformed[_i].level, .instance = 7});
+    lq_replay_init(&replay, table, &(struct lq_members){0}, 0);
+    entry.check = lq_journal_entry_check(4, 1, entry.type, bytes, entry.len);
+    ck_assert_int_eq(lq_replay_entry(&replay, 4, &entry), malformed[_i].fault);
+    lq_replay_done(&replay);
+    lq_table_free(table);
+}

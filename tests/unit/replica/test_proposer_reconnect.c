@@ -123,6 +123,23 @@ LQ_TEST(a_late_confirming_renewal_is_repeated)
     LQ_RECEIVES(client, "A 1 7 key");
 }
 
+LQ_TEST(a_cancel_during_a_confirming_renewal_is_too_late_and_takes_no_entry)
+{
+    struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
+    uint64_t last;
+    lq_rig_send_text(client, "A 20 30 7 key");
+    lq_nodes_advance(&nodes, 1);
+    ck_assert(misses_a_renewal());
+    nodes.is_cut[1][2] = true;
+    last = lq_nodes_status(&nodes, 1).last_index;
+    lq_rig_send_text(client, "C 7 key");
+    lq_nodes_advance(&nodes, 20);
+    nodes.is_cut[1][2] = false;
+    lq_nodes_advance(&nodes, 100);
+    LQ_RECEIVES(client, "A 1 7 key");
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 1).last_index, last);
+}
+
 LQ_TEST(a_grant_that_is_not_confirmed_in_time_is_released)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
@@ -278,6 +295,43 @@ LQ_TEST(a_timed_out_node_discards_its_unapplied_commands)
     lq_nodes_advance(&nodes, nodes.options.origin_timeout_ms);
     ck_assert_uint_eq(nodes.nodes[2].notes[LQ_NOTE_ORIGIN_CLOSED], 1);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).outbox_bytes, 0);
+}
+
+/* Node 2 stores the entry that deregisters it, and then loses its leader. The cancel is therefore
+ * still unsent when the node applies that entry. */
+LQ_TEST(a_deregistered_node_adds_nothing_to_a_submission_that_it_discarded)
+{
+    struct lq_rig_client *waiter = lq_nodes_connect(&nodes, 2), *next;
+    struct lq_replica_status before;
+    lq_rig_send_text(waiter, "A 0 60 7 key; A 60 60 8 key");
+    lq_nodes_advance(&nodes, 20);
+    before = lq_nodes_status(&nodes, 2);
+    lq_nodes_deliver(
+        &nodes, 2, 1,
+        &(struct lq_message){.kind = LQ_MESSAGE_CLOSE, .incarnation = before.incarnation});
+    for (int i = 0; i < 200 && lq_nodes_status(&nodes, 2).last_index == before.last_index; i++) {
+        lq_nodes_advance(&nodes, 1);
+    }
+    lq_nodes_partition(&nodes, 2, true);
+    lq_nodes_advance(&nodes, 600);
+    lq_rig_send_text(waiter, "C 8 key");
+    lq_nodes_advance(&nodes, 1);
+    ck_assert_uint_gt(lq_nodes_status(&nodes, 2).outbox_bytes, 0);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 2).leader, 0);
+    lq_nodes_deliver(&nodes, 1, 2,
+                     &(struct lq_message){.kind = LQ_MESSAGE_APPEND,
+                                          .term = before.term,
+                                          .prev_index = before.last_index + 1,
+                                          .prev_term = before.term,
+                                          .commit = before.last_index + 1});
+    lq_nodes_advance(&nodes, 0);
+    ck_assert_uint_eq(nodes.nodes[2].notes[LQ_NOTE_ORIGIN_CLOSED], 1);
+    lq_nodes_partition(&nodes, 2, false);
+    lq_nodes_advance(&nodes, 500);
+    next = lq_nodes_connect(&nodes, 2);
+    lq_rig_send_text(next, "A 0 60 9 other");
+    lq_nodes_advance(&nodes, 20);
+    LQ_RECEIVES(next, "A 2 9 other");
 }
 
 /* Each step follows the last one sooner than a request would be retried. */

@@ -1,6 +1,7 @@
 /* Tests cluster time, and that a node wakes when one of its timers is due. */
 #include "lq_sync_times.h"
 #include "lq_test.h"
+#include "replica_disk.h"
 #include "replica_fixture.h"
 
 LQ_FIXTURE(.setup = set_up_stopped, .teardown = tear_down);
@@ -219,6 +220,38 @@ LQ_TEST(init_creates_a_cluster_of_one_node_at_once)
     lq_nodes_start(&nodes, 1);
     lq_replica_init(replica_of(1), 7, 0);
     ck_assert_int_eq(lq_replica_creation(replica_of(1)).state, LQ_CREATION_NONE);
+}
+
+/* The first period lasts from 1500 to 1750 ms. The ping wakes the node in between. */
+LQ_TEST(an_empty_node_solicits_renewals_on_time)
+{
+    const struct lq_backend *backend;
+    nodes.options.cluster = 0;
+    lq_nodes_start(&nodes, 1);
+    backend = lq_replica_backend(replica_of(1));
+    lq_nodes_advance(&nodes, 1600);
+    lq_rig_send_text(lq_nodes_connect(&nodes, 1), "P 1");
+    lq_nodes_advance(&nodes, 149);
+    ck_assert(backend->is_soliciting);
+    lq_nodes_advance(&nodes, 1);
+    ck_assert(!backend->is_soliciting);
+    lq_nodes_advance(&nodes, 749);
+    ck_assert(!backend->is_soliciting);
+    lq_replica_wake(replica_of(1), lq_nodes_local_ms(&nodes, 1) + 1);
+    ck_assert_uint_eq(lq_replica_deadline(replica_of(1)), 0);
+}
+
+LQ_TEST(a_node_that_has_stopped_commits_nothing_when_a_write_completes)
+{
+    uint64_t commit;
+    lq_rig_send_text(start_alone(), "A 0 60 7 key");
+    nodes.nodes[1].holds_disk = true;
+    lq_nodes_advance(&nodes, 1);
+    commit = lq_nodes_status(&nodes, 1).commit_index;
+    ck_assert_uint_gt(lq_nodes_status(&nodes, 1).last_index, commit);
+    lq_replica_link_refused(replica_of(1), 2, LQ_LINK_ROLLED_BACK);
+    lq_nodes_run_disk(&nodes, &nodes.nodes[1]);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 1).commit_index, commit);
 }
 
 LQ_TEST(a_hung_disk_and_its_recovery_are_logged)

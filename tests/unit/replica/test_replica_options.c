@@ -25,6 +25,11 @@ static void no_node(struct lq_replica_options *options)
     options->node = 0;
 }
 
+static void unknown_level(struct lq_replica_options *options)
+{
+    options->level_max = LQ_LEVEL_MAX + 1;
+}
+
 static void not_an_initial_member(struct lq_replica_options *options)
 {
     ck_assert(lq_members_add(&options->bootstrap, 1, "node1:1", LQ_ROLE_VOTER));
@@ -98,6 +103,7 @@ static const struct {
 } faults[] = {
     {no_cluster, "id"},
     {no_node, "id"},
+    {unknown_level, "level"},
     {not_an_initial_member, "voters"},
     {begins_as_a_standby, "voters"},
     {no_heartbeat, "heartbeat"},

@@ -66,8 +66,9 @@ LQ_TEST(links_of_non_members_are_limited_until_one_closes)
     ck_assert_int_eq(link_as(99), LQ_LINK_OK);
 }
 
-/* Each standby gets a probe and reports a digest, which takes a slot in two arrays. */
-LQ_TEST(former_members_use_up_no_slots)
+/* Each standby gets a probe and reports a digest, which takes a slot in two arrays. It closes
+ * its link (0), or leaves that to the leader (1). */
+LQ_LOOP_TEST(former_members_use_up_no_slots, 0, 2)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     for (uint32_t id = 10; id < 10 + 4 * LQ_MEMBERS_MAX; id++) {
@@ -76,7 +77,9 @@ LQ_TEST(former_members_use_up_no_slots)
         lq_nodes_advance(&nodes, 50);
         ck_assert_int_eq(link_as(id), LQ_LINK_OK);
         lq_nodes_deliver(&nodes, id, 1, &(struct lq_message){.kind = LQ_MESSAGE_DIGEST});
-        lq_replica_link_down(replica_of(1), id, false);
+        if (_i == 0) {
+            lq_replica_link_down(replica_of(1), id, false);
+        }
         ck_assert_int_eq(lq_replica_change(replica_of(1), LQ_CHANGE_REMOVE, id, NULL),
                          LQ_CHANGE_STARTED);
         lq_nodes_advance(&nodes, 50);
@@ -84,6 +87,7 @@ LQ_TEST(former_members_use_up_no_slots)
     lq_rig_send_text(client, "A 0 60 7 key");
     lq_nodes_advance(&nodes, 10);
     LQ_RECEIVES(client, "A 1 7 key");
+    ck_assert((nodes.nodes[1].unlinked != 0) == (_i == 1));
 }
 
 /* The link is replaced (0) or closed (1). */
@@ -210,6 +214,24 @@ LQ_TEST(a_leader_with_a_full_queue_asks_once_for_the_commands_that_it_dropped)
     ck_assert_uint_eq(n_sent(1, LQ_MESSAGE_RESEND), 0);
     lq_nodes_advance(&nodes, 1000);
     ck_assert_uint_eq(n_sent(1, LQ_MESSAGE_RESEND), 1);
+}
+
+LQ_TEST(a_follower_with_a_backlogged_disk_ignores_further_entries)
+{
+    static uint8_t bytes[1 << 20];
+    const struct lq_replica_status before = lq_nodes_status(&nodes, 2);
+    const uint64_t n_fitting = LQ_BACKLOG_BYTES_MAX / sizeof bytes;
+    struct lq_message append = {
+        .kind = LQ_MESSAGE_APPEND, .term = before.term, .prev_term = before.term, .count = 1};
+    struct lq_message_entry entry = {
+        .term = before.term, .type = LQ_ENTRY_COMMANDS, .len = sizeof bytes, .bytes = bytes};
+    for (uint64_t i = 0; i < n_fitting + 2; i++) {
+        append.prev_index = before.last_index + i;
+        entry.check =
+            lq_journal_entry_check(append.prev_index + 1, entry.term, entry.type, bytes, entry.len);
+        ck_assert(lq_nodes_offer(&nodes, 1, 2, &append, &entry));
+    }
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 2).last_index, before.last_index + n_fitting);
 }
 
 LQ_TEST(only_the_leader_can_advance_the_cluster_time)

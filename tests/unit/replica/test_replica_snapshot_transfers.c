@@ -97,6 +97,26 @@ LQ_TEST(a_restarted_leader_sends_the_snapshot_that_it_started_from)
     ck_assert_uint_eq(n_refused, 0);
 }
 
+LQ_TEST(a_chunk_that_was_read_for_an_earlier_link_is_not_sent)
+{
+    struct lq_hello hello;
+    lq_nodes_kill(&nodes, 3);
+    take_locks(SNAPSHOT_ENTRIES + 16);
+    nodes.nodes[1].holds_disk = true;
+    lq_nodes_start(&nodes, 3);
+    for (int i = 0; i < 500 && !lq_nodes_is_pending(&nodes, 1, LQ_EFFECT_SNAPSHOT_READ); i++) {
+        lq_nodes_advance(&nodes, 1);
+    }
+    ck_assert(lq_nodes_is_pending(&nodes, 1, LQ_EFFECT_SNAPSHOT_READ));
+    hello = lq_replica_hello(replica_of(3), 1);
+    lq_replica_link_down(replica_of(1), 3, false);
+    ck_assert_int_eq(lq_replica_link_up(replica_of(1), &hello), LQ_LINK_OK);
+    nodes.nodes[1].holds_disk = false;
+    lq_nodes_advance(&nodes, 0);
+    ck_assert_uint_eq(n_chunks, 0);
+    wait_for_node_3();
+}
+
 LQ_TEST(the_monitor_records_the_entries_that_a_snapshot_skipped)
 {
     struct lq_monitor monitor;
@@ -350,6 +370,8 @@ LQ_LOOP_TEST(an_install_deletes_the_partial_file_of_an_own_snapshot, 0, 2)
     ck_assert_ptr_nonnull(replica_of(3)->snapshots.taking.snapshot);
     if (_i == 0) {
         wait_for_node_3();
+        ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], 1);
+        ck_assert_ptr_null(lq_nodes_temporary_file(&nodes, 3));
     }
 }
 

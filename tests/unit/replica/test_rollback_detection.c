@@ -166,6 +166,14 @@ LQ_TEST(a_refused_disk_stays_refused_after_a_restart)
     ck_assert_int_eq(lq_replica_link_up(replica_of(1), &again), LQ_LINK_ROLLED_BACK);
 }
 
+LQ_TEST(a_delayed_hello_from_an_earlier_boot_of_an_empty_disk_is_refused)
+{
+    struct lq_hello earlier = hello_of(4, 0, 10), later = hello_of(4, 10, 20);
+    earlier.is_blank = later.is_blank = true;
+    ck_assert_int_eq(lq_replica_link_up(replica_of(1), &later), LQ_LINK_OK);
+    ck_assert_int_eq(lq_replica_link_up(replica_of(1), &earlier), LQ_LINK_OLD_BOOT);
+}
+
 /* Node 1 is cut off while node 4 joins, and then accepts node 4 on an old (0) or empty (1) disk. */
 LQ_LOOP_TEST(a_link_is_closed_once_the_log_shows_that_the_peer_lost_data, 0, 2)
 {

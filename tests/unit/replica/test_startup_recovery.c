@@ -305,6 +305,15 @@ LQ_TEST(a_snapshot_within_the_log_keeps_the_log)
     ck_assert_uint_eq(lq_recovery_summary(recovery).snapshot_term, 4);
 }
 
+LQ_TEST(an_older_snapshot_that_contradicts_the_log_is_refused)
+{
+    write_log(40);
+    put_mark(20, 4);
+    flush();
+    ck_assert(offer_snapshot(10, 3));
+    refuses_with("the newest snapshot is missing");
+}
+
 /* The node crashed before the first batch of a new segment, whose predecessor is obsolete. */
 LQ_TEST(a_segment_without_records_gives_the_log_position_and_the_boot)
 {
