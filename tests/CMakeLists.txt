@@ -6,13 +6,17 @@ set(LOQUET_PYTHON env PYTHONPATH=${PROJECT_SOURCE_DIR} /usr/bin/python3 -B -m)
 # A command prefix for each test program, as a CMake list, such as "valgrind;--quiet" or tests/support/launch.sh.
 set(LOQUET_TEST_LAUNCHER "" CACHE STRING "Command that runs the unit tests (a list), such as valgrind and its options")
 
+if(LOQUET_SANITIZE)
+    set(slow_build CK_TIMEOUT_MULTIPLIER=5)
+endif()
+
 # Registers the program test_NAME as the test unit.NAME, and adds it to the target check-AREA, which builds and runs only the
 # tests of that area. Further arguments are a command that runs the program.
 function(loquet_add_test area name)
     if(NOT TARGET check-${area})
         # Most of the time of a slow test is spent waiting, so more of them run at once than a small machine has cores.
-        add_custom_target(check-${area} USES_TERMINAL VERBATIM COMMAND_EXPAND_LISTS
-            COMMAND env $<$<BOOL:${LOQUET_SANITIZE}>:CK_TIMEOUT_MULTIPLIER=5> ${CMAKE_CTEST_COMMAND} --test-dir ${PROJECT_BINARY_DIR}
+        add_custom_target(check-${area} USES_TERMINAL VERBATIM
+            COMMAND env ${slow_build} ${CMAKE_CTEST_COMMAND} --test-dir ${PROJECT_BINARY_DIR}
             --label-regex ^${area}$ --parallel 3 --output-on-failure --no-tests=error)
     endif()
     add_dependencies(check-${area} test_${name})

@@ -80,10 +80,10 @@
 #include <stdint.h>
 
 struct lq_core;
-struct lq_operation;  /* a request in progress */
+struct lq_operation; /* a request in progress */
 struct lq_connection;
-struct lq_lease;      /* the renewal state of one lock (lq_lease.h), in the caller's memory */
-struct lq_lock_set;   /* several keys that one request acquires (lq_lock_set.h) */
+struct lq_lease;    /* the renewal state of one lock (lq_lease.h), in the caller's memory */
+struct lq_lock_set; /* several keys that one request acquires (lq_lock_set.h) */
 
 enum lq_goal {
     LQ_GOAL_ACQUIRE,
