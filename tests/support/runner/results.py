@@ -33,7 +33,7 @@ class Result:
 
     @property
     def failed(self) -> int:
-        return max(len(self.having("failed")), bool(self.problem))
+        return max(len(self.having("failed")), int(bool(self.problem)))
 
 
 def skipped_part(reason: str) -> Result:
