@@ -29,6 +29,7 @@ ERROR_KEY_TOO_LONG = 3
 ERROR_KEY_NOT_UTF8 = 4
 ERROR_LEASE_ZERO = 5
 ERROR_SHUTTING_DOWN = 6
+ERROR_NO_LEADER = 7
 ERROR_LEASE_TOO_LONG = 8
 ERROR_NO_RIGHT = 9
 ERROR_NEEDS_TLS = 10
@@ -43,12 +44,16 @@ REASON_STOPPING = 5
 REASON_QUARANTINE = 6
 REASON_MAX_STATE_BYTES = 11
 REASON_MAX_WATCHES = 13
+REASON_SUPERSEDED = 14
+REASON_SILENT = 15
 REASON_OTHER_POOL = 16
 REASON_NEEDS_LIST = 17
 
 NO_SLOT = 65535  # in H: the holder has no slot, or there is no holder
 
 WATCH_CHANGES, WATCH_FORCED, WATCH_ONCE = 0, 1, 2  # the modes of O
+
+UNKNOWN_AGE = (1 << 64) - 1  # in W: nobody knows for how long the key was held
 
 PROBE = int.from_bytes(b"loquet?2", "big")  # the nonce of a ping that asks for the frames I and F
 
@@ -623,9 +628,9 @@ class Connection:
         return self.match(lambda a: a.op == "E" or (a.op == "P" and a.nonce == nonce))
 
 
-def next_answer(connections):
+def next_answer(connections, timeout=PATIENCE):
     """(connection, answer): the next answer on any of these connections."""
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + timeout
     poller = select.poll()
     by_fd = {}
     for c in connections:
@@ -643,4 +648,4 @@ def next_answer(connections):
             if by_fd[fd].ended is not None:
                 raise Ended(by_fd[fd].ended, "while waiting on %d connections" % len(connections))
         if left <= 0:
-            raise Silence("no answer on any of %d connections in %.1f s" % (len(connections), PATIENCE))
+            raise Silence("no answer on any of %d connections in %.1f s" % (len(connections), timeout))

@@ -67,7 +67,7 @@ class Cluster:
         self.known_leader = None  # the leader that followers name; None: the real one
         self.rounds, self.commits, self.script = rounds, commits, None
         self.asked, self.uncommitted = 0, 0
-        self.posts = []
+        self.posts, self.statuses = [], 0
         self.askers = set()  # who the changes said that they are from
         self.not_ready = {}
         self.servers = {}
@@ -105,6 +105,8 @@ class Cluster:
 
     def status(self, node):
         leads = node == self.leader
+        if leads:
+            self.statuses += 1
         commit = self.index - (1 if leads and self.uncommitted > 0 else 0)
         self.uncommitted -= leads and self.uncommitted > 0
         peers = [

@@ -33,6 +33,7 @@ from tests.cluster.jepsen.world import READY_S, World
 from tests.support import lqnamespaces, lqtls
 from tests.support.judge import all_workloads, case as judge_case, history, judge, porcupine, reserver
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 MIX = ("hot=12,churn=12,poll=4,long=4,dying=2,burst=4,cancel=4,stranger=4,brink=3,crowd=2,stall=1,cut=4,sleeper=2,reader=8,slots=6,"
        "candidate=6,incumbent=2,observer=3,resident=%(nodes)d,"
        "worker=6,sharedworker=3,fickle=4,hotclaimant=3,pooler=6,grower=6,resource=%(nodes)d,"

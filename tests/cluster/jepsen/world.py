@@ -25,6 +25,7 @@ from tests.support.lqwait import poll
 
 CLIENT_PORT, PEER_PORT, ADMIN_PORT, HTTP_PORT = 7311, 7312, 7313, 7314
 READY_S = 40.0
+EXPECTED = (0, -signal.SIGKILL)
 LEADS = re.compile(r'msg="leads the cluster" node=(\d+) term=(\d+)')
 INSTALLED = 'msg="has installed a snapshot'
 

@@ -93,9 +93,9 @@ class FaultLayer:
         """Operations fail with this errno: all, or `times` of them after the next `skip`; each takes `ms` before."""
         return self._arm(operations, (error, ms, skip, times, 0, pattern.encode()))
 
-    def stall(self, operations, pattern="*", *, ms=FOR_EVER, times=-1):
+    def stall(self, operations, pattern="*", *, ms=FOR_EVER, times=-1, skip=0):
         """Operations take `ms` longer, or hang until the rule is disarmed."""
-        return self._arm(operations, (0, ms, 0, times, 0, pattern.encode()))
+        return self._arm(operations, (0, ms, skip, times, 0, pattern.encode()))
 
     def heal(self):
         """Ends all rules."""
