@@ -20,4 +20,5 @@ add_test(NAME golden.files COMMAND ${LOQUET_PYTHON} tests.unit.golden.check_gold
 add_test(NAME golden.messages COMMAND check_peer_codec ${messages})
 add_test(NAME golden.message_files COMMAND ${LOQUET_PYTHON} tests.unit.golden.check_messages ${messages})
 set_tests_properties(golden.protocol golden.files golden.messages golden.message_files
-                     PROPERTIES LABELS golden TIMEOUT 120)
+                     PROPERTIES LABELS "golden;protocol" TIMEOUT 120)
+add_dependencies(check-protocol check_client_codec check_peer_codec)
