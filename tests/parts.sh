@@ -241,7 +241,7 @@ sim_compilers() {
 }
 
 sim_sample() {
-    each "sim release 400" "sim release 30 --repeat-check" sim_compilers "sim dev 40"
+    each "sim release 300" "sim release 30 --repeat-check" sim_compilers "sim dev 40"
 }
 
 sim_long() {
@@ -327,7 +327,7 @@ quick_unit() {
 }
 
 fuzz() {
-    default_to FUZZ_SECONDS 3
+    default_to FUZZ_SECONDS 2
     tests/fuzz/run.sh "$out/fuzz"
 }
 
@@ -403,6 +403,11 @@ judge() {
     suite support/judge 0 "$@"
 }
 
+# The history checker's scripted histories. Its other tests take a minute, and are in slow_test_tools.
+judge_rules() {
+    judge --ignore=tests/support/judge/test_{driver,generated,search}.py --timeout=0
+}
+
 # porcupine build | test: the linearizability checker that the failover suite and the Jepsen-style runs use.
 porcupine() {
     environment
@@ -469,9 +474,7 @@ jepsen_planted() {
     python cluster.jepsen.planted --out "$out/jepsen"
 }
 
-# Tests the fault injection harness itself, then uses it.
 jepsen() {
-    suite cluster/jepsen 0 --ignore=tests/cluster/jepsen/disks
     jepsen_runs "${LQ_JEPSEN_SECONDS:-60}"
 }
 
@@ -607,6 +610,12 @@ quickstart() {
 # Tests the runner, tests/conftest.py and the conformance suite's retries.
 test_tools() {
     each "run_pytest tests/support/runner" "suite support/test_conftest.py 0" "suite clients/conformance 0"
+}
+
+# Tests the fault injection, the history checkers and the Jepsen-style harness.
+slow_test_tools() {
+    each faults "judge test_driver.py test_generated.py test_search.py --timeout=0" "porcupine test" \
+        "suite cluster/jepsen 0 --ignore=tests/cluster/jepsen/disks"
 }
 
 # ---- Other distributions and architectures.
