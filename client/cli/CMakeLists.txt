@@ -1,5 +1,6 @@
 # The command line. options/ has the tables of commands and options, and commands/ has one file per command. Code that
 # needs no process, socket or terminal is built as a separate library, so that unit tests can link it.
+loquet_link_quickly() # LTO would slow down each rebuild of a program that mostly waits
 add_library(lq_cli_core STATIC
     admin/lq_cluster_health.c admin/lq_init_preflight.c admin/lq_limit_report.c admin/lq_locks_parser.c admin/lq_member_report.c
     admin/lq_query_url.c admin/lq_security_report.c admin/lq_status_parser.c files/lq_backup_verify.c options/lq_number.c
