@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Builds the documentation site with mkdocs from docs/, the public C headers and loquetd's option table."""
+"""Builds the documentation site with mkdocs from docs/ and the public C headers."""
 
 import argparse
 import json
@@ -14,7 +14,6 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 try:
     import c_api_reference
-    import option_reference
     import site_pages
 except ImportError as missing:
     sys.exit(f"site: {missing}: run deploy/install-deps.sh site")
@@ -25,18 +24,17 @@ ROOT = HERE.parents[1]
 MARK = ".loquet-site"
 
 
-def collect(work: Path) -> site_pages.Site:
+def collect() -> site_pages.Site:
     site = site_pages.Site(ROOT)
     for path in (ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md")), HERE / "README.md"):
         site.include(path)
-    site.add("configuration.md", option_reference.page(option_reference.read(ROOT, work)), ROOT / "docs/configuration.md")
     for header in sorted(ROOT.glob("client/c/include/*.h")):
         site.include(header, c_api_reference.page(header.name, header.read_text(encoding="utf-8")))
     return site
 
 
 def build(work: Path) -> Path:
-    site = collect(work)
+    site = collect()
     menu = re.findall(r"(\S+\.md)$", (HERE / "mkdocs.yml").read_text(encoding="utf-8"), re.M)
     if problems := site.problems(menu):
         sys.exit("\n".join(f"site: {problem}" for problem in problems))

@@ -47,7 +47,7 @@ nav:
   - Reference:
       - guarantees.md
       - command-line.md
-      - configuration.md
+      - reference/options.md
       - clients.md
       - client-library.md
       - api/loquet.md

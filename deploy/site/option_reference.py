@@ -2,11 +2,13 @@
 does not show the allowed ranges."""
 
 import subprocess
+import tempfile
 from pathlib import Path
 from typing import NamedTuple
 
 from site_pages import plain
 
+SOURCE = "server/config/lq_option_table.c"
 PRINTER = r"""
 #include "lq_option_parse.h"
 #include <inttypes.h>
@@ -35,11 +37,11 @@ GROUPS = {
     "OFFLINE": "Maintenance commands",
 }
 UNITS = {"BYTES": (("G", 1 << 30), ("M", 1 << 20), ("K", 1 << 10)), "TIME": (("h", 3600), ("m", 60), ("s", 1))}
-INTRODUCTION = """# Configuration
+INTRODUCTION = """# Server options
 
 Each `loquetd` option can be set as a flag, an environment variable, or a key in the [`--config`](#--config) file. Flags override
-environment variables, which override the file. See [loquetd.conf](../deploy/loquetd.conf) for an example.
-The [CLI](command-line.md) has its own settings.
+environment variables, which override the file. See [loquetd.conf](../../deploy/loquetd.conf) for an example.
+The [CLI](../command-line.md#configuration-files) has its own settings.
 
 BYTES may end in `K`, `M` or `G`. A TIME is in seconds, or ends in `s`, `m` or `h`. In the file, put a value with a unit in quotes.
 """
@@ -61,8 +63,7 @@ def read(root: Path, work: Path) -> list[Option]:
     source = PRINTER.replace("CASES", " ".join(f'case LQ_GROUP_{group}: group = "{group}"; break;' for group in GROUPS))
     headers = [path for layer in ("server/config", "consensus", "protocol") for path in (root / layer).rglob("*.h")]
     folders = sorted({f"-I{path.parent}" for path in headers})
-    option_table = "server/config/lq_option_table.c"
-    command = ["cc", "-D_GNU_SOURCE", "-Werror=switch", *folders, "-o", str(work / "options"), option_table, "-xc", "-"]
+    command = ["cc", "-D_GNU_SOURCE", "-Werror=switch", *folders, "-o", str(work / "options"), SOURCE, "-xc", "-"]
     subprocess.run(command, input=source, cwd=root, check=True, capture_output=True, text=True)
     table = subprocess.run([work / "options"], check=True, capture_output=True, text=True).stdout
     return [
@@ -88,7 +89,9 @@ def entry(option: Option) -> str:
     return f"### `{title}`\n\n{plain(text)}.\\\n{' · '.join(facts)}\n"
 
 
-def page(options: list[Option]) -> str:
+def page(root: Path) -> str:
+    with tempfile.TemporaryDirectory() as work:
+        options = read(root, Path(work))
     parts = [INTRODUCTION]
     for group, title in GROUPS.items():
         parts += [f"## {title}\n", *(entry(option) for option in options if option.group == group)]

@@ -45,7 +45,7 @@ class Site(Case):
         site = pathlib.Path("build/site").resolve()
         documents = {path: Document(path) for path in site.rglob("*.html") if path.name != "404.html"}
         self.check_links(documents)
-        self.check_options(documents[site / "configuration.html"].text)
+        self.check_options(documents[site / "reference/options.html"].text)
         for header in ROOT.glob("client/c/include/*.h"):
             self.check_header(header.read_text(), documents[site / f"api/{header.stem}.html"])
         self.browse()
@@ -79,7 +79,7 @@ class Site(Case):
         browser = start_browser(os.getcwd())
         self.addCleanup(browser.quit)
         browser.set_window_size(1400, 900)
-        for words, wanted in (("loquet_keep", "api/loquet.html"), ("max_waiters_per_key", "configuration.html"), ("Redlock", "comparison")):
+        for words, wanted in (("loquet_keep", "api/loquet.html"), ("max_waiters_per_key", "options.html"), ("Redlock", "comparison")):
             browser.get(URL)
             field = browser.find_element("name", "query")
             field.click()
