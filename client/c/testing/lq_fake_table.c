@@ -153,13 +153,19 @@ static void grant(struct lq_fake_table *table, struct lq_fake_entry *waiter)
     lq_fake_watches_mark(&table->watches, &response, LQ_WATCH_CHANGES);
 }
 
-static void grant_waiters(struct lq_fake_table *table, const struct lq_frame *request)
+static void grant_waiters_up_to(struct lq_fake_table *table, const struct lq_frame *request,
+                                uint64_t arrival)
 {
     struct lq_fake_entry *next;
 
-    while ((next = lq_fake_pool_admit(table, request)) != NULL) {
+    while ((next = lq_fake_pool_admit(table, request)) != NULL && next->arrival <= arrival) {
         grant(table, next);
     }
+}
+
+static void grant_waiters(struct lq_fake_table *table, const struct lq_frame *request)
+{
+    grant_waiters_up_to(table, request, UINT64_MAX);
 }
 
 /* Takes an entry off the list, without granting the lock to others. */
@@ -388,10 +394,12 @@ void lq_fake_table_acquire(struct lq_fake_table *table, struct lq_fake_session *
         grant_waiters(table, request); /* an earlier attempt may have made room */
         return;
     }
-    grant_waiters(table, request);
+    /* A try that fails leaves before the waiters behind it choose their slots. */
+    grant_waiters_up_to(table, request, entry->arrival);
     if (entry->token == 0 && entry->ends_ms == table->now_ms) {
         lq_fake_table_remove(table, entry);
     } else {
+        grant_waiters(table, request);
         lq_fake_pool_learn(table, request);
     }
 }

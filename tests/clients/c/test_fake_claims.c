@@ -234,6 +234,30 @@ LQ_TEST(claims_and_pools_behave_as_on_the_server)
     server_kill(&server);
 }
 
+LQ_TEST(a_try_that_replaces_a_waiter_blocks_no_slot)
+{
+    struct side side = {.key = "gpus"};
+    struct peer *peer = &side.peers[0];
+    /* A holder of slot 0, a waiter without a pool, one behind it, and a try by the first waiter. */
+    const struct lq_frame frames[] = {
+        {.op = LQ_OP_CLAIM, .claim = {{1}, 1}, .limit = 4},
+        {.op = LQ_OP_CLAIM, .claim = {{2}, 1}, .limit = 1, .wait_ms = LONG_MS},
+        {.op = LQ_OP_CLAIM, .claim = {{3}, 1}, .limit = 4, .wait_ms = LONG_MS},
+        {.op = LQ_OP_POOL, .claim = {{2}, 2}, .limit = 2, .count = 2}};
+
+    dial(&side, peer);
+    for (size_t i = 0; i < 4; i++) {
+        struct lq_frame frame = frames[i];
+        frame.owner = i;
+        frame.lease_ms = LONG_MS;
+        frame.pool = frame.limit > 1 ? lq_pool_size_digest(frame.limit) : 0;
+        request(&side, peer, frame);
+    }
+    ck_assert_int_eq(side.responses[3], LQ_OP_TIMEOUT);
+    ck_assert_uint_eq(side.slots[2], 1);
+    (void)close(peer->fd);
+}
+
 LQ_TEST(a_silent_waiter_leaves_and_returns_to_its_place)
 {
     struct side side = {.key = "job"};
