@@ -20,18 +20,25 @@ tls:
   # script:       you provide secrets made from the directories of deploy/certificates.sh, which include the ACL.
   source: script
   secrets:
+    # For server and client authentication, with the names under "Install with existing secrets" in docs/helm.md.
     nodes: loquet-tls
+    # For the name operator (certificates.sh --admin operator).
     admin: loquet-admin
+    # With serviceMonitor.enabled, for the name prometheus (--viewer prometheus).
     prometheus: loquet-prometheus
+    # With backup.enabled, for the name backup (--backup backup).
     backup: loquet-backup
   # Unless the source is `script`: ACL rules in addition to those for the names operator, prometheus and backup, such as
   # "lock billing billing/*".
   rights: []
-  # Unless the source is `script`: revoked certificates or CRLs, in PEM format.
+  # Unless the source is `script`: revoked certificates or CRLs, in PEM format. If the nodes cannot use them, for example
+  # because they include the nodes' own CA, the earlier revocations stay in force, and `loquet status` and an alert say so.
+  # Until you correct the value, a node with a new volume does not start.
   revoked: ""
   certManager:
     # By default, the chart creates a CA. To use another, name an issuer that also provides ca.crt: {name: my-loquet-ca}.
     # Do not share its CA with other releases or services, because anyone who can use it can claim any name in the ACL.
+    # With a ClusterIssuer, the chart's own clients are named operator@NAMESPACE and so on.
     issuerRef: {}
     duration: 720h
     clusterDomain: cluster.local
@@ -111,10 +118,11 @@ stopDelaySeconds: 35
 
 # What keeps a rollout from restarting a pod while another is down.
 # install:  admission policies, which stay when the release is uninstalled.
-# existing: deploy/kubernetes/permanent-guard, which an administrator has applied.
-# none:     nothing, so Kubernetes restarts no pod by itself.
+# existing: deploy/kubernetes/permanent-guard, which an administrator has applied. Use it if you may not create policies.
+# none:     nothing, so Kubernetes restarts no pod by itself. Delete them one at a time, each once `loquet status` exits with 0.
 rolloutGuard: install
 
+# Opens the admin port only to this namespace, to Prometheus, and to namespaces labeled loquet-admin-access=true.
 networkPolicy:
   enabled: true
   # The peers that may use the client and HTTP ports, as in a NetworkPolicy's `from`. By default, anyone.

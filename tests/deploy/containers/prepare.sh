@@ -1,6 +1,6 @@
 #!/bin/bash
 # Installs the tools and builds the image that `pytest tests/deploy/containers` and `pytest tests/deploy/helm` need. Those test the image,
-# the Compose file and the Kubernetes manifests without a container engine. See docs/containers.md.
+# the Compose file and the Kubernetes manifests without a container engine. See README.md.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/../../.." && pwd)

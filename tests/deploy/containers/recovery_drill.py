@@ -1,4 +1,4 @@
-"""Runs one platform's procedures from docs/disaster-recovery.md, and checks the cluster after each procedure."""
+"""Runs one platform's commands for docs/disaster-recovery.md, and checks the cluster after each procedure."""
 
 import json
 import time
@@ -6,24 +6,26 @@ import time
 from tests.deploy.site import doc_blocks
 from tests.deploy.site.lqshell import until
 
-PAGE = "docs/disaster-recovery.md"
+COMPOSE, HELM = "deploy/container/README.md", "deploy/helm/README.md"
 CREATE_DELAY_S = 2
 
 
-def headings(platform):
-    return {block.heading for block in doc_blocks.blocks(PAGE) if block.heading.startswith(platform + ": ")}
+def headings(page):
+    return {block.heading for block in doc_blocks.blocks(page)}
 
 
 class Drill:
     """A disaster recovery drill. `loquet` is the command that runs the CLI on this platform."""
 
-    def __init__(self, case, shell, platform, loquet):
-        self.case, self.shell, self.platform, self.loquet = case, shell, platform, loquet
+    def __init__(self, case, shell, page, loquet):
+        self.case, self.shell, self.page, self.loquet = case, shell, page, loquet
         self.held, self.last_token = {}, 0
         self.instances = {self.nodes()[0]["instance_id"]}
 
     def follow(self, step):
-        return "".join(map(self.shell.type, doc_blocks.commands_under(PAGE, f"{self.platform}: {step}")))
+        commands = doc_blocks.commands_under(self.page, step)
+        self.case.assertTrue(commands, step)
+        return "".join(map(self.shell.type, commands))
 
     def nodes(self):
         """Returns the status of each node that responds."""
@@ -48,11 +50,11 @@ class Drill:
 
     def rebuild(self, step):
         self.follow(step)
-        self.follow("add the other nodes")
+        self.follow("Add the other nodes")
         self.check_new_cluster()
 
     def start_over(self):
-        self.follow("start over")
+        self.follow("Start over")
         self.held.clear()
         self.check_new_cluster()
         self.hold("saved")

@@ -95,20 +95,20 @@ class Compose(Case):
         engine.type("docker compose exec node1 loquet cluster init", status=78)
         engine.type(f"loquet release {ENDPOINTS} kept {token}")
 
-    @covers(recovery_drill.PAGE, *recovery_drill.headings("Compose"))
+    @covers(recovery_drill.COMPOSE, *recovery_drill.headings(recovery_drill.COMPOSE))
     @isolated
     def test_disasters(self):
         engine = built(self)
         engine.block("export COMPOSE_FILE")
-        drill = recovery_drill.Drill(self, engine, "Compose", "docker compose exec node1 loquet")
+        drill = recovery_drill.Drill(self, engine, recovery_drill.COMPOSE, "docker compose exec node1 loquet")
         drill.hold("saved")
         engine.type("loquet snapshot save --admin 127.0.0.1:7313,127.0.0.1:7323,127.0.0.1:7333 backup.snapshot")
         engine.type("docker compose down --volumes")
         engine.type("docker compose up --wait")
         drill.check_that_empty_nodes_wait()
-        drill.rebuild("restore a backup")
+        drill.rebuild("Restore a backup")
         drill.hold("later")
-        drill.rebuild("recover from a volume")
+        drill.rebuild("Recover from a volume")
         drill.start_over()
 
 

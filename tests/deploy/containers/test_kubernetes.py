@@ -14,7 +14,7 @@ from tests.deploy.site.lqshell import isolated, until
 
 
 class Kubernetes(KubernetesCase):
-    @covers(recovery_drill.PAGE, *recovery_drill.headings("Kubernetes"))
+    @covers(recovery_drill.HELM, *recovery_drill.headings(recovery_drill.HELM))
     @isolated
     def test_disasters(self):
         self.begin()
@@ -22,17 +22,17 @@ class Kubernetes(KubernetesCase):
         modes = re.findall(r"^\| `(\w+)` \| `(kubectl .*)` \|$", (doc_blocks.ROOT / KUSTOMIZE).read_text(), re.M)
         upgrade = doc_blocks.commands_under(PAGE, "Change values")[0]
         self.shell.filled = {f"{upgrade} --set mode={mode}": command for mode, command in modes}
-        drill = recovery_drill.Drill(self, self.shell, "Kubernetes", LOQUET)
+        drill = recovery_drill.Drill(self, self.shell, recovery_drill.HELM, LOQUET)
         drill.hold("saved")
         self.shell.section("Backup")
         self.shell.type("kubectl -n locks delete persistentvolumeclaim,pod -l app.kubernetes.io/name=loquet")
         drill.check_that_empty_nodes_wait()
-        drill.follow("stop the old cluster")
-        drill.rebuild("restore a backup")
+        drill.follow("Stop the old cluster")
+        drill.rebuild("Restore a backup")
         drill.hold("later")
-        drill.follow("stop the old cluster")
-        drill.rebuild("recover from a volume")
-        drill.follow("stop the old cluster")
+        drill.follow("Stop the old cluster")
+        drill.rebuild("Recover from a volume")
+        drill.follow("Stop the old cluster")
         drill.start_over()
         self.shell.type("kubectl -n locks rollout status statefulset/loquet && kubectl diff -k my-loquet")
 

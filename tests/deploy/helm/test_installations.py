@@ -79,8 +79,8 @@ class Installations(KubernetesCase):
         Shell(PAGE).section("Check the rollout guard")  # in a shell whose kubectl accepts warnings
         self.assertIn(".snapshot", self.shell.type("kubectl -n locks exec loquet-admin-0 -- ls /var/lib/loquet-backups"))
 
-        for step in ("stop the old cluster", "restore a backup", "add the other nodes"):
-            self.follow(recovery_drill.PAGE, f"Kubernetes: {step}")
+        for step in ("Stop the old cluster", "Restore a backup", "Add the other nodes"):
+            self.follow(recovery_drill.HELM, step)
         self.shell.type(f"{LOQUET} cluster end-quarantine")
         self.await_voters(5)
         self.shell.until(renew)

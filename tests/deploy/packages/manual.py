@@ -1,4 +1,4 @@
-"""Extracts the commands from docs/install.md, the monitoring guide and the Debian sections of
+"""Extracts the commands from docs/install.md, the monitoring guide and the Debian sections of docs/backup.md and
 docs/disaster-recovery.md. test_manual.py checks that the tests have run all of them."""
 
 import re
@@ -7,7 +7,8 @@ import textwrap
 from tests.deploy.packages.machines import TOP
 
 PAGES = {"docs/install.md": r"^## (.*)\n", "deploy/prometheus/README.md": r"^## (.*)\n",
-         "docs/disaster-recovery.md": r"^### (Debian: .*)\n"}
+         "docs/backup.md": r"^## (Schedule backups)\n",
+         "docs/disaster-recovery.md": r"^## (Restore a backup|Recover from a surviving disk|Start over)\n"}
 
 taken = set()
 

@@ -116,7 +116,7 @@ class Cluster(ClusterCase):
 
     def back_up(self):
         self.assertEqual([node.show("ActiveState", "loquet-backup.timer") for node in self.nodes], 3 * ["active"])
-        follow(self.first, "Back up")
+        follow(self.first, "Schedule backups")
         oldest = self.backups()[0]
         self.first.sh("""printf '[Unit]\\nStartLimitIntervalSec=0\\n' >/etc/systemd/system/loquet-backup.service.d/often.conf
                          mkdir /run/systemd/system/loquet-backup.timer.d && cd $_
@@ -132,10 +132,6 @@ class Cluster(ClusterCase):
         for node in self.nodes:
             node.sh("systemctl disable --now loquetd")
         self.assertEqual(self.desk.sh("loquet-setup --ssh root").count("is stopped"), 3)
-
-    def rebuild(self, heading):
-        follow(self.desk, heading)
-        self.check_new_cluster()
 
     def check_new_cluster(self):
         self.assertVoters([1, 2, 3])
@@ -155,15 +151,19 @@ class Cluster(ClusterCase):
         self.stop_old_cluster()
         self.first.sh("systemctl start loquet-backup", 1)
         self.assertEqual(self.backups(), backups)
-        self.rebuild("Debian: restore a backup")
+        follow(self.desk, "Restore a backup")
+        self.check_new_cluster()
 
     def recover(self):
         self.stop_old_cluster()
-        self.rebuild("Debian: recover from a disk")
+        steps = manual.commands("Restore a backup").splitlines(keepends=True)
+        steps[2] = manual.commands("Recover from a surviving disk")
+        self.desk.sh("".join(steps))
+        self.check_new_cluster()
 
     def start_over(self):
         self.stop_old_cluster()
-        prepare, init, finish = manual.commands("Debian: start over").partition("loquet cluster init")
+        prepare, init, finish = manual.commands("Start over").partition("loquet cluster init")
         self.desk.sh(prepare)
         self.desk.sh("loquet acquire --wait 3 held", 69)
         self.until_mail_has("LoquetNoCluster")

@@ -56,8 +56,8 @@ class Offboarding(ClusterCase):
     def restore_the_earlier_backup(self):
         for node in self.nodes:
             node.sh("systemctl stop loquetd")
-        self.assertLessEqual(len(manual.commands("Debian: restore a backup").splitlines()), 8)
-        self.assertIn("has stored the revocations", follow(self.desk, "Debian: restore a backup"))
+        self.assertLessEqual(len(manual.commands("Restore a backup").splitlines()), 8)
+        self.assertIn("has stored the revocations", follow(self.desk, "Restore a backup"))
         self.desk.sh("systemctl stop job; loquet cluster end-quarantine")
 
     def assertLockedOut(self):

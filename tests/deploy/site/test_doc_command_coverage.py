@@ -29,15 +29,15 @@ ELSEWHERE = {
 }
 # Sections whose commands tests/clients/apps/test_install.py runs.
 INSTALL_SECTIONS = {("docs/client-library.md", "Install")}
-# tests/deploy/packages/manual.py runs the commands under headings with this prefix.
-DEBIAN_HEADING = "Debian: "
+# Sections whose commands tests/deploy/packages runs.
+DEBIAN_SECTIONS = {("docs/disaster-recovery.md", name) for name in ("Restore a backup", "Recover from a surviving disk", "Start over")}
 # The commands on these pages take hours, and some of them run this test.
 NOT_RUN = ("docs/benchmarks.md", "docs/testing.md", "tests/support/judge/README.md", "tests/sim/README.md")
 OPTION = re.compile(r"(?<![\w-])--[a-z][\w-]*")
 
 
 def covered():
-    places = set(INSTALL_SECTIONS)
+    places = INSTALL_SECTIONS | DEBIAN_SECTIONS
     for path in (path for folder in ("site", "containers", "helm") for path in ROOT.glob(f"tests/deploy/{folder}/test_*.py")):
         for _, case in inspect.getmembers(importlib.import_module(f"tests.deploy.{path.parent.name}.{path.stem}"), inspect.isclass):
             places.update(place for member in vars(case).values() for place in getattr(member, "covers", ()))
@@ -47,7 +47,7 @@ def covered():
 def uncovered(blocks):
     places = covered()
     own = [block for block in blocks if block.has_commands and block.page not in (*ELSEWHERE, *NOT_RUN)]
-    return [str(block) for block in own if (block.page, block.heading) not in places and not block.heading.startswith(DEBIAN_HEADING)]
+    return [str(block) for block in own if (block.page, block.heading) not in places]
 
 
 @functools.cache

@@ -8,6 +8,7 @@ from tests.deploy.site.hosts import Machines
 from tests.deploy.site.lqshell import Case, Shell, isolated
 
 PAGE = "docs/disaster-recovery.md"
+BY_HAND = "Without loquet-setup"
 ACQUIRE = "loquet acquire --endpoints 10.0.0.1 --lease 10m"
 
 
@@ -25,11 +26,11 @@ class Recovery(Case):
     def wait_for_quarantine(self):
         self.shell.until(f"({ACQUIRE} other || true) 2>&1 | grep 'in quarantine'")
 
-    @covers(PAGE, "Restore a backup", "Quarantine")
+    @covers(PAGE, "Quarantine")
     @isolated
     def test_restore(self):
         self.lose_cluster()
-        restore, join = doc_blocks.commands_under(PAGE, "Restore a backup")
+        restore, _, join = doc_blocks.commands_under(PAGE, BY_HAND)
         self.shell.type(restore)
         for node in (1, 2, 3):
             self.machines.start(node, node)
@@ -43,7 +44,7 @@ class Recovery(Case):
     def test_restore_as_release_0_3_0_described_it(self):
         """Its Debian procedure set cluster_id for the first start only, and added the nodes one by one."""
         self.lose_cluster()
-        output = self.shell.type(doc_blocks.commands_under(PAGE, "Restore a backup")[0])
+        output = self.shell.type(doc_blocks.commands_under(PAGE, BY_HAND)[0])
         cluster = re.search(r"new cluster is (\w{16})", output)[1]
         members = re.search("initial_cluster.*", doc_blocks.block("docs/operations.md", "node_id").text)[0]
         self.machines.start(1, 1)
@@ -57,23 +58,28 @@ class Recovery(Case):
         self.machines.wait(1, 2, 3)
         self.shell.type("loquet release --endpoints 10.0.0.3 kept $token")
 
-    @covers(PAGE, "Recover from a surviving disk")
+    @covers(PAGE, BY_HAND)
     @isolated
     def test_recover(self):
         self.lose_cluster()
-        self.shell.section("Recover from a surviving disk")
+        restore, recover, join = doc_blocks.commands_under(PAGE, BY_HAND)
+        self.shell.type(recover)
+        self.assertIn("not an empty directory", self.shell.type(restore, status=1))
         self.machines.start(1, 1)
         self.wait_for_quarantine()
         self.shell.section("Quarantine")
         self.shell.type("loquet release --endpoints 10.0.0.1 kept $token")
+        for node in (2, 3):
+            self.machines.start(node, node)
+        self.assertIn("all nodes are voters", self.shell.type(join))
 
-    @covers(PAGE, "Start over")
     @isolated
     def test_start_over(self):
         self.lose_cluster()
         for node in (1, 2, 3):
             self.machines.start(node, node)
-        self.shell.section("Start over")
+        (init,) = [command for command in doc_blocks.commands_under(PAGE, "Start over") if "cluster init" in command]
+        self.shell.type(init)
         self.shell.type(f"{ACQUIRE} --wait 1 kept", status=69)
         self.shell.section("Quarantine")
         self.shell.type(f"{ACQUIRE} --wait 60 kept")

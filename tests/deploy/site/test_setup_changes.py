@@ -138,7 +138,7 @@ class Access(test_setup.SetupCase):
         self.assertIn("its data is unchanged", self.shell.type(f"ssh {HOSTS[0]} loquet-reset-node --restore - <billing/token", 1))
         self.shell.type(f"ls hosts/{HOSTS[0]}/var/lib/loquet/identity")
         self.shell.type(f"""echo 'cluster_id = "0123456789abcdef";' >>hosts/{HOSTS[1]}/etc/loquet/loquetd.conf""")
-        *resets, join, _ = doc_blocks.commands_under("docs/disaster-recovery.md", "Debian: restore a backup")
+        *resets, join, _ = doc_blocks.commands_under("docs/disaster-recovery.md", "Restore a backup")
         for command in resets:
             self.shell.type(command.replace("/var/lib/loquet-backups", "backups"))
         self.shell.type(f"ls hosts/{HOSTS[0]}/var/lib/loquet.old.*/identity")
