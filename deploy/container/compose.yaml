@@ -14,7 +14,7 @@ x-node: &node
   security_opt: ["no-new-privileges:true"]
   # On SIGTERM, a leader transfers leadership and every node responds to its clients before exiting.
   stop_grace_period: 30s
-  # This must cover the formula in docs/benchmarks.md ("Peak memory") for the first three variables below.
+  # This must cover the formula in docs/sizing.md ("Peak memory") for the first three variables below.
   mem_limit: 4g
   environment:
     LOQUETD_MAX_STATE_BYTES: 256M

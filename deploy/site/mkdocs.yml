@@ -34,6 +34,8 @@ nav:
       - helm.md
       - source/deploy/kubernetes/index.md
       - operations.md
+      - sizing.md
+      - troubleshooting.md
       - security.md
       - backup.md
       - disaster-recovery.md

@@ -1,10 +1,10 @@
-"""Writes measured figures into docs/benchmarks.md and README.md, between `<!-- measured: NAME -->` and `<!-- end -->`."""
+"""Writes measured figures into the documentation, between `<!-- measured: NAME -->` and `<!-- end -->`."""
 
 import pathlib
 import re
 from collections.abc import Collection
 
-from tests.bench.reports import NAMES, cell, figure, rate, table
+from tests.bench.reports import NAMES, cell, number, ratio, runs_of, table
 
 
 def merge_rows(old: str, new: str) -> str:
@@ -30,9 +30,13 @@ def replace_blocks(page: pathlib.Path, blocks: dict[str, str], keeping_rows: Col
 
 
 def summary(throughput: dict) -> str:
-    """Returns the README's table of throughput."""
-    systems = ("loquet", "etcd", "zookeeper", "nats")
-    return table(["Three nodes", *(NAMES[system] for system in systems)], [
-        [title, *(cell(throughput, "%s/%s" % (system, key), lambda runs: figure(runs, rate)) for system in systems)]
-        for title, key in (("Pairs/s, 64 clients", "64"), ("Pairs/s, pipelined", "pipelined"))
+    """Returns the README's table. It has ratios, because the figures themselves are on the benchmarks page."""
+
+    def times(rival: str, load: str) -> str:
+        ours = runs_of(throughput, "loquet/" + load)
+        return cell(throughput, "%s/%s" % (rival, load), lambda theirs: number(ratio(ours, theirs)) + "×" if ours else "failed")
+
+    rivals = ("etcd", "zookeeper", "nats")
+    return table(["Loquet's throughput relative to", *(NAMES[rival] for rival in rivals)], [
+        [title, *(times(rival, load) for rival in rivals)] for title, load in (("64 clients", "64"), ("Pipelined", "pipelined"))
     ])  # fmt: skip

@@ -1,4 +1,4 @@
-"""Measures every figure in docs/benchmarks.md, in about 45 minutes on two cores, and prints the tables and goals.
+"""Measures every figure in the documentation, in about 45 minutes on two cores, and prints the tables and goals.
 
 Each section's raw results are kept in FOLDER/SECTION.json. The output covers every section found there, so --only repeats one
 section and keeps the others. With --only, --write-docs rewrites only those sections. If another system fails, its cells say so.
@@ -30,11 +30,14 @@ from tests.support.lqprocess import allow_all_files
 # A section NAME is the module sections.NAME, with measure(harness) and render(data), and optionally judge(data, goals). Its data
 # maps "SYSTEM" or "SYSTEM/CASE" to a series (see reports.py). A section with KEEPS_ROWS is one table, whose rows on the page stay
 # unless they were measured again.
-ON_THE_PAGE = (
-    "machine", "throughput", "latency", "connections", "failover", "progress", "holding", "disks", "isolation", "release",
-    "standalone", "tls", "http", "waiters", "watchers", "notice", "capacity", "values",
-)  # fmt: skip
-SECTIONS = {name: importlib.import_module("tests.bench.sections." + name) for name in (*ON_THE_PAGE, "background")}
+BENCHMARKS, SIZING, RESULTS = "docs/benchmarks.md", "docs/sizing.md", "tests/bench/RESULTS.md"
+# The default sections, in the order in which they run, and their pages.
+PAGES = {
+    "machine": BENCHMARKS, "throughput": BENCHMARKS, "latency": BENCHMARKS, "connections": RESULTS, "failover": BENCHMARKS,
+    "progress": BENCHMARKS, "holding": RESULTS, "disks": BENCHMARKS, "isolation": RESULTS, "release": None, "standalone": RESULTS,
+    "tls": RESULTS, "http": RESULTS, "waiters": RESULTS, "watchers": RESULTS, "notice": RESULTS, "capacity": SIZING, "values": SIZING,
+}  # fmt: skip
+SECTIONS = {name: importlib.import_module("tests.bench.sections." + name) for name in (*PAGES, "background")}
 
 # These sections continue with the warmed-up systems of the section before them.
 REUSES_SYSTEMS = ("latency", "connections", "failover")
@@ -57,7 +60,7 @@ def parse() -> argparse.Namespace:
     add = parser.add_argument
     add("--only", choices=SECTIONS, action="append", metavar="SECTION", help="measure only this section: " + ", ".join(SECTIONS))
     add("--report", action="store_true", help="measure nothing, and show the stored results")
-    add("--write-docs", nargs="?", const=root, type=pathlib.Path, metavar="ROOT", help="update docs/benchmarks.md and README.md")
+    add("--write-docs", nargs="?", const=root, type=pathlib.Path, metavar="ROOT", help="update the tables in the documentation")
     add("--out", type=pathlib.Path, default=root / "build/bench-results", metavar="FOLDER", help="for raw results (build/bench-results)")
     add("--dir", help="directory for the servers' data, on the disk to measure (TMPDIR)")
     add("--without", choices=OTHERS, action="append", default=[], metavar="SYSTEM", help="leave out " + ", ".join(OTHERS))
@@ -91,7 +94,7 @@ def measure(options: argparse.Namespace, failed: set[str]) -> None:
     options.out.mkdir(parents=True, exist_ok=True)
     print("load average before the run: %.2f" % os.getloadavg()[0], flush=True)
     try:
-        for name in (name for name in SECTIONS if name in (options.only or ON_THE_PAGE)):
+        for name in (name for name in SECTIONS if name in (options.only or PAGES)):
             began, path = time.monotonic(), options.out / (name + ".json")
             path.unlink(missing_ok=True)  # results of an earlier run must not pass for new ones
             with contained(name, failed):
@@ -105,7 +108,8 @@ def measure(options: argparse.Namespace, failed: set[str]) -> None:
 
 def write_docs(root: pathlib.Path, name: str, data: dict) -> None:
     keeping_rows = [name] if hasattr(SECTIONS[name], "KEEPS_ROWS") else []
-    docs_writer.replace_blocks(root / "docs/benchmarks.md", {name: SECTIONS[name].render(data)}, keeping_rows)
+    if page := PAGES.get(name):
+        docs_writer.replace_blocks(root / page, {name: SECTIONS[name].render(data)}, keeping_rows)
     if name == "throughput":
         docs_writer.replace_blocks(root / "README.md", {"summary": docs_writer.summary(data)})
 
@@ -141,7 +145,7 @@ def report(options: argparse.Namespace, failed: set[str]) -> int:
             data = json.loads(path.read_text(encoding="utf-8"))
             if not show(name, data, goals):
                 failed.add(name)
-            if options.write_docs and name in ON_THE_PAGE and name in (options.only or ON_THE_PAGE):
+            if options.write_docs and name in (options.only or PAGES):
                 write_docs(options.write_docs, name, data)
     are_met = goals.show()
     if failed:

@@ -60,5 +60,5 @@ def describe(probe: dict) -> str:
     stalls = probe["stalls_ms"]
     text = "Three bare writers each made %.0f durable writes per second: p50 / p95 / p99 %.2f / %.2f / %.2f ms.\n" % (
         probe["writes_per_s"], *probe["write_ms"])
-    text += "Simultaneous stalls of all three, of %d ms or more, in %.1f s: " % (STALL_MS, probe["seconds"])
-    return text + ("%d, the longest %.0f ms, together %.0f ms." % (len(stalls), max(stalls), sum(stalls)) if stalls else "none.")
+    text += "In %.0f s, the machine stalled all three for %d ms or more " % (probe["seconds"], STALL_MS)
+    return text + "%d times, for %.0f ms in total." % (len(stalls), sum(stalls))

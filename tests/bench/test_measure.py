@@ -25,10 +25,12 @@ class Measure(unittest.TestCase):
 
     def test_every_section_of_the_page(self):
         root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        for folder in ("docs", "data"):
-            (root / folder).mkdir()
-        page, readme, out = root / "docs/benchmarks.md", root / "README.md", root / "out"
-        page.write_text("".join("<!-- measured: %s -->\nold\n<!-- end -->\n" % name for name in measure.ON_THE_PAGE))
+        for folder in ("docs", "data", "tests/bench"):
+            (root / folder).mkdir(parents=True)
+        pages, readme, out = {page for page in measure.PAGES.values() if page}, root / "README.md", root / "out"
+        for page in pages:
+            names = (name for name in measure.PAGES if measure.PAGES[name] == page)
+            (root / page).write_text("".join("<!-- measured: %s -->\nold\n<!-- end -->\n" % name for name in names))
         readme.write_text("<!-- measured: summary -->\nold\n<!-- end -->\n")
         options = (*TINY, "--baseline", lqprograms.find("LOQUETD"), "--out", out, "--dir", root / "data", "--write-docs", root)
 
@@ -36,11 +38,12 @@ class Measure(unittest.TestCase):
         self.assertIn(done.returncode, (0, 1), done.stdout + done.stderr)  # goals mean nothing on this scale
         self.assertEqual(done.stderr, "")
         self.assertEqual(os.listdir(root / "data"), [], "server data was left behind")
-        self.assertNotIn("\nold\n", page.read_text() + readme.read_text())
-        self.assertRegex(readme.read_text(), r"\| Pairs/s, pipelined \| [\d,.]+ \| failed \|")
-        self.assertRegex(page.read_text(), r"\| Python \| [\d,.]+ / [\d,.]+ \|  \| [\d,.]+ / [\d,.]+ \| \d+ \| 1 / 1 \|")
-        self.assertRegex(page.read_text(), r"\| Pipelined \| [\d,.]+ \| \d+\.\d\d \|")
-        self.assertRegex(page.read_text(), r"\| Python \| \d+ / \d+ \| [\d.]+ / [\d.]+ \| [\d.]+ / [\d.]+ \|\n")
+        text = "".join((root / page).read_text() for page in pages)
+        self.assertNotIn("\nold\n", text + readme.read_text())
+        self.assertRegex(readme.read_text(), r"\| Pipelined \| failed \|  \| failed \|")
+        self.assertRegex(text, r"\| Python \| [\d,.]+ / [\d,.]+ \|  \| [\d,.]+ / [\d,.]+ \| \d+ \| 1 / 1 \|")
+        self.assertRegex(done.stdout, r"\| Pipelined \| [\d,.]+ \| \d+\.\d\d \|")
+        self.assertRegex(text, r"\| Python \| \d+ / \d+ \| [\d.]+ / [\d.]+ \| [\d.]+ / [\d.]+ \|\n")
 
         before = {path.name: path.read_text() for path in out.iterdir()}
         self.assertEqual(run(*options, "--only", "standalone").stderr, "")

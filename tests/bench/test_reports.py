@@ -127,6 +127,7 @@ class FailingSections(unittest.TestCase):
         (root / "docs").mkdir()
         page, names = root / "docs/benchmarks.md", ("latency", "connections", "failover")
         old = "".join("<!-- measured: %s -->\nold\n<!-- end -->\n" % name for name in names)
+        self.enterContext(mock.patch.dict(measure.PAGES, dict.fromkeys(names, "docs/benchmarks.md")))
         for name, outcomes in zip(names, ([KeyError("bug"), {}], [{"loquet": series({})}], [{}])):
             self.enterContext(mock.patch.object(measure.SECTIONS[name], "measure", side_effect=outcomes))
 
@@ -168,10 +169,15 @@ class Docs(unittest.TestCase):
             self.assertEqual(self.page.read_text(), text % reports.table(["", head], rows))
 
     def test_the_manual_has_every_mark(self):
-        for path, names in (("docs/benchmarks.md", measure.ON_THE_PAGE), ("README.md", ["summary"])):
-            self.page.write_text(pathlib.Path(lqbench.ROOT, path).read_text())
-            docs_writer.replace_blocks(self.page, dict.fromkeys(names, "REPLACED"))
-            self.assertEqual(self.page.read_text().count("REPLACED"), len(names))
+        for name, path in {**measure.PAGES, "summary": "README.md"}.items():
+            if path:
+                self.page.write_text(pathlib.Path(lqbench.ROOT, path).read_text())
+                docs_writer.replace_blocks(self.page, {name: "REPLACED"})
+                self.assertEqual(self.page.read_text().count("REPLACED"), 1)
+
+    def test_the_summary_has_ratios(self):
+        data = {"loquet/64": series(run(900)), "etcd/64": series(run(120)), "nats/64": series(failures=["broken"])}
+        self.assertIn("| 64 clients | 7.50× |  | failed |", docs_writer.summary(data))
 
     def test_a_page_without_marks_is_left_alone(self):
         for text in ("mine", "<!-- measured: x -->\nmine\n<!-- measured: y -->\n<!-- end -->"):

@@ -18,7 +18,7 @@ def size(text):
 
 def formula():
     """Returns the factor of each option in the manual's formula. The constant term has the name ""."""
-    text = re.search(r"^    peak = (.*?)\n\n", (ROOT / "docs/benchmarks.md").read_text(), re.M | re.S)[1]
+    text = re.search(r"^    peak = (.*?)\n\n", (ROOT / "docs/sizing.md").read_text(), re.M | re.S)[1]
     terms = [re.fullmatch(r"(\d+(?: \w+B)?)?(?: × )?([a-z_]*)", term.strip()) for term in text.split("+")]
     return {term[2]: size(term[1] or "1") for term in terms}
 

@@ -17,10 +17,15 @@ def measure(harness: Harness) -> dict:
 
 
 def render(data: dict) -> str:
-    columns = (lambda runs: figure(runs, rate), lambda runs: latency_ms(runs, "p50", "p99"), lambda runs: figure(runs, server_cpu))
-    return table(["", "Pairs/s", "Acquire p50 / p99, ms", "Server CPU, µs per pair", "Variant"], [
-        [title, *(cell(data, system, text) for text in columns), data.get(system, {}).get("variant", "")]
-        for system, title in TITLES.items()
+    """Gives only a ratio for the binary protocol, because its own figures are in the throughput table."""
+    binary = runs_of(data, "loquet")
+    columns = (
+        lambda runs: figure(runs, rate), lambda runs: "%.2f" % ratio(runs, binary) if binary else "failed",
+        lambda runs: latency_ms(runs, "p50", "p99"), lambda runs: figure(runs, server_cpu),
+    )  # fmt: skip
+    return table(["", "Pairs/s", "Relative to Loquet's binary protocol", "Acquire p50 / p99, ms", "Server CPU, µs per pair", "Variant"], [
+        [TITLES[system], *(cell(data, system, text) for text in columns), data.get(system, {}).get("variant", "")]
+        for system in ("http", "etcd")
     ])  # fmt: skip
 
 

@@ -16,19 +16,9 @@ def zookeeper_version() -> str:
     return output_of("java", "-cp", clusters.ZOOKEEPER_JAR, "org.apache.zookeeper.version.VersionInfoMain")[3].partition("-")[0]
 
 
-def loquet_version() -> str:
-    """Prefers the commit of the binary's checkout, because the version number changes only with a release."""
-    program = lqprograms.find("LOQUETD")
-    try:
-        return "at commit " + output_of("git", "-C", os.path.dirname(program), "rev-parse", "--short=7", "HEAD")[0]
-    except (*TROUBLE, IndexError):
-        return output_of(program, "--version")[1]
-
-
 def versions(harness: Harness) -> list[str]:
     queries = {
-        "loquet": lambda: "Loquet " + loquet_version(),
-        "baseline": lambda: "previous release " + output_of(harness.options.baseline, "--version")[1],
+        "loquet": lambda: "Loquet " + output_of(lqprograms.find("LOQUETD"), "--version")[1],
         "etcd": lambda: "etcd " + output_of(harness.options.etcd, "--version")[2],
         "zookeeper": lambda: "ZooKeeper " + zookeeper_version(),
         "nats": lambda: "NATS " + output_of(harness.options.nats, "--version")[1].removeprefix("v"),

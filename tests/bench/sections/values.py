@@ -2,11 +2,11 @@
 
 from tests.bench.goals import Goals
 from tests.bench.harness import Harness
-from tests.bench.reports import cell, figure, median, runs_of, table
+from tests.bench.reports import cell, median, number, runs_of
 from tests.bench.sections.capacity import LOCKS, bytes_per_lock
 
 GOAL_BYTES = 208  # of which a claim takes 32
-CASES = {"loquet/plain": ("Without a value", ()), "loquet/value": ("With a 32-byte value of its own", ("--with-value",))}
+CASES = {"loquet/plain": (), "loquet/value": ("--with-value",)}
 
 
 def hold(harness: Harness, options: tuple[str, ...]) -> dict:
@@ -15,12 +15,15 @@ def hold(harness: Harness, options: tuple[str, ...]) -> dict:
 
 
 def measure(harness: Harness) -> dict:
-    return harness.alternate({key: {"": lambda options=options: hold(harness, options)} for key, (_, options) in CASES.items()}, 1)
+    return harness.alternate({key: {"": lambda options=options: hold(harness, options)} for key, options in CASES.items()}, 1)
 
 
 def render(data: dict) -> str:
-    rows = [[title, cell(data, key, lambda runs: figure(runs, lambda run: run["bytes"]))] for key, (title, _) in CASES.items()]
-    return table(["Memory per lock on a standalone server", "Bytes"], rows)
+    def added(runs: list[dict]) -> str:
+        plain = runs_of(data, "loquet/plain")
+        return number(median(runs, lambda run: run["bytes"]) - median(plain, lambda run: run["bytes"])) if plain else "failed"
+
+    return "A 32-byte value that no other lock shares adds %s bytes to a lock." % cell(data, "loquet/value", added)
 
 
 def judge(data: dict, goals: Goals) -> None:
