@@ -1,6 +1,7 @@
 """Checks that documentation points to what exists: relative links in Markdown, their #headings, and paths of the
-project written as code (`tests/run.sh`)."""
+project written as code (`tests/run.sh`). Also checks the pages and headings that messages, alerts and comments cite."""
 
+import pathlib
 import re
 import sys
 
@@ -11,6 +12,9 @@ LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
 TOP = "|".join((*tree.FOLDERS, "deploy", "docs"))
 CODE_PATH = re.compile(rf"`(?:\./)?((?:{TOP})/[A-Za-z0-9_./-]+)")
 HEADING = re.compile(r"^#+\s+(.*?)\s*#*$")
+CITATION = re.compile(r'(?:"(?P<before>[^"]+)" (?:in|of) )?(?P<page>docs/[\w/-]+\.md)'
+                      r'(?:#(?P<anchor>[\w-]+)|(?:, | \()"(?P<after>[A-Z][^"]*)")?')
+LINE_BREAK = re.compile(r"\n\s*(?:\*|#|//)? *")
 
 
 def prose(text):
@@ -29,9 +33,12 @@ def anchors(text):
     for _, line in prose(text):
         match = HEADING.match(line)
         if match:
-            title = re.sub(r"[^\w\s-]", "", match.group(1).lower())
-            found.add(re.sub(r"\s", "-", title))
+            found.add(anchor_of(match.group(1)))
     return found
+
+
+def anchor_of(heading: str) -> str:
+    return re.sub(r"\s", "-", re.sub(r"[^\w\s-]", "", heading.lower()))
 
 
 def link_fault(page, target):
@@ -65,10 +72,20 @@ def faults(page):
                 yield f"line {number}: {fault}"
 
 
+def citation_faults(text: str) -> list[str]:
+    """Understands PAGE#ANCHOR, and a quoted heading before or after the page, which may be wrapped in a comment."""
+    cited = [(match["page"], match["anchor"] or anchor_of(match["before"] or match["after"] or ""))
+             for match in CITATION.finditer(LINE_BREAK.sub(" ", text))]
+    return [fault for page, anchor in cited if (fault := link_fault(pathlib.PurePath("top"), f"{page}#{anchor}"))]
+
+
 def main():
     tally = junit.Report("docs")
     for page in tree.with_suffix(".md"):
         tally.add(page, list(faults(page)))
+    sources = (path for path in tree.files() if path.suffix != ".md" and path.parts[0] != "tests")
+    texts = {path: (tree.ROOT / path).read_text(encoding="utf-8", errors="replace") for path in sources}
+    tally.add("citations", [f"{path}: {fault}" for path, text in texts.items() if "docs/" in text for fault in citation_faults(text)])
     return tally.close()
 
 
