@@ -195,7 +195,7 @@ func (a *acquisition) await(ctx context.Context, r *request) bool {
 }
 
 // shouldRetry reports whether to send another acquire now that request r has completed. It follows the "never resend an
-// acquire", "prefer a ready server" and "supersede an unknown attempt" rules of docs/protocol.md. With [WaitForever] it
+// acquire", "prefer a ready server" and "supersede an unknown attempt" rules. With [WaitForever] it
 // also retries after a timeout, because the server supports only waits of limited length.
 func (a *acquisition) shouldRetry(r *request) bool {
 	switch {

@@ -1,5 +1,5 @@
 // Claims, with which an acquire recovers from an attempt whose response was lost (the "claim each acquisition",
-// "supersede an unknown attempt" and "abandon what stays unknown" rules in docs/protocol.md).
+// "supersede an unknown attempt" and "abandon what stays unknown" rules).
 //
 // Each call has one claim. An acquire becomes an attempt of that claim when it is written to a server at feature
 // level 4. If the attempt gets no response, a waiting call sends the next one, which takes over its grant or its position

@@ -1,4 +1,4 @@
-// Dials further servers while the attempts so far have no result (the "race connections" rule in docs/protocol.md). All
+// Dials further servers while the attempts so far have no result (the "race connections" rule). All
 // methods in this file require router.mu to be held.
 
 package loquet

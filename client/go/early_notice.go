@@ -1,4 +1,4 @@
-// Notices a forced release without waiting for the next renewal (the "notice a loss early" rule in docs/protocol.md).
+// Notices a forced release without waiting for the next renewal (the "notice a loss early" rule).
 // An event of the watch is only a hint: it starts a renewal, whose response decides.
 //
 // These watches are limited, because the servers count them together with those of observers. A lock beyond the limit

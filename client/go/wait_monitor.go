@@ -1,5 +1,5 @@
 // Keeps waiting claims alive, and moves them away from a server that has stopped serving them (the "ping while you
-// wait" rule in docs/protocol.md).
+// wait" rule).
 //
 //	trusted --(no pong, or not ready, for a second)--> in doubt --(another connection is ready)--> closed
 //	   ^-------------------(it recovers first)------------'

@@ -35,12 +35,12 @@
  * A value counts its length for each holder and twice its length for each waiter. The table stores
  * equal values only once, but a snapshot repeats them. */
 #define LQ_LOCK_BYTES         160 /* per lock, plus the key length */
-#define LQ_SHARER_BYTES       480 /* per holder of a shared lock, in addition to the lock */
+#define LQ_SHARER_BYTES       480 /* per holder with a limit above 1 or a slot, besides the lock */
 #define LQ_WAITER_BYTES       480 /* per waiter, plus twice the key length */
 #define LQ_NAME_BYTES         96 /* per distinct pair of client name and value, plus the name length */
 #define LQ_HOLDER_CLAIM_BYTES 24  /* per holder with a claim */
 #define LQ_WAITER_CLAIM_BYTES 144 /* per waiter with a claim */
-#define LQ_SLOT_BYTES         80  /* per slot held; its holder always counts as a shared holder */
+#define LQ_SLOT_BYTES         80  /* per slot held, or awaited beyond the first */
 
 static inline uint64_t lq_waiter_bytes(size_t key_len)
 {

@@ -1,4 +1,4 @@
-"""The client libraries, and etcd's, as conformance drivers (docs/writing-a-client.md)."""
+"""The client libraries, and etcd's, as conformance drivers (tests/clients/conformance/README.md)."""
 
 import asyncio
 import pathlib

@@ -1,6 +1,6 @@
-/* Calls that follow client rules 24 to 27 and 32 of docs/protocol.md. A call is one acquisition under one
- * claim, on a connection of its own. It pings while it waits, supersedes an unknown attempt through
- * another node, and abandons what stays unknown.
+/* Calls that follow the client rules for claims and pools in docs/protocol.md. A call is one
+ * acquisition under one claim, on a connection of its own. It pings while it waits, supersedes an
+ * unknown attempt through another node, and abandons what stays unknown.
  *
  *   IDLE -> SEEKING <-> LISTENING -> IDLE
  *              |            |

@@ -40,7 +40,7 @@ static void on_info(struct sim_link *link)
     }
 }
 
-/* Releases the grant of an attempt that was given up, as client rule 5 requires. */
+/* Releases the grant of an attempt that was given up (the "release a late grant" rule). */
 static void on_response(struct sim_link *link, const struct sim_pending *request, uint8_t op,
                         uint64_t token)
 {

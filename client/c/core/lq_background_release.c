@@ -94,8 +94,7 @@ void lq_background_release_continue(struct lq_core *core, struct lq_operation *r
 
 /* ---- Abandoning. */
 
-/* Ends an acquire whose attempts stay unknown (the "abandon what stays unknown" rule of
- * docs/protocol.md).
+/* Ends an acquire whose attempts stay unknown (the "abandon what stays unknown" rule).
  *
  * An abandon is a background release that names a claim instead of a token: its only step is
  * ABANDON. It has the same deadline and backoff, and counts toward the same limit on requests in

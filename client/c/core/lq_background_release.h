@@ -1,5 +1,4 @@
-/* Releases that no caller waits for (the "finish a release" rule of docs/protocol.md). It does no
- * I/O.
+/* Releases that no caller waits for (the "finish a release" rule). It does no I/O.
  *
  * Such a release frees a grant that must not reach the caller (lq_core_release_grant), or continues
  * a caller's release that got no definite response. It is retried like any release, but for a lease

@@ -1,5 +1,5 @@
-/* The attempts of one acquire, and the claim that ties them together (client rules 24 to 26 of
- * docs/protocol.md). It does no I/O.
+/* The attempts of one acquire, and the claim that ties them together (docs/protocol.md, "Rules for
+ * claims"). It does no I/O.
  *
  * At feature level 4, the ACQUIRE step is sent as a CLAIM frame, or as its variant POOL. An attempt is unknown from its first
  * byte until a response says what became of it. If its connection is lost first, a waiting acquire

@@ -292,7 +292,7 @@ bool lq_connection_pong(struct lq_connection *connection, uint64_t nonce);
  * Returns LQ_NEVER if no response or event is expected. */
 uint64_t lq_connection_silence_ms(const struct lq_connection *connection);
 
-/* The rest implements the "ping while you wait" rule of docs/protocol.md.
+/* The rest implements the "ping while you wait" rule.
  *
  * If the client has another address, writing a waiting CLAIM or a release begins an early check, which
  * any received byte ends. Returns when that check sends its PING or, if one is pending, fails. */

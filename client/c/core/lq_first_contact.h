@@ -1,5 +1,5 @@
 /* Tells the application why a client has never reached a ready server (the "say why there is no
- * server" rule of docs/protocol.md). It does no I/O.
+ * server" rule). It does no I/O.
  *
  * The first dial starts a timer. Unless a server is ready before it expires, the core sends one
  * notice, and the driver words it from lq_core_first_failure. */

@@ -1,5 +1,5 @@
 // Releases locks and abandons claims. Those that get no answer in time continue in the background (the "finish a release"
-// and "abandon what stays unknown" rules in docs/protocol.md), where they do not keep the process alive.
+// and "abandon what stays unknown" rules), where they do not keep the process alive.
 //
 // Only a few of them are in flight, so that a server that returns is not flooded and renewals are not delayed. Each release
 // stands for a grant, so their number cannot grow during an outage. That of abandons is limited.

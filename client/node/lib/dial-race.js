@@ -1,4 +1,4 @@
-// Dials further servers while the attempts so far have no result (the "race connections" rule in docs/protocol.md).
+// Dials further servers while the attempts so far have no result (the "race connections" rule).
 // An attempt is a connection that is opening, or an open one that is being verified. The router picks the winner.
 'use strict';
 

@@ -1,4 +1,4 @@
-// The watches that tell a holder of a loss early (the "notice a loss early" rule in docs/protocol.md).
+// The watches that tell a holder of a loss early (the "notice a loss early" rule).
 //
 // Their number is limited, so that observers find room on the server. The other locks rely on their renewals, and take the
 // places that become free in turn. If a server's limit is lower than ours, the locks yield to the observers for a

@@ -1,5 +1,4 @@
-// Moves waiting claims and releases away from a server that is frozen or cut off (the "ping while you wait" rule in
-// docs/protocol.md).
+// Moves waiting claims and releases away from a server that is frozen or cut off (the "ping while you wait" rule).
 //
 //   pinged each second --no pong, or not ready--> in doubt --another connection is ready--> closed
 //            ^                                       |

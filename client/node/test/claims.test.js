@@ -1,4 +1,4 @@
-// Tests claims (client rules 24 to 27) with the FakeServer, and with a real server behind faulty links. The conformance
+// Tests claims with the FakeServer, and with a real server behind faulty links. The conformance
 // suite covers the frames and their timing.
 'use strict';
 

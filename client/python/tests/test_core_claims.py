@@ -1,4 +1,4 @@
-"""Tests claims in the sans-I/O core (client rules 24 to 27), and in the fake server's table, with simulated time."""
+"""Tests claims in the sans-I/O core, and in the fake server's table, with simulated time."""
 
 import unittest
 from math import inf

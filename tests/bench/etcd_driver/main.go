@@ -1,4 +1,4 @@
-// This is a driver (see docs/writing-a-client.md) for the mutex of etcd's own Go client. It has only the commands that
+// This is a driver (see tests/clients/conformance) for the mutex of etcd's own Go client. It has only the commands that
 // the benchmark of a contended key needs: open, close, acquire and release.
 package main
 

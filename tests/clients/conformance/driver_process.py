@@ -1,4 +1,4 @@
-"""Finds, builds and runs drivers, and implements their line protocol (docs/writing-a-client.md)."""
+"""Finds, builds and runs drivers, and implements their line protocol (tests/clients/conformance/README.md)."""
 
 import asyncio
 import collections

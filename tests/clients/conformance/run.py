@@ -2,7 +2,7 @@
 
     python3 -m tests.clients.conformance.run [DRIVER...] [-k WORD] [--list]
 
-The default is all drivers. See docs/writing-a-client.md.
+The default is all drivers. See tests/clients/conformance/README.md.
 """
 
 import argparse

@@ -1,4 +1,4 @@
-"""Workloads that use claims, by client rules 24 to 27 of docs/protocol.md. Below feature level 4 they send S instead.
+"""Workloads that use claims, by "Rules for claims" in docs/protocol.md. Below feature level 4 they send S instead.
 
 They have one connection at a time, so they close a connection that is in doubt without racing it against another.
 """

@@ -1,4 +1,4 @@
-/* Tests the "ping while you wait" rule of docs/protocol.md: the pings of a waiting claim, and when it
+/* Tests the "ping while you wait" rule: the pings of a waiting claim, and when it
  * leaves its server. */
 #include "support/client_rig.h"
 

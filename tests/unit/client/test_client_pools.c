@@ -1,4 +1,4 @@
-/* Tests client rules 32 and 33 of docs/protocol.md: pools and token checks. */
+/* Tests the "validate a pool" and "never guess a check" rules of docs/protocol.md. */
 #include "lq_campaign.h"
 #include "lq_error_class.h"
 #include "support/client_rig.h"

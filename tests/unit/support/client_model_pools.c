@@ -1,4 +1,4 @@
-/* Models pools and token checks, and checks how the client reports them (client rules 32 and 33). */
+/* Models pools and token checks, and checks how the client reports them. */
 #include "client_invariants.h"
 
 /* ---- The servers. */

@@ -1,4 +1,4 @@
-/* Parses and writes the lines of the driver protocol (docs/writing-a-client.md). */
+/* Parses and writes the lines of the driver protocol (tests/clients/conformance/README.md). */
 #ifndef LQ_LINE_PROTOCOL_H
 #define LQ_LINE_PROTOCOL_H
 

@@ -1,4 +1,4 @@
-// This is the conformance driver for the Go client; see docs/writing-a-client.md.
+// This is the conformance driver for the Go client; see tests/clients/conformance/README.md.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// The conformance driver for the Node.js client (docs/writing-a-client.md).
+// The conformance driver for the Node.js client (tests/clients/conformance/README.md).
 'use strict';
 
 const { once } = require('node:events');

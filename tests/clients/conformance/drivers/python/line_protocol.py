@@ -1,4 +1,4 @@
-"""The line protocol of docs/writing-a-client.md, shared by both Python drivers."""
+"""The line protocol of tests/clients/conformance/README.md, shared by both Python drivers."""
 
 import gc
 import logging

@@ -9,7 +9,7 @@ import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.Map;
 
-/** A command in the line protocol of docs/writing-a-client.md. */
+/** A command in the line protocol of tests/clients/conformance/README.md. */
 record Line(String number, String word, Map<String, String> fields) {
     static Line parse(String text) {
         String[] parts = text.split(" ");

@@ -1,7 +1,7 @@
 package loquet.internal.core;
 
 /**
- * Warns once if the client needs a server and has never reached a ready one (the "say why you never connected" rule). A call that waits
+ * Warns once if the client needs a server and has never reached a ready one (the "say why there is no server" rule). A call that waits
  * without a limit would otherwise hide a mistake in the configuration.
  */
 final class FirstContact {
