@@ -6,7 +6,8 @@ import textwrap
 
 from tests.deploy.packages.machines import TOP
 
-PAGES = {"docs/install.md": r"^## (.*)\n", "deploy/prometheus/README.md": r"^## (.*)\n",
+PAGES = {"docs/CHANGELOG.md": r"^### (Remove bootstrap)\n",
+         "docs/install.md": r"^## (.*)\n", "deploy/prometheus/README.md": r"^## (.*)\n",
          "docs/backup.md": r"^## (Schedule backups)\n",
          "docs/disaster-recovery.md": r"^## (Restore a backup|Recover from a surviving disk|Start over)\n"}
 

@@ -32,7 +32,7 @@ class Upgrade(PackageCase):
         self.assertGreater(self.token(first), token)
         self.assertEqual(first.sh("cat /etc/loquet/loquet{,d}.conf"), files)
         self.assertIn("remove bootstrap", first.sh("loquet status"))
-        at_once(lambda node: follow(node, "Upgrade", 3), self.nodes)
+        at_once(lambda node: follow(node, "Remove bootstrap"), self.nodes)
         self.assertNotIn("bootstrap", first.sh("loquet status"))
         self.assertEqual(first.show("ActiveState", "holder"), "active")
         first.sh("loquet acquire --wait 0 held", 75)
