@@ -1,6 +1,19 @@
 /* Encoding and decoding of the client protocol's requests and responses, as specified in
  * docs/protocol.md. This module does no I/O. A frame consists of a fixed-size header, a body (a
- * key, a text or nothing) and a line feed. In some frames, parts such as a name precede the key. */
+ * key, a text or nothing) and a line feed. In some frames, parts such as a name precede the key.
+ *
+ * To add a frame:
+ * 1. Specify it in docs/protocol.md. Define it here and in the layout table of lq_frame.c.
+ * 2. Dispatch it from take_frame in lq_session_input.c. Immediate responses belong in
+ *    lq_session_readiness.c. Anything else, even a query (a node's table may lag), becomes a
+ *    command in lq_request_lifecycle.c. lq_local_backend.c and lq_proposer_requests.c turn the
+ *    outcome into a response, and lq_local_quarantine.c holds back acquires.
+ * 3. In client/c, change core/lq_operation_*.c and core/lq_connection*.c. A public function also
+ *    needs include/, api/, blocking/, uv/ and the symbol lists in package/. In the other clients,
+ *    start with `wire`, `connection` and the test double's `session` (client/README.md).
+ * 4. Add golden vectors. Extend frames.py, lqwire.py, the conformance suite's scripted server,
+ *    cases and drivers, test_frame.c, lq_frame_properties.c, client_fake_servers.c and
+ *    sim_client_link.c. The compiler reports each switch that lacks the opcode. */
 #ifndef LQ_FRAME_H
 #define LQ_FRAME_H
 

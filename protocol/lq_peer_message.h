@@ -2,6 +2,11 @@
  * in each direction, or with a HELLO and a REFUSAL, and then carries messages. Each frame is a
  * length followed by a body, and all kinds of message share one header. Integers are big-endian.
  *
+ * Define a new message here and in `layouts` in lq_peer_message.c, and dispatch it in
+ * lq_peer_dispatch.c. Send it with lq_peer_send, but only to peers that support it: an unknown
+ * message closes the link. Update test_message.c, the golden vectors, sim_messages.c,
+ * fuzz_replica.c and the fuzz corpus `message`.
+ *
  *   frame     len u32 of what follows, at most LQ_MESSAGE_MAX | body
  *   hello 1   magic "LQND" | version u8 = 1 | flags u8 (0, 1: blank, 2: fresh) | reserved u16 = 0
  *             | cluster u64 | from u32 | to u32 | boot u64

@@ -15,7 +15,13 @@
  * replicas.
  *
  * docs/protocol.md specifies the semantics under Acquire, Release, Expiry, Renew, Cancel and Claims.
- * All times are in milliseconds of cluster time. */
+ * All times are in milliseconds of cluster time.
+ *
+ * To change a rule for queues or leases, specify it in docs/protocol.md and docs/guarantees.md, and
+ * start in lq_table.c or lq_acquire.c. New state also goes into lq_table_state.h, lq_digest.c,
+ * lq_snapshot_encode.c and lq_snapshot_read.c. Enable the rule only from a new feature level,
+ * because every release must derive the same state from the same entries. Implement it again in
+ * tests/sim/sim_reference_model.c, and extend tests/unit/table and tests/support/judge. */
 #ifndef LQ_TABLE_H
 #define LQ_TABLE_H
 

@@ -194,7 +194,9 @@
 #define LQ_GRANTS_PER_MS 900
 
 /* ---- Limits on the work in one event loop iteration. An iteration must use less than 10 ms of CPU
- * time. Work is estimated in units of about one microsecond. */
+ * time. Work is estimated in units of about one microsecond. A few rare events have no budget:
+ * telling all clients that the server is stopping or not ready, restarting a quarantine, abandoning
+ * a snapshot, and the kernel's work when thousands of connections close at once. */
 
 /* The event loop stops reading input and starts to process it once the estimated work reaches this
  * many units. Each frame counts as one unit (1 us). In reality most frames cost less, and an

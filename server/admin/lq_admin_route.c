@@ -1,4 +1,10 @@
-/* Routes admin requests to their handlers by method and path. */
+/* Routes admin requests to their handlers by method and path.
+ *
+ * A new route needs a row here, a handler declared in lq_admin_impl.h, an entry in openapi.yaml,
+ * and a row in `route_rows` in test_admin.c. A handler that is slow or waits for the cluster must
+ * be a job (lq_admin_async_job.c). Connect it to the server in lq_server_admin_adapter.c or
+ * lq_node_status.c. If `loquet` uses it, parse the response in client/cli/admin;
+ * test_admin_status_json.c checks the server against that parser. */
 #include "lq_admin_grants.h"
 #include "lq_admin_pools.h"
 #include "lq_admin_reports.h"

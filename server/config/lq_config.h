@@ -1,7 +1,15 @@
 /* The configuration of loquetd. Flags override environment variables, which override the
  * configuration file. One table in lq_option_table.c defines all options. For example, `sweep-ms` is the
  * flag --sweep-ms, the variable LOQUETD_SWEEP_MS, and the key sweep_ms in the file (libconfig
- * syntax). */
+ * syntax).
+ *
+ * A new option needs a field here, a row in that table, and tests in test_config.c and
+ * test_options.py. Checks across options go into lq_config_cluster.c, and a limit's default into
+ * lq_limits.h. Use the option in lq_server_start.c, or in lq_node_start.c for the replica.
+ * - A limit per connection belongs in lq_hub_options and take_request (lq_session_input.c), because
+ *   the lock table knows no connections. Test it in test_session_limits.c and session_checker.c.
+ * - If the lock table depends on it, all nodes must use the leader's value. Add it to
+ *   lq_table_limits and set it in lq_config.c. That needs a new entry header and feature level. */
 #ifndef LQ_CONFIG_H
 #define LQ_CONFIG_H
 

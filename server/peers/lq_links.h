@@ -13,6 +13,9 @@
  * HELLO with an unchanged boot number is treated as a replay, unless the link has closed or been
  * silent for a second.
  *
+ * A refused connection, or a reset before the HELLO, means that the peer's process is gone. A
+ * timeout proves nothing.
+ *
  * Peers send ten times a second, so a link that stays silent is closed and reestablished. Without
  * this, TCP's retransmission backoff could keep the link silent after a partition has healed, for
  * as long as the partition lasted.

@@ -1,5 +1,9 @@
 /* The option table, shared by the argument parser, the help, shell completion and configuration
- * files. */
+ * files.
+ *
+ * A new option needs a row in lq_flags.c, a field in lq_cli.h, a place in the sets of the commands
+ * that take it, and a test in tests/clients/cli. A new command needs a row in lq_command_table.c
+ * and a file in client/cli/commands. */
 #ifndef LQ_FLAGS_H
 #define LQ_FLAGS_H
 
