@@ -1,6 +1,6 @@
 #!/bin/bash
 # The commands that tests/run.sh runs, one function each: parts.sh COMMAND [ARGUMENT]...
-# Iteration counts and durations are set here; docs/testing.md explains them.
+# Iteration counts and durations are set here; `tests/run.sh --help` lists their variables.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)

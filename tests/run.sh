@@ -6,13 +6,27 @@
 #   (no option)     the quick run: a sample of every kind of test
 #   --all           everything that CI runs
 #   --release       every part once, including the slow ones; --long is another name for it
-#   --soak MINUTES  failover tests, the simulator and the fuzzers on fresh seeds, for about that long
+#   --soak MINUTES  failover tests, the simulator and the fuzzers on fresh seeds, for about that long. Builds and
+#                   each part's first round always finish. A part stops at its first failure.
 #   --only NAME     only this part or group, and its dependencies; NAME may be a pattern such as 'static-*'
 #   --serial        run one part at a time
 #   --strict        fail on any skip that tests/skips.txt does not list; a part that --only names exactly
 #                   always fails if it is skipped as a whole
 #   --list          print the table of parts and groups
-# LQ_BUILD sets the directory for builds and logs (default: build/).
+#
+# Variables:
+#   LQ_BUILD                   the directory for builds and logs (default: build/)
+#   LQ_JOBS, LOQUET_TEST_JOBS  parallelism of builds (default: 2), and of pytest within a part
+#   LQ_SEED                    the seed of randomized tests
+#   LQ_SEEDS, LQ_OPS           rounds and operations of randomized unit tests
+#   SIM_SEEDS, LQ_JUDGE_SEEDS  seeds for the simulator, and for the tests of the history checkers
+#   LQ_FAULTS_ROUNDS, LQ_POWER_ROUNDS   power failures of one process, and of a whole cluster
+#   LQ_JEPSEN_SECONDS, LQ_LIBRARY_SECONDS, LQ_HURT_SECONDS, FUZZ_SECONDS
+#                              duration of jepsen, library, clients-hurt and each fuzz target
+#   LQ_LONG=1                  exhaustive variants, which can take hours, and 20 times the time limits
+#   CK_TIMEOUT_MULTIPLIER      scales the timeouts within unit tests
+#   LQ_TLS=1                   mTLS for the servers that Python tests start
+#   LQ_WERROR                  whether compiler warnings are errors (default: ON, except in the quick run)
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)

@@ -1,6 +1,11 @@
 /* Mutants are deliberate bugs. They test the checkers: the simulator's checks, and the history
  * checker for real runs (tests/cluster/jepsen), must detect them. Mutants exist only in test builds that
- * define LOQUET_PLANTED. In all other builds LQ_PLANTED() is 0. */
+ * define LOQUET_PLANTED. In all other builds LQ_PLANTED() is 0.
+ *
+ * To add one, list it here and put the bug under `if (LQ_PLANTED(LQ_PLANT_NAME))`. The part
+ * sim-planted must detect it within 5,000 fresh seeds, on a seed that passes without it. In the
+ * preset `planted`, `loquet_sim --plant NUMBER --until-fail` searches for it. jepsen-planted omits
+ * the mutants that show only if a process stops at an exact moment. */
 #ifndef LQ_PLANTED_FAULTS_H
 #define LQ_PLANTED_FAULTS_H
 

@@ -1,5 +1,6 @@
 #!/bin/bash
 # Runs each fuzz target for a few seconds: first on the checked-in corpus and the seeds, then on generated inputs.
+# A target checks the invariants in its opening comment, under ASan and UBSan. GnuTLS itself is not instrumented.
 #
 # usage: run.sh BUILD_FOLDER [NAME...]     (BUILD_FOLDER: a build of the fuzz preset)
 #   FUZZ_SECONDS  fuzzing time per target (default: 5)

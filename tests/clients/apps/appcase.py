@@ -3,6 +3,8 @@
 The applications are in programs/. Each job appends JSON lines to the ledger: "start" before it acquires, "enter" and
 "leave" with its token while it holds the lock, and finally "done" or "lost". `exercise` is the scenario that all
 applications go through.
+
+To add a framework, pin it in requirements.txt or package-lock.json, and pass its application to `exercise`.
 """
 
 import contextlib

@@ -9,6 +9,10 @@ Porcupine found the history not linearizable; 2: the run itself or Porcupine's s
 
 As root, or where unprivileged user namespaces are allowed, everything is in namespaces that end with the run: one per node,
 one for the clients. Elsewhere, or with --loopback, nodes are processes on loopback and the network is left alone.
+
+Binary and HTTP clients contend for the same keys, and HTTP is recorded as the equivalent frames. A run detects only what
+its clients observed. All nodes share one kernel and one disk, so power failures are simulated. Start reading a failure with
+timeline.svg. nemeses.py explains how to add a fault, and elections.py what a run must exercise to pass.
 """
 
 import argparse

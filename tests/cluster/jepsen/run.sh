@@ -5,7 +5,7 @@
 #   --runs N    run up to N times, stopping at the first failure; --seed is incremented for each run
 #   --list      list the nemeses, and any prerequisites that this machine lacks
 #   --help      list all options
-# Exit status: 0 success, 1 a guarantee was violated, 2 the run itself failed. See docs/testing.md for details.
+# Exit status: 0 success, 1 a guarantee was violated, 2 the run itself failed. jepsen.py has the details.
 set -u
 
 root=$(cd "$(dirname "$0")/../../.." && pwd)

@@ -2,6 +2,10 @@
 
 The environment variable LQ_RELEASED names the folder that build_past_releases.sh has made, LOQUETD and LOQUET the programs of today.
 A node of a cluster here can be started as either: `self.become(node, self.release)`, `self.become(node, TODAY)`.
+
+No upgrade may lose a lock; test_programs.py bounds the unknown outcomes. api/check.sh compares the libraries' public APIs.
+To add a release, list it here and in build_past_releases.sh, make it the baseline in tests/bench/measure.py, and pin its
+feature level in test_table_released_levels.c.
 """
 
 import itertools

@@ -1,4 +1,7 @@
-"""A client of the HTTP lock API that controls every byte, and the base class of its tests."""
+"""A client of the HTTP lock API that controls every byte, and the base class of its tests.
+
+Timeouts and undelivered grants are in the unit test test_http_conn, which controls time and writes.
+"""
 import hashlib
 import http.client
 import json

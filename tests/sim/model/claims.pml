@@ -7,7 +7,15 @@
  *
  * Client 0 makes up to two attempts, and client 1 makes one. One request may be copied blindly, as
  * by a proxy. The environment variable WITHOUT removes one rule; check.sh reads the list below,
- * with the property that must then fail. */
+ * with the property that must then fail:
+ *
+ *   exclusion        two clients never both believe that they hold the key, even if records are lost
+ *   tokens_increase  each response with a token has a higher one than all earlier responses
+ *   progress         while records are kept, no grant that nobody received outlasts its client's
+ *                    next attempt or abandon
+ *
+ * This checks the design, not the code. To print the counterexample for rule 4, run check.sh, and
+ * then `WITHOUT=4 ./pan -r claims.pml.trail4` in build/model. */
 #define GIVEN_UP_GRANT_UNUSED      1  /* exclusion */
 #define NO_ATTEMPT_AFTER_GRANT     2  /* exclusion */
 #define NO_ABANDON_AFTER_GRANT     3  /* exclusion */

@@ -4,6 +4,11 @@ During a fault, and for a grace period after it, the tests tolerate ("excuse") u
 responses. This applies to all callers, because a library may use any node. If faults followed each other closely, errors
 would be tolerated for the whole run. `Schedule` therefore alternates bursts of faults with quiet periods. `Unexcused`
 checks the part of the history that lies outside all faults and their grace periods.
+
+In these tests (the parts `library` and `clients-hurt`), no caller may believe that it holds a lock outside its lease. An
+acquire that reported a timeout or busy must not have been granted, unless it was canceled during a fault. There are two gaps:
+a grant that races with its cancel or deadline is unknown without any fault, and a repeated release does not show when the
+lock became free.
 """
 
 import collections
