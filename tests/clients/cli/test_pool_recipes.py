@@ -70,9 +70,17 @@ class Recipes(ScriptCase):
 
     def test_a_broken_device(self):
         reserve, unreserve = recipes("Take a broken device out of use")
+        self.script("train", 'echo "$CUDA_VISIBLE_DEVICES"')
         self.assertEqual(self.shell(reserve).end()[0], 0)
-        self.assertEqual(self.shell(DEVICE).end(), (0, "phone B,usb\n", ""))
+        self.assertEqual(self.shell(ONE_GPU).end(), (0, "1\n", ""))
+        self.assertIn("fan failed", self.shell("loquet locks").end()[1])
         self.assertEqual(self.shell(unreserve).end()[0], 0)
+        self.assertEqual(self.shell(ONE_GPU).end(), (0, "0\n", ""))
+
+    def test_a_broken_device_in_a_file(self):
+        self.assertEqual(self.shell("loquet reserve devices/a --item emulator-5554 --pool-file devices.txt --reason broken").end()[0], 0)
+        self.assertEqual(self.shell(DEVICE).end(), (0, "phone B,usb\n", ""))
+        self.assertEqual(self.shell("loquet unreserve devices/a --item emulator-5554").end()[0], 0)
         self.assertEqual(self.shell(DEVICE).end(), (0, "emulator-5554\n", ""))
 
     def test_a_freeze(self):
