@@ -78,7 +78,8 @@ bool lq_event_next_slot(const struct lq_event *event, size_t *at, uint16_t *ret_
 
 struct lq_history;
 
-/* Creates a history of about `bytes` bytes, which must be at least LQ_HISTORY_BYTES_MIN. */
+/* Creates a history of about `bytes` bytes, which must be at least LQ_HISTORY_BYTES_MIN. An event
+ * takes 72 bytes plus its key and names, and each slot of a pool 3 bytes plus its item. */
 struct lq_history *lq_history_new(size_t bytes);
 
 /* Frees `history`, which may be NULL. */
