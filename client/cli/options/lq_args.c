@@ -456,6 +456,9 @@ bool lq_args_parse(struct lq_cli *ret_cli, int argc, char **argv)
         return true;
     }
     if (cli->help) {
+        if (cli->n_arguments == 0) {
+            cli->arguments = argv + at; /* loquet COMMAND --help ACTION */
+        }
         /* The arguments of a check come from someone else, and exit code 0 would mean "held". */
         return cli->command->run != lq_cmd_check || argc == command_at + 2 ||
                usage_error(

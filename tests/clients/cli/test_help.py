@@ -66,6 +66,7 @@ class Commands(HelpCase):
                 with self.subTest(command=command, action=action):
                     text = self.page(command, action, "--help")
                     self.assertEqual(self.output("help", command, action), text)
+                    self.assertEqual(self.output(command, "--help", action), text)
                     self.assertEqual(re.findall(r"^usage: loquet (\S+ \S+)", text, re.M), [f"{command} {action}"] * actions.count(action))
                     self.assertEqual({tuple(line.split()[1:3]) for line in section(text, "Examples")}, {(command, action)})
 
@@ -81,7 +82,8 @@ class Commands(HelpCase):
         self.assertNotIn("forever", self.page("help", "member"))
 
     def test_examples_are_valid(self):
-        """A command reads its configuration after it has accepted its arguments, and before it connects."""
+        """A command reads its configuration after it has accepted its arguments, and before it connects.
+        docs/reference/commands.md is generated from the help, so this also covers its examples."""
         missing = os.path.join(self.folder, "missing.conf")
         environment = {**self.environment, "LOQUET_CONFIG": missing, "token": "1798150000000042"}
         environment["PATH"] = os.path.dirname(program()) + ":" + environment["PATH"]
