@@ -199,6 +199,7 @@ struct lq_cli_wording {
 };
 
 #define LQ_CLI_EXAMPLES_MAX 3
+#define LQ_CLI_NOTES_MAX    2
 #define LQ_CLI_WORDINGS_MAX 2
 
 struct lq_cli_command {
@@ -206,6 +207,8 @@ struct lq_cli_command {
     const char *usage;   /* argument synopsis, such as "KEY TOKEN" */
     const char *summary; /* one-line description */
     const char *details; /* body of the command's --help, wrapped to 80 columns */
+    /* Titled sections after the examples, in parts because a string literal has at most 4095 bytes. */
+    const char *notes[LQ_CLI_NOTES_MAX];
     const char *examples[LQ_CLI_EXAMPLES_MAX]; /* shell commands; actions have their own */
     struct lq_cli_wording wordings[LQ_CLI_WORDINGS_MAX];
     enum lq_cli_group group;

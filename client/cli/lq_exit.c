@@ -6,21 +6,16 @@ const struct lq_exit_row lq_exit_table[] = {
     {"65", "snapshot, fence: the file is corrupt or has the wrong format"},
     {"69", "unavailable: no server was reached, there is no leader, or the servers do not support "
            "the request yet; the request had no effect"},
-    {"70", "unknown outcome: the request may or may not have taken effect; why: no node has a "
-           "record of the grant"},
+    {"70", "unknown outcome: the request may or may not have taken effect"},
     {"71", "system error, such as running out of processes or memory"},
     {"73", "snapshot, fence: cannot read or write the file"},
     {"74", "the request succeeded but its output could not be written; a newly acquired lock was "
            "released again"},
-    {"75", "not acquired: the lock is held (timeout) or the server is at a limit (busy); member: "
-           "another change is in progress; snapshot, fence: the wait timed out"},
-    {"76", "not held: the lock was lost while the command ran, or the token does not hold it; who, "
-           "leader, force-release: the lock is free; fence: a higher token was seen"},
+    {"75", "not acquired: the lock is held or reserved, or the server is at a limit or quota"},
+    {"76", "not held: the lock was lost while the command ran, or the token does not hold it"},
     {"77", "status: the cluster has problems, which the output lists"},
-    {"78", "refused: acquire, run: other clients use a different --pool; member: the change is not "
-           "possible; force-release, reserve: declined or refused; "
-           "commands that inspect locks: the admin address and the endpoints belong to different "
-           "servers; snapshot: the servers are not one cluster"},
+    {"78", "refused: other clients use a different --pool, a change is impossible, or the "
+           "addresses belong to different servers"},
     {"79", "denied: a permission is missing from the ACL, a certificate was rejected, or only one "
            "side uses TLS; the request had no effect"},
     {"126", "run, fence: the command cannot be executed"},

@@ -171,8 +171,8 @@ def topic_lines(loquet, name):
     sections = sections_of(output_of(loquet, "help", name))[1:]
     out = []
     for title, lines in sections:
-        out += [".SS " + escape(title)] if len(sections) > 1 else []
-        out += section_lines(title, lines)
+        body = section_lines(title, lines)
+        out += [".SS " + escape(title), *(body[1:] if body[:1] == [".PP"] else body)] if len(sections) > 1 else body
     return out
 
 

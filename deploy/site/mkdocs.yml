@@ -49,6 +49,7 @@ nav:
   - Reference:
       - guarantees.md
       - command-line.md
+      - reference/commands.md
       - reference/options.md
       - clients.md
       - client-library.md

@@ -14,6 +14,7 @@ ROOT = Path(__file__).resolve().parents[2]
 # Maps each page to its module. A module has SOURCE, which says what defines the page, and page(root), which returns it.
 MODULES = {
     "options": "option_reference",
+    "commands": "command_reference",
 }
 
 

@@ -54,7 +54,8 @@ const struct lq_cli_action lq_cli_cluster_actions[] = {
      .unused_options = LQ_CLI_END_QUARANTINE},
     {.name = "join",
      .usage = "",
-     .summary = "Make voters of the empty nodes, as after a restore. They keep their IDs. Standbys "
+     .summary = "Make voters of the empty nodes, as after a restore. They keep their IDs unless "
+                "those are taken. Standbys "
                 "among the given nodes become voters too",
      .example = "loquet cluster join --wait 10m",
      .unused_options = LQ_CLI_QUARANTINE | LQ_CLI_END_QUARANTINE | LQ_CLI_NO_WAIT},

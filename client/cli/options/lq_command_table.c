@@ -13,8 +13,8 @@
 
 #define WAIT_FOR_LOCK                                                                              \
     {                                                                                              \
-        "wait", "how long to wait for the lock, in seconds or as 30s, 10m, 2h (default: one "      \
-                "attempt); forever also retries through outages"                                   \
+        "wait", "how long to wait for the lock, in seconds or as 30s, 10m, 2h, up to a day "       \
+                "(default: one attempt); forever also retries through outages"                     \
     }
 #define WAIT_FOR_CHANGE                                                                            \
     {                                                                                              \
@@ -36,7 +36,9 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "\n"
                 "With --pool, the token is followed by a space and the item, or for a size by the\n"
                 "number of the slot. Several are joined by commas. Every command that takes a\n"
-                "token accepts this whole line.\n",
+                "token accepts this whole line.\n"
+                "\n"
+                "Waiting works as described in loquet help run.\n",
      .examples = {"token=$(loquet acquire --wait 1m --lease 10m deploy)"},
      .wordings = {WAIT_FOR_LOCK, COUNT_OF_ITEMS},
      .group = LQ_CLI_LOCKING,
@@ -73,7 +75,14 @@ const struct lq_cli_command lq_cli_commands[] = {
      .details = "Exits with 0 if the token holds the lock, and with 76 if it does not. Any other\n"
                 "code means that this is unknown, such as 69 during an outage. The check is\n"
                 "linearizable, and does not renew the lease. The lock can end right after it, so\n"
-                "prefer loquet fence where the resource can store a token.\n",
+                "prefer loquet fence where the resource can store a token.\n"
+                "\n"
+                "Token 0 is a usage error. So is --help beside another argument, so that it\n"
+                "cannot pass for a token that is held.\n",
+     .notes = {"JSON:\n"
+               "  result               held or not_held\n"
+               "  ends_in_ms, ends_at  when the lease of a held lock ends\n"
+               "  slot                 its lowest slot in a pool\n"},
      .examples = {"loquet check deploy \"$token\" && ./publish.sh"},
      .group = LQ_CLI_LOCKING,
      .options = SERVER,
@@ -86,46 +95,111 @@ const struct lq_cli_command lq_cli_commands[] = {
      .summary = "Run a command while holding a lock",
      .details = "The command gets the key in LOQUET_KEY and the fencing token in LOQUET_TOKEN.\n"
                 "When it exits, loquet releases the lock and exits with the same status. If the\n"
-                "lock is already held, loquet names the holder and exits with 75. A wait shows\n"
-                "the holder and the position in the queue, on a terminal or with --verbose.\n"
+                "lock is held or reserved, loquet names the holder and exits with 75. If the lock\n"
+                "is lost, loquet terminates the command and exits with 76.\n"
                 "\n"
                 "As in flock, -c is --command, -E is --conflict-exit-code, -w is --wait, -n is\n"
                 "--wait 0, -s is --shared, and -o and --close are --leave-daemons.\n"
                 "\n"
-                "The lease is renewed after a third of its length, and at least once a minute. If\n"
-                "renewal fails, the command gets TERM and then KILL before the lease can expire,\n"
-                "and the exit code is 76. --on-lost changes this. With --no-renew, the command\n"
-                "must finish within one lease. A forced release is noticed at once if the lock\n"
-                "has been held for a second and the servers have feature level 3.\n"
-                "\n"
                 "To run for leader, pass --wait forever, and the address of this host as --value.\n"
-                "Others find it with loquet leader and loquet watch.\n"
-                "\n"
-                "With --also, the command runs once all keys are held, and the loss of any key\n"
-                "ends it. Keys are acquired in sorted order, so that callers cannot deadlock.\n"
-                "LOQUET_KEY_1 and LOQUET_TOKEN_1 describe KEY, LOQUET_KEY_2 and LOQUET_TOKEN_2\n"
-                "the first --also, and so on up to LOQUET_KEY_COUNT.\n"
-                "\n"
-                "With --pool, each holder gets the first free item in LOQUET_ITEM, and its\n"
-                "position, from 0, in LOQUET_SLOT. For a size, both are the slot's number. With\n"
-                "--count, several are joined by commas, and LOQUET_ITEMS has one item per line. A\n"
-                "list may grow at its end; if callers' lists differ otherwise, the exit code is\n"
-                "78. A key or item that is reserved counts as held.\n"
-                "\n"
-                "--keep-at-least is for a job that several hosts start at the same time. The lock\n"
-                "is held for at least that long after the grant, even if the job finishes sooner,\n"
-                "so a host with a slow clock does not run the job again. Add a short --wait, so\n"
-                "that the job also runs if a server fails at that moment. Without a wait, loquet\n"
-                "makes exactly one attempt, and exits with 70 if its outcome is unknown.\n"
-                "\n"
-                "The command runs in its own process group, which gets the terminal if loquet has\n"
-                "it. Ctrl-C also reaches the calling script. TERM, INT, HUP, QUIT, USR1, USR2,\n"
-                "TSTP and CONT are forwarded to the group, unless a service manager has sent them\n"
-                "to all processes. The lock is released only after all descendants have exited,\n"
-                "including those that started their own session. Processes that the command\n"
-                "leaves behind get TERM after 1 s and KILL 5 s later, and loquet names them. The\n"
-                "lock stays held while the command is stopped (Ctrl-Z). If loquet is killed, its\n"
-                "supervisor process, lq-keeper, terminates the group and releases the lock.\n",
+                "Others find it with loquet leader and loquet watch.\n",
+     .notes = {"Waiting:\n"
+               "Without --wait, loquet makes exactly one attempt. With a wait, it moves to\n"
+               "another server if its own fails. If it ends without a grant after an attempt\n"
+               "whose outcome is unknown, the exit code is 70.\n"
+               "\n"
+               "--wait forever retries through outages, limits and unknown outcomes, and reports\n"
+               "a lasting outage once a minute. It ends only on a signal, an invalid request, a\n"
+               "pool mismatch, a denial or a TLS failure, or if no endpoint resolves at startup.\n"
+               "\n"
+               "A terminal shows the holder, the first reservation and an upper bound of the\n"
+               "position in the queue, unless you pass --quiet or --json. Elsewhere, --verbose\n"
+               "prints a line after each change and once a minute. Each update takes a short\n"
+               "extra connection. A wait for the key of an enclosing run causes a warning.\n"
+               "\n"
+               "Lock loss:\n"
+               "The lease is renewed after a third of its length, and at least once a minute. If\n"
+               "renewals fail, the command's process group gets KILL a tenth of the lease (0.1\n"
+               "to 1 s) before the earliest time at which the lease can expire. It gets TERM a\n"
+               "fifth of the lease (0.2 to 10 s) before that. --no-renew has the same deadline.\n"
+               "Only --on-lost changes this, and the exit code is still 76.\n"
+               "\n"
+               "After a forced release, the command gets TERM as soon as loquet notices, and\n"
+               "KILL 0.5 s later.\n"
+               "\n"
+               "Keeping the lock:\n"
+               "With --keep-at-least, loquet still exits when the command does, and leaves the\n"
+               "lock to expire. The minimum applies even if the command fails, loquet is killed\n"
+               "or the host dies, but not if the command could not be started. A longer job\n"
+               "holds the lock until it exits, or after a crash until --lease ends. To run the\n"
+               "job again early, release the lock with the token that --verbose or --json\n"
+               "prints.\n"
+               "\n"
+               "Several keys:\n"
+               "With --also, the command runs once all keys are held, and the loss of any key\n"
+               "ends it. Keys are acquired in sorted order within one wait, so that callers\n"
+               "cannot deadlock. The other options apply to every key, and --keep-at-least\n"
+               "counts from the last grant. LOQUET_KEY_1 and LOQUET_TOKEN_1 describe KEY, and\n"
+               "the keys of --also follow in the order given, up to LOQUET_KEY_COUNT.\n"
+               "\n"
+               "If a key is lost during the wait, the exit code is 76, or --wait forever starts\n"
+               "again. After a later loss, the other keys are released once the command has\n"
+               "exited. Under --on-lost they may expire before that. Messages name the key that\n"
+               "failed.\n"
+               "\n"
+               "Pools:\n"
+               "With --pool, each holder gets the first free item in LOQUET_ITEM, and its\n"
+               "position, from 0, in LOQUET_SLOT. For a size, both are the slot's number. With\n"
+               "--count, several are joined by commas in the pool's order. An item may contain\n"
+               "commas, so LOQUET_ITEMS has one item per line. A run without a pool unsets all\n"
+               "three. A list may grow at its end; if callers' lists differ otherwise, the exit\n"
+               "code is 78. loquet help syntax says how to write a pool.\n"
+               "\n"
+               "A pool cannot be combined with --limit, --shared or --also. To hold a key and an\n"
+               "item, nest two runs, with --pool on the inner one.\n",
+               "Signals:\n"
+               "TERM, INT, HUP, QUIT, USR1, USR2 and job control signals are forwarded to the\n"
+               "command's process group. If the command handles a signal that kills others in\n"
+               "its group, loquet names those. Before the command starts, a signal cancels the\n"
+               "acquire, which takes up to 2 s. During the final release, it ends the wait for\n"
+               "confirmation.\n"
+               "\n"
+               "A signal from an ancestor, such as systemd, is forwarded after 0.1 s, unless the\n"
+               "sender signals all processes in that time. The command thus gets it once.\n"
+               "\n"
+               "The terminal:\n"
+               "The command inherits the standard streams and becomes the foreground job. Keys\n"
+               "such as Ctrl-C always reach its whole group, and Ctrl-C also reaches the calling\n"
+               "script or make. After the command has exited, Ctrl-C makes loquet die of INT\n"
+               "once it has released the lock. Renewal continues while the command is stopped\n"
+               "(Ctrl-Z). A run that is stopped while it waits leaves the queue, and returns to\n"
+               "its place if it is resumed within five minutes.\n"
+               "\n"
+               "Release:\n"
+               "The lock is held and renewed until all descendants have exited, including\n"
+               "daemons. Those that outlive the command get TERM after 1 s, unless loquet has\n"
+               "forwarded one to them, and KILL after --grace. loquet names them.\n"
+               "--leave-daemons does not apply if a signal killed the command, or after a TERM\n"
+               "or INT for loquet. If the release is not confirmed within 5 s, loquet warns and\n"
+               "keeps the command's status. It does not wait for the release of a lost lock.\n"
+               "\n"
+               "If loquet is killed, its supervisor process, lq-keeper, terminates the group and\n"
+               "releases the lock. Before the command starts there is no supervisor, so a grant\n"
+               "has to expire. If the supervisor is killed, the kernel kills the command, and\n"
+               "loquet kills the descendants (only the process group, if loquet inherited\n"
+               "children through exec). If both are killed at once, descendants may survive.\n"
+               "\n"
+               "loquet cannot terminate processes that are started on the command's behalf, as\n"
+               "by at, systemd-run or a container engine. It waits for, but cannot terminate,\n"
+               "descendants that changed user (unless it runs as root) and, if /proc is\n"
+               "unreadable, those that left the process group.\n"
+               "\n"
+               "JSON, on standard error:\n"
+               "  key       with --also, the key that failed\n"
+               "  locks     with --also, the key, token and release of each, once all were\n"
+               "            acquired\n"
+               "  signaled  the signal, count and first five processes, for those that loquet\n"
+               "            names as ended\n"},
      .examples = {"loquet run --wait 10m nightly -- ./backup.sh",
                   "loquet run --pool gpu0,gpu1 gpus -c './train --device \"$LOQUET_ITEM\"'",
                   "loquet run --wait forever --value web-3:8080 scheduler -- ./scheduler"},
@@ -144,8 +218,9 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "highest token seen. If TOKEN is lower, loquet exits with 76. Otherwise it syncs\n"
                 "the token to disk, runs the command and exits with its status.\n"
                 "\n"
-                "The file is locked while the command runs, so the next command waits. Readers\n"
-                "pass --shared: they run concurrently, and their tokens are not stored.\n",
+                "The file is locked while the command runs, so the next command waits, and exits\n"
+                "with 75 if --wait times out. Readers pass --shared: they run concurrently, and\n"
+                "their tokens are not stored.\n",
      .examples = {"loquet fence --state report.fence \"$token\" -- touch report.done"},
      .wordings = {{"wait", "how long to wait for the state file (default: no limit)"},
                   {"shared", "run concurrently with other readers, and do not store the token"}},
@@ -158,7 +233,11 @@ const struct lq_cli_command lq_cli_commands[] = {
      .usage = "KEY",
      .summary = "Show who holds a lock, without trying to acquire it",
      .details = "Shows up to 20 holders with their items, oldest first, the value of the oldest,\n"
-                "and up to 20 reservations. Exits with 76 if there are none of either.\n",
+                "and up to 20 reservations. Exits with 76 if there are none of either. If there\n"
+                "are only reservations, the JSON result is \"reserved\".\n"
+                "\n"
+                "Clients choose their own names. Trust only the column ADDRESS, which has the IP\n"
+                "address and, with mTLS, the name in the certificate.\n",
      .examples = {"loquet who nightly"},
      .group = LQ_CLI_INSPECTION,
      .options = SERVER,
@@ -168,8 +247,9 @@ const struct lq_cli_command lq_cli_commands[] = {
     {.name = "leader",
      .usage = "KEY",
      .summary = "Print the value of the leader elected on a key",
-     .details = "The leader is the oldest holder of the lock. Control characters in its value are\n"
-                "escaped; --json has the exact bytes. Exits with 76 if there is no leader.\n",
+     .details = "The leader is the oldest holder of the lock. If it has no value, the line is\n"
+                "empty. Control characters in the value are escaped; --json has the exact bytes,\n"
+                "in the fields of loquet help watch. Exits with 76 if there is no leader.\n",
      .examples = {"loquet leader scheduler"},
      .group = LQ_CLI_INSPECTION,
      .options = SERVER,
@@ -180,9 +260,21 @@ const struct lq_cli_command lq_cli_commands[] = {
      .usage = "KEY",
      .summary = "Print a line whenever the holders of a lock change",
      .details = "The first line is the current state. Each line has the number of holders and the\n"
-                "name and value of the oldest; with --json, it is one object. States that pass\n"
-                "quickly may be skipped. The watch resumes after an outage, which it reports on\n"
-                "standard error. It runs until it is interrupted or its output is closed.\n",
+                "name, address and value of the oldest, quoted for bash and zsh and omitted if\n"
+                "empty. With mTLS, address is the certificate's name, and remote_address is the\n"
+                "IP address. States that pass quickly may be skipped.\n"
+                "\n"
+                "The watch resumes after an outage, which it reports on standard error. It runs\n"
+                "until it is interrupted, its output is closed (74), or the servers refuse it\n"
+                "because of a limit on watches (75) or the ACL (79).\n",
+     .notes = {"JSON, one object per state:\n"
+               "  result              held or free\n"
+               "  holders             the number of holders\n"
+               "  holder              the oldest holder's name, address and value; a value that\n"
+               "                      is not UTF-8 is in value_base64\n"
+               "  instance, revision  the state's position in the history; loquet leader omits\n"
+               "                      them for a free key\n"
+               "  reset               true if earlier revisions are unrelated\n"},
      .examples = {"loquet watch --json scheduler"},
      .group = LQ_CLI_INSPECTION,
      .options = SERVER,
@@ -192,10 +284,25 @@ const struct lq_cli_command lq_cli_commands[] = {
     {.name = "locks",
      .usage = "[PREFIX]",
      .summary = "List held locks with their holders and number of waiters",
-     .details = "With PREFIX, lists only keys that start with it. A page has 50 locks and ends\n"
-                "with a cursor for the next page. Each page is a point-in-time view from the\n"
-                "leader, or from another node if the leader does not respond. loquet warns if the\n"
-                "data may be stale. Reservations follow the first page.\n",
+     .details = "With PREFIX, which is not a glob, lists only keys that start with it. Keys are\n"
+                "quoted for bash and zsh. A holder's value follows its name, shortened to 40\n"
+                "columns. With --holder, a shared key shows that client as its holder.\n"
+                "\n"
+                "Reservations follow the first page, except with --holder. A reserved key that\n"
+                "has only waiters comes first on its page.\n",
+     .notes = {"Pages:\n"
+               "A page has 50 locks and ends with a cursor. Pass that to --after, with the same\n"
+               "other options. Each page is a point-in-time view, so a key that changes hands\n"
+               "between pages may appear twice or not at all.\n"
+               "\n"
+               "--all stops at grants newer than its first page, and moves to another node if\n"
+               "one fails. If all nodes fail, it prints the cursor and exits with 69.\n"
+               "\n"
+               "JSON, besides the fields of the admin API:\n"
+               "  next         the cursor of the next page\n"
+               "  unheld       the reserved keys that have only waiters\n"
+               "  first_index  with --all, the index of the first page\n"
+               "  result       incomplete if --all was cut short\n"},
      .examples = {"loquet locks --all import/", "loquet locks --sort waiters"},
      .group = LQ_CLI_INSPECTION,
      .options = INSPECTOR | LQ_CLI_LOCKS | LQ_CLI_ROWS | LQ_CLI_HOLDER,
@@ -204,8 +311,9 @@ const struct lq_cli_command lq_cli_commands[] = {
     {.name = "show",
      .usage = "KEY",
      .summary = "Show the holders, wait queue and recent events of a lock",
-     .details =
-         "Shows up to 10 of each, and the reservations. Exits with 0 even for a free lock.\n",
+     .details = "Shows up to 10 of each, the items of a pool, and the reservations. Values are\n"
+                "shortened to 120 columns. The JSON result is held, reserved or free, and the\n"
+                "exit code is 0 for all three.\n",
      .examples = {"loquet show --rows 50 nightly"},
      .group = LQ_CLI_INSPECTION,
      .options = INSPECTOR | LQ_CLI_ROWS | LQ_CLI_OFFSET,
@@ -215,9 +323,27 @@ const struct lq_cli_command lq_cli_commands[] = {
     {.name = "why",
      .usage = "KEY [TOKEN]",
      .summary = "Explain why a lock was lost",
-     .details = "Explains what happened to the grant with TOKEN or, without TOKEN, to the most\n"
-                "recently lost grant. Each node keeps its own history, so pass the admin\n"
-                "addresses of all nodes. Exits with 70 if no node has a record of the grant.\n",
+     .details = "Explains what happened to the grant with TOKEN. Without TOKEN, it explains the\n"
+                "most recent loss, or else the current holder, or else the last grant that ended.\n"
+                "The key's reservations follow. Ages exclude the time that the cluster was down.\n"
+                "\n"
+                "Each node keeps its own history, so pass the admin addresses of all nodes.\n"
+                "loquet waits up to 3 s for slow nodes. It searches the key's last 250 events for\n"
+                "the next holder and, without TOKEN, for a release by another client.\n",
+     .notes = {"Results:\n"
+               "  held                   the grant is still valid\n"
+               "  lease_over             the lease has expired, but the lock is still listed\n"
+               "  released               it was released with its token; this is a loss if the\n"
+               "                         client's name or address differs from the holder's\n"
+               "  expired                it was not renewed in time; times count from the\n"
+               "                         expiry, whereas loquet show lists the sweep, which can\n"
+               "                         be seconds later\n"
+               "  forced                 it was released by force\n"
+               "  superseded, abandoned  its client never received it\n"
+               "  unknown                no node has a record of it, and the exit code is 70\n"
+               "\n"
+               "JSON has the details in further fields (holder, event, late_renewal, next,\n"
+               "left_out).\n"},
      .examples = {"loquet why deploy \"$token\""},
      .group = LQ_CLI_INSPECTION,
      .options = INSPECTOR,
@@ -229,7 +355,15 @@ const struct lq_cli_command lq_cli_commands[] = {
      .usage = "",
      .summary = "Watch throughput, hottest keys, longest queues, oldest locks",
      .details = "Runs full screen until you press q, and keeps running if nodes fail. Without a\n"
-                "terminal, or with --json, it measures for one interval and prints one report.\n",
+                "terminal, or with --json, it measures for one interval and prints one report.\n"
+                "\n"
+                "Figures marked \"here\" describe the responding node, and the others the whole\n"
+                "cluster. A ~ marks an estimate. After a move to another node, rates are unknown\n"
+                "for one interval. With an ACL, the last two lists need the permission \"see\" on\n"
+                "*.\n",
+     .notes = {"JSON:\n"
+               "A report is the admin API's activity object, with per_second, longest_queues and\n"
+               "longest_held added. Unknown rates are null.\n"},
      .examples = {"loquet top --interval 5"},
      .wordings = {{"count", "print N reports, then exit"}},
      .group = LQ_CLI_INSPECTION,
@@ -238,20 +372,42 @@ const struct lq_cli_command lq_cli_commands[] = {
     {.name = "force-release",
      .usage = "KEY [TOKEN]",
      .summary = "Forcibly release a lock that another client holds",
-     .details = "Shows the grant and prompts for confirmation; without a terminal, --yes is\n"
+     .details = "Shows the grant and prompts for confirmation; without a terminal, --yes (-y) is\n"
                 "required. Only that grant is released, never a newer one. If there are several\n"
                 "holders, TOKEN selects one. The servers log the user, host and reason.\n"
-                "\n"
-                "In place of KEY, --prefix, --holder or both select many grants, and --all-keys\n"
-                "selects all. loquet shows a preview, and releases only grants that existed then.\n"
-                "Waiters stay queued, even those of the same holder, so stop that client first.\n"
-                "Exits with 76 if nothing matches. Reservations stay: see unreserve.\n"
+                "Reservations stay: see unreserve.\n"
                 "\n"
                 "The holder is not stopped and may keep working until it notices. Until then,\n"
                 "only a resource that checks fencing tokens is protected from it.\n"
                 "\n"
                 "The command refuses if the server at the admin address is not one of the\n"
-                "endpoints.\n",
+                "endpoints, so a remote server needs --endpoints as well as --admin.\n",
+     .notes = {"Many locks:\n"
+               "In place of KEY, --prefix, --holder or both select many grants, and --all-keys\n"
+               "selects all. A prefix is not a glob, and --holder spares the other holders of a\n"
+               "shared key. loquet shows a preview, and releases only grants that existed then.\n"
+               "To act on an earlier preview, or to finish an interrupted release, pass the\n"
+               "preview's last token to --up-to.\n"
+               "\n"
+               "Waiters stay queued and get the locks next, even those of the same holder, so\n"
+               "stop or revoke that client first. With an ACL, the preview needs \"see\", and the\n"
+               "release needs \"admin\" on the whole prefix, or on * without --prefix.\n"
+               "\n"
+               "The command moves to another node after a failure, and gives up after 5 s\n"
+               "without progress. Ctrl-C stops it after the current request. JSON has the\n"
+               "preview (grants, keys, waiters, holders, up_to and, on success, sample). The\n"
+               "count \"released\" is a lower bound if \"exact\" is false.\n"
+               "\n"
+               "Exit codes and results:\n"
+               "  0           released; preview with --dry-run\n"
+               "  64          unconfirmed: pass --yes; several_holders: pass a token\n"
+               "  69          unreachable, no_leader (after 4 s) or unsupported, with no effect\n"
+               "  70          unknown: retry with the token or --up-to, or you might release the\n"
+               "              next grant; more grants than reported may be released\n"
+               "  76          free or not_held: the grant no longer exists, or nothing matches\n"
+               "  78          declined, other_server or refused, with no effect\n"
+               "  69, 78, 79  incomplete: some of many grants were released before the failure\n"
+               "  128+n       interrupted\n"},
      .examples = {"loquet force-release --reason 'web-3 hangs' nightly",
                   "loquet force-release --dry-run --prefix import/"},
      .group = LQ_CLI_OPERATION,
@@ -270,7 +426,14 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "If the server does not know the key's items, pass the jobs' --pool or\n"
                 "--pool-file too. A standalone server loses reservations when it restarts.\n"
                 "\n"
-                "The command is idempotent, and needs the permission of force-release.\n",
+                "The command is idempotent, and works in a quarantine. Reserving again replaces\n"
+                "the reason. It needs the permission of force-release, and feature level 5.\n",
+     .notes = {"Exit codes and results, also of unreserve:\n"
+               "  0     reserved or unreserved; \"changed\" is false if that was so already\n"
+               "  69    unreachable, no_leader or unsupported, with no effect\n"
+               "  70    unknown: retry\n"
+               "  78    no_list: pass --pool or --pool-file; no_item, pool_mismatch, too_many\n"
+               "        (more than 1,000 reservations), other_server or refused, with no effect\n"},
      .examples = {"loquet reserve --item gpu1 --reason 'fan failed' gpus"},
      .wordings = {{"pool", "the items or the size of the key's pool, as its jobs pass them"}},
      .group = LQ_CLI_OPERATION,
@@ -300,14 +463,29 @@ const struct lq_cli_command lq_cli_commands[] = {
     {.name = "status",
      .usage = "",
      .summary = "Show the status of each cluster node, or of a standalone server",
-     .details = "Queries each admin address. Exits with 0 if these nodes are ready, belong to one\n"
-                "cluster, have a leader, and find all other members reachable and healthy.\n"
-                "Otherwise it lists the problems and exits with 77, or with 69 if no node\n"
-                "responded. With TLS it also reports certificate expiry, nodes that still accept\n"
-                "plaintext, and failed certificate or ACL reloads.\n"
+     .details = "Queries all admin addresses in parallel, with a timeout of 3 s. Exits with 0 if\n"
+                "these nodes are ready, belong to one cluster, have a leader, and find all other\n"
+                "members connected and healthy. Otherwise it lists the problems and exits with\n"
+                "77, or with 69 if no node responded (79 if one denied access).\n"
                 "\n"
-                "It also shows how full each limit and quota is, and the largest users. A limit\n"
-                "that is 80% full gets a warning, which does not change the exit code.\n",
+                "As a health check, query all members, because the others notice only after a\n"
+                "second or two that one is behind. Alert on the second failure, because elections\n"
+                "take a moment. A standalone server has the role \"single\". It shares no locks\n"
+                "with other servers, so querying them together is a problem.\n",
+     .notes = {"Limits:\n"
+               "Each limit is shown for the node where it is fullest, and each quota for the\n"
+               "identity closest to it. From 80%, a warning names the largest users. Their locks\n"
+               "include waiters. Warnings do not change the exit code.\n"
+               "\n"
+               "Security:\n"
+               "With TLS, a line shows what is enforced, and when the first certificate and the\n"
+               "CA expire. Expired certificates and failed reloads are problems. It is only a\n"
+               "warning if a node accepts plaintext or enforces less than the others, or if a\n"
+               "certificate, including yours, expires soon.\n"
+               "\n"
+               "JSON:\n"
+               "The object has each node's full status. \"problems\" lists the problems, and\n"
+               "\"notes\" the warnings.\n"},
      .examples = {"loquet status --admin node1,node2,node3"},
      .group = LQ_CLI_CLUSTER,
      .options = ADMIN,
@@ -315,9 +493,26 @@ const struct lq_cli_command lq_cli_commands[] = {
     {.name = "member",
      .usage = "ACTION [ARGUMENT]...",
      .summary = "List or change cluster members, or transfer leadership",
-     .details = "The Raft leader makes all changes, so pass the admin addresses of all nodes.\n"
-                "Every action is idempotent. One that makes a change waits for it to take\n"
-                "effect, unless --no-wait is given.\n",
+     .details =
+         "The Raft leader makes all changes, so pass the admin addresses of all nodes.\n"
+         "Every action is idempotent. One that makes a change waits for it to take\n"
+         "effect, unless --no-wait is given.\n"
+         "\n"
+         "add and replace print the new node's settings (\"configuration\" in JSON). replace\n"
+         "then waits for that node and, if it runs on an empty data directory, assigns it\n"
+         "the new ID.\n",
+     .notes = {"Results:\n"
+               "loquet retries for a few seconds during an election. It prints \"done\" once the\n"
+               "change is committed, or \"begun\" with --no-wait. The leader logs an unverified\n"
+               "USER@HOST, which under sudo names the invoking user.\n"
+               "\n"
+               "  69    the change was not started, because no leader was reached\n"
+               "  70    it may be in progress: the wait timed out, or the connection closed\n"
+               "  75    it was not started: another change is in progress, or the node has not\n"
+               "        caught up\n"
+               "  78    it is impossible, as for an unknown member, the last voter, a reused ID,\n"
+               "        an update that would cost the quorum, a transfer to a failed node, or a\n"
+               "        standalone server\n"},
      .wordings = {WAIT_FOR_CHANGE},
      .group = LQ_CLI_CLUSTER,
      .options = ADMIN | LQ_CLI_WAIT | LQ_CLI_NO_WAIT,
@@ -338,7 +533,16 @@ const struct lq_cli_command lq_cli_commands[] = {
     {.name = "cluster",
      .usage = "ACTION",
      .summary = "Create a cluster, end its quarantine or raise its feature level",
-     .details = "Pass the admin addresses of all nodes. Every action is idempotent.\n",
+     .details = "Pass the admin addresses of all nodes. Every action is idempotent, and has the\n"
+                "results in loquet help member. init exits with 69 if an initial member does not\n"
+                "respond. join waits for all given nodes.\n",
+     .notes = {"Reasons for exit code 78:\n"
+               "  init            a node belongs to a cluster, is contacted by one, has a\n"
+               "                  different initial_cluster, or needs a quarantine\n"
+               "  join            a node belongs to another cluster, or is a voter that has lost\n"
+               "                  its disk\n"
+               "  end-quarantine  another instance responds\n"
+               "  raise           a member is not ready for the new level\n"},
      .wordings = {WAIT_FOR_CHANGE},
      .group = LQ_CLI_CLUSTER,
      .options = ADMIN | LQ_CLI_WAIT | LQ_CLI_NO_WAIT | LQ_CLI_QUARANTINE | LQ_CLI_END_QUARANTINE,
@@ -353,7 +557,10 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "\n"
                 "A saved file appears under its name only after it has been verified and synced.\n"
                 "Only its owner can read it, because it contains all keys and tokens. Use\n"
-                "loquetd --restore to create a new cluster from it.\n",
+                "loquetd --restore to create a new cluster from it.\n"
+                "\n"
+                "The exit code is 75 if the wait times out, and 78 if the servers are not one\n"
+                "cluster.\n",
      .wordings = {{"wait",
                    "how long to wait for a node that is busy (default 60), not ready or silent"}},
      .group = LQ_CLI_CLUSTER,
@@ -384,7 +591,11 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "it serves again. Locks stay until their leases end: see force-release --holder.\n"
                 "You cannot revoke a member or your own certificate.\n"
                 "\n"
-                "Pass the admin addresses of all nodes. The command is idempotent.\n",
+                "Pass the admin addresses of all nodes. The command is idempotent. It waits until\n"
+                "every node enforces the change, and fails as in loquet help member.\n",
+     .notes = {"JSON:\n"
+               "On success, the object has the fields subject and covers_peers. For a name\n"
+               "without an ACL rule, has_permissions is false.\n"},
      .examples = {"loquet revoke --reason 'laptop stolen' alice"},
      .wordings = {WAIT_FOR_CHANGE},
      .group = LQ_CLI_OPERATION,
@@ -415,7 +626,13 @@ const struct lq_cli_command lq_cli_commands[] = {
      .summary = "Measure acquire and release throughput and latency",
      .details = "Each connection acquires and releases its own key as fast as it can. Prints the\n"
                 "acquire/release pairs per second, and the median (p50) and 99th percentile (p99)\n"
-                "latency of each operation. TERM or INT ends the run early.\n",
+                "latency of each operation. TERM or INT ends the run early.\n"
+                "\n"
+                "The keys are PREFIX-PID-NUMBER, so an ACL must allow \"lock\" on the prefix.\n"
+                "Timing starts once all connections are open, and pauses during Ctrl-Z. The exit\n"
+                "code is 69 if a connection failed or no pair completed, and 128+n if a server is\n"
+                "still silent 1.5 s after signal n. Locks left behind by errors expire after\n"
+                "--lease.\n",
      .examples = {"loquet bench --seconds 10 --connections 8"},
      .group = LQ_CLI_CLUSTER,
      .options = SERVER | LQ_CLI_LEASE | LQ_CLI_BENCH,
@@ -439,7 +656,7 @@ const struct lq_cli_command lq_cli_commands[] = {
     {.name = "completion",
      .usage = "bash|zsh",
      .summary = "Print a completion script for a shell",
-     .details = "The script is normally installed with loquet.\n",
+     .details = "The script is normally installed with loquet. It does not complete keys.\n",
      .examples = {"source <(loquet completion bash)"},
      .options = LQ_CLI_COMMON,
      .n_arguments = 1,

@@ -273,10 +273,12 @@ const struct lq_cli_option lq_cli_options[] = {
      LQ_CLI_WAIT, OWN(parse_wait)},
     {"no-wait", NULL, "do not wait for the change to take effect", LQ_CLI_NO_WAIT, SWITCH(no_wait)},
     {"lease", "TIME",
-     "lease (TTL): the lock expires after this time unless it is renewed (default 30)",
+     "lease (TTL): the lock expires after this time unless it is renewed; from 1 s to the servers' "
+     "max_lease (default 30)",
      LQ_CLI_LEASE, LEASE(lease_ms)},
     {"shared", NULL,
-     "take the read side of a read-write lock, together with all other --shared holders",
+     "take the read side of a read-write lock, together with all other --shared holders; a reader "
+     "queues behind a waiting writer",
      LQ_CLI_SHARED, SWITCH(is_shared)},
     {"limit", "N", "use the lock as a semaphore with at most N holders (default 1)",
      LQ_CLI_LIMIT_QUIET, COUNT(limit, 1, UINT16_MAX)},
@@ -286,8 +288,7 @@ const struct lq_cli_option lq_cli_options[] = {
      LQ_CLI_POOL, OWN(parse_pool)},
     {"pool-file", "FILE",
      "like --pool, with one item per line; blank lines and lines that start with # are skipped, "
-     "and "
-     "- is standard input",
+     "and - is standard input",
      LQ_CLI_POOL, OWN(parse_pool_file)},
     {"count", "N",
      "take N items of the pool together, up to 64 (default 1); top: print N reports, then exit",
@@ -299,7 +300,8 @@ const struct lq_cli_option lq_cli_options[] = {
     {"also", "KEY", "hold this key too; can be repeated, for up to 64 keys in all", LQ_CLI_RUN,
      OWN(parse_also)},
     {"keep-at-least", "TIME",
-     "hold the lock for at least this long after the grant, even if the command exits sooner",
+     "hold the lock for at least this long after the grant, even if the command exits sooner; at "
+     "most the servers' max_lease",
      LQ_CLI_RUN, LEASE(keep_ms)},
     {"no-renew", NULL, "do not renew the lease: the command must finish before it expires",
      LQ_CLI_RUN, SWITCH(no_renew)},
@@ -310,15 +312,16 @@ const struct lq_cli_option lq_cli_options[] = {
     {"command", "TEXT", "run TEXT with $SHELL -c, in place of COMMAND", LQ_CLI_RUN,
      OWN(parse_command)},
     {"conflict-exit-code", "N",
-     "exit with N, from 0 to 255, if the lock is held (default 75); other failures keep their "
+     "exit with N, from 0 to 255, if the lock is held or reserved (default 75); other failures "
+     "keep their "
      "codes",
      LQ_CLI_RUN, COUNT(conflict_exit, 0, UINT8_MAX)},
     {"forward-to", "group|command",
      "forward signals to the command's process group (default), or only to its main process",
      LQ_CLI_RUN, OWN(parse_forward_to)},
     {"grace", "TIME",
-     "time from TERM to KILL for processes that outlive the command (default 5); a lost lock cuts "
-     "it short",
+     "time from TERM to KILL for processes that outlive the command, up to a day (default 5); a "
+     "lost lock cuts it short",
      LQ_CLI_RUN, OWN(parse_grace)},
     {"leave-daemons", NULL,
      "when the command exits on its own, release the lock and leave its other processes running",
@@ -355,7 +358,8 @@ const struct lq_cli_option lq_cli_options[] = {
      LQ_CLI_FORCE, OWN(parse_up_to)},
     {"dry-run", NULL, "only show what would be released", LQ_CLI_FORCE, SWITCH(is_dry_run)},
     {"reason", "TEXT",
-     "reason for the forced release, reservation or revocation, which the servers record",
+     "reason for the forced release, reservation or revocation, which the servers record; up to "
+     "200 bytes",
      LQ_CLI_REASON, UTF8(reason, LQ_CLI_REASON_BYTES, "expected at most 200 bytes of UTF-8")},
     {"certificate", "FILE", "select the key of the first certificate in this PEM file",
      LQ_CLI_CERTIFICATE, PATH(certificate)},

@@ -195,5 +195,8 @@ void lq_help_print_command(const struct lq_cli_command *command, const struct lq
     print_brief_options(stdout, set);
     print_other_options(set);
     print_examples(command, action);
+    for (size_t i = 0; i < LQ_CLI_NOTES_MAX && command->notes[i] != NULL; i++) {
+        (void)printf("\n%s", command->notes[i]);
+    }
     (void)printf("\nSee also: loquet help options, loquet help exit-codes\n");
 }

@@ -1,7 +1,8 @@
 /* Generates the help from the tables of commands, actions, options and exit codes.
  *
- * client/man/make_man.py turns this text into the manual page, so its layout matters: a line that
- * ends with a colon is a title, and a row has two spaces before its term and at least two after. */
+ * client/man/make_man.py turns this text into the manual page, and deploy/site/command_reference.py
+ * into docs/reference/commands.md. Its layout therefore matters: a line that ends with a colon is a
+ * title, and a row has two spaces before its term and at least two after. */
 #ifndef LQ_HELP_H
 #define LQ_HELP_H
 

@@ -17,12 +17,26 @@ static void print_options(void)
     lq_help_print_options(~(unsigned)LQ_CLI_GLOBAL, NULL);
 }
 
+static const char outages[] =
+    "The help of a command lists any further meanings that it gives to these codes.\n"
+    "\n"
+    "During an outage:\n"
+    "  no server      every command that needs one exits with 69\n"
+    "  server dies    acquire, run, release and renew exit with 70 if their request\n"
+    "                 was under way, and ping with 69; a wait moves to another server\n"
+    "  no leader      acquire, run, release and renew exit with 69, and ping with 0\n"
+    "  quarantine     acquire, run, renew and check exit with 69, release with 0 or\n"
+    "                 76, and ping with 0\n"
+    "  two instances  acquire and run exit with 69 if they are connected to two\n"
+    "                 instances of a cluster\n";
+
 static void print_exit_codes(void)
 {
     (void)printf("Exit codes:\n");
     for (const struct lq_exit_row *row = lq_exit_table; row->code != NULL; row++) {
         lq_wrap_print(stdout, row->text, EXIT_TEXT, printf("  %s", row->code));
     }
+    (void)printf("\n%s", outages);
 }
 
 static const char syntax[] =
@@ -33,9 +47,32 @@ static const char syntax[] =
     "  HOST:PORT  the port is optional in --endpoints (7311) and --admin (7313).\n"
     "             IPv6 addresses go in brackets: [::1]:7311\n"
     "\n"
+    "Times can also be written as 1d, 1h 30m or 10 minutes. Numbers, tokens and\n"
+    "addresses are parsed leniently: surrounding whitespace, .5, 1,5,\n"
+    "http://HOST:PORT/ and extra commas are accepted. A key that has a trailing space\n"
+    "or is not in NFC causes a warning on a terminal and in JSON.\n"
+    "\n"
     "Options may come before the command or between its arguments, as --wait 10m or\n"
     "--wait=10m. They end at --, and for run and fence at the command to run. Put --\n"
-    "before a key that starts with -.\n";
+    "before a key that starts with -.\n"
+    "\n"
+    "Values of --pool:\n"
+    "  gpu0,gpu1  items, separated by commas or line breaks; surrounding blanks and\n"
+    "             empty items are dropped, and so are # lines in a list of several\n"
+    "             lines\n"
+    "  1024       a size, up to 65,535\n"
+    "  3,         one item; without the comma a single number is a size, so add a\n"
+    "             comma to a list of numbers from a variable\n"
+    "\n"
+    "Ambiguous values are refused, such as 1,024 or 007 or 0-3,5 or gpu[0-7], or\n"
+    "items that are separated by spaces. With a final comma they are items as\n"
+    "written. Ranges are never expanded. Quotes, brackets around the list, and\n"
+    "comments within a line are refused, because they would become part of the items.\n"
+    "\n"
+    "A --pool-file has one item per line. A line is never split, and is never a size.\n"
+    "Surrounding blanks, empty lines and # lines are dropped. A line in quotes or\n"
+    "with a comment after the item is refused, but the line board #2 is an item. The\n"
+    "file is UTF-8, or UTF-16 with a byte order mark, with any line endings.\n";
 
 static const char configuration[] =
     "Configuration files:\n"
@@ -52,7 +89,22 @@ static const char configuration[] =
     "Options take precedence, then environment variables (LOQUET_ENDPOINTS etc.),\n"
     "then the user file, then the system file. --config or LOQUET_CONFIG selects one\n"
     "file instead of both, and /dev/null selects none. A file can include others with\n"
-    "@include \"FILE\".\n";
+    "@include \"FILE\", whose path is relative to the including file. A setting may\n"
+    "appear in only one of the two files. A configured wait applies only to locks.\n"
+    "Any invalid setting is a usage error, even if the command does not use it.\n"
+    "\n"
+    "Admin addresses:\n"
+    "locks, show, why, top, force-release, reserve and unreserve query all admin\n"
+    "addresses in parallel. They prefer the leader, then the first ready node, and\n"
+    "then the most up-to-date node, with a warning that the data may be stale.\n"
+    "\n"
+    "If only endpoints are configured, these commands try port 7313 on the same\n"
+    "hosts. That port could belong to another server, so loquet checks that each\n"
+    "server is one of the endpoints. It exits with 78 if none is, and with 69 if no\n"
+    "endpoint responds. It also checks if you pass --endpoints, or if you set\n"
+    "LOQUET_ENDPOINTS and the admin addresses come from a file. force-release,\n"
+    "reserve and unreserve always check. status, member and cluster ignore the\n"
+    "endpoints.\n";
 
 static const char environment[] =
     "Variables that loquet reads:\n"
@@ -87,8 +139,37 @@ static const char tls[] =
     "  --cert, LOQUET_TLS_CERT, cert  the client certificate, then its intermediates\n"
     "  --key, LOQUET_TLS_KEY, key     its unencrypted key (default: in the same file)\n"
     "\n"
-    "Paths in a configuration file are relative to that file. An unusable file exits\n"
-    "with 64. A rejected certificate or a missing ACL permission exits with 79.\n";
+    "Paths in a configuration file are relative to that file, and \"\" clears a system\n"
+    "setting. Overriding a certificate also discards the key configured with it. With\n"
+    "TLS, admin addresses may start with https://. run, watch and top reload changed\n"
+    "files when they reconnect.\n"
+    "\n"
+    "An unusable file exits with 64. A rejected certificate or a missing ACL\n"
+    "permission exits with 79, and ends a wait once all servers have refused. If\n"
+    "access is revoked during a run, it retries its renewals until the lock is lost.\n";
+
+static const char json[] =
+    "Common JSON fields:\n"
+    "  result                   the outcome, such as acquired, timeout, busy,\n"
+    "                           no_leader, closed, indeterminate, released, renewed,\n"
+    "                           not_held, invalid, unsupported, denied or\n"
+    "                           pool_mismatch\n"
+    "  message, warning         text for people\n"
+    "  exit                     the exit code; omitted if 0, except by run and status\n"
+    "  token                    the fencing token: a number, or a string above 2^63-1\n"
+    "  slots, items             the lock's places in its pool; a size has no items\n"
+    "  slot, item               the lowest of those places\n"
+    "  holder                   the current holder's name, address, held_ms,\n"
+    "                           held_for, left_ms, slots and items, where known; who\n"
+    "                           lists such objects in held_by\n"
+    "  holders, limit, waiters  counts that accompany a holder or a reservation\n"
+    "  reservations             the key's first reservations, each with item, slot,\n"
+    "                           by, reason and ago_ms\n"
+    "  reserved                 the total number of its reservations\n"
+    "\n"
+    "locks, show, why, top, force-release, reserve and unreserve use the field names\n"
+    "of the admin API. The fields \"admin\" and \"as_of\" identify the node that\n"
+    "responded, and \"outdated\" warns that its data may be stale.\n";
 
 const struct lq_help_topic lq_help_topics[] = {
     {"options", "All options, starting with the global ones", .print = print_options},
@@ -98,6 +179,7 @@ const struct lq_help_topic lq_help_topics[] = {
     {"environment", "The variables that loquet reads, and those that run sets",
      .text = environment},
     {"tls", "How to connect with TLS and a client certificate", .text = tls},
+    {"json", "The fields that --json prints", .text = json},
     {"exit-codes", "What each exit code means", .print = print_exit_codes},
     {.name = NULL},
 };

@@ -32,6 +32,11 @@ class Scripts(ScriptCase):
             command = command.replace(old, new)
         return self.start("-c", command, executable="/bin/sh", cwd="/", env=environment)
 
+    def test_the_first_example(self):
+        self.script("backup.sh", 'test "$LOQUET_TOKEN" -gt 0 && echo "$LOQUET_KEY"; exit 3')
+        self.assertEqual(self.shell(blocks("sh")[0]).end(), (3, "nightly\n", ""))
+        self.assertFalse(self.is_held("nightly"))
+
     def test_cron(self):
         self.script("nightly", "echo ran")
         hosts = [self.cron(installed_in=folder) for folder in ("/usr/local/bin", "/usr/local/bin", "/usr/bin")]
@@ -48,12 +53,12 @@ class Scripts(ScriptCase):
 
     def test_one_ci_step(self):
         self.script("deploy", "sleep 60 >/dev/null 2>&1 & echo $!")
-        status, out, err = self.shell(blocks("sh")[0]).end()
+        status, out, err = self.shell(blocks("sh")[1]).end()
         self.assertEqual((status, err), (0, ""))
         os.kill(int(out), TERM)
 
     def test_several_ci_steps(self):
-        _, acquire, renew, release = blocks("sh")
+        _, _, acquire, renew, release = blocks("sh")
         self.assertEqual(self.shell(release).end(), (0, "", ""), "the pipeline failed before it had the lock")
         connection, token = self.take("deploy/production")
         step = self.shell(acquire)

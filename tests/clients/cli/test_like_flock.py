@@ -1,6 +1,6 @@
 """Runs each scenario under flock and under `loquet run`: on a terminal with bash and with dash, and under systemd.
 
-$LOCK is the tool, and `k` is its file or key. Where the results differ, docs/command-line.md must list the difference.
+$LOCK is the tool, and `k` is its file or key. Where the results differ, docs/jobs.md must list the difference.
 """
 
 import os
@@ -16,12 +16,12 @@ from tests.clients.cli.test_run_tty import CTRL_BACKSLASH, CTRL_C, CTRL_Z, PROMP
 from tests.support.lqprocess import state_of
 
 TOOLS = {"flock": "flock", "loquet": "loquet run"}
-MANUAL = pathlib.Path(__file__).resolve().parents[3] / "docs/command-line.md"
+MANUAL = pathlib.Path(__file__).resolve().parents[3] / "docs/jobs.md"
 SLEEP = "sh -c 'touch began; exec sleep 60'"
 
 
 def listed_differences():
-    section = MANUAL.read_text().partition("### Differences from flock")[2].partition("\n#")[0]
+    section = MANUAL.read_text().partition("## Differences from flock")[2].partition("\n#")[0]
     return re.findall(r"^\| ([^|]+) \|", section, re.M)[2:]
 
 

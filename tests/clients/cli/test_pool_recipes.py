@@ -56,7 +56,7 @@ class Recipes(ScriptCase):
         job = self.shell(ONE_GPU)
         self.running(1)
         (holder,) = self.ask("show", "gpus/a")["holding"]
-        renewal_ms, termination_ms = 60_000, 11_000  # docs/command-line.md, "loquet run"
+        renewal_ms, termination_ms = 60_000, 11_000  # loquet help run, "Lock loss"
         self.assertGreater(holder["lease_ms"] - renewal_ms - termination_ms, 8 * 60_000)
         self.finish([job])
 

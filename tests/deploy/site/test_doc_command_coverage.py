@@ -25,6 +25,7 @@ ELSEWHERE = {
     "docs/node.md": "client/node/test/package.test.js",
     "docs/pools.md": "tests/clients/cli/test_pool_recipes.py",
     "docs/python.md": "client/python/tests/test_doc_examples.py",
+    "docs/reference/commands.md": "tests/clients/cli/test_help.py",
     "docs/security.md": "tests/server/security/test_manual_examples.py",
 }
 # Sections whose commands tests/clients/apps/test_install.py runs.

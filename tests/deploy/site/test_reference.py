@@ -7,11 +7,14 @@ import re
 from tests.deploy.site import doc_blocks
 from tests.deploy.site.doc_blocks import covers
 from tests.deploy.site.hosts import Machines, script
-from tests.deploy.site.lqshell import Case, Shell, isolated, typed
+from tests.deploy.site.lqshell import Case, Shell, isolated
 
 PAGE = "docs/command-line.md"
+COMMANDS = "docs/reference/commands.md"
 ELECTIONS = "docs/elections.md"
 TOKEN = "1798150000000042"
+LOCK_TABLE = "KEY HELD FOR LEASE LEFT WAITERS HOLDER"
+GRANT_TABLE = "TOKEN HELD FOR LEASE LEFT RENEWED NODE"
 
 
 def single_server(page):
@@ -22,7 +25,17 @@ def single_server(page):
 
 
 def heads(text):
-    return {tuple(line.split()) for line in text.splitlines() if re.fullmatch(r"[A-Z ]{9,}", line)}
+    return {" ".join(line.split()) for line in text.splitlines() if re.fullmatch(r"[A-Z ]{9,}", line)}
+
+
+def synopsis_of(command):
+    return doc_blocks.block(COMMANDS, f"loquet {command} [OPTION]").text.strip()
+
+
+def actions_of(command):
+    """Returns a synopsis for each action that the reference lists."""
+    actions = (doc_blocks.ROOT / COMMANDS).read_text().partition(f"## loquet {command}\n")[2].split("**Actions**\n\n")[1]
+    return [f"loquet {command} {usage}" for usage in re.findall(r"(?m)^- `(.*?)`", actions.partition("\n\n")[0])]
 
 
 class CommandLine(Case):
@@ -30,40 +43,36 @@ class CommandLine(Case):
         self.machines, self.shell = Machines(), Shell(PAGE)
         self.shell.type("export LOQUET_ENDPOINTS=10.0.0.1,10.0.0.2,10.0.0.3 LOQUET_ADMIN=10.0.0.1,10.0.0.2,10.0.0.3")
 
-    def example(self, beginning, said=None):
-        """Runs an example and checks that its output has the table columns shown in the documentation."""
-        said = said or self.shell.block(beginning)
-        self.assertLessEqual(heads(doc_blocks.block(PAGE, beginning).text), heads(said), said)
-        return said
-
     def synopsis(self, line, status=0, **values):
-        """Runs a synopsis line with all optional arguments, choosing the first of any alternatives."""
-        typed[line] += 1
-        command = re.sub(r"  .*|\[[A-Z]+\.\.\.\]|\|\S*|\.\.\.|[][]", "", line)
+        """Runs a synopsis line of the reference with all optional arguments."""
+        command = re.sub(r"\[[A-Z]+\]\.\.\.|[][]", "", line)
         command = re.sub(r"\b[A-Z]+\b", lambda word: str(values[word[0]]), command)
-        more = {"top": " --count 1", "force-release": " --yes", "reserve": " --pool worker",
-                "watch": " | head -n 1 || [ $? = 74 ]"}
-        return self.shell.type(command + more.get(command.split()[1], ""), status)
+        name = command.split()[1]
+        options = {"top": "--count 1", "force-release": "--yes", "reserve": "--reason why --pool worker --item worker",
+                   "unreserve": "--item worker", "fence": "--state state", "bench": "--seconds 1 --connections 2"}
+        command = command.replace(f"loquet {name}", f"loquet {name} {options.get(name, '')}")
+        return self.shell.type(command + (" | head -n 1 || [ $? = 74 ]" if name == "watch" else ""), status)
 
-    @covers(PAGE, "Command line")
     @isolated
-    def test_synopsis(self):
+    def test_every_command_of_the_overview(self):
         self.begin()
-        values = dict(TIME="10m", COMMAND="true", PREFIX="key", NAME="worker", SUBJECT="worker", NODE=2, S=1, N=2, DIR="folder",
-                      TEXT="why")
-        for number, line in enumerate(doc_blocks.commands_under(PAGE, "Command line")):
-            if line.split()[1] not in ("acquire", "run"):
-                values["TOKEN"] = int(self.shell.type(f"loquet acquire --wait 60 --lease 10m key{number}"))
-            status = 78 if line.startswith(("loquet cluster init", "loquet revoke")) else 0  # the cluster exists already, and has no CA
-            self.synopsis(line, status, KEY=f"key{number}", FILE=f"file{number}", **values)
+        overview = (doc_blocks.ROOT / PAGE).read_text().partition("## Commands")[2].partition("\n## ")[0]
+        names = [*re.findall(r"`([a-z-]+)`", overview), "version"]
+        sections = re.findall(r"(?m)^## loquet (?!help)(\S+)$", (doc_blocks.ROOT / COMMANDS).read_text())
+        self.assertCountEqual([*names, "completion"], sections)
+        values = dict(COMMAND="true", PREFIX="key", NAME="worker", SUBJECT="worker", NODE=2)
+        for name in names:
+            line = actions_of(name)[0] if name in ("member", "cluster", "snapshot") else synopsis_of(name)
+            if name not in ("acquire", "run"):
+                values["TOKEN"] = int(self.shell.type(f"loquet acquire --wait 60 --lease 10m key-{name}"))
+            status = 78 if name in ("cluster", "revoke", "unrevoke") else 0  # the cluster exists already, and has no CA
+            self.synopsis(line, status, KEY=f"key-{name}", FILE="file", **values)
 
-    @covers(PAGE, "loquet member")
     @isolated
     def test_member(self):
         self.begin()
-        lines = doc_blocks.commands_under(PAGE, "loquet member")
-        rejoin = next(line for line in lines if "empty disk" in line)
-        for line in (line for line in lines if line != rejoin):
+        rejoin = "loquet member replace OLD"
+        for line in (line for line in actions_of("member") if line != rejoin):
             verb = line.split()[2]
             node = 2 if verb in ("transfer", "update") else 4
             said = self.synopsis(line, NODE=node, OLD=3, NEW=5, ADDRESS=f"10.0.0.{5 if verb == 'replace' else node}:7312")
@@ -79,7 +88,6 @@ class CommandLine(Case):
         self.synopsis(rejoin, OLD=1)
         self.machines.wait(1, 2, 5)
 
-    @covers(PAGE, "loquet cluster")
     @isolated
     def test_cluster(self):
         self.begin()
@@ -88,70 +96,67 @@ class CommandLine(Case):
         self.shell.type("rm -r node?/data")
         for node in (1, 2, 3):
             self.machines.start(node, node)
-        for line in doc_blocks.commands_under(PAGE, "loquet cluster"):
-            self.assertIn("done", self.synopsis(line, TIME="10m"))
+        for line in actions_of("cluster"):
+            options = {"init": " --quarantine 10m", "end-quarantine": " --force"}
+            self.assertIn("done", self.synopsis(line + options.get(line.split()[2], "")))
         self.machines.wait(1, 2, 3)
 
-    @covers(PAGE, "Who holds a lock", "loquet locks", "loquet show", "loquet why", "loquet force-release", "loquet status")
     @isolated
     def test_inspecting_locks(self):
         self.begin()
         shell = self.shell
-        shell.filled[TOKEN] = shell.type("loquet acquire --wait 60 --lease 3 nightly").strip()
+        token = shell.type("loquet acquire --wait 60 --lease 3 nightly").strip()
         shell.type("loquet acquire --name 'web-3/4711 deploy' --wait 60 --lease 10m nightly")
         shell.type("loquet acquire --name db-1 --wait 10m nightly &")
         shell.until("loquet show nightly | grep db-1")
-        acquire, who = doc_blocks.commands_under(PAGE, "Who holds a lock")
-        self.assertIn("'nightly' is held by web-3/4711 deploy", shell.type(acquire, status=75))
-        self.example("$ loquet acquire", shell.type(who))
-        for name in ("locks", "show", "status"):
-            self.example(f"$ loquet {name}")
-        self.assertIn("expired", self.example("$ loquet why"))
-        self.example("$ loquet force-release nightly", shell.agree(*doc_blocks.commands_under(PAGE, "loquet force-release")))
+        self.assertIn("'nightly' is held by web-3/4711 deploy", shell.type("loquet acquire nightly", status=75))
+        for command, tables in {
+            "who nightly": {"HOLDER ADDRESS HELD FOR LEASE LEFT"},
+            "locks --rows 2": {LOCK_TABLE},
+            "show nightly": {GRANT_TABLE, "POSITION WAITER WAITED GIVES UP IN LEASE WANTS IT NODE", "AGO EVENT TOKEN CLIENT"},
+            "status": {"ADMIN NODE NAME ROLE TERM LEADER READY COMMIT APPLIED MEMBERS KEYS WAITERS CONNECTIONS", "LIMIT USED MAX FULL"},
+        }.items():
+            self.assertLessEqual(tables, heads(shell.type(f"loquet {command}")))
+        self.assertIn("expired", shell.type(f"loquet why nightly {token}"))
+        self.assertIn(GRANT_TABLE, heads(shell.agree("loquet force-release nightly --reason 'web-3 hangs'")))
         shell.type("wait $!")
 
-    @covers(PAGE, "Release many locks")
     @isolated
     def test_bulk_release(self):
         self.begin()
         self.shell.type("loquet acquire --wait 60 --lease 10m import/1")
-        said = self.shell.agree(*doc_blocks.commands_under(PAGE, "Release many locks"))
-        self.assertIn("released 1 grant under", self.example("$ loquet force-release --prefix", said))
+        said = self.shell.agree("loquet force-release --prefix import/ --reason 'the importer leaks locks'")
+        self.assertIn("released 1 grant under", said)
+        self.assertLessEqual({"GRANTS IDENTITY", LOCK_TABLE}, heads(said))
 
-    @covers(PAGE, "loquet reserve")
     @isolated
     def test_reserve(self):
-        shell = single_server(PAGE)
+        shell = single_server(COMMANDS)
         shell.type("loquet acquire --lease 10m --pool gpu0,gpu1 --count 2 gpus")
-        reserve, run = doc_blocks.commands_under(PAGE, "loquet reserve")
-        self.assertIn("still holds", shell.type(reserve))
-        self.assertIn("item 'gpu1' is reserved by", shell.type(run, status=75))
+        self.assertIn("still holds", shell.block("loquet reserve --item"))
+        self.assertIn("item 'gpu1' is reserved by", shell.type("loquet run --pool gpu0,gpu1 --count 2 gpus -- ./train", status=75))
 
     @isolated
     def test_configuration_file(self):
         Machines()
-        pathlib.Path("loquet.conf").write_text(doc_blocks.block(PAGE, "endpoints =").text)
-        self.assertIn("token", json.loads(Shell().type("loquet acquire --config loquet.conf key")))
+        pathlib.Path("loquet.conf").write_text(doc_blocks.block(PAGE, "endpoints =").text + "json = true;\n")
+        self.assertIn("token", json.loads(Shell().type("loquet acquire --config loquet.conf --wait 10m key")))
+        Shell().until("loquet status --config loquet.conf")
 
-    @covers(PAGE, "Several keys")
     @isolated
     def test_several_keys(self):
         shell = single_server(PAGE)
-        script("transfer", 'test "$1" -gt "$2" && echo sorted')
-        self.assertEqual(shell.section("Several keys"), "sorted\n")
+        script("transfer", 'test "$LOQUET_TOKEN_1" -gt "$LOQUET_TOKEN_2" && echo sorted')
+        self.assertEqual(shell.type("loquet run --wait 1m account/7 --also account/3 -- ./transfer"), "sorted\n")
 
-    @covers(PAGE, "Leader election")
     @isolated
     def test_election(self):
         shell = single_server(PAGE)
-        script("scheduler", "exec sleep 60")
-        run, leader, watch = doc_blocks.commands_under(PAGE, "Leader election")
-        shell.filled = {run: run + " &", watch: watch + " | head -n 1 || [ $? = 74 ]"}
-        shell.type(run)
-        shell.until(leader)
-        self.assertEqual(shell.type(leader), "web-3:8080\n")
-        said = shell.type(watch)
-        self.assertIn(said.replace("127.0.0.1", "10.0.0.3"), doc_blocks.block(PAGE, "$ loquet leader").text)
+        shell.type("loquet run --wait forever --name web-3 --value web-3:8080 scheduler -- sleep 60 &")
+        shell.until("loquet leader scheduler")
+        self.assertEqual(shell.type("loquet leader scheduler"), "web-3:8080\n")
+        said = shell.type("loquet watch scheduler | head -n 1 || [ $? = 74 ]")
+        self.assertEqual(said, "held holders=1 name=web-3 address=127.0.0.1 value=web-3:8080\n")
         shell.type("kill $!")
 
     @covers(ELECTIONS, "Run candidates", "Observe the leader")
@@ -167,12 +172,11 @@ class CommandLine(Case):
         self.assertEqual(f"$ {watch}\n" + said.replace("127.0.0.1", "10.0.0.3"), doc_blocks.block(ELECTIONS, "$ loquet watch").text)
         shell.type("kill $!")
 
-    @covers(PAGE, "loquet bench")
     @isolated
     def test_bench(self):
-        shell = single_server(PAGE)
+        shell = single_server(COMMANDS)
         shell.filled["--seconds 10"] = "--seconds 1"
-        self.assertIn("\n0 errors", shell.section("loquet bench"))
+        self.assertIn("\n0 errors", shell.block("loquet bench --seconds"))
 
 
 class WithoutAClient(Case):
