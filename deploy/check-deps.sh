@@ -65,8 +65,8 @@ if [ -n "$with_tests" ]; then
     need "clang's sanitizer runtime (compiler-rt)" clang -fsanitize=address,undefined -xc -o /dev/null - <<<'int main(void) {}'
     need_library check 0.15
     need_library sqlite3 3
-    need "/usr/bin/python3 3.11 or later, with cryptography, pytest, pytest-timeout and pytest-xdist" \
-        /usr/bin/python3 -c 'import cryptography, pytest, pytest_timeout, xdist, sys; assert sys.version_info >= (3, 11)'
+    need "/usr/bin/python3 3.11 or later, with cryptography, jsonschema, yaml, pytest, pytest-timeout and pytest-xdist" \
+        /usr/bin/python3 -c 'import cryptography, jsonschema, yaml, pytest, pytest_timeout, xdist, sys; assert sys.version_info >= (3, 11)'
 fi
 if [ "$missing" -gt 0 ]; then
     echo "Install what is missing with this system's package manager, then run the command again."

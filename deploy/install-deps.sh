@@ -23,7 +23,7 @@ has_llhttp_package=yes
 pytest=(python3-pytest python3-pytest-timeout python3-pytest-xdist)
 test=(check libsubunit-dev libsqlite3-dev g++ valgrind libc6-dbg clang clang-tidy clang-format libclang-rt-dev python3
     netcat-openbsd shellcheck git procps iproute2 nftables ethtool libfaketime zsh mandoc python3-cryptography
-    strace socat curl xxd spin python3-yaml "${pytest[@]}")
+    strace socat curl xxd spin python3-yaml python3-jsonschema "${pytest[@]}")
 bench=(libhiredis-dev redis-server libnghttp2-dev etcd-server python3)
 # The library package contains the server too, and installs no service.
 zookeeper=(libzookeeper-java)
@@ -42,12 +42,12 @@ command -v npm >/dev/null || clients+=(npm)
 apps=("${clients[@]}" python3-dev redis-server ca-certificates git)
 packages=(build-essential debhelper dh-python pybuild-plugin-pyproject python3-setuptools python3-wheel)
 [ "$has_llhttp_package" = yes ] || packages+=(node-llhttp) # a build dependency of the Debian package
-site=(mkdocs mkdocs-material python3-markdown-it python3-pygments)
+site=(mkdocs mkdocs-material python3-markdown-it python3-pygments python3-yaml python3-cryptography)
 # For testing packages and container images in clean root file systems.
 roots=(debootstrap systemd-container lintian e2fsprogs busybox bubblewrap btrfs-progs xfsprogs)
 tarball=(patchelf)
 # The subset of "test" that the black-box tests of the admin port and TLS need.
-smoke=(python3-cryptography strace "${pytest[@]}")
+smoke=(python3-cryptography python3-jsonschema python3-yaml strace "${pytest[@]}")
 # For building releases 0.1.0 to 0.3.0, which the upgrade tests, package tests and benchmarks run.
 past=(libmicrohttpd-dev)
 api=(abigail-tools)

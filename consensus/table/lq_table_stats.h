@@ -12,7 +12,7 @@
 #define LQ_MONITOR_GAPS   8
 #define LQ_MONITOR_TENTHS 10
 
-/* Counters behind the metrics that docs/metrics.md describes. */
+/* Counters behind the metrics that docs/reference/metrics.md describes. */
 struct lq_monitor_counts {
     uint64_t acquires, grants, handovers, releases, expiries, forced, renewals, late_renewals;
     uint64_t superseded, abandoned; /* grants that their claim ended */

@@ -64,9 +64,12 @@ nav:
       - java.md
       - spring-boot.md
       - http-api.md
+      - reference/http-api.md
       - protocol.md
       - locks-api.md
+      - reference/admin-api.md
       - metrics.md
+      - reference/metrics.md
       - compatibility.md
       - comparison.md
       - benchmarks.md

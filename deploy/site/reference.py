@@ -13,6 +13,9 @@ sys.dont_write_bytecode = True
 ROOT = Path(__file__).resolve().parents[2]
 # Maps each page to its module. A module has SOURCE, which says what defines the page, and page(root), which returns it.
 MODULES = {
+    "admin-api": "admin_api_reference",
+    "http-api": "http_api_reference",
+    "metrics": "metrics_reference",
     "options": "option_reference",
     "commands": "command_reference",
 }

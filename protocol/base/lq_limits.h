@@ -245,7 +245,7 @@
  * Each costs up to two cache misses. */
 #define LQ_ITERATION_SEARCHED 4096
 
-/* ---- Lock inspection API (docs/locks-api.md). */
+/* ---- Lock inspection API (server/admin/openapi.yaml). */
 
 /* Limits of one response page: the number of locks, waiters or events, and the total size of their
  * keys and values. A page is bounded because it is built in a single event loop iteration. */

@@ -1,47 +1,7 @@
 /* The admin API: HTTP/1.1 with JSON on a separate port, for operators, scripts, monitoring and
  * `loquet`. It runs on the server's event loop, so responses are small and long searches run
- * incrementally.
- *
- *   GET  /                           the web UI
- *   GET  /metrics                    Prometheus metrics (docs/metrics.md)
- *   GET  /v1/locks, /v1/lock, /v1/pool, /v1/reservations, /v1/history, /v1/activity, /v1/ping
- *                                    inspect locks (docs/locks-api.md)
- *   POST /v1/lock/release            force-release a lock
- *   POST /v1/lock/reserve, /v1/lock/unreserve
- *                                    reserve a key or an item, or lift that
- *   GET  /v1/grants                  count the grants of a key prefix or a holder
- *   POST /v1/grants/release          force-release those grants
- *   GET  /livez                      200 "ok" while the event loop runs
- *   GET  /readyz                     200 "ready" if this node can get a client request committed
- *                                    now, otherwise 503 and the reason
- *   GET  /v1/status                  the node's role, log indexes, peers, members, table, counters
- *   GET  /v1/snapshot                the cluster's state as a file (docs/backup.md)
- *   POST /v1/snapshot/saved, /v1/snapshot/failed
- *                                    report how a backup ended
- *   GET  /v1/members                 each member's id, address and role, and the leader
- *   POST /v1/members                 {"node": 4, "address": "HOST:PORT"}: add a standby
- *   POST /v1/members/N/promote       make N a voter
- *   POST /v1/members/N/demote        make N a standby
- *   POST /v1/members/N/replace       {"node": 5, "address": "HOST:PORT"}: replace N with 5
- *   POST /v1/members/N/update        {"address": "HOST:PORT"}: change the address of N
- *   POST /v1/members/N/remove        remove N (same as DELETE /v1/members/N)
- *   POST /v1/leader/transfer         {"node": N}, or {} for the most up-to-date voter
- *   POST /v1/cluster/init            {"cluster_id": HEX, "quarantine_ms": N}, sent to every
- *                                    initial member
- *   POST /v1/cluster/join            {"cluster_id": HEX}, sent to a node with an empty data
- *                                    directory: restart it as if with --cluster-id
- *   POST /v1/cluster/rejoin          {"cluster_id": HEX, "node": 5, "replaces": N}, sent to a node
- *                                    with an empty data directory: restart it as node 5
- *   POST /v1/cluster/end-quarantine  {} or {"force": true}
- *   POST /v1/cluster/raise           raise the feature level to the highest that all support
- *   GET  /v1/revocations             the revoked names, keys and bearer tokens
- *   POST /v1/revocations             {"subject": NAME or "sha256:HEX", "reason": TEXT}: revoke
- *   POST /v1/revocations/lift        the same body: lift that revocation
- *
- * Only the leader makes cluster changes. It returns 200 {"result": "done"} or 202 {"result":
- * "started"}; after a 202, repeat the request or poll the members. A conflict returns 409 {"error":
- * "busy" | "not_leader", "leader": N, "message": ...}. An invalid request returns 400, 404, 405 or
- * 413 with "error" and "message". */
+ * incrementally. openapi.yaml defines its routes and fields, and docs/locks-api.md its
+ * conventions. */
 #ifndef LQ_ADMIN_H
 #define LQ_ADMIN_H
 

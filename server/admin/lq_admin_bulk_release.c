@@ -1,5 +1,5 @@
 /* POST /v1/grants/release: force-releases the grants that match a key prefix and a holder, up to a
- * given token (docs/locks-api.md).
+ * given token (openapi.yaml).
  *
  * The job alternates between scanning for a batch of grants and waiting for the outcomes of their
  * releases. Each release is an ordinary FORCE_RELEASE command that names its token, so a stale

@@ -1,5 +1,5 @@
 /* GET /v1/grants: counts the grants that match a key prefix and a holder, with a sample and the
- * largest holders. This is the preview of a bulk release (docs/locks-api.md). */
+ * largest holders. This is the preview of a bulk release (openapi.yaml). */
 #include "lq_admin_grants.h"
 #include "lq_holder_name.h"
 

@@ -1,4 +1,4 @@
-/* GET /v1/history: the recent events of one key. docs/locks-api.md lists every field. */
+/* GET /v1/history: the recent events of one key. openapi.yaml lists every field. */
 #include "lq_admin_pools.h"
 #include "lq_deadlines.h"
 #include "lq_holder_name.h"

@@ -138,11 +138,10 @@ void lq_admin_set_limits(json_t *status, const struct lq_admin_request *request)
 /* ---- Metrics. */
 
 static void expose_kind(struct lq_prometheus_text *out, const struct usage *usage,
-                        const char *largest_name, const char *ratio_name)
+                        const char *largest_name, const char *largest_help, const char *ratio_name)
 {
     const struct user *fullest = &usage->fullest;
-    lq_expose_gauge(out, largest_name, usage->n == 0 ? 0 : usage->largest[0].used,
-                    "Usage of the identity that uses the most.");
+    lq_expose_gauge(out, largest_name, usage->n == 0 ? 0 : usage->largest[0].used, largest_help);
     lq_expose(out, "gauge", ratio_name,
               "Highest fraction of its quota that any identity uses; 0 without a quota.");
     lq_expose_fraction(out, fullest->used == 0 ? 0 : 1000000 * fullest->used / fullest->quota);
@@ -152,8 +151,11 @@ void lq_admin_expose_usage(struct lq_prometheus_text *out, const struct lq_node_
 {
     struct usage usage;
     measure(view, LQ_QUOTA_LOCKS, &usage);
-    expose_kind(out, &usage, "loquet_largest_identity_locks", "loquet_lock_quota_used_ratio");
+    expose_kind(out, &usage, "loquet_largest_identity_locks",
+                "Holders plus waiters of the identity that has the most, cluster-wide.",
+                "loquet_lock_quota_used_ratio");
     measure(view, LQ_QUOTA_CONNECTIONS, &usage);
     expose_kind(out, &usage, "loquet_largest_identity_connections",
+                "Connections to this server of the identity that has the most.",
                 "loquet_connection_quota_used_ratio");
 }

@@ -1,5 +1,5 @@
-/* GET /v1/activity: counters, latencies and hot keys for live displays. docs/locks-api.md lists
- * every field. */
+/* GET /v1/activity: counters, latencies and hot keys for live displays. openapi.yaml lists every
+ * field. */
 #include "lq_admin_impl.h"
 
 static json_t *counters_of(const struct lq_monitor_counts *counts)

@@ -1,5 +1,5 @@
 /* GET /v1/locks and /v1/lock: the holders and waiters of a page of keys, or of one key.
- * docs/locks-api.md lists every field. */
+ * openapi.yaml lists every field. */
 #include "lq_admin_grants.h"
 #include "lq_admin_pools.h"
 #include "lq_deadlines.h"

@@ -1,4 +1,5 @@
-/* GET /metrics, in the order of docs/metrics.md. No metric requires a scan of the lock table. */
+/* GET /metrics. No metric requires a scan of the lock table. The help texts are the source of
+ * docs/reference/metrics.md. */
 #include "lq_admin_reports.h"
 #include "lq_feature_level.h"
 #include "lq_prometheus_text.h"
@@ -32,15 +33,15 @@ static void expose_process(struct lq_prometheus_text *out, const struct lq_node_
 static void expose_server(struct lq_prometheus_text *out, const struct lq_node_view *view)
 {
     static const char *const roles[] = {"single", "leader", "follower", "candidate", "waiting"};
-    lq_expose(out, "gauge", "loquet_build_info", "Release version of this server.");
+    lq_expose(out, "gauge", "loquet_build_info", "Release version of this server; always 1.");
     lq_expose_sample(out, 1, "version=\"%s\"", LOQUET_VERSION);
     lq_expose(out, "gauge", "loquet_role",
-              "1 for this server's current role, 0 for the other roles.");
+              "1 for this server's current role, 0 for the others; single means standalone.");
     for (size_t i = 0; i < sizeof roles / sizeof *roles; i++) {
         lq_expose_sample(out, strcmp(roles[i], lq_admin_role(view)) == 0, "role=\"%s\"", roles[i]);
     }
     lq_expose_gauge(out, "loquet_ready", view->is_ready,
-                    "1 if this server is ready to serve lock requests.");
+                    "1 if this server is ready, so that /readyz succeeds.");
     lq_expose_gauge(out, "loquet_level", view->replica.level,
                     "Active feature level of the cluster.");
     lq_expose_gauge(out, "loquet_level_highest", LQ_LEVEL_MAX,
@@ -49,22 +50,24 @@ static void expose_server(struct lq_prometheus_text *out, const struct lq_node_v
     lq_expose_gauge(out, "loquet_connections_limit", view->max_connections,
                     "Maximum number of client connections.");
     lq_expose_times(out, "loquet_turn_seconds", &view->turns.times,
-                    "CPU time per event loop iteration (sampled).");
+                    "CPU time of every 61st event loop iteration, or of all with --turn-stats.");
     lq_expose_counter(out, "loquet_turns_total", view->turns.count, "Event loop iterations.");
 }
 
 static void expose_table(struct lq_prometheus_text *out, const struct lq_node_view *view)
 {
-    lq_expose_gauge(out, "loquet_locks", view->table.keys, "Keys that are currently held.");
+    lq_expose_gauge(out, "loquet_locks", view->table.keys,
+                    "Keys with a holder or a waiter, cluster-wide.");
     lq_expose_gauge(out, "loquet_locks_limit", view->limits.keys,
-                    "Maximum number of held keys (max_keys).");
-    lq_expose_gauge(out, "loquet_waiters", view->table.waiters, "Requests waiting for a lock.");
+                    "Maximum number of keys (max_keys).");
+    lq_expose_gauge(out, "loquet_waiters", view->table.waiters,
+                    "Requests waiting for a lock, cluster-wide.");
     lq_expose_gauge(out, "loquet_waiters_limit", view->limits.waiters,
                     "Maximum number of waiting requests (max_waiters).");
     lq_expose_gauge(out, "loquet_reservations", lq_table_count_reservations(view->locks),
-                    "Keys and items of pools that an operator has reserved.");
+                    "Reserved keys and items of pools, cluster-wide; at most 1000.");
     lq_expose_gauge(out, "loquet_state_bytes", view->table.state_bytes,
-                    "Memory used by the lock table.");
+                    "Memory used by the lock table, cluster-wide.");
     lq_expose_gauge(out, "loquet_state_limit_bytes", view->limits.state_bytes,
                     "Maximum memory of the lock table (max_state_bytes).");
 }
@@ -93,23 +96,27 @@ static void expose_locks(struct lq_prometheus_text *out, const struct lq_monitor
     lq_expose_counter(out, "loquet_late_renewals_total", counts->late_renewals,
                       "Renewals that arrived after the grant had ended, cluster-wide.");
     lq_expose(out, "histogram", "loquet_renewal_lease_used_ratio",
-              "Fraction of the lease that had elapsed when it was renewed.");
+              "Fraction of the lease that had elapsed when it was renewed, cluster-wide.");
     lq_expose_buckets(out, "",
                       (struct lq_buckets){tenths, counts->renewed_in, LQ_MONITOR_TENTHS,
                                           counts->renewed_sum_ppm});
-    lq_expose_times(out, "loquet_hold_seconds", &counts->hold, "Time for which locks were held.");
-    lq_expose_times(out, "loquet_expiry_delay_seconds", &counts->expiry_delay,
-                    "Delay between the end of a lease and its expiry, for locks with waiters.");
+    lq_expose_times(out, "loquet_hold_seconds", &counts->hold,
+                    "Time for which locks were held, cluster-wide.");
+    lq_expose_times(
+        out, "loquet_expiry_delay_seconds", &counts->expiry_delay,
+        "Delay from the end of a lease to its expiry, for keys with waiters, cluster-wide.");
 }
 
 static void expose_clients(struct lq_prometheus_text *out, const struct lq_hub_counters *hub)
 {
     lq_expose_counter(out, "loquet_requests_total", hub->requests,
-                      "Request frames received from this server's clients.");
+                      "Request frames of all types received from this server's clients.");
     lq_expose_counter(out, "loquet_timeouts_total", hub->timeouts,
                       "Acquire requests at this server that timed out because the key was held.");
-    lq_expose_counter(out, "loquet_busy_total", hub->busy,
-                      "Acquire requests at this server that were refused as busy.");
+    lq_expose_counter(
+        out, "loquet_busy_total", hub->busy,
+        "Acquire requests at this server that were refused at a limit, without a leader or during "
+        "shutdown. Pool mismatches and the superseded or silent attempts of claims do not count.");
     lq_expose_counter(out, "loquet_overload_requests_total", hub->overloaded,
                       "Requests that were admitted while more were queued than could be executed.");
     lq_expose(out, "counter", "loquet_quota_refusals_total",
@@ -121,21 +128,27 @@ static void expose_clients(struct lq_prometheus_text *out, const struct lq_hub_c
     lq_expose_counter(out, "loquet_taken_back_total", hub->taken_back,
                       "Grants released because their client had disconnected.");
     lq_expose(out, "histogram", "loquet_wait_seconds",
-              "Time from an acquire request at this server to its response.");
+              "Time from an acquire request at this server to its response, measured in whole "
+              "milliseconds.");
     lq_expose_buckets(out, "outcome=\"granted\"", lq_buckets_of(&hub->until_granted));
     lq_expose_buckets(out, "outcome=\"not_granted\"", lq_buckets_of(&hub->until_not_granted));
     lq_expose(out, "counter", "loquet_unknown_outcomes_total",
-              "Requests whose outcome this server could not determine.");
+              "Requests that ended in a disconnect instead of a response, because they were not "
+              "committed in time (overdue), or this server learned their outcome too late or "
+              "cannot learn it (lost).");
     lq_expose_sample(out, hub->overdue, "reason=\"overdue\"");
     lq_expose_sample(out, hub->lost, "reason=\"lost\"");
     lq_expose_gauge(out, "loquet_watches", hub->watches,
-                    "Active watches of this server's clients.");
+                    "Active watches of this server's clients, including those by which they notice "
+                    "a forced release.");
     lq_expose_gauge(out, "loquet_watch_bytes", hub->watch_bytes,
                     "Memory of the active watches; limited to half of max_state_bytes.");
-    lq_expose_counter(out, "loquet_watch_events_total", hub->watch_events,
-                      "Watch events sent to this server's clients.");
+    lq_expose_counter(
+        out, "loquet_watch_events_total", hub->watch_events,
+        "Watch events sent to this server's clients, including the first of each watch.");
     lq_expose_counter(out, "loquet_watch_refusals_total", hub->watches_refused,
-                      "Watches at this server that were refused at a limit.");
+                      "Watches that this server refused at max_watches, "
+                      "max_watches_per_connection, their memory limit or an identity's quota.");
 }
 
 static enum lq_port_kind last_port(const struct lq_node_view *view)
@@ -176,10 +189,13 @@ static void expose_security(struct lq_prometheus_text *out, const struct lq_node
 static void expose_cluster(struct lq_prometheus_text *out, const struct lq_node_view *view)
 {
     static const uint8_t roles[] = {LQ_ROLE_VOTER, LQ_ROLE_STANDBY, LQ_ROLE_SPARE};
-    lq_expose(out, "gauge", "loquet_node_info", "Cluster id and node id of this server.");
+    lq_expose(out, "gauge", "loquet_node_info",
+              "Cluster id and node id of this server; always 1. The cluster id is all zeros before "
+              "loquet cluster init.");
     lq_expose_sample(out, 1, "cluster_id=\"%016" PRIx64 "\",node=\"%" PRIu32 "\"", view->cluster,
                      view->node);
-    lq_expose(out, "gauge", "loquet_instance_info", "The cluster's instance id, once it is known.");
+    lq_expose(out, "gauge", "loquet_instance_info",
+              "The cluster's instance id; always 1, but absent until the id is known.");
     if (view->replica.instance != 0) {
         lq_expose_sample(out, 1, "instance_id=\"%016" PRIx64 "\"", view->replica.instance);
     }
@@ -235,7 +251,7 @@ static void expose_peers(struct lq_prometheus_text *out, const struct lq_node_vi
         return;
     }
     lq_expose(out, "gauge", "loquet_peer_lag_entries",
-              "Log entries that the peer has not acknowledged.");
+              "Log entries that the peer has not acknowledged. Only the leader reports them.");
     for (size_t i = 0; i < view->n_peers; i++) {
         lq_expose_sample(out, last - lq_earlier(view->peers[i].match_index, last),
                          "peer=\"%" PRIu32 "\"", view->peers[i].node);
@@ -248,7 +264,7 @@ static void expose_disk(struct lq_prometheus_text *out, const struct lq_node_vie
                     "Time from creating a log entry until a quorum has stored it, while this node "
                     "was the leader.");
     lq_expose_times(out, "loquet_journal_write_seconds", &view->disk.times,
-                    "Time from submitting a journal write until it is durable.");
+                    "Time from submitting a journal (write-ahead log) write until it is durable.");
     lq_expose_counter(out, "loquet_journal_written_bytes_total", view->disk.bytes,
                       "Bytes written to the journal.");
     lq_expose_gauge(out, "loquet_disk_free_bytes", view->disk.free_bytes,
@@ -271,7 +287,8 @@ static void expose_http_api(struct lq_prometheus_text *out, const struct lq_node
     lq_expose_gauge(out, "loquet_http_watches", view->http.watches,
                     "Open event streams of the HTTP lock API.");
     lq_expose(out, "counter", "loquet_http_responses_total",
-              "Responses of the HTTP lock API, by status and error code.");
+              "Responses of the HTTP lock API, by status and error code, or ok. An event stream "
+              "counts once.");
     for (enum lq_http_code code = 0; code < LQ_HTTP_CODES; code++) {
         const struct lq_http_status *status = lq_http_status_of(code);
         lq_expose_sample(out, view->http.responses[code], "status=\"%u\",code=\"%s\"",

@@ -1,5 +1,5 @@
 /* GET /v1/pool and /v1/reservations, and the fields about pools and reservations in other responses.
- * docs/locks-api.md lists every field. */
+ * openapi.yaml lists every field. */
 #include "lq_admin_pools.h"
 
 #include "lq_holder_name.h"

@@ -117,10 +117,10 @@ static void expose_tls_files(struct lq_prometheus_text *out, const struct lq_sec
 {
     struct named_expiry items[EXPIRIES_MAX];
     size_t n = list_expiries(security, items);
-    lq_expose(
-        out, "gauge", "loquet_certificate_end_time_seconds",
-        "Expiry of this server's certificate, of its CAs, and of lapsing peer, admin and client "
-        "certificates, in seconds since the Unix epoch.");
+    lq_expose(out, "gauge", "loquet_certificate_end_time_seconds",
+              "Expiry in seconds since the Unix epoch. The label is cert for this server's "
+              "certificate, ca for the CA in use that expires first, and peer, admin, client or "
+              "client_connection for the first such certificate that is about to expire.");
     for (size_t i = 0; i < n; i++) {
         lq_expose_sample(out, (uint64_t)items[i].expiry.ends_s, "which=\"%s\"", items[i].which);
     }
@@ -143,8 +143,9 @@ void lq_admin_expose_reload(struct lq_prometheus_text *out, const struct lq_node
 {
     const struct lq_reload_status *reload = view->reload;
     const struct lq_security *security = view->security;
-    lq_expose_gauge(out, "loquet_pending_restart", reload == NULL ? 0 : reload->pending_restart.n,
-                    "Changed options that take effect only after a restart.");
+    lq_expose_gauge(
+        out, "loquet_pending_restart", reload == NULL ? 0 : reload->pending_restart.n,
+        "Options that a reload found changed, and that take effect only after a restart.");
     lq_expose_gauge(out, "loquet_reload_failed",
                     (reload != NULL && reload->config_error.text[0] != '\0') ||
                         (security != NULL && security->reload_error.text[0] != '\0'),

@@ -1,6 +1,5 @@
-/* POST /v1/lock/reserve and /v1/lock/unreserve (docs/locks-api.md, "Reservations"). The response
- * follows once this node has applied the change, so that its table shows who still holds what was
- * reserved. */
+/* POST /v1/lock/reserve and /v1/lock/unreserve (openapi.yaml). The response follows once this node
+ * has applied the change, so that its table shows who still holds what was reserved. */
 #include "lq_admin_grants.h"
 #include "lq_admin_pools.h"
 #include "lq_check.h"

@@ -1,4 +1,4 @@
-/* GET /v1/snapshot: downloads the cluster's state as a file (docs/backup.md).
+/* GET /v1/snapshot: downloads the cluster's state as a file (openapi.yaml).
  *
  * The request triggers an ordinary snapshot, which the node writes incrementally to its data
  * directory. The response is deferred until that file is finished. The file is then opened, so the

@@ -1,4 +1,4 @@
-/* Read-only handlers: health probes, members and status. docs/locks-api.md lists every field. */
+/* Read-only handlers: health probes, members and status. openapi.yaml lists every field. */
 #include "lq_admin_reports.h"
 #include "lq_admin_warnings.h"
 #include "lq_limits.h"

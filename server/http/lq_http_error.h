@@ -1,4 +1,4 @@
-/* The errors of the HTTP lock API: their statuses, codes and JSON bodies (docs/http-api.md). */
+/* The errors of the HTTP lock API: their statuses, codes and JSON bodies (openapi.json). */
 #ifndef LQ_HTTP_ERROR_H
 #define LQ_HTTP_ERROR_H
 

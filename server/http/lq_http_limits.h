@@ -1,4 +1,4 @@
-/* Limits of the HTTP lock API, each with its rationale (docs/http-api.md). */
+/* Limits of the HTTP lock API, each with its rationale. */
 #ifndef LQ_HTTP_LIMITS_H
 #define LQ_HTTP_LIMITS_H
 

@@ -1,6 +1,6 @@
 /* Identifies the admin ports that belong to the configured endpoints. Each endpoint receives a ping
  * with the same random nonce, over a connection that stays open. An admin port that reports having
- * seen the nonce belongs to one of those servers. See docs/locks-api.md. */
+ * seen the nonce belongs to one of those servers. See server/admin/openapi.yaml. */
 #ifndef LQ_ADMIN_PORT_MATCH_H
 #define LQ_ADMIN_PORT_MATCH_H
 

@@ -1,4 +1,4 @@
-/* Parses and validates the admin API's responses about locks (docs/locks-api.md). No I/O.
+/* Parses and validates the admin API's responses about locks (server/admin/openapi.yaml). No I/O.
  *
  * Each parser returns false, leaving its output undefined, if `json` is NULL or invalid. Returned
  * strings point into the JSON, share its lifetime, and are not escaped for the terminal. */

@@ -1,6 +1,6 @@
 /* Parses and validates admin API responses. The input is untrusted, because a different program may
- * be listening at the address. docs/locks-api.md lists the fields. Returned strings point into the
- * JSON and share its lifetime. No I/O. */
+ * be listening at the address. server/admin/openapi.yaml lists the fields. Returned strings point
+ * into the JSON and share its lifetime. No I/O. */
 #ifndef LQ_STATUS_PARSER_H
 #define LQ_STATUS_PARSER_H
 

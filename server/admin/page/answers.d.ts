@@ -1,4 +1,4 @@
-// What the page reads of the server's answers: docs/locks-api.md.
+// What the page reads of the server's answers: server/admin/openapi.yaml.
 
 interface AsOf { index: number; wall_ms: number; role: string }
 

@@ -12,7 +12,7 @@ import { asOf, client, failure, hasSlot, leaseLeft, pager, slotsOf, table, value
 
 const PAGE = 20;
 const HISTORY_REST_MS = 2000;
-// From docs/locks-api.md.
+// From server/admin/openapi.yaml.
 const MAX_OFFSET = 20000;
 const MAX_EVENTS = 250;
 const READER_LIMIT = 65535;

@@ -1,4 +1,4 @@
-"""Fake servers for the locks API (docs/locks-api.md). Each has an admin port that returns whatever the test sets up,
+"""Fake servers for the locks API (server/admin/openapi.yaml). Each has an admin port that returns whatever the test sets up,
 and a client port that responds to pings.
 
     leader, follower = self.start_fakes("leader", "follower")     # in a FakeNodeCase; sets loquet's environment

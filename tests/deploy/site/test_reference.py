@@ -180,17 +180,11 @@ class CommandLine(Case):
 
 
 class WithoutAClient(Case):
-    @covers("docs/locks-api.md", "Locks", "Forced release", "Reservations")
+    @covers("docs/locks-api.md", "Admin API")
     @isolated
     def test_http(self):
         shell = single_server("docs/locks-api.md")
-        self.assertIn(shell.type("loquet acquire --lease 10m nightly-report").strip(), shell.section("Locks"))
-        shell.filled[TOKEN] = shell.type("loquet acquire --lease 10m nightly").strip()
-        shell.section("Forced release")
-        self.assertIn("web-3 hangs", shell.type("loquet why nightly"))
-        shell.type("loquet acquire --pool gpu0,gpu1 gpus")
-        shell.section("Reservations")
-        self.assertIn("fan failed", shell.type("loquet who gpus"))
+        self.assertIn(shell.type("loquet acquire --lease 10m nightly-report").strip(), shell.section("Admin API"))
 
     @covers("docs/protocol.md", "Frames")
     @isolated

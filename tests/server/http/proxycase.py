@@ -13,16 +13,13 @@ from tests.support.lqcluster import Cluster
 from tests.support.lqports import free_port
 from tests.support.lqwait import wait_until
 
+PROXIES = ROOT / "deploy/proxies"
 TRAEFIK = APPS.parent / "tools/traefik/bin/traefik"
 NGINX_DEFAULTS = """
 upstream loquet { server 10.0.0.1:7314; server 10.0.0.2:7314; server 10.0.0.3:7314; }
 server { listen 443; location / { proxy_pass http://loquet; } }
 """
 TEMP_PATHS = "".join(f"{kind}_temp_path temp; " for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-
-
-def from_manual(language):
-    return re.search(f"```{language}\n(.*?)```", (ROOT / "docs/http-api.md").read_text(), re.S)[1]
 
 
 def installed(name):
@@ -99,7 +96,7 @@ class ProxyCase(Clients, SecureCase):
 
 
 class NginxCase(ProxyCase):
-    site = from_manual("nginx")
+    site = (PROXIES / "nginx.conf").read_text()
 
     def configure(self, site):
         self.write(nginx=f"daemon off; master_process off; pid pid; events {{}} http {{ access_log off; {TEMP_PATHS} {site} }}")
@@ -107,7 +104,7 @@ class NginxCase(ProxyCase):
 
 
 class HaproxyCase(ProxyCase):
-    site = from_manual("haproxy")
+    site = (PROXIES / "haproxy.cfg").read_text()
 
     def configure(self, site):
         self.write(haproxy="global\n    maxconn 200\n    nbthread 1\n" + site,
@@ -117,7 +114,7 @@ class HaproxyCase(ProxyCase):
 
 @unittest.skipUnless(shutil.which("micromamba"), "needs micromamba in PATH")
 class TraefikCase(ProxyCase):
-    site = from_manual("yaml")
+    site = (PROXIES / "traefik.yml").read_text()
 
     def setUp(self):
         super().setUp()

@@ -141,7 +141,7 @@ class Locks(HttpCase):
                      for code in response["content"]["application/json"]["schema"]["allOf"][1]["properties"]["error"]["enum"]}
         codes = set(self.server.status()["http"]["responses"]) - {"ok"}
         self.assertEqual(codes - described, {"not_found", "method"})
-        self.assertFalse([code for code in codes if f"`{code}`" not in (ROOT / "docs/http-api.md").read_text()])
+        self.assertFalse([code for code in codes if f"`{code}`" not in (ROOT / "docs/reference/http-api.md").read_text()])
 
 
 class Watches(HttpCase):

@@ -10,7 +10,7 @@ import threading
 from tests.server.http.httpcase import ROOT, HttpCase, http_address
 
 BLOCKS = re.findall(r"\n\n((?:    .*\n)+)", (ROOT / "docs/http-api.md").read_text())
-START, LOCKS, POOL, CHECK, CLAIMS, _, READS = map(textwrap.dedent, BLOCKS)
+START, LOCKS, POOL, CHECK, CLAIMS, READS = map(textwrap.dedent, BLOCKS)
 README = re.search(r"curl .*/v1/acquire.*", (ROOT / "README.md").read_text())[0]
 EXAMPLES = {"locks": LOCKS, "curl -d": LOCKS.replace("--json", "-d"), "claims": CLAIMS}
 SHELLS = (["bash", "-c"], ["bash", "-ec"], ["bash", "-euo", "pipefail", "-c"])

@@ -63,3 +63,18 @@ class Description(Clients, SecureCase):
                                "--header=Authorization: " + headers["Authorization"],
                                tls=ssl.create_default_context(cafile=self.ca.path), **headers)
         self.assertGreater(responses["unauthenticated"], 0)
+
+    def test_the_admin_api(self):
+        """The server refuses some requests that the description allows, such as a malformed cursor, so this checks only responses."""
+        self.assertTrue(SCHEMATHESIS.exists(), "run tests/clients/apps/install_frameworks.sh schemathesis")
+        self.server = self.watch(self.enterContext(Standalone(HTTP)))
+        self.server.tls = None
+        self.http().hold("gpus", pool=["gpu0", "gpu1"], lease_ms=600000)
+        done = subprocess.run(
+            [SCHEMATHESIS, "run", ROOT / "server/admin/openapi.yaml", f"--url=http://{self.server.admin_text()}", "--phases=fuzzing",
+             "--checks=status_code_conformance,content_type_conformance,response_schema_conformance", "--mode=all", f"--seed={SEED}",
+             "--max-examples=5", "--generation-database=none", "--no-shrink", "--suppress-health-check=all", "--no-color",
+             "--exclude-tag=Cluster", "--exclude-tag=Backups"],
+            cwd=self.folder, env={"HOME": str(self.folder), "LANG": "C.UTF-8"}, capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertRegex(done.stdout, r"Tested: 2\d")

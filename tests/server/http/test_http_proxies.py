@@ -1,4 +1,4 @@
-"""Waiting, disconnecting and watching behind each proxy with the manual's configuration, and with nginx's defaults."""
+"""Waiting, disconnecting and watching behind each proxy with its file in deploy/proxies, and with nginx's defaults."""
 from tests.server.http.httpcase import acquire, bearer, query, request
 from tests.server.http.proxycase import NGINX_DEFAULTS, HaproxyCase, NginxCase, TraefikCase
 from tests.support import lqwire

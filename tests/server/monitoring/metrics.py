@@ -1,4 +1,4 @@
-"""The metrics as docs/metrics.md has them, and as a server gives them."""
+"""The metrics as docs/reference/metrics.md has them, and as a server gives them."""
 
 import re
 
@@ -8,16 +8,15 @@ from tests.server.monitoring.promtool import ROOT
 def documented(without=()):
     """{name: its labels}, perhaps without those under some headings."""
     found = {}
-    for section in (ROOT / "docs/metrics.md").read_text(encoding="utf-8").split("\n## "):
+    for section in (ROOT / "docs/reference/metrics.md").read_text(encoding="utf-8").split("\n## "):
         if section.partition("\n")[0] not in without:
-            for names, meaning in re.findall(r"^\| (`.*?) \| (.*)", section, re.M):
-                for name, labels in re.findall(r"`(\w+)(?:\{(.*?)\})?`", names):
-                    found |= series_of(name, set(re.findall(r"\w+", labels)), meaning)
+            for name, labels, kind in re.findall(r"^\| `(\w+)(?:\{(.*?)\})?` \| (\w+)", section, re.M):
+                found |= series_of(name, set(re.findall(r"\w+", labels)), kind)
     return found
 
 
-def series_of(name, labels, meaning):
-    if meaning.startswith("histogram"):
+def series_of(name, labels, kind):
+    if kind == "histogram":
         return {f"{name}_bucket": labels | {"le"}, f"{name}_sum": labels, f"{name}_count": labels}
     return {name: labels}
 

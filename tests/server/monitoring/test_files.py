@@ -17,6 +17,11 @@ class Files(unittest.TestCase):
             self.assertTrue(metrics.used_by(expression), expression)
             self.assertEqual(metrics.used_by(expression) - known, set(), expression)
 
+    def test_the_reference_has_every_metric_of_the_source(self):
+        source = "".join(path.read_text() for path in promtool.ROOT.glob("server/admin/*.c"))
+        self.assertEqual(set(re.findall(r'"((?:loquet|process)_\w+)"', source)),
+                         {re.sub("_(bucket|sum|count)$", "", name) for name in metrics.documented()})
+
     def test_advice_names_options_and_headings_that_exist(self):
         usage = lqserver.run_to_exit("--help")[1]
         for name, rule in promtool.RULES.items():

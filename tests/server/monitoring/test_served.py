@@ -1,4 +1,4 @@
-"""What real servers answer at /metrics follows Prometheus' conventions, and is what docs/metrics.md says."""
+"""What real servers answer at /metrics follows Prometheus' conventions, and is what docs/reference/metrics.md says."""
 
 import tempfile
 import unittest

@@ -1,0 +1,1144 @@
+# The one definition of the admin API's routes and fields, and the source of docs/reference/admin-api.md.
+# tests/server/integration/test_admin_openapi.py compares it with lq_admin_route.c and with real responses.
+openapi: 3.1.0
+info:
+  title: Loquet admin API
+  version: '1'
+  description: >-
+    Read the [conventions](../../docs/locks-api.md) first. A field of a response is always present unless its description begins
+    with "Only".
+servers: [{url: 'http://127.0.0.1:7313'}]
+tags:
+  - name: Server
+  - name: Locks
+    description: The [web UI and commands](../../docs/inspecting-locks.md) are built on these routes.
+  - name: Revocations
+    description: These routes [revoke access](../../docs/security.md). A change needs a server with `ca`, which may be standalone.
+  - name: Backups
+    description: These routes need a cluster. See [Backup](../../docs/backup.md).
+  - name: Cluster
+    description: >-
+      These routes need a cluster. Send a change to the leader, except for `init`, `join` and `rejoin`, which go to the node
+      that they change. See [Operations](../../docs/operations.md).
+
+paths:
+  /v1/status:
+    get:
+      tags: [Server]
+      summary: Get the status
+      x-permission: &see-any '`see` on any key'
+      responses:
+        '200':
+          description: The status of a standalone server or of a cluster node.
+          content:
+            application/json:
+              schema: {anyOf: [{$ref: '#/components/schemas/ServerStatus'}, {$ref: '#/components/schemas/NodeStatus'}]}
+        default: &refused {$ref: '#/components/responses/Refused'}
+  /v1/activity:
+    get:
+      tags: [Server]
+      summary: Get recent activity
+      x-permission: *see-any
+      responses:
+        '200': {description: The activity., content: {application/json: {schema: {$ref: '#/components/schemas/Activity'}}}}
+        '503': &busy {$ref: '#/components/responses/Busy'}
+        default: *refused
+  /livez:
+    get:
+      tags: [Server]
+      summary: Check liveness
+      x-permission: none
+      responses:
+        '200': {description: "The server runs. The body is `ok`.", content: &text {text/plain: {}}}
+  /readyz:
+    get:
+      tags: [Server]
+      summary: Check readiness
+      x-permission: none
+      responses:
+        '200': {description: "The server is [ready](../../docs/guarantees.md#readiness). The body is `ready`.", content: *text}
+        '503': {description: The body is one line with the reason. A request with an unknown `Host` gets none., content: *text}
+  /metrics:
+    get:
+      tags: [Server]
+      summary: Get the metrics
+      x-permission: *see-any
+      responses:
+        '200': {description: "The [metrics](../../docs/metrics.md), in the Prometheus text format.", content: *text}
+        default: *refused
+  /:
+    get:
+      tags: [Server]
+      summary: Get the web UI
+      x-permission: *see-any
+      responses:
+        '200': {description: "The [web UI](../../docs/inspecting-locks.md).", content: {text/html: {}}}
+        default: *refused
+  /v1/ping:
+    get:
+      tags: [Server]
+      summary: Match a client port to its server
+      description: >-
+        Addresses do not prove that a client port and an admin port belong to the same server, for example behind a proxy. To
+        check, send a [ping](../../docs/protocol.md) with a random nonce to the client port, wait for the pong, keep the
+        connection open, and send this request.
+      x-permission: *see-any
+      parameters: [{name: nonce, in: query, required: true, schema: {type: string}, description: The nonce in decimal.}]
+      responses:
+        '200':
+          description: The result.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  seen: {type: boolean, description: "The nonce was the last ping on one of the 4,096 newest connections."}
+        default: *refused
+
+  /v1/locks:
+    get:
+      tags: [Locks]
+      summary: List locks
+      description: >-
+        Sorted by `age`, a grant that lasts throughout the listing appears exactly once, and a key that changes hands moves to
+        the end. A shared key keeps its position while it has any holder. Listings run one at a time, interleaved with client
+        requests. A page ends early at 32 KiB of keys, values and items.
+      x-permission: &see-prefix '`see` on the prefix'
+      parameters:
+        - &prefix {name: prefix, in: query, schema: {type: string}, description: Selects the keys with this prefix.}
+        - &holder
+          name: holder
+          in: query
+          schema: {type: string, minLength: 1}
+          description: >-
+            Selects the grants of this identity (the first word of `name`), of this whole `name`, or from this `remote_address`.
+            A row then shows the oldest such holder, and a page may span several moments.
+        - {name: waiting, in: query, schema: {type: boolean, default: false}, description: Selects the keys with waiters.}
+        - name: sort
+          in: query
+          schema: {type: string, enum: [age, waiters], default: age}
+          description: >-
+            `age` puts the longest held first. `waiters` puts the longest queue first, implies `waiting`, and cannot be combined
+            with `holder`.
+        - &limit {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 250, default: 50}, description: Page size.}
+        - &after {name: after, in: query, schema: {type: string}, description: The `next` of the previous response to this query.}
+      responses:
+        '200': {description: A page of locks., content: {application/json: {schema: {$ref: '#/components/schemas/Listing'}}}}
+        '503': *busy
+        default: *refused
+  /v1/lock:
+    get:
+      tags: [Locks]
+      summary: Get one lock
+      description: "`limit` and `offset` apply to both `holding` and `queue`, and each ends early at 32 KiB of values and slots."
+      x-permission: &see-key '`see` on the key'
+      parameters:
+        - &key {name: key, in: query, required: true, schema: {type: string, minLength: 1}}
+        - &token {name: token, in: query, schema: {type: string}, description: Selects the grant with this fencing token.}
+        - *limit
+        - &offset {name: offset, in: query, schema: {type: integer, minimum: 0, maximum: 20000}, description: Entries to skip.}
+      responses:
+        '200':
+          description: The holders and waiters. A key without any also gets this response.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Lock'}}}
+        '503': *busy
+        default: *refused
+  /v1/pool:
+    get:
+      tags: [Locks]
+      summary: List the slots of a pool
+      x-permission: *see-key
+      parameters:
+        - *key
+        - *limit
+        - {name: offset, in: query, schema: {type: integer, minimum: 0, maximum: 65534}, description: The first slot.}
+      responses:
+        '200': {description: A page of slots., content: {application/json: {schema: {$ref: '#/components/schemas/Pool'}}}}
+        '503': *busy
+        default: *refused
+  /v1/history:
+    get:
+      tags: [Locks]
+      summary: Get the history of a key
+      x-permission: *see-key
+      parameters:
+        - *key
+        - *token
+        - *limit
+        - name: lost
+          in: query
+          schema: {type: boolean, default: false}
+          description: Selects the losses, which are `expired`, `forced`, `late_renewal`, and `released` by another identity.
+      responses:
+        '200': {description: The recent events., content: {application/json: {schema: {$ref: '#/components/schemas/History'}}}}
+        '503': *busy
+        default: *refused
+  /v1/lock/release:
+    post:
+      tags: [Locks]
+      summary: Force a release
+      description: >-
+        Ends the grant with this fencing token and no other, so the request is idempotent. Any node accepts it, and responds
+        after the commit.
+      x-permission: &admin-key '`admin` on the key'
+      parameters: [*key]
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [token]
+              properties:
+                token: {type: string, description: The holder's fencing token.}
+                reason: &reason {type: string, description: The server truncates it to 200 bytes.}
+                by: &by
+                  type: string
+                  description: >-
+                    Who asks. The server prefixes it with the caller's address or certificate name, and truncates it to 200 bytes.
+      responses:
+        '200':
+          description: The grant has ended, and the next waiter has the key unless it is reserved. Reservations remain.
+          content:
+            application/json:
+              schema:
+                allOf:
+                  - $ref: '#/components/schemas/Reservations'
+                  - {type: object, properties: {result: {type: string, enum: [released]}}}
+        '409':
+          description: "`not_held`: the token does not hold the key. `level`: the feature level is below 2."
+          content: &error {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        '503': &unavailable {$ref: '#/components/responses/Unavailable'}
+        '504': &unknown {$ref: '#/components/responses/Unknown'}
+        default: *refused
+  /v1/grants:
+    get:
+      tags: [Locks]
+      summary: Preview a bulk release
+      description: &repeat >-
+        Each request works for about half a second. Repeat it with `after` set to `next` until that is null, and add up the
+        counts. Any node can continue, and every request is idempotent.
+      x-permission: *see-prefix
+      parameters:
+        - *prefix
+        - *holder
+        - *after
+        - {name: up_to, in: query, schema: {type: string}, description: "The highest token to include, from the first response."}
+        - &table {name: table_id, in: query, schema: {type: string}, description: From the first response of the preview.}
+      responses:
+        '200': {description: What matches., content: {application/json: {schema: {$ref: '#/components/schemas/Preview'}}}}
+        '409':
+          description: "`other_table`: `table_id` is from another cluster, or from before a standalone server's restart."
+          content: *error
+        '503': {description: "`unavailable`: the node has not seen the token `up_to`. `busy`: try again.", content: *error}
+        default: *refused
+  /v1/grants/release:
+    post:
+      tags: [Locks]
+      summary: Release many locks
+      description: *repeat
+      x-permission: '`admin` on the prefix'
+      parameters:
+        - *prefix
+        - *holder
+        - {name: all, in: query, schema: {type: boolean}, description: Must be true if there is neither `prefix` nor `holder`.}
+        - *after
+        - {name: up_to, in: query, required: true, schema: {type: string}, description: From the first response of the preview.}
+        - *table
+      requestBody: {content: {application/json: {schema: {type: object, required: [], properties: {reason: *reason, by: *by}}}}}
+      responses:
+        '200':
+          description: The request has started. It keeps at most 512 releases in flight.
+          content: {application/json: {schema: {$ref: '#/components/schemas/BulkRelease'}}}
+        '409': {description: "`other_table`: as for the preview. `level`: the feature level is below 2.", content: *error}
+        '503': {description: "`unavailable`: the node is not ready, or has not seen the token `up_to`.", content: *error}
+        default: *refused
+  /v1/reservations:
+    get:
+      tags: [Locks]
+      summary: List reservations
+      x-permission: *see-prefix
+      parameters: [*prefix, *limit, *offset]
+      responses:
+        '200':
+          description: The reservations of all keys under `prefix`, oldest first.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  as_of: &as-of {$ref: '#/components/schemas/AsOf'}
+                  total: {type: integer, description: The number of reservations on all pages.}
+                  reservations:
+                    type: array
+                    items: {allOf: [&state {$ref: '#/components/schemas/KeyState'}, {$ref: '#/components/schemas/Reservation'}]}
+        '503': *busy
+        default: *refused
+  /v1/lock/reserve:
+    post:
+      tags: [Locks]
+      summary: Reserve a key or an item
+      description: >-
+        Takes a key, or one item of its [pool](../../docs/pools.md), out of use. Reserving again replaces `reason`, `by` and any
+        `pool`, and keeps the time. Any node accepts the request, also in quarantine, and responds after the commit.
+      x-permission: *admin-key
+      parameters: [*key]
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [reason]
+              properties:
+                item: &item
+                  type: string
+                  description: The item, or in a pool that is only a size, the slot in decimal. Omit it for the whole key.
+                reason: *reason
+                by: *by
+                pool:
+                  anyOf: [&strings {type: array, items: &string {type: string}}, &integer {type: integer}]
+                  description: The items or the size of the pool. An `item` needs it if the server does not know the pool.
+      responses:
+        '200': &reserved
+          description: The change is committed.
+          content: {application/json: {schema: {$ref: '#/components/schemas/ReservationChange'}}}
+        '409':
+          description: >-
+            `no_list`: the server does not know the key's pool, so send `pool`. `no_item`: the pool has no such item.
+            `pool_mismatch`: `pool` does not agree with the key's, and `message` says where. `too_many`: there are 1,000
+            reservations already. `level`: the feature level is below 5.
+          content: *error
+        '503': *unavailable
+        '504': *unknown
+        default: *refused
+  /v1/lock/unreserve:
+    post:
+      tags: [Locks]
+      summary: Lift a reservation
+      description: Lifts that one reservation. The request is idempotent, and any node accepts it, also in quarantine.
+      x-permission: *admin-key
+      parameters: [*key]
+      requestBody: {content: {application/json: {schema: {type: object, required: [], properties: {item: *item, by: *by}}}}}
+      responses:
+        '200': *reserved
+        '409': {description: "`level`: the feature level is below 5.", content: *error}
+        '503': *unavailable
+        '504': *unknown
+        default: *refused
+
+  /v1/revocations:
+    get:
+      tags: [Revocations]
+      summary: List revocations
+      x-permission: '`see` on `*`'
+      responses:
+        '200':
+          description: The revocations.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties: {as_of: *as-of, revocations: {type: array, items: {$ref: '#/components/schemas/Revocation'}}}
+        default: *refused
+    post:
+      tags: [Revocations]
+      summary: Revoke access
+      x-permission: &admin-all '`admin` on `*`'
+      requestBody: &subject
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [subject]
+              properties:
+                subject: {type: string, description: "A name, or `sha256:HEX`."}
+                reason: *reason
+      responses: &revoked
+        '200':
+          description: The change is committed and enforced.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  result: {type: string, enum: [done]}
+                  revocation: {$ref: '#/components/schemas/Revocation', description: Only after revoking.}
+                  has_permissions: {type: boolean, description: Only after revoking a name. An ACL rule applies to that name.}
+        '202': &started {$ref: '#/components/responses/Started'}
+        '409': &conflict {$ref: '#/components/responses/Conflict'}
+        default: *refused
+  /v1/revocations/lift:
+    post: {tags: [Revocations], summary: Lift a revocation, x-permission: *admin-all, requestBody: *subject, responses: *revoked}
+
+  /v1/snapshot:
+    get:
+      tags: [Backups]
+      summary: Download a backup
+      description: >-
+        If necessary, the node first writes a new snapshot to its data directory, up to 1,000 holders or waiters per event loop
+        iteration. It logs `hands out a snapshot`.
+      x-permission: &backup '`backup`, or `admin` on `*`'
+      parameters:
+        - name: index
+          in: query
+          schema: {type: integer, minimum: 1}
+          description: A log entry that the snapshot must include. The default is the node's commit index.
+        - name: counts
+          in: query
+          schema: {type: string, enum: [when_sent, when_saved], default: when_sent}
+          description: When the download counts as a backup. With `when_saved`, the client reports the result afterward.
+      responses:
+        '200': {description: The file. A client that stalls for 10 s is disconnected., content: {application/octet-stream: {}}}
+        '500': {description: "`disk`: the node cannot open its snapshot.", content: *error}
+        '503':
+          description: >-
+            `unavailable`: the node is not ready. `busy`: there was no snapshot within 8 s, because the state is large, the disk
+            is full, or four clients or a follower are receiving one. Retry with the same `index`.
+          content: *error
+        default: *refused
+  /v1/snapshot/saved:
+    post:
+      tags: [Backups]
+      summary: Report a saved backup
+      x-permission: *backup
+      responses: &recorded
+        '200':
+          description: The node has recorded the result.
+          content: &result {application/json: {schema: {$ref: '#/components/schemas/Result'}}}
+        default: *refused
+  /v1/snapshot/failed:
+    post: {tags: [Backups], summary: Report a failed backup, x-permission: *backup, responses: *recorded}
+
+  /v1/members:
+    get:
+      tags: [Cluster]
+      summary: List members
+      x-permission: *see-any
+      responses:
+        '200': {description: This node's view., content: {application/json: {schema: {$ref: '#/components/schemas/Membership'}}}}
+        default: *refused
+    post:
+      tags: [Cluster]
+      summary: Add a standby
+      x-permission: *admin-all
+      requestBody: &new-member
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [node, address]
+              properties:
+                node: &new-id {type: integer, minimum: 1, description: A node ID that the cluster has never used.}
+                address: &address {type: string, description: "The peer address, as `HOST:PORT`."}
+      responses: &changed
+        '200': {$ref: '#/components/responses/Done'}
+        '202': *started
+        '409': *conflict
+        default: *refused
+  /v1/members/{node}/promote:
+    post:
+      tags: [Cluster]
+      summary: Promote a standby
+      description: Makes the standby a voter once it has caught up.
+      x-permission: *admin-all
+      parameters: &member [{name: node, in: path, required: true, schema: {type: integer, minimum: 1}}]
+      responses: *changed
+  /v1/members/{node}/demote:
+    post: {tags: [Cluster], summary: Make a voter a standby, x-permission: *admin-all, parameters: *member, responses: *changed}
+  /v1/members/{node}/replace:
+    post:
+      tags: [Cluster]
+      summary: Replace a member
+      x-permission: *admin-all
+      parameters: *member
+      requestBody: *new-member
+      responses: *changed
+  /v1/members/{node}/update:
+    post:
+      tags: [Cluster]
+      summary: Change a member's address
+      description: Repeat the request until it is done or refused.
+      x-permission: *admin-all
+      parameters: *member
+      requestBody: {content: {application/json: {schema: {type: object, required: [address], properties: {address: *address}}}}}
+      responses: *changed
+  /v1/members/{node}/remove:
+    post: {tags: [Cluster], summary: Remove a member, x-permission: *admin-all, parameters: *member, responses: *changed}
+  /v1/members/{node}:
+    delete: {tags: [Cluster], summary: Remove a member by DELETE, x-permission: *admin-all, parameters: *member, responses: *changed}
+  /v1/leader/transfer:
+    post:
+      tags: [Cluster]
+      summary: Transfer leadership
+      description: The response is 400 `invalid` if the node is unreachable, has a full or hung disk, or has just failed to take over.
+      x-permission: *admin-all
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: []
+              properties:
+                node: {type: integer, description: The new leader. The default is the most up-to-date healthy voter.}
+      responses: *changed
+  /v1/cluster/init:
+    post:
+      tags: [Cluster]
+      summary: Create a cluster
+      description: >-
+        Makes this empty node an initial member. Send it to each initial member, with the same random ID.
+        [Never automate it](../../docs/operations.md#start-a-cluster).
+      x-permission: *admin-all
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [cluster_id]
+              properties:
+                cluster_id: &cluster-id {type: string, description: 16 hexadecimal digits.}
+                quarantine_ms: {type: integer, minimum: 0, default: 0, description: How long the new cluster grants no locks.}
+      responses:
+        '200': &stored {description: The node has stored the change., content: *result}
+        '409':
+          description: >-
+            `exists`: the node belongs to a cluster or is contacted by one, or it has seen a holder and `quarantine_ms` is 0.
+            `busy`: the node is still listening for an existing cluster, so try again.
+          content: *error
+        '500': &unwritable {description: "`disk`: the node cannot write to its data directory.", content: *error}
+        default: *refused
+  /v1/cluster/join:
+    post:
+      tags: [Cluster]
+      summary: Join a cluster
+      description: Restarts this empty node as if it had that `cluster_id` option. Its ID must never have voted in that cluster.
+      x-permission: *admin-all
+      requestBody:
+        content: {application/json: {schema: {type: object, required: [cluster_id], properties: {cluster_id: *cluster-id}}}}
+      responses: &joined {'200': *stored, '500': *unwritable, default: *refused}
+  /v1/cluster/rejoin:
+    post:
+      tags: [Cluster]
+      summary: Rejoin under a new ID
+      description: Restarts this empty node with a new ID. Then replace the old member with it, or omit `replaces` and add it.
+      x-permission: *admin-all
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [cluster_id, node]
+              properties: {cluster_id: *cluster-id, node: *new-id, replaces: {type: integer, description: The old member's ID.}}
+      responses: *joined
+  /v1/cluster/end-quarantine:
+    post:
+      tags: [Cluster]
+      summary: End the quarantine
+      description: Read [what the quarantine protects](../../docs/guarantees.md#quarantine) first.
+      x-permission: *admin-all
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: []
+              properties:
+                force: {type: boolean, description: Ends it even while another cluster responds at a former member's address.}
+      responses: *changed
+  /v1/cluster/raise:
+    post:
+      tags: [Cluster]
+      summary: Raise the feature level
+      description: Raises the feature level to the leader's highest, if all members support it.
+      x-permission: *admin-all
+      responses: *changed
+
+components:
+  responses:
+    Done:
+      description: >-
+        The change is in the leader's log. It is committed once `log.commit_index` in the status reaches the current
+        `log.last_index`, with the same leader and `term`.
+      content: *result
+    Started:
+      description: >-
+        The change is in progress. Repeat the request until it is done, because the leader gives a change up if a node that it
+        needs fails.
+      content: *result
+    Conflict:
+      description: >-
+        The change has not started. `not_leader`: ask the `leader`. `busy`: another change is running, the node has not caught
+        up, or too few of the remaining voters are healthy, so try again.
+      content: *error
+    Busy: {description: "`busy`: too many requests are running, or this one took more than 8 s. Try again.", content: *error}
+    Unavailable: {description: "`unavailable`: the node is not ready, and nothing has changed. Try another.", content: *error}
+    Unknown:
+      description: >-
+        `unknown`: the change was not committed within 8 s. As after a broken connection, it may still take effect. Check the
+        key, or retry.
+      content: *error
+    Refused:
+      description: |-
+        The request had no effect.
+
+        - 400 `invalid`: the change is impossible, the body is malformed, or a parameter is unknown, repeated or out of range.
+        - 400 `single`: the route needs a cluster, and the server is standalone.
+        - 403 `tls`, `certificate`, `right`: the request lacks TLS, an accepted client certificate, or the permission.
+        - 403 `host`: the server does not know the name in the `Host` header.
+        - 404 `not_found`, 405 `method`, 415 `content_type`: the path, method or content type is wrong.
+        - 413, 414, 431 `too_large`: the body exceeds 4,096 bytes (1 MiB to reserve), the URL and headers exceed 16 KiB, or there
+          are more than 200 query parameters, or more than 200 headers and cookies.
+      content: *error
+
+  schemas:
+    ServerStatus:
+      type: object
+      properties:
+        version: {type: string, description: The server's release.}
+        name: *string
+        uptime_ms: *integer
+        role: &role
+          type: string
+          enum: [leader, follower, candidate, waiting, single]
+          description: A `waiting` node is not yet in a cluster, and `single` means standalone.
+        ready: &ready {type: boolean, description: The result of `/readyz`.}
+        not_ready: &not-ready {type: string, description: "The reason, or an empty string."}
+        stopping: {type: boolean, description: Shutdown has begun.}
+        connections: &connections {type: integer, description: Open client connections.}
+        longest_turn_us: {type: integer, description: The CPU time of the longest event loop iteration; 0 without `--turn-stats`.}
+        level:
+          type: object
+          properties:
+            active: {type: integer, description: "The [feature level](../../docs/compatibility.md) in use."}
+            highest: {type: integer, description: The highest level of this release.}
+            not_ready:
+              type: array
+              description: The members that are not known to support `highest`.
+              items: {type: object, properties: {node: *integer, reason: *string}}
+        security: {anyOf: [{$ref: '#/components/schemas/Security'}, &null {type: 'null'}], description: Null without TLS.}
+        caller:
+          type: object
+          description: Only for a client with a certificate.
+          properties:
+            name: *string
+            left_s: &left-s {type: integer, description: The time until the certificate expires.}
+            expiring: {type: boolean, description: Its warning period has begun.}
+            permissions:
+              type: array
+              items:
+                type: object
+                properties:
+                  right: *string
+                  key: {type: string, description: Only for a rule on one key.}
+                  prefix: {type: string, description: Only for a rule on a prefix.}
+            more: {type: boolean, description: There are more permissions than the 100 that are listed.}
+        revocations: {type: integer, description: The number of revoked subjects.}
+        pending_restart: {type: array, items: *string, description: The changed options that the last reload could not apply.}
+        config_error: {type: string, description: Only if the last reload found the configuration invalid.}
+        warnings:
+          type: array
+          description: "[Troubleshooting](../../docs/troubleshooting.md) explains each warning."
+          items: {type: object, properties: {code: *string, message: *string}}
+        table:
+          type: object
+          properties:
+            keys: &keys {type: integer, description: The keys with a holder or a waiter in the whole table.}
+            waiters: &waiters {type: integer, description: The waiters in the whole table.}
+            state_bytes: {type: integer, description: The table's memory.}
+            last_token: {type: string, description: The latest fencing token.}
+            time_ms: {type: integer, description: Cluster time as applied.}
+            clock_ms: {type: integer, description: Cluster time as estimated now.}
+        limits:
+          type: object
+          properties:
+            max_keys: &used {$ref: '#/components/schemas/Limit'}
+            max_waiters: *used
+            max_state_bytes: *used
+            max_connections: *used
+            lock_quota: &quota
+              anyOf: [&user {$ref: '#/components/schemas/Usage'}, *null]
+              description: The identity that is closest to its quota, or null if the option is not set.
+            connection_quota: *quota
+        lock_quota_enforced: {type: boolean, description: Only with a `lock_quota`. The feature level allows the quota.}
+        largest_users:
+          type: [object, 'null']
+          description: Null unless the caller has `see` on `*`.
+          properties:
+            locks: {type: array, items: *user, description: The five identities with the most holders plus waiters.}
+            connections: {type: array, items: *user, description: The five identities with the most connections to this node.}
+        requests:
+          type: object
+          description: Counts for this node's clients since startup.
+          properties:
+            all: *integer
+            granted: *integer
+            timeouts: {type: integer, description: Acquires that failed because the key was held.}
+            busy: {type: integer, description: "Acquires that were refused at a limit, without a leader or during shutdown."}
+            errors: {type: integer, description: Invalid frames.}
+            taken_back: {type: integer, description: Grants that were released because their client had disconnected.}
+        watches:
+          type: object
+          properties:
+            active: {type: integer, description: The watches of this node's clients.}
+            events: {type: integer, description: The events sent since startup.}
+            refused: {type: integer, description: The watches refused at a limit since startup.}
+        http:
+          type: object
+          description: Only with the [HTTP API](../../docs/http-api.md).
+          properties:
+            address: *string
+            connections: *integer
+            watches: *integer
+            tokens: {type: integer, description: The number of bearer tokens.}
+            responses: {type: object, additionalProperties: *integer, description: "Counts since startup by error code, or `ok`."}
+    NodeStatus:
+      allOf:
+        - $ref: '#/components/schemas/ServerStatus'
+        - $ref: '#/components/schemas/Membership'
+        - type: object
+          properties:
+            instance_id: {type: [string, 'null'], description: "The ID that [clients compare](../../docs/protocol.md)."}
+            serving: {type: boolean, description: Client requests are accepted into the log.}
+            health: &health {type: string, enum: [ok, slow_disk, behind, hung_disk, full_disk, unreachable]}
+            election_ms: {type: integer, description: The time that an election is currently given.}
+            boot: {type: integer, description: A number that increases with every start.}
+            incarnation: {type: string, description: Identifies this run of the node in the cluster.}
+            bootstrap: {type: boolean, description: The `bootstrap` option is set.}
+            drill: {type: boolean, description: The cluster was restored with `--drill`.}
+            replaced_by: {type: [string, 'null'], description: The ID of a restored cluster that probes this node as a former member.}
+            peer: {type: string, description: The `peer` option.}
+            address_mismatch: {type: boolean, description: The member address does not lead to this node.}
+            empty: {type: boolean, description: The node has no Raft state.}
+            replaces: {type: [integer, 'null'], description: The member that this node was assigned to replace.}
+            next_node: {type: [integer, 'null'], description: An unused node ID.}
+            backup_ago_ms: {type: [integer, 'null'], description: The time since a backup was saved.}
+            backup_failed_ago_ms: {type: [integer, 'null'], description: The time since a backup failed.}
+            drift:
+              type: array
+              description: The settings that differ between members.
+              items:
+                type: object
+                properties:
+                  setting: *string
+                  nodes: {type: array, items: *integer, description: The nodes in the minority.}
+                  reference: {type: integer, description: A node of the majority.}
+            creation:
+              type: [object, 'null']
+              description: Null except on an empty initial member. `loquet cluster init` checks these fields.
+              properties:
+                state:
+                  type: string
+                  enum: [awaits_init, listening, forming, forbidden]
+                  description: >-
+                    A node with `bootstrap` is first `listening` for an existing cluster. Creation is `forbidden` once a peer has
+                    reported one.
+                initialized: &boolean {type: boolean}
+                members_hash: {type: [string, 'null'], description: A hash of the configured initial members and cluster name.}
+                listen_left_ms: *integer
+                existing_cluster: {type: [string, 'null']}
+                holders_left_ms: {type: integer, description: How long locks of an earlier cluster may still be held.}
+                quarantine_ms: *integer
+            forming:
+              type: array
+              description: The initial members, until all have connected.
+              items:
+                type: object
+                properties: {node: *integer, met: *boolean, reason: {type: string, description: Why the member was not met.}}
+            quarantine:
+              type: object
+              properties:
+                active: *boolean
+                left_ms: *integer
+                former_members: {type: integer, description: The number of former members that are probed.}
+                other_instance:
+                  type: [object, 'null']
+                  description: Another cluster that responds at one of their addresses.
+                  properties: {address: *string, cluster_id: {type: [string, 'null']}}
+            peers:
+              type: array
+              items:
+                type: object
+                properties:
+                  node: *integer
+                  up: *boolean
+                  reason: {type: string, description: Why the link is down.}
+                  changed_ago_ms: {type: [integer, 'null'], description: The time since the link went up or down.}
+                  heard_ago_ms: {type: [integer, 'null'], description: The time since the peer's last message.}
+                  match_index: {type: integer, description: The Raft match index; 0 except on the leader.}
+                  health: *health
+                  full: {type: boolean, description: The peer reads too slowly.}
+                  queued_bytes: *integer
+                  sent_bytes: *integer
+                  received_bytes: *integer
+            log:
+              type: object
+              properties:
+                first_index: {type: integer, description: The first entry that is retained.}
+                last_index: *integer
+                durable_index: {type: integer, description: The last entry that is synced on this node.}
+                commit_index: *integer
+                applied_index: *integer
+                snapshot_index: *integer
+                bytes: {type: integer, description: The log's memory.}
+            queues:
+              type: object
+              properties:
+                outbox_bytes: {type: integer, description: Commands that await an outcome.}
+                held_requests: {type: integer, description: Requests that have not yet been sent to a leader.}
+                effect_bytes: {type: integer, description: Pending disk and network work.}
+            disk:
+              type: object
+              properties:
+                full: *boolean
+                free_bytes: *integer
+                writes: {type: integer, description: Writes to the journal.}
+                written_bytes: *integer
+                last_write_us: {type: integer, description: The time until the last write was durable.}
+                longest_write_us: {type: integer, description: The longest such time.}
+                sync_ms: {type: integer, description: The shortest of the last three such times.}
+                pending_ms: {type: integer, description: The age of a pending write.}
+    Membership:
+      type: object
+      properties:
+        cluster_id: {type: [string, 'null'], description: "16 hexadecimal digits, or null before `init`."}
+        node: {type: integer, description: This node's ID.}
+        leader: {type: [integer, 'null'], description: The leader's ID.}
+        term: {type: integer, description: The Raft term.}
+        members:
+          type: array
+          items:
+            type: object
+            properties: {node: *integer, address: *address, role: {type: string, enum: [voter, standby, spare]}, leader: *boolean}
+    Security:
+      type: object
+      properties:
+        authenticates: {type: boolean, description: The `ca` option is set.}
+        rights: {type: boolean, description: The `rights` option is set.}
+        plain: {type: boolean, description: The `plain` option is set.}
+        plain_connections: {type: integer, description: Client connections without TLS.}
+        certificate_days: {type: integer, description: The days until the server's certificate expires.}
+        ca_days: {type: [integer, 'null'], description: The days until the first CA in use expires.}
+        expiring:
+          type: object
+          additionalProperties: *integer
+          description: >-
+            The seconds left for each kind of certificate that is about to expire: `cert`, `ca`, `peer`, `admin`, `client` or
+            `client_connection`.
+        expiring_clients:
+          type: array
+          description: The first ten client certificates that are about to expire.
+          items:
+            type: object
+            properties:
+              identity: &identity {type: [string, 'null'], description: Null unless the caller has `see` on `*`.}
+              port: *string
+              left_s: *left-s
+              presented: {type: boolean, description: The client has recently presented it in a handshake.}
+        pending_reload: {type: array, items: *string, description: The files with a change that needs an explicit reload.}
+        reload_error: {type: [string, 'null'], description: Why the last reload of the TLS and ACL files failed.}
+    Limit: {type: object, properties: {used: *integer, limit: {type: integer, description: The limit on this node.}}}
+    Usage:
+      type: object
+      properties: {identity: *identity, used: *integer, limit: {type: [integer, 'null'], description: The identity's quota.}}
+    Activity:
+      type: object
+      properties:
+        as_of: *as-of
+        uptime_ms: *integer
+        keys: *keys
+        waiters: *waiters
+        connections: *connections
+        counters:
+          type: object
+          description: Counts for the whole cluster since this process started. Compute rates from two responses and `uptime_ms`.
+          properties: {acquires: *integer, grants: *integer, handovers: *integer, releases: *integer, expiries: *integer,
+                       forced: *integer, renewals: *integer, late_renewals: *integer}
+        latency:
+          type: object
+          properties:
+            bounds_us: {type: array, items: *integer, description: The upper bounds of the buckets.}
+            wait:
+              $ref: '#/components/schemas/Histogram'
+              description: The time from acquire to grant for this node's clients, measured in whole milliseconds.
+            commit:
+              anyOf: &histogram [{$ref: '#/components/schemas/Histogram'}, *null]
+              description: The time to commit an entry. It grows only on the leader, and is null on a standalone server.
+            journal: {anyOf: *histogram, description: The time until a write is durable. Null on a standalone server.}
+        hot:
+          type: object
+          description: The 10 most requested keys of the last 5 to 10 s, as far as the caller may see them.
+          properties:
+            window_ms: *integer
+            exact: {type: boolean, description: "If false, the counts are sampled, and keys below about 1% of acquires are omitted."}
+            keys: {type: array, items: {type: object, properties: {key: *string, acquires: *integer}}}
+        leaders:
+          type: array
+          description: The last 64 leader changes that this node has seen, oldest first.
+          items:
+            type: object
+            properties:
+              ago_ms: *integer
+              term: *integer
+              leader: {type: [integer, 'null'], description: Null starts a period without a leader.}
+    Histogram:
+      type: object
+      properties:
+        counts: {type: array, items: *integer, description: "The buckets, which are not cumulative. The last one is unbounded."}
+        sum_us: *integer
+    AsOf:
+      type: object
+      description: The moment that a response reflects. Each page has its own.
+      properties:
+        index:
+          type: integer
+          description: >-
+            The last applied log entry, or on a standalone server the number of commands. All nodes show the same locks at the
+            same index.
+        time_ms: {type: integer, description: "Cluster time, which is the basis of all ages and remaining times."}
+        wall_ms: {type: integer, description: This machine's Unix time.}
+        node: {type: [integer, 'null'], description: The responding node. Null on a standalone server.}
+        role: *role
+        ready: *ready
+        not_ready: *not-ready
+    Listing:
+      type: object
+      properties:
+        as_of: *as-of
+        keys: *keys
+        waiters: *waiters
+        next: &next {type: [string, 'null'], description: "The cursor for `after`, or null at the end."}
+        locks: {type: array, items: &row {$ref: '#/components/schemas/Row'}}
+        unheld: {type: array, items: *row, description: The keys of this page that have waiters but no holder because of a reservation.}
+        reserved: {type: integer, description: The number of reservations under `prefix`.}
+    KeyState:
+      type: object
+      properties:
+        key: *string
+        holders: *integer
+        limit: {type: [integer, 'null'], description: The maximum number of holders. Null without a holder.}
+        waiters: *integer
+    Row:
+      allOf:
+        - *state
+        - type: object
+          properties:
+            holder: {anyOf: [&grant {$ref: '#/components/schemas/Holder'}, *null], description: The key's oldest holder.}
+    Lock:
+      allOf:
+        - *state
+        - $ref: '#/components/schemas/Reservations'
+        - type: object
+          properties:
+            as_of: *as-of
+            holding: {type: array, items: *grant}
+            queue: {type: array, items: {$ref: '#/components/schemas/Waiter'}}
+            pool:
+              type: [object, 'null']
+              description: >-
+                The largest pool among the key's holders, waiters and reserved items, or else the key's last pool if its items are
+                known.
+              properties:
+                size: *integer
+                items: {type: [array, 'null'], items: *string}
+                held: {type: integer, description: The number of slots that are held.}
+    Request:
+      type: object
+      properties:
+        name: &name
+          type: [string, 'null']
+          description: The client's [identity](../../docs/guarantees.md#identity), then a space and its self-reported name.
+        remote_address: &remote {type: string, description: Only with mTLS. The client's address.}
+        value: {type: string, description: Only if the request has a value that is UTF-8.}
+        value_base64: {type: string, description: Only if it has a value that is not UTF-8.}
+        node: &via {type: [integer, 'null'], description: The node that received the request. Null on a standalone server.}
+        lease_ms: *integer
+        limit:
+          type: integer
+          description: >-
+            The maximum number of holders: 1 for an exclusive lock, 65535 for a read lock, and otherwise the size of the semaphore
+            or pool.
+    Holder:
+      allOf:
+        - $ref: '#/components/schemas/Request'
+        - type: object
+          properties:
+            token: &fencing {type: string, description: The fencing token.}
+            held_ms: &held {type: integer, description: The time since the grant.}
+            left_ms:
+              type: integer
+              description: >-
+                The rest of the lease. A standalone server lists an expired lock with 0 until its next sweep, but grants it on
+                request.
+            renewed_ago_ms: {type: [integer, 'null'], description: The time since the last renewal.}
+            slots: &slots {type: [array, 'null'], items: *integer, description: "The slots, ascending. Null without a pool."}
+            slot: {type: [integer, 'null'], description: The lowest of them.}
+            items:
+              type: [array, 'null']
+              items: *string
+              description: The names of those slots. Null if the server does not know them, or if the pool is only a size.
+    Waiter:
+      allOf:
+        - $ref: '#/components/schemas/Request'
+        - type: object
+          properties:
+            position: {type: integer, description: "The position in the queue, from 1."}
+            waited_ms: {type: [integer, 'null'], description: The time in the queue.}
+            wait_left_ms: {type: [integer, 'null'], description: The rest of its maximum wait.}
+            wants_slot: {type: boolean, description: It waits for slots of a pool.}
+            count: {type: integer, description: The number of slots that it waits for; 1 without a pool.}
+    Pool:
+      type: object
+      properties:
+        as_of: *as-of
+        key: *string
+        size: {type: integer, description: 0 if the key has no pool.}
+        numbered: {type: boolean, description: The pool is only a size.}
+        slots:
+          type: array
+          description: The slots in order.
+          items:
+            type: object
+            properties:
+              slot: *integer
+              item: {type: [string, 'null']}
+              holder: {type: [object, 'null'], properties: {token: *fencing, name: *name, remote_address: *remote, held_ms: *held}}
+              reservation:
+                anyOf: [{$ref: '#/components/schemas/Reservation'}, *null]
+                description: A reservation of the whole key is not repeated here.
+    History:
+      type: object
+      properties:
+        as_of: *as-of
+        key: *string
+        enabled: {type: boolean, description: False if `history_bytes` is 0.}
+        more: {type: boolean, description: "Older events were left out because of `limit`, or after 64 KiB of slots and items."}
+        reach_ms: {type: integer, description: How far back the node has all events.}
+        loss_reach_ms: {type: integer, description: How far back it has all losses.}
+        gaps:
+          type: array
+          description: The last 8 gaps, newest first.
+          items:
+            type: object
+            properties:
+              index: *integer
+              ago_ms: *integer
+              reason:
+                type: string
+                enum: [start, snapshot]
+                description: >-
+                  At `start`, the process started. Earlier events come from its log, and their ages exclude downtime of the whole
+                  cluster. At `snapshot`, the node skipped the entries up to `index`.
+        events: {type: array, items: {$ref: '#/components/schemas/Event'}, description: The newest comes first.}
+    Event:
+      type: object
+      description: |-
+        A field is null where it does not apply. `event` is one of these:
+
+        - `granted`, `handed_on`: the lock was granted at once, or after a wait.
+        - `released`, `expired`, `forced`: the grant ended. If several holders of a shared lock expire together, some `expired`
+          events may follow the next grant.
+        - `renewed`: the last renewal by a client other than the holder.
+        - `late_renewal`: a token's first or last renewal that was refused because its grant had ended or never existed. It has a
+          `token`, but no `name`, `node` or `lease_ms`.
+        - `cancelled`: a waiter gave up or disconnected.
+        - `dropped`: a waiter's node was lost. With a claim, the waiter keeps its position for five minutes.
+        - `suspended`: a waiter with a claim left the queue, and likewise keeps its position. Its connection ended, its node was
+          stopping, or its client was silent.
+        - `superseded`: the client's next attempt replaced its waiter, or a grant that it never received.
+        - `abandoned`: the client gave up such a waiter or grant.
+        - `reserved`, `unreserved`: an operator made, changed or lifted a reservation. `token` and `name` are null, and so is
+          `slots` for the whole key.
+
+        `dropped`, `suspended`, `superseded` and `abandoned` follow failed nodes and lost responses. None is a lost lock, because
+        no client had started its work.
+      properties:
+        event: *string
+        index: {type: integer, description: "The log entry, which is the same on all nodes."}
+        time_ms: {type: integer, description: "Cluster time, which is the same on all nodes."}
+        ago_ms: *integer
+        token: {type: [string, 'null'], description: The fencing token. Null for a waiter.}
+        name: *name
+        remote_address: *remote
+        node: *via
+        lease_ms: {type: [integer, 'null']}
+        slots: *slots
+        items: {type: [array, 'null'], items: *string, description: The names that those slots had at the time.}
+        by: {type: [string, 'null'], description: Who caused the event.}
+        reason: {type: [string, 'null'], description: "Why the release was forced, or the reservation made."}
+        held_ms: {type: [integer, 'null'], description: "For an ended grant or `renewed`, the time since the grant."}
+        renewed_before_ms: {type: [integer, 'null'], description: "For an ended grant, the time since its last renewal."}
+        overdue_ms: {type: [integer, 'null'], description: "For an ended grant, the time since its lease ran out, if it had."}
+        waited_ms: {type: [integer, 'null'], description: "For `handed_on` and all events of waiters, the time in the queue."}
+    Preview:
+      type: object
+      properties:
+        as_of: *as-of
+        table_id: *string
+        up_to: {type: string, description: The highest fencing token that is included.}
+        next: *next
+        grants: {type: integer, description: The number of matching grants.}
+        keys: {type: integer, description: The number of their keys.}
+        waiters: {type: integer, description: The number of waiters for those keys.}
+        locks: {type: array, items: *row, description: The first 10 keys.}
+        holders:
+          type: array
+          description: The 10 largest of the first 2,048 identities.
+          items: {type: object, properties: {identity: {type: [string, 'null']}, grants: *integer}}
+    BulkRelease:
+      type: object
+      properties:
+        result:
+          type: string
+          enum: [released, more, stopped]
+          description: It is `released` at the end, `more` before it, and `stopped` if the node could not continue.
+        message: {type: string, description: Why the node stopped.}
+        released: *integer
+        not_held: *integer
+        unknown: {type: integer, description: The releases that may still take effect. `next` covers them again.}
+        next: *next
+        reservations_left: {type: integer, description: "The reservations under `prefix`, which remain."}
+    Reservation:
+      type: object
+      properties:
+        item:
+          type: [string, 'null']
+          description: What lifts the reservation. In a pool that is only a size, it is the slot in decimal. Null for a whole key.
+        slot: {type: [integer, 'null'], description: Null for a whole key.}
+        by: *string
+        reason: *string
+        at_ms: &at {type: integer, description: Unix time.}
+        ago_ms: *integer
+    Reservations:
+      type: object
+      properties:
+        reserved: {type: integer, description: The number of the key's reservations.}
+        reservations:
+          type: array
+          items: {$ref: '#/components/schemas/Reservation'}
+          description: "The first 250: that of the whole key, and then those of items by slot."
+    ReservationChange:
+      allOf:
+        - $ref: '#/components/schemas/Reservations'
+        - type: object
+          properties:
+            result: {type: string, enum: [reserved, unreserved]}
+            changed: {type: boolean, description: False if that was so already.}
+            standalone: {type: boolean, description: "The server is standalone, so it loses its reservations at a restart."}
+            holders: {type: integer, description: Only after reserving. The number of clients that still hold that key or item.}
+            holding: {type: array, items: *grant, description: Only after reserving. The first 50 of them.}
+    Revocation:
+      type: object
+      properties:
+        subject: *string
+        by: *string
+        reason: *string
+        at_ms: *at
+        covers_peers: {type: boolean, description: The revocation also applies on the peer port.}
+    Result: {type: object, properties: {result: {type: string, enum: [done, started]}}}
+    Error:
+      type: object
+      properties:
+        error: {type: string, description: A stable code.}
+        message: {type: string, description: For people. Do not parse it.}
+        leader: {type: [integer, 'null'], description: "Only if a change has not started. The leader's ID, if it is known."}
+        node: {type: integer, description: Only with `not_leader`. The responding node.}
+        done: {type: boolean, description: Only with `not_leader`. This node has applied the removal or replacement already.}
