@@ -18,6 +18,17 @@
 #   --days N                    the same as --lifetime Nd
 #   --check                     validate the arguments and the ACL file, and write nothing
 #   --dir DIR                   directory for all files (default ./certificates)
+#
+# These are the arguments for common tasks. After each one, copy the changed files to the nodes and clients.
+#   create     --node n1=10.0.0.1 --node n2=10.0.0.2 --node n3=10.0.0.3 --client 'worker=jobs/*' --viewer prometheus --admin ops
+#   renew      --renew --node n1=10.0.0.1 --client worker
+#   new key    --revoke worker --client worker
+#   CA step 1  --new-ca
+#   CA step 2  --renew --node n1=10.0.0.1 --node n2=10.0.0.2 --node n3=10.0.0.3 --client worker --viewer prometheus --admin ops
+#   CA step 3  --drop-old-ca
+#
+# DIR/NAME has the files for NAME. A node needs them in /etc/loquet/tls, readable by the user that loquetd runs as. Edit the
+# ACL in DIR/rights, which every run checks and copies into the nodes' directories. Keep DIR/ca.key off the nodes.
 set -euo pipefail
 export LC_ALL=C TZ=UTC
 export SSL_CERT_FILE=/dev/null # openssl would spend most of each call loading the system's CAs, which play no part here

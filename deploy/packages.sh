@@ -2,6 +2,9 @@
 # Builds the Debian packages from this source tree: loquetd, loquet, libloquet0, libloquet-dev, python3-loquet and their
 # debug symbols. Run `deploy/install-deps.sh build packages` first. Does not need root.
 #
+# libraft (LGPL 3 with a linking exception) is linked statically. On Debian 12, only the build therefore needs backports,
+# and a fix in libraft requires a rebuild.
+#
 # usage: deploy/packages.sh [FOLDER]         (default: build/packages; existing Loquet packages there are replaced)
 #
 # DEBFULLNAME and DEBEMAIL set the maintainer. DEB_BUILD_OPTIONS supports parallel=N, noopt, noautodbgsym and

@@ -10,8 +10,12 @@
 #
 # The script uses loquet(1), which must be configured with the endpoints and admin addresses of all members, and with a
 # certificate that may acquire that lock; see loquet.conf(5). It skips a standalone server, which would lose its locks,
-# and nodes whose cluster has fewer than three voters or is in quarantine. A node that is waiting for loquet cluster
-# init is restarted immediately.
+# and nodes whose cluster has fewer than three voters or is in quarantine. It also skips a node whose configuration is
+# invalid or lacks node_id, or that does not get the lock within four minutes. A node that is waiting for loquet cluster
+# init is restarted immediately. For the nodes of a second cluster on this host, name their units and set LOQUET_CONFIG.
+#
+# A package upgrade runs this command unless policy-rc.d forbids it, and leaves a stopped server stopped. The packages
+# exclude Loquet from needrestart.
 #
 # Exit status: 0 if all units were restarted, 1 if any was skipped or did not come back, 64 for a usage error.
 set -euo pipefail

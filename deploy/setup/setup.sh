@@ -20,7 +20,8 @@
 #   --reinstate NAME         allow an offboarded name to be added again
 #   --renew                  renew all certificates now
 #   --lifetime TIME          validity of certificates from now on, such as 90d or 1h (default 365d); a change renews all
-#   --new-ca                 trust a new CA as well, and sign with it from the next --renew on
+#   --new-ca                 trust a new CA as well, and sign with it from the next --renew on, or at once if the
+#                            old one has expired
 #   --drop-old-ca            stop trusting the old CA, after --renew
 #   --move OLD=NEW           give the node on host OLD a new host name or address; it keeps its data
 #   --replace OLD=NEW        replace the node on host OLD with an empty node on host NEW, and revoke its certificates
@@ -37,6 +38,15 @@
 # each client, with a loquet.conf. DIR/prometheus has the scrape configuration and the alert rules. The configuration of
 # the administrator "operator" becomes your default for loquet, unless you already have one. The lifetime, the quotas
 # and --http are remembered.
+#
+# A node with its own http_tokens refuses bundles that have tokens. Pass a copy of that file to --import-tokens, remove http
+# and http_tokens from each node's own settings, and install the new bundles.
+#
+# Revocations are also stored in the cluster, which has room for 1,000. Beyond 900, the oldest tokens and certificates that
+# every node's bundle revokes are lifted, but never a name or a revocation from loquet revoke. If there are none and the
+# list is full, a new revocation displaces an earlier one, which a node with an older bundle then accepts again.
+#
+# A restored copy of DIR cannot --revoke certificates that were issued after it was made. Use --offboard, or loquet revoke.
 #
 # Exit status: 0 on success, 64 for a usage error, 1 for any other failure.
 set -euo pipefail

@@ -7,7 +7,13 @@
  * The victim is spared for a grace period, which gives a legitimate client time to authenticate.
  * Every eviction shortens the period, so that a flood cannot hold the port by reconnecting. A source
  * keeps the full period while enough of its connections authenticate, so that a burst of slow but
- * legitimate clients makes progress. */
+ * legitimate clients makes progress.
+ *
+ * A connection is safe from eviction after its first valid frame on the client port, its first valid,
+ * authenticated request for a key on the HTTP port, and its HELLO on the peer port. A client
+ * certificate makes it safe too, except on the admin port. There, only a lock request or a backup
+ * download protects it, and the identity with the most connections loses its oldest, so that health
+ * probes always find room. lq_limits.h and lq_http_limits.h have the limits and grace periods. */
 #ifndef LQ_EVICTION_H
 #define LQ_EVICTION_H
 

@@ -13,7 +13,10 @@
  * - The newest few connections of a stalled address, which may have arrived just after its burst.
  *
  * Only the first two kinds can evict an answered handshake, and only once the reserve is used up.
- * Any queued connection can evict a handshake whose ClientHello is still incomplete. */
+ * Any queued connection can evict a handshake whose ClientHello is still incomplete.
+ *
+ * lq_limits.h has the size of each share. Unfinished handshakes take at most 30 MB per port, plus the
+ * kernel's socket buffers. */
 #ifndef LQ_HANDSHAKE_SCHEDULER_H
 #define LQ_HANDSHAKE_SCHEDULER_H
 

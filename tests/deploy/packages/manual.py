@@ -1,5 +1,5 @@
-"""Extracts the commands from docs/install.md, the monitoring guide and the Debian sections of docs/backup.md and
-docs/disaster-recovery.md. test_manual.py checks that the tests have run all of them."""
+"""Extracts the commands from docs/install.md, the monitoring guide, and the sections of other pages that need the
+Debian packages. test_manual.py checks that the tests have run all of them."""
 
 import re
 import textwrap
@@ -8,6 +8,8 @@ from tests.deploy.packages.machines import TOP
 
 PAGES = {"docs/CHANGELOG.md": r"^### (Remove bootstrap)\n",
          "docs/install.md": r"^## (.*)\n", "deploy/prometheus/README.md": r"^## (.*)\n",
+         "docs/operations.md": r"^#+ (Rolling upgrade|Replace a dead node|Move a node)\n",
+         "docs/security.md": r"^## (Add a client|Use bearer tokens over HTTP|Offboard a client|Renew certificates)\n",
          "docs/backup.md": r"^## (Schedule backups)\n",
          "docs/disaster-recovery.md": r"^## (Restore a backup|Recover from a surviving disk|Start over)\n"}
 

@@ -1,6 +1,6 @@
 """Builds what `pytest tests/deploy/packages` needs in LQ_BUILD: the Debian packages, a clean root and an apt archive. Needs root.
 
-The tests install the packages on clean machines with a real systemd, using the commands in docs/install.md. LQ_LONG=1 tests
+The tests install the packages on clean machines with a real systemd, using the commands in the manual. LQ_LONG=1 tests
 power failures at more points. LQ_PACKAGES names a directory of packages built elsewhere, and LQ_DEBIAN is their Debian release.
 """
 

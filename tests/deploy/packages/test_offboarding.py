@@ -36,7 +36,7 @@ class Offboarding(ClusterCase):
         self.desk.until("[ -s token ]")
 
     def onboard(self):
-        follow(self.desk, "Add an HTTP client")
+        follow(self.desk, "Use bearer tokens over HTTP")
         self.desk.sh("cp -r loquet-cluster/certificates/billing team")
         for node in self.nodes:
             self.desk.sh(ACQUIRE % node.host)

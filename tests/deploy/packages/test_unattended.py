@@ -81,15 +81,14 @@ class Unattended(ClusterCase):
         action()
         self.desk.sh(self.start_renewals)
 
-    def change(self, number):
+    def change(self, heading):
         """Runs a block of the manual, and checks that its second command is the one that the first prints."""
-        heading = "Move or replace a node"
-        self.assertIn(manual.commands(heading, number).splitlines()[1], follow(self.desk, heading, number))
+        self.assertIn(manual.commands(heading).splitlines()[1], follow(self.desk, heading))
 
     def move(self):
         def renumber():
             self.nodes[2].renumber("10.0.0.13")
-            self.change(0)
+            self.change("Move a node")
 
         self.without_renewals(renumber)
         self.assertIn("10.0.0.13:7312", [member["address"] for member in self.status(self.first)["members"]])
@@ -97,7 +96,7 @@ class Unattended(ClusterCase):
     def replace(self):
         def lose():
             self.nodes[1].lose_power()
-            self.change(1)
+            self.change("Replace a dead node")
 
         pids = [node.show("MainPID") for node in self.nodes[::2]]
         self.without_renewals(lose)

@@ -17,7 +17,7 @@ OTHER_CODE = re.compile(
            | (struct|enum|const|import|from|with|async|await|func|def|see|lock|admin)\s )""",
     re.X,
 )
-NO_COMMANDS = ("client\n", "header (fixed size", "listen loquet\n", "1 open client=")
+NO_COMMANDS = ("client\n", "header (fixed size", "1 open client=")
 
 
 @dataclasses.dataclass(frozen=True)

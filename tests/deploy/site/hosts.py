@@ -21,8 +21,10 @@ class Machines:
         run("ip", "address", "add", "10.0.0.1/24", "dev", "lo")
         for node in (1, 2, 3):
             self.start(node, node)
-        self.shell.type(doc_blocks.block(PAGE, "loquet cluster init").commands[0])
-        self.wait(1, 2, 3)
+        export, init, status = doc_blocks.block(PAGE, "export LOQUET_ADMIN").commands
+        self.shell.type(export)
+        self.shell.type(init)
+        self.shell.until(status)
 
     def start(self, node, machine, join_config=None):
         """Starts a node with the documented configuration.

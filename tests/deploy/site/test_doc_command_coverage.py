@@ -32,7 +32,7 @@ ELSEWHERE = {
 INSTALL_SECTIONS = {("docs/client-library.md", "Install")}
 # Sections whose commands tests/deploy/packages runs.
 DEBIAN_SECTIONS = {("docs/disaster-recovery.md", name) for name in ("Restore a backup", "Recover from a surviving disk", "Start over")}
-DEBIAN_SECTIONS.add(("docs/CHANGELOG.md", "Remove bootstrap"))
+DEBIAN_SECTIONS |= {("docs/CHANGELOG.md", "Remove bootstrap"), ("docs/operations.md", "Rolling upgrade")}
 # The commands on these pages take hours, and some of them run this test.
 NOT_RUN = ("docs/benchmarks.md", "tests/bench/RESULTS.md", "docs/testing.md", "tests/support/judge/README.md", "tests/sim/README.md")
 OPTION = re.compile(r"(?<![\w-])--[a-z][\w-]*")

@@ -1,16 +1,17 @@
-"""Runs the commands in docs/operations.md, including the inline commands in its numbered steps."""
+"""Runs the commands in docs/operations.md, including those within sentences, on a cluster that is configured by hand."""
 
 import json
 import pathlib
 
 from tests.deploy.site import doc_blocks
 from tests.deploy.site.doc_blocks import covers
-from tests.deploy.site.hosts import PAGE, Machines, script
+from tests.deploy.site.hosts import PAGE, Machines
 from tests.deploy.site.lqshell import Case, Shell, isolated, until
 
 
 def step(beginning):
-    found = [span for span in doc_blocks.spans(PAGE) if span.startswith(beginning)]
+    in_blocks = [part for block in doc_blocks.blocks(PAGE) for command in block.commands for part in command.split(" && ")]
+    found = [command for command in (*doc_blocks.spans(PAGE), *in_blocks) if command.startswith(beginning)]
     assert found, f"{PAGE} has no `{beginning}...`"
     return found[0]
 
@@ -18,18 +19,17 @@ def step(beginning):
 class Operations(Case):
     def begin(self):
         self.machines, self.shell = Machines(), Shell(PAGE)
-        self.shell.section("Change cluster membership")
+        self.shell.type(step("export LOQUET_ADMIN"))
 
     def voters(self):
         members = json.loads(self.shell.type("loquet member list --json"))["members"]
         return sorted(member["node"] for member in members if member["role"] == "voter")
 
-    @covers(PAGE, "Start a cluster", "Change cluster membership", "Planned maintenance")
+    @covers(PAGE, "Start a cluster", "Planned maintenance")
     @isolated
     def test_start_and_maintenance(self):
         self.begin()
-        script("report.sh", "echo reported")
-        self.assertIn("reported", "".join(map(self.shell.type, doc_blocks.block(PAGE, "loquet cluster init").commands[1:])))
+        self.assertIn("reported", self.shell.type("loquet run --endpoints 10.0.0.1,10.0.0.2,10.0.0.3 nightly-report -- echo reported"))
         self.shell.type(step("loquet cluster raise"))
         self.shell.section("Planned maintenance")
         self.shell.until("loquet status | grep 'node 3 leads'")
@@ -38,7 +38,7 @@ class Operations(Case):
         self.begin()
         self.machines.kill(2)
         told = pathlib.Path("told")
-        self.shell.type(step(f"loquet member replace 2 4 10.0.0.{machine}") + " >told 2>&1 &")
+        self.shell.type(step("loquet member replace 2 4").replace("10.0.0.4", f"10.0.0.{machine}") + " >told 2>&1 &")
         until("the configuration", lambda: told.exists() and told.read_text().count(" = ") >= 3)
         self.machines.start(4, machine, told.read_text())
         self.shell.type("wait $! || ! cat told")
@@ -55,13 +55,13 @@ class Operations(Case):
     @isolated
     def test_move_and_rejoin(self):
         self.begin()
-        self.shell.type(step("loquet member update 2"))
+        self.shell.type(step("loquet member update 3"))
+        self.machines.kill(3)
+        self.machines.start(3, 13, 'node_id = 3; peer = "10.0.0.13:7312";')
+        self.machines.wait(1, 2, 13)
         self.machines.kill(2)
-        self.machines.start(2, 12, 'node_id = 2; peer = "10.0.0.12:7312";')
-        self.machines.wait(1, 12, 3)
-        self.machines.kill(2)
-        self.shell.type("rm -r node2/data; LOQUET_ADMIN=10.0.0.1,10.0.0.12,10.0.0.3")
-        self.machines.start(2, 12, 'node_id = 2; peer = "10.0.0.12:7312"; initial_cluster = "2=10.0.0.12:7312";')
+        self.shell.type("rm -r node2/data; LOQUET_ADMIN=10.0.0.1,10.0.0.2,10.0.0.13")
+        self.machines.start(2, 2)
         self.shell.type(step("loquet member replace 2"))
         self.assertEqual(self.voters(), [1, 3, 4])
 

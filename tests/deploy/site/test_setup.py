@@ -1,4 +1,4 @@
-"""Tests loquet-setup and loquet-install-node without systemd, with the commands in docs/install.md and the monitoring
+"""Tests loquet-setup and loquet-install-node without systemd, with the commands in the manual and the monitoring
 guide. A stand-in for ssh installs each host's bundle below hosts/HOST. tests/deploy/packages tests them on real machines."""
 
 import json
@@ -10,10 +10,12 @@ import subprocess
 import tarfile
 
 from tests.deploy.site import doc_blocks
-from tests.deploy.site.doc_blocks import ROOT
+from tests.deploy.site.doc_blocks import ROOT, covers
 from tests.deploy.site.lqshell import Case, Shell, isolated, run, until
 
 PAGE = "docs/install.md"
+OPERATIONS = "docs/operations.md"
+SECURITY = "docs/security.md"
 GUIDE = "deploy/prometheus/README.md"
 HOSTS = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
 SETUP = "loquet-setup " + " ".join(HOSTS)
@@ -63,6 +65,7 @@ class SetupCase(Case):
 
 
 class Cluster(SetupCase):
+    @covers(OPERATIONS, "Move a node", "Replace a dead node")
     @isolated
     def test_a_job_keeps_its_lock(self):
         self.prepare()
@@ -82,7 +85,7 @@ class Cluster(SetupCase):
         self.assertEqual(set(watcher.communicate(timeout=120)[0].splitlines()), {f"{port} protected" for port in (7311, 7312, 7313)})
 
     def start_job(self):
-        add, use = doc_blocks.commands_under(PAGE, "Add a client")
+        add, use = doc_blocks.commands_under(SECURITY, "Add a client")
         self.shell.type(add)
         self.reload()
         self.shell.until("loquet status")
@@ -101,13 +104,13 @@ class Cluster(SetupCase):
             self.assertFalse([path for path, text in contents(folder).items() if ca_key in text])
 
     def rotate(self):
-        self.shell.type(doc_blocks.commands_under(PAGE, "Renew certificates")[0])
+        self.shell.type(doc_blocks.commands_under(SECURITY, "Renew certificates")[0])
         for host in HOSTS:
             self.shell.until(f"loquet status --json --admin {host} | jq -e '.nodes[0].status.security.certificate_days == 0'; "
                              "[ ${PIPESTATUS[1]} = 0 ]")
 
     def change(self, beginning, host):
-        setup, finish = doc_blocks.block(PAGE, beginning).commands
+        setup, finish = doc_blocks.block(OPERATIONS, beginning).commands
         self.assertIn(finish, self.shell.type(setup))
         self.reload()
         self.start(host)
@@ -128,6 +131,18 @@ class Cluster(SetupCase):
         self.change("loquet-setup --replace", "10.0.0.4")
         old = "LOQUET_CONFIG=hosts/10.0.0.2/etc/loquet/loquet.conf loquet ping --endpoints 10.0.0.1"
         self.assertIn("revoked", self.shell.type(old, 79))
+
+    @covers(OPERATIONS, "Grow from three to five")
+    @isolated
+    def test_grow_and_shrink(self):
+        self.prepare()
+        self.shell.type(SETUP + " --ssh root")
+        for host in HOSTS:
+            self.start(host)
+        self.shell.type("loquet cluster init --wait 60")
+        self.change("loquet-setup --add", "10.0.0.4")
+        self.shell.type("""loquet member list --json | jq -e '[.members[] | select(.role == "voter").node] | sort == [1, 2, 3, 4]'""")
+        self.assertIn("revoked", self.shell.type("loquet member remove 4 && loquet-setup --remove 10.0.0.4"))
 
     @isolated
     def test_the_watcher_notices_a_plaintext_port(self):

@@ -4,7 +4,6 @@ import os
 import re
 import ssl
 import subprocess
-import textwrap
 
 from tests.server.http.httpcase import HTTP, ROOT, Clients, SecureCase, Standalone, acquire, bearer, http_address, request, token_line
 from tests.server.security.securecase import DENIED, REFUSED, text_of
@@ -192,9 +191,10 @@ class Access(Clients, SecureCase):
 
     def test_the_commands_in_the_manual(self):
         section = (ROOT / "docs/security.md").read_text().partition("## Use bearer tokens over HTTP")[2].partition("\n## ")[0]
-        create, conf, use = map(textwrap.dedent, re.findall(r"```\w+\n(.*?)```", section, re.S))
-        (self.folder / "certificates").mkdir()
-        self.write(**{"certificates/ca.pem": text_of(self.ca.path)}, conf=conf.replace("/etc/loquet/tls", str(self.folder)))
+        use = re.search(r"^    curl .*?\n\n", section, re.S | re.M)[0].replace("loquet-cluster/certificates/billing/", "")
+        create = re.search("`(loquet token) NAME`", section)[1] + " billing >printed; head -1 printed >token; tail -1 printed >>tokens"
+        self.write(**{"ca.pem": text_of(self.ca.path)}, rights="lock billing billing/*\n",
+                   conf=f'http_tokens = "{self.folder}/tokens";')
 
         def shell(script):
             path = os.path.dirname(lqprograms.find("LOQUET")) + ":" + os.environ["PATH"]
@@ -202,9 +202,10 @@ class Access(Clients, SecureCase):
 
         shell(create)
         self.start(f"--config={self.folder / 'conf'}", flags=self.flags)
-        use = use.replace("7314", str(http_address(self.server)[1]))
+        use = use.replace("10.0.0.1:7314", "127.0.0.1:%d" % http_address(self.server)[1])
         self.assertIn("token", json.loads(shell(use)))
-        self.assertEqual(shell(f"({use}) 2>/dev/null || echo $?"), "22\n")  # the key is held
+        at_once = use.replace('"wait_ms": 30000', '"wait_ms": 0')
+        self.assertEqual(shell(f"({at_once}) 2>/dev/null || echo $?"), "22\n")  # the key is held
 
     def test_loquet_token(self):
         first, second = (self.run_loquet(None, "token", "web").stdout for _ in range(2))

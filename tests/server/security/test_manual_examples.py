@@ -1,4 +1,5 @@
-"""Tests deploy/certificates.sh and every code block in docs/security.md, changing only addresses and directories."""
+"""Tests the tasks in the help of deploy/certificates.sh, and the code blocks in docs/security.md, changing only addresses and
+directories. tests/deploy/site and tests/deploy/packages run the blocks that use loquet-setup."""
 import json
 import os
 import re
@@ -14,7 +15,14 @@ from tests.support.lqprograms import ROOT
 from tests.support.lqwait import wait_until
 
 PAGE = (ROOT / "docs/security.md").read_text()
-MAKE, CONF, USE, RIGHTS, RENEW, NEW_CA, REVOKE, CURL, IMPORT, PROXY = map(textwrap.dedent, re.findall(r"\n\n((?:    .*\n)+)", PAGE))
+RIGHTS, IMPORT, CONF = map(textwrap.dedent, re.findall(r"\n\n(?!    loquet-setup)((?:    .*\n)+)", PAGE))
+TASKS = re.findall(r"^#   \w.*?  +(--.*\n)", (ROOT / "deploy/certificates.sh").read_text(), re.M)
+MAKE, RENEW, REVOKE, *NEW_CA = ("deploy/certificates.sh " + arguments for arguments in TASKS)
+PROXY = (ROOT / "deploy/proxies/nginx-web-ui.conf").read_text()
+USE = """export LOQUET_TLS_CERT=certificates/worker/cert.pem LOQUET_TLS_KEY=certificates/worker/key.pem
+         export LOQUET_TLS_CA=certificates/worker/ca.pem
+         loquet run jobs/nightly -- echo 'one at a time'"""
+CURL = "cd certificates/prometheus && curl --fail --cert cert.pem --key key.pem --cacert ca.pem https://127.0.0.1:7313/metrics"
 
 
 class ManualCase(SecureCase):
@@ -55,7 +63,7 @@ class Manual(ManualCase):
             self.assertEqual(self.shell(USE), "one at a time\n")
             self.assertIn("worker lacks the right 'lock' on 'payroll'", self.shell(USE.replace("jobs/nightly", "payroll"), 79))
         self.assertAlert(nodes[2].client, stolen, "CERTIFICATE_REVOKED")
-        for change in NEW_CA.splitlines():
+        for change in NEW_CA:
             self.shell(change)
             self.assertTrue(self.reload(*nodes))
             self.shell(USE)
@@ -87,17 +95,11 @@ class Manual(ManualCase):
         self.assertEqual((self.made / "n1/rights").read_text(), "lock work* jobs/*\n")
         self.assertIn("still signed by the old CA", self.shell("deploy/certificates.sh --drop-old-ca", 1))
 
-    def test_documented_messages_exist_in_the_server(self):
-        source = re.sub(r'"\s+"', "", "".join(path.read_text() for path in (ROOT / "server").rglob("*.c")))
-        for row in re.findall(r"^\| (`.*?) \|", PAGE.partition("## Troubleshoot TLS errors")[2], re.M):
-            for words in re.findall("`(.*?)`", row):
-                self.assertTrue(words in source, words)
-
 
 class Browsers(ManualCase):
     def setUp(self):
         super().setUp()
-        self.shell(IMPORT)
+        self.shell("deploy/certificates.sh --browser desk\n" + IMPORT.replace("loquet-cluster/", ""))
         self.server = self.single(flags=self.configured("n1"))
         self.grant(self.to(self.server, self.files("worker")), b"jobs/seen", lease=255)
 

@@ -428,7 +428,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} keeps refusing connections to its {{ $labels.port }} port'
           description: >-
-            The log shows the address and the reason. See "Troubleshoot TLS errors" in docs/security.md.
+            The log shows the address and the reason. See "TLS or permission errors" in docs/troubleshooting.md.
 
       - alert: LoquetRightsLacking
         expr: rate(loquet_denied_requests_total[5m]) > 0
