@@ -221,6 +221,16 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "The file is locked while the command runs, so the next command waits, and exits\n"
                 "with 75 if --wait times out. Readers pass --shared: they run concurrently, and\n"
                 "their tokens are not stored.\n",
+     .notes = {"The state file:\n"
+               "A missing file is created, subject to the umask. The token stays stored even if\n"
+               "the command fails. The file stays locked until every process that inherited it\n"
+               "has exited, even if loquet is killed. Signals are forwarded, so one that is sent\n"
+               "to the process group may arrive twice.\n"
+               "\n"
+               "JSON:\n"
+               "A failure is reported on standard error, with the result stale (76), timeout\n"
+               "(75), damaged (65), file (73), not_executable (126) or not_found (127). A\n"
+               "damaged file is left unchanged.\n"},
      .examples = {"loquet fence --state report.fence \"$token\" -- touch report.done"},
      .wordings = {{"wait", "how long to wait for the state file (default: no limit)"},
                   {"shared", "run concurrently with other readers, and do not store the token"}},
