@@ -567,10 +567,29 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "\n"
                 "A saved file appears under its name only after it has been verified and synced.\n"
                 "Only its owner can read it, because it contains all keys and tokens. Use\n"
-                "loquetd --restore to create a new cluster from it.\n"
-                "\n"
-                "The exit code is 75 if the wait times out, and 78 if the servers are not one\n"
-                "cluster.\n",
+                "loquetd --restore to create a new cluster from it.\n",
+     .notes = {"Saving:\n"
+               "The nodes are tried in order. Without --wait, save waits 4 s for one to be\n"
+               "ready. --wait does not interrupt an attempt. A pipe's snapshot is held in\n"
+               "memory, and the summary goes to standard error. A terminal is refused.\n"
+               "\n"
+               "--keep orders files by name, so one dated in the future stays the newest. It\n"
+               "also deletes .loquet-draft-* files after 25 hours, which only KILL or a power\n"
+               "failure leaves behind.\n"
+               "\n"
+               "Exit codes, with the JSON result:\n"
+               "  65  damaged: the file is corrupt, or the nodes sent corrupt data\n"
+               "  69  unreachable, unavailable, unsupported: no node responds, is ready, or is\n"
+               "      new enough\n"
+               "  73  file: the path is unusable, a link or a device, the output is incomplete,\n"
+               "      or the backup was saved but --keep cannot delete older ones\n"
+               "  75  busy: no node produced a snapshot in time; its disk may be full\n"
+               "  78  refused: the server is standalone, or the nodes are not one cluster\n"
+               "\n"
+               "JSON:\n"
+               "file, bytes, checksum, cluster_id, instance_id, level, max_lease_ms (null if not\n"
+               "recorded), index, term, locks, token and members. save adds admin, and the file\n"
+               "counts removed and other_instances.\n"},
      .wordings = {{"wait",
                    "how long to wait for a node that is busy (default 60), not ready or silent"}},
      .group = LQ_CLI_CLUSTER,
