@@ -14,7 +14,10 @@
 // [Client.Election] elects a leader and lets other clients follow it. [Client.LockAll] acquires several keys.
 //
 // [Client] and [Lock] are safe for concurrent use by multiple goroutines. To test code that uses them without a server,
-// see package [loquet/loquettest].
+// see package [loquet/loquettest]. Child processes inherit no connections or locks.
+//
+// After the machine was suspended, [Lock.Err] is accurate at once, and the lock's context follows within a second.
+// Outside Linux, a suspend is detected from the wall clock, so setting that clock ahead can lose a lock early.
 package loquet
 
 import (
@@ -55,8 +58,9 @@ type Config struct {
 	UseTLS bool
 
 	// Logger receives reconnects at the info level and losses as errors. It is warned of failed renewals and releases,
-	// of held locks that the application has dropped, and if no server has ever been reached. Repeated messages are
-	// rate-limited, and tokens are never logged. If Logger is nil, the client logs nothing.
+	// of held locks that the application has dropped, and if no server has ever been reached. It is also warned of
+	// work that waits for its own lock with that lock's context. A message appears at most five times in 30 s, and the
+	// attribute "suppressed" counts the rest. Tokens are never logged. If Logger is nil, the client logs nothing.
 	Logger *slog.Logger
 
 	// Hook receives the client's events, for metrics and tracing. It may be nil.

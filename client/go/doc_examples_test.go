@@ -1,4 +1,4 @@
-// Tests the install commands and example programs of docs/go.md.
+// Tests the install commands and the program of docs/go.md, and the programs in the folder examples.
 
 package loquet
 
@@ -44,7 +44,7 @@ func TestDocumentationExamples(t *testing.T) {
 	}
 	page, err := os.ReadFile("../../docs/go.md")
 	ok(t, err)
-	u.run(t, "go mod init example", "")
+	u.run(t, `go mod init example; cp -r "$SOURCE"/client/go/examples/* .`, "")
 	for _, block := range regexp.MustCompile("(?s)```(\\w*)\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
 		if block[1] == "bash" { // tests/clients/apps/test_install.py runs it
 			continue
@@ -58,14 +58,17 @@ func TestDocumentationExamples(t *testing.T) {
 			t.Fatalf("this example has no test or is not formatted:\n%s", block[2])
 		}
 		ok(t, os.Mkdir(filepath.Join(u.dir, name), 0o700))
-		file := "main.go"
-		if name == "testing" {
-			file = "example_test.go"
-		}
-		ok(t, os.WriteFile(filepath.Join(u.dir, name, file), []byte(block[2]), 0o600))
+		ok(t, os.WriteFile(filepath.Join(u.dir, name, "main.go"), []byte(block[2]), 0o600))
 	}
 	u.run(t, "go mod tidy; go doc -all loquet", `func \(c \*Client\) Acquire`)
 	u.run(t, "go build -o bin/ ./...; go mod vendor; go list -deps ./report", "(?m)^loquet$")
+	examples, err := os.ReadDir("examples")
+	ok(t, err)
+	for _, example := range examples {
+		if programs[example.Name()] == nil {
+			t.Errorf("examples/%s has no test", example.Name())
+		}
+	}
 	for name, test := range programs {
 		t.Run(name, test)
 	}

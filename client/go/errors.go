@@ -29,6 +29,7 @@ var (
 	// ErrTLS means that TLS failed with every server: a certificate was rejected, or only one side uses TLS.
 	ErrTLS = errors.New("loquet: TLS failed")
 	// ErrInvalid means that an argument or setting is invalid, or that the servers do not allow or support it.
+	// If they are too old for the request, the error also matches [errors.ErrUnsupported].
 	ErrInvalid = errors.New("loquet: invalid")
 	// ErrPoolMismatch means that the lock was not acquired because others use a [Pool] or [PoolSize] that does not agree.
 	ErrPoolMismatch = errors.New("loquet: pool mismatch")

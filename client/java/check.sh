@@ -4,7 +4,7 @@
 # usage: client/java/check.sh [build|lint|test|previous]...     (default: the first three)
 #   build   runs the install command of docs/java.md, with compiler warnings as errors
 #   lint    runs Checkstyle and SpotBugs on that build
-#   test    runs the tests, including those against a real server (*IT) and the examples of docs/java.md
+#   test    runs the tests, including those against a real server (*IT) and the manual's examples
 #   previous   tests the adapters of that build with the previous major versions of their frameworks
 #
 # The server is $LOQUETD, or the release build in $LQ_BUILD. Maven's local repository is in $LQ_BUILD, and the first run

@@ -7,7 +7,10 @@ declare global {
   }
 }
 
-/** Each option is either PEM data or the path of a PEM file. Files are read again for each new connection. */
+/**
+ * Each option is either PEM data or the path of a PEM file. Files are read again for each new connection. If a server's
+ * certificate has no DNS name, Node.js verifies its CN.
+ */
 export interface TlsOptions {
   /** The client's certificate. Default: `LOQUET_TLS_CERT`. */
   cert?: string | URL | Uint8Array | undefined;
@@ -34,8 +37,9 @@ export interface ClientOptions {
    */
   tls?: boolean | TlsOptions | undefined;
   /**
-   * Receives reconnects (info), failed renewals, leaked locks and why no server was ever reached (warn), and losses
-   * (error). Default: none, unless `NODE_DEBUG=loquet`.
+   * Receives reconnects (info) and losses (error). It is warned of failed renewals and background releases, leaked locks,
+   * work that waits for its own key, and why no server was ever reached. Tokens are never logged. Default: none, unless
+   * `NODE_DEBUG=loquet`, which logs to stderr.
    */
   logger?: Logger | undefined;
   /** Called for every event, like the subscribers of the diagnostics channel `loquet`. Its errors are only logged. */
@@ -55,7 +59,8 @@ export type EventKind =
 /**
  * Each acquired or adopted lock ends with one `released` or `lost` event, unless it is detached. `acquired`,
  * `acquire_failed` and `released` are emitted in the asynchronous context of the call, and `lost` in that of the call
- * that acquired the lock, unless its release finds the loss. Background events have no context.
+ * that acquired the lock, unless its release finds the loss. So are the log line of a loss and the listeners of `signal`,
+ * and a held lock therefore keeps its context alive. Background events have no context. Each key of a set has its own events.
  */
 export interface ClientEvent {
   readonly kind: EventKind;
@@ -289,13 +294,16 @@ export interface Election {
   observe(options?: SignalOptions): Observer;
 }
 
-/** A lock client. One is enough for a process. It connects on first use, and does not keep an idle process alive. */
+/**
+ * A lock client. One is enough for a thread. It connects on first use, and does not keep an idle process alive, even with
+ * a lock or a background release. An abandoned acquire does for 2 s. In an outage, so can a renewal or a connection attempt.
+ */
 export class Client {
   /** Throws an {@link InvalidError} if an option is invalid or a TLS file cannot be loaded. */
   constructor(options?: string | readonly string[] | ClientOptions);
   /**
    * Acquires the lock, runs `work`, and releases the lock once `work` has settled. Returns the result of `work`, but
-   * rejects with a {@link LostError} if the lock was lost in the meantime.
+   * rejects with a {@link LostError} if the lock was lost in the meantime, with any error of `work` as its `cause`.
    */
   using<T>(key: string, options: AcquireOptions | undefined, work: Work<T>): Promise<T>;
   using<T>(key: string, work: Work<T>): Promise<T>;
@@ -328,7 +336,8 @@ export class Client {
   ping(): Promise<void>;
   /**
    * Aborts pending acquires and observers, and waits up to 2 s for pending releases. Locks that are still held are
-   * reported as lost, but not released. Their own release still works, and frees the key.
+   * reported as lost, but not released. Their own release still works, and frees the key. All other calls fail,
+   * including `release(key, token)`.
    */
   close(): Promise<void>;
   /** Returns the configuration, without credentials. */

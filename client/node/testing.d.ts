@@ -36,7 +36,11 @@ export interface FakeHolder {
  * token checks. It opens no socket.
  *
  * It needs no timer to respond. If a test advances fake timers, waits time out and leases expire accordingly, except that
- * a lock that is renewed automatically stays held while the server is available.
+ * a lock that is renewed automatically stays held while the server is available. A lease that is granted during a
+ * synchronous advance starts after it.
+ *
+ * The fake timers of jest, vitest, sinon and `node:test` do not affect a client of a real server, although Node.js reports
+ * no socket errors while sinon fakes `process.nextTick`.
  */
 export class FakeServer {
   constructor(options?: FakeServerOptions);

@@ -26,8 +26,8 @@ if [ "${1:-}" = test ]; then
 else
     mkdir "$work/examples"
     "$tools" "$here/tests/doc_examples.py" "$work/examples"
-    "$tools" -m flake8 "$here/src" "$here/tests" tests/clients/conformance/drivers/python "$work/examples"
-    "$tools" -m mypy --config-file "$here/pyproject.toml" --cache-dir /dev/null "$here/src" "$work/examples"
+    "$tools" -m flake8 "$here/src" "$here/tests" "$here/examples" tests/clients/conformance/drivers/python "$work/examples"
+    "$tools" -m mypy --config-file "$here/pyproject.toml" --cache-dir /dev/null "$here/src" "$here/examples" "$work/examples"
 fi
 
 cd "$work"

@@ -1,14 +1,16 @@
-"""Checks the constants of all five clients against the table "Timeouts and limits" in docs/clients.md."""
+"""Checks the constants of all five clients against client/limits.toml and the table "Timeouts and limits" in docs/clients.md."""
 
 import re
 import runpy
 import sys
+import tomllib
 from collections.abc import Iterator
 
 from tests.static import tree
 from tests.support import junit
 
 PAGE = "docs/clients.md"
+DATA = "client/limits.toml"
 CLIENTS = ("C", "Python", "Node.js", "Go", "Java")
 # The form of a definition, and the files that have them. Python's file is simply run.
 SOURCES = {
@@ -20,56 +22,19 @@ SOURCES = {
 PYTHON_SOURCE = "client/python/src/loquet/_limits.py"
 GO_UNITS = {"time.Millisecond": "0.001", "time.Second": "1", "time.Minute": "60", "time.Hour": "3600"}
 
-# The constant of each row, from which `spellings` derives its name in each client.
-CONSTANTS = {
+# The constant of each row of the page, from which `spellings` derives its name in each client.
+ROWS = {
     "Timeout of a call that does not wait": "REQUEST_TIMEOUT",
-    "Wait for the response to a cancel at the deadline": "DEADLINE_MARGIN",
-    "Wait for a canceled call to end": "CANCEL_MARGIN",
-    "Shortest wait before a release or renewal fails over": "RESPONSE_TIMEOUT_MIN",
-    "Timeout for naming the holder": "HOLDER_QUERY_TIMEOUT",
     "Timeout for closing": "CLOSE_TIMEOUT",
-    "Keys in one call": "KEYS_MAX",
-    "Initial lease, if more than 255 s are requested": "FIRST_LEASE",
-    "Longest renewal interval": "RENEW_INTERVAL_MAX",
-    "Longest pause after a failed renewal": "RENEW_RETRY_MAX",
-    "Renewals in flight": "RENEWALS_MAX",
-    "Time held before a lock is watched": "EARLY_NOTICE_AFTER",
-    "Watched locks": "EARLY_NOTICES_MAX",
-    "Time with fewer, after a refused watch": "EARLY_NOTICES_LOWERED",
-    "Releases or abandons in flight": "RELEASES_MAX",
-    "Pending releases": "PENDING_RELEASES_MAX",
-    "Time beyond the lease that a release or abandon continues": "RELEASE_GRACE",
-    "Pending abandons": "ABANDONS_MAX",
-    "Queued events": "EVENTS_MAX",
-    "Delay that counts as a stall of the process": "STALL_MIN",
-    "Endpoints": "ENDPOINTS_MAX",
-    "Addresses per host name (C: in all)": "ADDRESSES_MAX",
     "Connect timeout": "DIAL_TIMEOUT",
     "TLS handshake timeout": "HANDSHAKE_TIMEOUT",
-    "Probe timeout, if there are other servers": "PROBE_TIMEOUT",
-    "Longest wait before also dialing the next server": "STAGGER_MAX",
-    "The same with TLS": "TLS_STAGGER_MAX",
-    "The same at the least": "STAGGER_MIN",
-    "Interval of name lookups while a dial is overdue": "LOOKUP_GAP",
-    "Concurrent dials": "DIALS_MAX",
-    "Shortest backoff": "BACKOFF_MIN",
-    "Longest backoff": "BACKOFF_MAX",
-    "Longest jitter before a TLS reconnect": "RECONNECT_JITTER",
-    "Time until the warning that no server was reached": "FIRST_CONTACT_TIMEOUT",
-    "Waits per connection": "WAITS_PER_CONNECTION",
-    "Connections for waits": "WAIT_CONNECTIONS_MAX",
-    "Pause in dialing when descriptors or the quota run out": "SHORTAGE_PAUSE",
-    "Idle timeout": "IDLE_TIMEOUT",
-    "Silence after which an acquire needs a ping first": "PROBE_AFTER",
-    "Silence after which a pending request causes a ping": "PING_AFTER",
-    "Ping timeout": "PING_TIMEOUT",
-    "Ping timeout if cluster instances differ": "INSTANCE_CHECK_TIMEOUT",
-    "Ping interval of a waiting claim": "WAIT_PING_AFTER",
-    "Wait for a pong or a leader before a claim moves": "DOUBT_AFTER",
-    "Silence after a new claim or release until the early ping": "EARLY_PING_AFTER",
-    "Wait for its pong before they move": "EARLY_DOUBT_AFTER",
-    "Wait for either pong in round trips, if that is longer": "DOUBT_ROUND_TRIPS",
-    "TCP timeout for unacknowledged data": "USER_TIMEOUT",
+    "Endpoints": "ENDPOINTS_MAX",
+    "Addresses per host name (C: in all)": "ADDRESSES_MAX",
+    "Keys in one call": "KEYS_MAX",
+    "Locks that get [early notice](elections.md#replace-a-leader) of a loss": "EARLY_NOTICES_MAX",
+    "Pending releases": "PENDING_RELEASES_MAX",
+    "Pending abandons": "ABANDONS_MAX",
+    "Events queued for a slow hook": "EVENTS_MAX",
 }
 
 
@@ -87,16 +52,20 @@ def evaluate(name: str, defined: dict[str, str]) -> float:
     return float(eval(arithmetic))  # only numbers and operators are left
 
 
-def documented() -> dict[str, dict[str, float]]:
-    """The value for each client, by row. A cell reads "3 s; Go, Java: 4 s"."""
+def documented() -> dict[str, str]:
+    """The figures of each constant. A row that is missing from the page has none, and one that is missing from ROWS is an error."""
     section = tree.read(PAGE).partition("\n## Timeouts and limits\n")[2].partition("\n#")[0]
-    rows: dict[str, dict[str, float]] = {}
-    for row, cell in re.findall(r"^\| (.+) \| (.*\d.*) \|$", section, re.M):
-        rows[row] = {}
-        for part in cell.split("; "):
-            clients, _, value = part.rpartition(": ")
-            rows[row] |= dict.fromkeys(clients.split(", ") if clients else CLIENTS, float(value.removesuffix(" s").replace(",", "")))
-    return rows
+    rows = {ROWS[row]: figures for row, figures in re.findall(r"^\| (.+) \| (.*\d.*) \|$", section, re.M)}
+    return dict.fromkeys(ROWS.values(), "") | rows | tomllib.loads(tree.read(DATA))
+
+
+def by_client(figures: str) -> dict[str, float]:
+    """Parses figures such as "3 s; Go, Java: 4 s"."""
+    values: dict[str, float] = {}
+    for part in filter(None, figures.split("; ")):
+        clients, _, value = part.rpartition(": ")
+        values |= dict.fromkeys(clients.split(", ") if clients else CLIENTS, float(value.removesuffix(" s").replace(",", "")))
+    return values
 
 
 def spellings(name: str, client: str) -> list[str]:
@@ -109,21 +78,22 @@ def spellings(name: str, client: str) -> list[str]:
     return [name, f"{name}_MS"]
 
 
-def faults(row: str, values: dict[str, float], defined: dict[str, dict[str, str]]) -> Iterator[str]:
-    """A client has the constant exactly once if the row applies to it, and otherwise not at all."""
+def faults(constant: str, values: dict[str, float], defined: dict[str, dict[str, str]]) -> Iterator[str]:
+    """A client has the constant exactly once if a figure applies to it, and otherwise not at all."""
     for client in CLIENTS:
-        names = [name for name in spellings(CONSTANTS[row], client) if name in defined[client]]
+        names = [name for name in spellings(constant, client) if name in defined[client]]
         actual = [round(evaluate(name, defined[client]) / (1000 if name.endswith("_MS") else 1), 9) for name in names]
         expected = [values[client]] if client in values else []
         if actual != expected:
-            yield f"{CONSTANTS[row]} of {client} is {actual or 'missing'}, but {PAGE} says {expected or 'nothing'}"
+            source = PAGE if constant in ROWS.values() else DATA
+            yield f"{constant} of {client} is {actual or 'missing'}, but {source} says {expected or 'nothing'}"
 
 
 def main() -> int:
     tally = junit.Report("limits")
-    rows, defined = documented(), {client: definitions(client) for client in CLIENTS}
-    for row in CONSTANTS | rows:
-        tally.add(row, list(faults(row, rows.get(row, {}), defined)) if row in CONSTANTS else ["is missing from CONSTANTS"])
+    defined = {client: definitions(client) for client in CLIENTS}
+    for constant, figures in documented().items():
+        tally.add(constant, list(faults(constant, by_client(figures), defined)))
     return tally.close()
 
 

@@ -308,11 +308,17 @@ struct loquet_options {
  * Set `cert` for mutual TLS (mTLS). For these options "" is the same as NULL. The call fails if a file
  * is unusable or if the library was built without OpenSSL. Files that have changed are reloaded
  * before the next connection. If the new files are unusable, the client keeps using the old ones.
+ * Keep them on a local disk, because the connecting thread or loop reads them. The client reads no
+ * revocation lists.
  *
  * Calls fail immediately, with the reason, if every endpoint rejects the client's certificate,
  * presents an invalid certificate, or disagrees about whether to use TLS (see LOQUET_DENIED).
- * Automatic renewal by loquet_keep continues to retry until the lease expires. A program that also
- * uses OpenSSL directly must close its clients before it exits.
+ * Refusals are cached for about a second. If one endpoint is merely down, a wait runs to TIMEOUT, with
+ * the refusal as its reason. Automatic renewal by loquet_keep retries until the lease expires.
+ *
+ * fork() waits until no client is inside OpenSSL. A program that also uses OpenSSL directly must close
+ * its clients before it exits. A static program needs -lssl -lcrypto only if it calls this function or
+ * loquet_uv_open_with.
  *
  *     struct loquet_options options = {.size = sizeof options,
  *                                      .endpoints = "10.0.0.1,10.0.0.2,10.0.0.3",
@@ -381,7 +387,7 @@ struct loquet_lock_request {
     size_t value_len;
     /* The maximum hold time, counted from the grant; 0 for none. When it is reached, the ticket no
      * longer counts as held, and loquet_keep reports a loss and stops renewing. The library does not
-     * release the lock. */
+     * release the lock, and a manual renewal still extends its lease. */
     uint64_t max_hold_ms;
     /* A pool of `pool_size` slots, at most 65535; 0 for none. It sets the limit, so leave that 0.
      * `pool_items` is NULL, or has a distinct name for each slot: 1 to 255 bytes of UTF-8 without
@@ -531,7 +537,8 @@ struct loquet_event {
     size_t size; /* sizeof(struct loquet_event) in the library; later versions may add fields */
     enum loquet_event_kind kind;
     /* The syslog priority of `message`: 3 (error) for a loss, 4 (warning) for the first of a lock's
-     * consecutive failed renewals and for NEVER_CONNECTED, 6 (info) for a reconnect, and otherwise 7 (debug). */
+     * consecutive failed renewals and for NEVER_CONNECTED, 6 (info) for a reconnect (at most once in
+     * 10 s), and otherwise 7 (debug). */
     int priority;
     const char *name;    /* the kind as text, such as "acquire_failed" */
     const char *message; /* one line for a log, without control characters or the token */
@@ -587,7 +594,15 @@ uint64_t loquet_ticket_owner(const struct loquet_ticket *ticket);
 const uint16_t *loquet_ticket_slots(const struct loquet_ticket *ticket, size_t *ret_count);
 
 /* Like loquet_ticket_slots, for the items of those slots. Returns NULL unless the lock was acquired
- * with `pool_items`. */
+ * with `pool_items`.
+ *
+ *     const char *gpus[] = {"gpu0", "gpu1", "gpu2"};
+ *     struct loquet_lock_request two = {.size = sizeof two, .key = "gpus", .lease_ms = 30000,
+ *                                       .pool_items = gpus, .pool_size = 3, .count = 2};
+ *
+ *     if (loquet_lock(client, &two, &ticket, &why) == LOQUET_ACQUIRED) {
+ *         train(loquet_ticket_items(ticket, NULL), loquet_ticket_token(ticket));
+ *     } */
 const char *const *loquet_ticket_items(const struct loquet_ticket *ticket, size_t *ret_count);
 
 /* Returns the first of loquet_ticket_slots, or LOQUET_NO_SLOT if there is none. */

@@ -1,4 +1,4 @@
-// Tests the installed package, and runs every example extracted from docs/node.md.
+// Tests the installed package, and runs every example of docs/node.md and of the folder examples.
 'use strict';
 
 const assert = require('node:assert/strict');
@@ -13,6 +13,7 @@ const read = (path) => fs.readFileSync(path, 'utf8');
 const blocks = (page, kind) => read(`${ROOT}/${page}`).split(`\`\`\`${kind}\n`).slice(1)
   .map((rest) => rest.split('```')[0]);
 const examples = new Map(blocks('docs/node.md', 'js').map((text) => [/^\/\/ (\S+)/.exec(text)[1], text]));
+for (const name of fs.readdirSync(`${__dirname}/../examples`)) examples.set(name, read(`${__dirname}/../examples/${name}`));
 const unrun = new Set(examples.keys());
 
 function run(t, name, endpoints) {

@@ -21,4 +21,3 @@ def blocks(language, page="docs/python.md"):
 if __name__ == "__main__":
     for title, code in blocks("python").items():
         Path(sys.argv[1], f"example_{title}.py").write_text(code, encoding="utf-8")
-    Path(sys.argv[1], "example_api.py").rename(Path(sys.argv[1], "exports.py"))  # Another example imports it.

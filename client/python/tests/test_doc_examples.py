@@ -1,4 +1,4 @@
-"""Tests the installed package and every example in docs/python.md."""
+"""Tests the installed package and every example in docs/python.md and in the folder examples."""
 
 import importlib.metadata
 import os
@@ -10,11 +10,11 @@ import loquet
 from doc_examples import ROOT, blocks
 from support import Case
 
-EXAMPLES = blocks("python")
-OUTPUTS = {"quick_start": r"working with token \d+", "api": r"exporting orders with token \d+",
+EXAMPLES = blocks("python") | {path.stem: path.read_text() for path in ROOT.glob("client/python/examples/*.py")}
+OUTPUTS = {"take_a_lock": r"working with token \d+", "exports": r"exporting orders with token \d+",
            "errors": r"'deploy' is held by .*", "asyncio": r"worked with token \d+\ncleaned up",
-           "pools_and_token_checks": "training on gpu0,gpu1\nstill held",
-           "test_your_application": "held: False", "several_keys": r"tokens: \{'accounts/a': \d+, 'accounts/b': \d+\}"}
+           "gpus": "training on gpu0,gpu1\nstill held",
+           "fake_server": "held: False", "several_keys": r"tokens: \{'accounts/a': \d+, 'accounts/b': \d+\}"}
 
 
 class Page(Case):
@@ -35,16 +35,15 @@ class Page(Case):
         self.assertTrue((self.folder / "to/loquet/py.typed").exists(), done.stderr)
 
     def test_short_examples(self):
-        self.assertEqual(set(EXAMPLES), {*OUTPUTS, "example_job_worker", "leader_election", "observe_the_leader",
-                                         "test_a_module_level_client"})
-        self.assertEqual(blocks("python", "client/python/README.md"), {"loquet": EXAMPLES["quick_start"]})
+        self.assertEqual(set(EXAMPLES), {*OUTPUTS, "worker", "leader", "follower", "test_exports"})
+        self.assertEqual(blocks("python", "client/python/README.md"), {"loquet": EXAMPLES["take_a_lock"]})
         for title, output in OUTPUTS.items():
             with self.subTest(title):
                 self.assertRegex(self.finish(self.start(EXAMPLES[title])), f"^{output}$")
 
     def test_a_decorated_function_runs_on_each_tests_fake_server(self):
-        (self.folder / "exports.py").write_text(EXAMPLES["api"])
-        program = self.start(EXAMPLES["test_a_module_level_client"] + "test_export_waits_for_its_table()\n" * 2)
+        (self.folder / "exports.py").write_text(EXAMPLES["exports"])
+        program = self.start(EXAMPLES["test_exports"] + "test_export_waits_for_its_table()\n" * 2)
         self.assertEqual(self.finish(program), "exporting orders with token 3\n" * 2)
 
     def test_workers_do_each_job_once(self):
@@ -52,16 +51,16 @@ class Page(Case):
         for number in range(60):
             (self.folder / f"jobs/{number}.todo").write_text("text")
         self.other.lock("jobs/0")
-        workers = [self.start(EXAMPLES["example_job_worker"]) for _ in range(3)]
+        workers = [self.start(EXAMPLES["worker"]) for _ in range(3)]
         self.assertCountEqual("".join(map(self.finish, workers)).splitlines(), [f"did {number}" for number in range(1, 60)])
 
     def test_election(self):
-        follower = self.start(EXAMPLES["observe_the_leader"])
+        follower = self.start(EXAMPLES["follower"])
         self.assertEqual(self.line(follower), "no leader")
-        first = self.start(EXAMPLES["leader_election"])
+        first = self.start(EXAMPLES["leader"])
         token = int(self.line(first).split()[-1])
         self.assertEqual(self.line(follower), "the leader is at 'app-1.example:8080'")
-        second = self.start(EXAMPLES["leader_election"])
+        second = self.start(EXAMPLES["leader"])
         self.await_waiters("scheduler", 1)
         first.terminate()
         self.finish(first)

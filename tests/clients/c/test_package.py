@@ -95,35 +95,45 @@ int main(void)
     return 0;
 }
 """
-# Runs the manual's examples for elections and several keys, which replace the word EXAMPLES.
+# Runs the headers' examples for elections, several keys and pools. @TEXT@ stands for the paragraph of code that starts so.
 AROUND_EXAMPLES = r"""
+#include <loquet_election.h>
+#include <loquet_set.h>
 #include <loquet_testing.h>
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdio.h>
-static struct loquet_client *shared;
-static struct loquet_cancel *done;
+static struct loquet_client *client;
+static _Thread_local struct loquet_why why;
+static sem_t seen;
 static void work(uint64_t token) {}
-static void connect_to(const char *address) { if (address != NULL) puts(address), loquet_cancel_fire(done); }
-static void move_money(uint64_t from, uint64_t to) { printf("%d\n", (int)(from - to)); }
-static void stop_working(struct loquet_ticket *ticket, enum loquet_loss loss, void *context) {}
-bool may_use_gpu(struct loquet_client *client, uint64_t token, uint32_t slot);
-static void train(const char *gpu, const char *second, uint64_t token)
+static void connect_to(const char *address) { if (address != NULL) puts(address), sem_post(&seen); }
+static void transfer(uint64_t from, uint64_t to) { printf("%d\n", (int)(from - to)); }
+static void train(const char *const *gpus, uint64_t token)
 {
-    printf("%s %s %d %d\n", gpu, second, may_use_gpu(shared, token, 0), may_use_gpu(shared, token, 1));
+    struct loquet_token_info info = {.size = sizeof info};
+    bool held = loquet_check(client, "gpus", 0, token, &info, NULL) == LOQUET_ALIVE;
+    printf("%s %s %d %d\n", gpus[0], gpus[1], held, (int)info.slot);
 }
-EXAMPLES
-static void *lead(void *unused) { run_scheduler(shared, done); return NULL; }
+@static void serve@
+static void *lead(void *unused) { @struct loquet_election scheduler@ @loquet_lead(@ return NULL; }
+static void *follow(void *unused) { @struct loquet_observer *observer@ @while (loquet_observer_next@ return NULL; }
 int main(void)
 {
     struct loquet_fake *fake = loquet_fake_new();
-    pthread_t thread;
-    done = loquet_cancel_new(shared = loquet_fake_open(fake, NULL));
-    pthread_create(&thread, NULL, lead, NULL);
-    follow_scheduler(shared, done);
-    pthread_join(thread, NULL);
-    transfer(shared, "b", "a");
-    train_on_two_gpus(shared);
-    return loquet_fake_holders(fake, "scheduler", NULL, 0) + loquet_fake_holders(fake, "a", NULL, 0);
+    struct loquet_ticket *ticket;
+    pthread_t leader, follower;
+    client = loquet_fake_open(fake, NULL);
+    sem_init(&seen, 0, 0);
+    pthread_create(&leader, NULL, lead, NULL);
+    pthread_create(&follower, NULL, follow, NULL);
+    sem_wait(&seen);
+    @const char *accounts@ @if (loquet_lock_all@
+    @const char *gpus@ @if (loquet_lock(client, &two@
+    loquet_close(client);
+    pthread_join(leader, NULL);
+    pthread_join(follower, NULL);
+    return loquet_fake_holders(fake, "scheduler", NULL, 0) + loquet_fake_holders(fake, "account/3", NULL, 0);
 }
 """
 # What programs that were built with a release rely on: each function in the version that it came with, and the structs that
@@ -299,12 +309,13 @@ class Programs(unittest.TestCase):
             run("cc", "-x", "c", "-", "-o", program, *self.flags(*how, "--cflags", "--libs", "loquet-testing"), input=WITH_FAKE)
             self.assertEqual(run(program, env={"LD_LIBRARY_PATH": str(self.libdir)}), "timeout\n")
 
-    def test_code_in_the_manual(self):
-        manual = (ROOT / "docs" / "client-library.md").read_text(encoding="utf-8")
-        source = AROUND_EXAMPLES.replace("EXAMPLES", "".join(re.findall(r"```c\n(#include.*?)```", manual, flags=re.S)))
+    def test_code_in_the_headers(self):
+        headers = "".join(path.read_text(encoding="utf-8") for path in HEADERS.glob("*.h"))
+        paragraphs = [re.sub(r"(?m)^ \* {5}| \*/$", "", each) for each in re.findall(r"(?m)(?:^ \* {5}.*\n)+", headers)]
+        source = re.sub("@(.+?)@", lambda start: next(each for each in paragraphs if each.startswith(start[1])), AROUND_EXAMPLES)
         program = self.folder / "program"
         run("cc", "-Wall", "-Werror", "-x", "c", "-", "-o", program, *self.flags("--cflags", "--libs", "loquet-testing"), input=source)
-        self.assertEqual(run(program, env={"LD_LIBRARY_PATH": str(self.libdir)}, timeout=60), "web-3:8080\n1\ngpu0 gpu1 1 0\n")
+        self.assertEqual(run(program, env={"LD_LIBRARY_PATH": str(self.libdir)}, timeout=60), "10.0.0.7:8080\n1\ngpu0 gpu1 1 0\n")
 
     def test_released_program_links_without_openssl(self):
         self.compile(("cc",), "blocking.c", (self.libdir / "libloquet.a", "-lunistring", "-pthread"))

@@ -5,6 +5,10 @@
         work(lock.token)
 
 Use `Client` with threads and `AsyncClient` with asyncio. `loquet.testing` has a server in memory for unit tests.
+
+Once logging is configured, the logger "loquet" reports reconnects, losses, and failed renewals, background releases and
+campaign attempts, each at most ten times a minute. Even without configuration, it warns of a block that waits for its own
+lock, of a dropped lock (by its next renewal), and of never having reached a server.
 """
 
 # Module layout: _blocking_client and _asyncio_client are the public interfaces. Each passes operations to its driver in

@@ -38,7 +38,12 @@ def _close_dropped(reference: weakref.ref[AsyncDriver]) -> None:
 class AsyncClient(BaseClient):
     """Acquires locks for the tasks of one event loop.
 
-    The arguments are the same as for `Client`. The client may be created before the loop is running.
+    The arguments are the same as for `Client`. The client may be created before the loop is running, and serves one
+    loop at a time. Before that loop ends, call `aclose` so that releases and canceled acquires can finish, and await the
+    tasks that hold locks. Closing cancels their blocks, which then release their locks.
+
+    Limit a wait with `wait`. A separate task, as in `asyncio.wait` or `gather`, may acquire its lock just before you
+    cancel it, and you must then release that lock.
     """
 
     _driver: AsyncDriver | None = None

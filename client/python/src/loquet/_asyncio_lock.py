@@ -59,7 +59,9 @@ class _LossListener:
 class AsyncLock(BaseLock):
     """An acquired lock, which any task may use.
 
-    `async with` releases the lock on exit. If the lock is lost, the body is cancelled and Lost is raised.
+    `async with` releases the lock on exit. If the lock is lost, the body is cancelled and Lost is raised. Before Python
+    3.11, a cancellation of your own that coincides with a loss also surfaces as Lost. In an async generator, a loss cancels
+    only the generator's own awaits, so call `check` before each `yield`.
     """
 
     _driver: AsyncDriver

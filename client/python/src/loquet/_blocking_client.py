@@ -45,7 +45,23 @@ class Client(BaseClient):
     `endpoints` is "HOST[:PORT],..." or a list. `name` is shown to other clients as the name of the holder. `cert`,
     `key` and `ca` are PEM files; with any of them or with `tls`, the client uses only TLS. The defaults are
     LOQUET_ENDPOINTS (or 127.0.0.1:7311), LOQUET_NAME (or "HOST/PID PROGRAM"), LOQUET_TLS, LOQUET_TLS_CERT,
-    LOQUET_TLS_KEY and LOQUET_TLS_CA. `on_event` is called with each `Event`.
+    LOQUET_TLS_KEY and LOQUET_TLS_CA. `name=""` sends no name, and `tls=False` ignores the TLS variables.
+    `on_event` is called with each `Event`. It may use the client, and its exceptions are caught.
+
+    gevent or eventlet may patch before or after the import. Renewals run in a native thread, which starts with the first
+    call, so Python 3.12 and later warn of a fork after that. An extension may hold the GIL for a third of the lease at a
+    time. With TLS that is a tenth, unless `Lock.check` is called in between.
+
+    A forked child gets its own connections and name. Inherited locks appear lost there, and started observers raise
+    Closed. A fork waits for other threads to finish their current TLS step. In a uWSGI master, calls block other
+    greenlets, locks get no early notice of a loss, and a lock that is kept after loading causes a warning.
+
+    The client's threads block signals, so `pthread_sigmask` and `sigwait` work as without them. A process that `on_event`
+    starts may inherit that mask, but one that `on_lost` starts does not. An exception from a signal handler cancels a
+    waiting acquire. One that is raised just outside a `with` block can skip the release, and the lock is then renewed
+    until the client is closed.
+
+    Pickling a client copies its configuration, without `on_event`. Errors and holders can be pickled, but locks cannot.
     """
 
     def lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int | None = None, pool: Items = None,
@@ -55,7 +71,8 @@ class Client(BaseClient):
 
         Unless `renew` is false, the lock is renewed until it is released. If this process dies, the lock is freed after
         `lease` seconds. If the lock is lost, `on_lost` is called with the error in a separate thread. Observers
-        of the key see `value`. After `max_hold` seconds, the lock is reported lost and no longer renewed.
+        of the key see `value`, a str as UTF-8. After `max_hold` seconds, at most a year, the lock is reported lost and no
+        longer renewed. The readers of a read-write lock pass `limit=SHARED`.
 
         `pool` is a list of items or a size, and sets the limit. The lock gets `count` slots (default 1), and has
         them in `slots` and `items`. Raises PoolMismatch if the pool does not agree with those of the key's other clients.
@@ -130,7 +147,10 @@ class Client(BaseClient):
 
     def adopt(self, key: str, token: int | str, *, lease: Seconds = 30, renew: bool = True, on_lost: OnLost = None,
               max_hold: Seconds | None = None) -> Lock:
-        """Takes over a lock that was acquired elsewhere, by renewing it. Raises Lost if the token does not hold the key."""
+        """Takes over a lock that was acquired elsewhere, by renewing it. Raises Lost if the token does not hold the key.
+
+        `token` is a number or a string.
+        """
         number, began = token_of(token), now()
         lock = Lock(self, key, lease, SHARED, renew, on_lost, max_hold)
         lock._lease.token = number
@@ -194,6 +214,7 @@ class Client(BaseClient):
         """Aborts pending calls, finishes pending releases and closes all connections, within about 2 s.
 
         Locks that were not released are reported as lost. They stay held until they are released, or their leases expire.
+        Leaving `with client:` calls this method. A normal exit of the process also waits for pending releases.
         """
         self._closed = True
         for driver in list(self._drivers.values()):

@@ -63,7 +63,7 @@ class Leadership(Lock):
 
 
 class Observer(BaseObserver):
-    """An iterator over the states of a key. It ends with `close`, with its `with` block, or when it is dropped."""
+    """An iterator over the states of a key. It starts with the first step, and ends with `close`, its `with` block, or when dropped."""
 
     _driver: BlockingDriver | None = None
 
@@ -129,7 +129,8 @@ class Election(BaseElection):
     def run(self, value: Value, callback: Callable[[Leadership], object]) -> None:
         """Campaigns, and calls `callback` in this thread for each term. The callback should return when the term is lost.
 
-        If it returns or raises while it still leads, or after `cancel`, this method resigns and ends likewise.
+        If it returns or raises while it still leads, or after `cancel`, this method resigns and ends likewise. After a
+        loss, its exception is only logged, and the campaign starts again.
         """
         if not callable(callback) or inspect.iscoroutinefunction(callback):
             raise Invalid(f"callback must be a synchronous function that takes the leadership, not {callback!r:.80}")
@@ -186,7 +187,7 @@ class Election(BaseElection):
         """Ends the `campaign`, `run` and `observe` calls of this object, including later ones.
 
         This method does not wait, and any thread or signal handler may call it. A leadership that `campaign` has
-        already returned is not affected.
+        already returned is not affected. A callback of `run` sees its term as lost, but holds the key until it returns.
         """
         self._canceled = True
         for member in self._cancelable.members():

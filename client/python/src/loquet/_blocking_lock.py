@@ -59,7 +59,11 @@ class LossListener:
 
 
 class Lock(BaseLock):
-    """An acquired lock, which any thread may use. `with` releases the lock on exit, and raises Lost if it was lost."""
+    """An acquired lock. Any thread or greenlet may release it, as may signal handlers, finalizers and exit handlers.
+
+    `with` releases the lock on exit. If it was lost, that raises Lost with the block's exception as its cause, but
+    KeyboardInterrupt and SystemExit propagate unchanged.
+    """
 
     _driver: BlockingDriver
     _entered = False

@@ -6,9 +6,9 @@ from ._holder import Holder
 
 
 class LoquetError(Exception):
-    """Base class of all exceptions raised by this package."""
+    """Base class of all exceptions raised by this package. `key` is the key that the failed call was about, if any."""
 
-    key: str | None = None  #: the key that the failed call was about, if any
+    key: str | None = None
 
 
 class Held(LoquetError):
@@ -36,9 +36,9 @@ class Unknown(LoquetError):
 
 
 class Lost(LoquetError):
-    """The lock is no longer held, or can no longer be assumed to be held."""
+    """The lock is no longer held, or can no longer be assumed to be held. `certain` is true if it is known to be gone."""
 
-    certain = False  #: True if the lock is known to be gone; False if this process merely cannot rely on it any longer
+    certain = False
 
 
 class Denied(LoquetError):

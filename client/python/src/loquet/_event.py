@@ -12,12 +12,16 @@ NEVER_CONNECTED, LEAKED, NOT_RELEASED = "never_connected", "leaked", "not_releas
 
 @dataclass(frozen=True)
 class Event:
-    """Something that happened in a client. Fields that do not apply are None."""
+    """Something that happened in a client. Fields that do not apply are None.
 
-    #: connected, disconnected, acquired, acquire_failed, campaign_failed, renewed, renew_failed, lost or released
+    `kind` is connected, disconnected, acquired, acquire_failed, campaign_failed (one attempt), renewed, renew_failed, lost
+    or released. `duration` is the seconds that the acquire or renewal took, or for released how long the lock was held.
+    released has an `error` if the release failed. Background events run in an empty `contextvars` context.
+    """
+
     kind: str
     key: str | None = None
     token: int | None = field(default=None, repr=False)  #: left out of repr(), because a token authorizes a release
     server: str | None = None  #: HOST:PORT
-    duration: float | None = None  #: seconds that the acquire or renewal took; for released, how long the lock was held
+    duration: float | None = None
     error: LoquetError | None = None

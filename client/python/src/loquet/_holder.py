@@ -28,7 +28,11 @@ def _format_duration(seconds: float) -> str:
 
 @dataclass(frozen=True)
 class Holder:
-    """One holder of a key, or a reservation of a key that has no holder. Durations are in seconds."""
+    """One holder of a key, or a reservation of a key that has no holder. Durations are in seconds.
+
+    `identity` is what the server sees, and `name` what the holder claims. `remote_address` is set only with mTLS.
+    `reservation` is the operator's reason, or None.
+    """
 
     name: str  #: the name that the holder chose; not authenticated
     identity: str  #: the name in the holder's certificate, or else its address, as seen by the server

@@ -50,7 +50,7 @@ class FakeHolder:
 
 
 class Hold:
-    """A lock that a simulated other client holds. `with` releases it on exit."""
+    """A lock that a simulated other client holds, with `token`, `slots`, `items`, `slot` and `item`. `with` releases it on exit."""
 
     def __init__(self, state: State, key: bytes, acquisition: Acquisition, pool: Pool | None) -> None:
         self._state, self._key, self._acquisition = state, key, acquisition
@@ -169,6 +169,7 @@ class FakeServer:
                     for each in acquisitions]
 
     def waiters(self, key: str) -> int:
+        """Returns the number of waiters for the key."""
         with self._state.mutex:
             return len(self._state.table.entry(key_of(key), now()).waiters)
 

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The application that BootIT builds. It passes the versions as properties, and inserts the dependencies from the manual. -->
+<!-- The application that BootIT builds. It passes the versions as properties. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>example</groupId>
@@ -33,7 +33,16 @@
       <artifactId>shedlock-spring</artifactId>
       <version>${shedlock.version}</version>
     </dependency>
-    <!-- docs/java.md -->
+    <dependency>
+      <groupId>loquet</groupId>
+      <artifactId>loquet-shedlock</artifactId>
+      <version>${loquet.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>loquet</groupId>
+      <artifactId>loquet-spring</artifactId>
+      <version>${loquet.version}</version>
+    </dependency>
   </dependencies>
 
   <build>

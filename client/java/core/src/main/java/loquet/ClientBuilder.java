@@ -75,7 +75,10 @@ public final class ClientBuilder {
         return this;
     }
 
-    /** Sets the PEM file with the unencrypted key (PKCS #8, PKCS #1 or SEC 1). Default: {@code LOQUET_TLS_KEY}, or the certificate file. */
+    /**
+     * Sets the PEM file with the unencrypted RSA, EC or EdDSA key (PKCS #8, PKCS #1 or SEC 1).
+     * Default: {@code LOQUET_TLS_KEY}, or the certificate file.
+     */
     public ClientBuilder keyFile(Path file) {
         keyFile = requireNonNull(file);
         return this;

@@ -34,7 +34,13 @@ import loquet.internal.io.Supervisor;
  * asynchronous call, as {@code cancel} and {@code orTimeout} do. As usual, that has no effect on the stages that a future depends on, so
  * apply it to the very future that the client returned. Futures complete in background threads, in which continuations may block.
  *
- * <p>All of the client's threads are daemon threads.
+ * <p>All of the client's threads are daemon threads. A continuation that blocks in one never delays a renewal or another future.
+ *
+ * <p>If the client runs out of memory or stack, it reports its locks as lost, and pending calls throw {@link UnknownOutcomeException}. It
+ * then works again. Background releases, observations and blocking campaigns continue.
+ *
+ * <p>The {@code System.Logger} named {@code loquet} gets each message at most ten times a minute. While the JVM shuts down,
+ * {@code java.util.logging} has no handlers, so warnings and errors go to SLF4J or standard error.
  */
 public class LoquetClient implements AutoCloseable { // Not final, so that frameworks can create class proxies.
     private static final Duration DEFAULT_LEASE = Duration.ofSeconds(30);

@@ -7,14 +7,13 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Builds the examples of docs/java.md as a modular Maven project outside the source tree, and runs them from the installed jar. */
+/** Builds the program of docs/java.md and Features.java as a modular Maven project outside the source tree, with the installed jar. */
 class ManualIT {
     private static final String VERSION = System.getProperty("loquet.version");
     private static final String REPOSITORY = System.getProperty("loquet.repository");
@@ -33,27 +32,27 @@ class ManualIT {
             """;
     private static final String SNIPPETS = """
             package example;
-            import java.time.*; import java.util.*; import java.util.concurrent.*; import loquet.*; import loquet.testing.*;
-            public class Snippets { public static void main(String[] args) throws Exception { Nightly.main(args); %s } }
+            public class Snippets { public static void main(String[] args) throws Exception { Nightly.main(args); Features.main(args); } }
             """;
 
     @TempDir
     private Path project;
 
-    /** Returns the page's code blocks in a language, except in the sections on the other modules, which test their own. */
+    /** Returns the page's code blocks in a language. */
     private static List<String> blocks(String language) throws IOException {
-        String page = Files.readString(Support.ROOT.resolve("docs/java.md")).replaceAll("(?s)\n## (ShedLock|Spring).*?(?=\n## |$)", "");
+        String page = Files.readString(Support.ROOT.resolve("docs/java.md"));
         return Pattern.compile("(?s)```" + language + "\n(.*?)```").matcher(page).results().map(match -> match.group(1)).toList();
     }
 
     @Test
     void theExamplesRunFromTheInstalledJar() throws Exception {
-        List<String> examples = new ArrayList<>(blocks("java"));
         Path sources = Files.createDirectories(project.resolve("src/main/java/example"));
         Files.writeString(project.resolve("pom.xml"), POM.formatted(VERSION, blocks("xml").get(0)));
         Files.writeString(sources.resolveSibling("module-info.java"), "module example { requires loquet.client; }");
-        Files.writeString(sources.resolve("Nightly.java"), "package example;\n" + examples.remove(0));
-        Files.writeString(sources.resolve("Snippets.java"), SNIPPETS.formatted("{\n" + String.join("} {\n", examples) + "}"));
+        Files.writeString(sources.resolve("Nightly.java"), "package example;\n" + blocks("java").get(0));
+        Files.writeString(sources.resolve("Features.java"),
+                "package example;\n" + Files.readString(Support.ROOT.resolve("client/java/examples/Features.java")));
+        Files.writeString(sources.resolve("Snippets.java"), SNIPPETS);
         Support.run(project, Map.of("MAVEN_OPTS", "-XX:TieredStopAtLevel=1"),
                 "mvn", "--batch-mode", "--offline", "--quiet", "-Dmaven.repo.local=" + REPOSITORY, "compiler:compile");
         try (RealServer server = new RealServer()) {

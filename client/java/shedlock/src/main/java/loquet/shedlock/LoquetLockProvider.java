@@ -26,7 +26,16 @@ import net.javacrumbs.shedlock.support.LockException;
  * Keeps ShedLock's locks in Loquet. It is thread-safe, and does not close its client.
  *
  * <p>{@code lockAtMostFor} is the lease. Only if it exceeds the servers' {@code max_lease} is the lock renewed, and never beyond it. It
- * counts from the grant, and {@code lockAtLeastFor} from the call. Neither depends on a wall clock.
+ * counts from the grant, and {@code lockAtLeastFor} from the call. Neither depends on a wall clock. The provider warns once of a
+ * duration above {@code max_lease}. If the process dies during a job, servers may lengthen {@code lockAtMostFor} by up to 1/64.
+ *
+ * <p>{@code lockAtLeastFor} is exact while the process runs. After an exit, the rest of it stays held as a lease of at most
+ * {@code max_lease}, which ends less than a second late or, above 255 s, up to 1/64 early. Closing the client waits for that lease to be
+ * confirmed. A grant that takes more than nine tenths of {@code lockAtLeastFor}, and more than 1 s, is released and fails the call.
+ *
+ * <p>{@code KeepAliveLockProvider} outlasts an outage that ends before the current lease does. Any other extension waits for a server as
+ * long as a job does, and then throws. Unlocking never fails a job, and continues in the background in an outage. Problems go to the SLF4J
+ * logger {@code loquet.shedlock}.
  */
 public class LoquetLockProvider implements ExtensibleLockProvider, AutoCloseable {
     /** How long a job waits for a server by default. */

@@ -20,10 +20,11 @@ import org.springframework.dao.DataAccessResourceFailureException;
  * The part of a lock registry that is the same for all versions of Spring Integration. It is thread-safe, and does not close its client.
  *
  * <p>Locks are reentrant per thread and registry, and are renewed until they are unlocked. Waiting threads of all processes share one FIFO
- * queue. A lock key is a string, UUID, number or enum constant.
+ * queue. A lock key is a string, UUID, number or enum constant, and is not hashed.
  *
  * <ul>
- * <li>A call that waits does so through outages.
+ * <li>A call that waits does so through outages, and from feature level 4 keeps its position however long that takes. A timed
+ *     {@code tryLock} overruns its timeout by at most 2 s. {@code tryLock()} waits for no holder, and for a server as if for 5 s.
  * <li>{@code tryLock} returns false only if the key is held. Any other failure of an acquire is a {@code CannotAcquireLockException} whose
  *     cause is a {@link LoquetException}. So is reentering a lost lock.
  * <li>The last {@code unlock} of a lost lock throws {@link java.util.ConcurrentModificationException}. Until then, other threads of this

@@ -21,8 +21,8 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Builds a Spring Boot application outside the source tree, from the installed jars and the examples of docs/java.md. Three instances run
- * its jobs while the Raft leader is killed. The first run downloads Spring Boot.
+ * Builds a Spring Boot application outside the source tree, from the installed jars and the examples of docs/spring-boot.md. Three
+ * instances run its jobs while the Raft leader is killed. The first run downloads Spring Boot.
  */
 class BootIT {
     private static final Path APPLICATION = Support.ROOT.resolve("client/java/spring/src/test/application");
@@ -40,23 +40,18 @@ class BootIT {
         instances.forEach(instance -> instance.destroyForcibly().onExit().join());
     }
 
-    private static String blocks(String language) throws IOException {
-        String page = Files.readString(Support.ROOT.resolve("docs/java.md"));
-        String sections = String.join("", matches("(?s)\n## ((?:ShedLock|Spring).*?)(?=\n## |$)", page));
-        return String.join("", matches("(?s)```" + language + "\n(.*?)```", sections));
-    }
-
     private static List<String> matches(String pattern, String text) {
         return Pattern.compile(pattern).matcher(text).results().map(match -> match.group(1)).toList();
     }
 
     /** Returns the application's class path. */
     private String build() throws Exception {
-        String examples = blocks("java").replace("LoquetLockRegistry", "LoquetLockRegistry" + (RegistryTest.IS_VERSION_7 ? "" : "6"));
+        String source = Files.readString(APPLICATION.resolve("Application.java.in"))
+                + String.join("", matches("(?s)```java\n(.*?)```", Files.readString(Support.ROOT.resolve("docs/spring-boot.md"))));
         Path sources = Files.createDirectories(project.resolve("src/main/java/example"));
-        Files.writeString(sources.resolve("Application.java"), Files.readString(APPLICATION.resolve("Application.java.in")) + examples);
-        Files.writeString(project.resolve("pom.xml"),
-                Files.readString(APPLICATION.resolve("pom.xml")).replace("<!-- docs/java.md -->", blocks("xml")));
+        Files.writeString(sources.resolve("Application.java"),
+                RegistryTest.IS_VERSION_7 ? source : source.replaceAll("\\bLoquetLockRegistry", "LoquetLockRegistry6"));
+        Files.copy(APPLICATION.resolve("pom.xml"), project.resolve("pom.xml"));
         List<String> command = new ArrayList<>(List.of("mvn", "--batch-mode", "--quiet", "compiler:compile", "dependency:build-classpath",
                 "-Dmdep.outputFile=classpath", "-Dmaven.repo.local=" + System.getProperty("loquet.repository")));
         for (String name : List.of("loquet.version", "shedlock.version", "spring-boot.version")) {

@@ -72,7 +72,8 @@ public record LoquetProperties(
     /**
      * The settings under {@code loquet.health}.
      *
-     * @param key Key that the health indicator reads. It is never locked.
+     * @param key Key that the health indicator reads. It is never locked. If a server refuses it for lack of the "see" permission, the
+     *     indicator is UP with a warning.
      * @param timeout How long the health indicator waits for a server.
      */
     public record Health(

@@ -1,0 +1,5 @@
+// Connects with a client certificate, and prints the identity that the server sees.
+import { Client } from 'loquet';
+
+const client = new Client({ tls: { cert: 'web/cert.pem', key: 'web/key.pem', ca: 'web/ca.pem' } });
+await client.using('nightly', async () => console.log((await client.who('nightly')).holder.identity)); // web

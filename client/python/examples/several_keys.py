@@ -1,0 +1,6 @@
+"""Acquires two keys together."""
+
+import loquet
+
+with loquet.Client().lock_all(["accounts/b", "accounts/a"], wait=10) as locks:
+    print("tokens:", locks.tokens)
