@@ -34,6 +34,8 @@ def block(text: str) -> str:
     if body.startswith(("usage: ", "    ")):
         return heading + fenced(re.sub(r"(?m)^(usage: |    )", "", body), "text")
     if body.startswith("  "):
+        if rest := ROW.sub("", body).strip():
+            raise ValueError(f"the help has a line that belongs to no row: {rest}")
         return heading + "".join(f"- `{term}`: {inline(words)}\n" for term, words in ROW.findall(body))
     return f"{heading}{inline(body)}\n"
 

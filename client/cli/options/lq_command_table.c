@@ -63,6 +63,7 @@ const struct lq_cli_command lq_cli_commands[] = {
      .details = "Without --lease, the lease keeps its previous length. Exits with 76 if the token\n"
                 "does not hold the lock, or no longer does.\n",
      .examples = {"loquet renew --lease 10m deploy \"$token\""},
+     .wordings = {{"lease", "the new lease (TTL), from 1 s to the servers' max_lease"}},
      .group = LQ_CLI_LOCKING,
      .options = HOLDER | LQ_CLI_LEASE,
      .n_arguments = 2,
@@ -578,13 +579,13 @@ const struct lq_cli_command lq_cli_commands[] = {
                "failure leaves behind.\n"
                "\n"
                "Exit codes, with the JSON result:\n"
-               "  65  damaged: the file is corrupt, or the nodes sent corrupt data\n"
-               "  69  unreachable, unavailable, unsupported: no node responds, is ready, or is\n"
-               "      new enough\n"
-               "  73  file: the path is unusable, a link or a device, the output is incomplete,\n"
-               "      or the backup was saved but --keep cannot delete older ones\n"
-               "  75  busy: no node produced a snapshot in time; its disk may be full\n"
-               "  78  refused: the server is standalone, or the nodes are not one cluster\n"
+               "  65    damaged: the file is corrupt, or the nodes sent corrupt data\n"
+               "  69    unreachable, unavailable, unsupported: no node responds, is ready, or\n"
+               "        is new enough\n"
+               "  73    file: the path is unusable, a link or a device, the output is\n"
+               "        incomplete, or the backup was saved but --keep cannot delete older ones\n"
+               "  75    busy: no node produced a snapshot in time; its disk may be full\n"
+               "  78    refused: the server is standalone, or the nodes are not one cluster\n"
                "\n"
                "JSON:\n"
                "file, bytes, checksum, cluster_id, instance_id, level, max_lease_ms (null if not\n"

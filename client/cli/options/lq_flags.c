@@ -313,8 +313,7 @@ const struct lq_cli_option lq_cli_options[] = {
      OWN(parse_command)},
     {"conflict-exit-code", "N",
      "exit with N, from 0 to 255, if the lock is held or reserved (default 75); other failures "
-     "keep their "
-     "codes",
+     "keep their codes",
      LQ_CLI_RUN, COUNT(conflict_exit, 0, UINT8_MAX)},
     {"forward-to", "group|command",
      "forward signals to the command's process group (default), or only to its main process",
