@@ -201,7 +201,7 @@ struct loquet_request {
  * it only if the server reports that it was not executed. The request then joins the end of the
  * lock's queue through another server.
  *
- * The call returns at most 2.5 s after the wait expires, or within 6.5 s for a wait of 0. */
+ * The call returns at most 1.5 s after the wait expires, or within 5.25 s for a wait of 0. */
 enum loquet_result loquet_acquire(struct loquet_client *client,
                                   const struct loquet_request *request,
                                   struct loquet_ticket **ret_ticket, struct loquet_why *ret_why);
