@@ -22,5 +22,10 @@ class Contents(unittest.TestCase):
         self.assertRegex(field("loquetd", "Built-Using"), r"(^|, )raft \(= ")
         self.assertIn("/copyright.libraft", call("dpkg-deb", "--contents", *NEW.glob("loquetd_*.deb")))
 
+    def test_the_manual_has_the_files_that_it_sends_operators_to(self):
+        contents = call("dpkg-deb", "--contents", *NEW.glob("loquetd_*.deb")).split()
+        for path in ("docs/reference/options.md", "deploy/proxies/nginx.conf", "server/admin/openapi.yaml", "tests/bench/RESULTS.md"):
+            self.assertIn(f"./usr/share/doc/loquetd/{path}", contents)
+
     def test_instances_differ_by_their_name_alone(self):
         self.assertEqual([re.sub("[@ ]%i", "", line) for line in settings("loquetd@.service")], settings("loquetd.service"))
