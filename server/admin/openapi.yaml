@@ -13,7 +13,7 @@ tags:
   - name: Locks
     description: The [web UI and commands](../../docs/inspecting-locks.md) are built on these routes.
   - name: Revocations
-    description: These routes [revoke access](../../docs/security.md). A change needs a server with `ca`, which may be standalone.
+    description: These routes [revoke access](../../docs/security.md#revoke-access). A change needs a server with `ca`, which may be standalone.
   - name: Backups
     description: These routes need a cluster. See [Backup](../../docs/backup.md).
   - name: Cluster
@@ -80,7 +80,7 @@ paths:
       summary: Match a client port to its server
       description: >-
         Addresses do not prove that a client port and an admin port belong to the same server, for example behind a proxy. To
-        check, send a [ping](../../docs/protocol.md) with a random nonce to the client port, wait for the pong, keep the
+        check, send a [ping](../../docs/protocol.md#ping) with a random nonce to the client port, wait for the pong, keep the
         connection open, and send this request.
       x-permission: *see-any
       parameters: [{name: nonce, in: query, required: true, schema: {type: string}, description: The nonce in decimal.}]
@@ -256,6 +256,7 @@ paths:
     get:
       tags: [Locks]
       summary: List reservations
+      description: A page ends early at 32 KiB, so advance `offset` by the number of reservations that you received.
       x-permission: *see-prefix
       parameters: [*prefix, *limit, *offset]
       responses:
@@ -696,7 +697,7 @@ components:
         - $ref: '#/components/schemas/Membership'
         - type: object
           properties:
-            instance_id: {type: [string, 'null'], description: "The ID that [clients compare](../../docs/protocol.md)."}
+            instance_id: {type: [string, 'null'], description: "The ID that [clients compare](../../docs/protocol.md#instance-id)."}
             serving: {type: boolean, description: Client requests are accepted into the log.}
             health: &health {type: string, enum: [ok, slow_disk, behind, hung_disk, full_disk, unreachable]}
             election_ms: {type: integer, description: The time that an election is currently given.}
