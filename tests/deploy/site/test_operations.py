@@ -10,7 +10,7 @@ from tests.deploy.site.lqshell import Case, Shell, isolated, until
 
 
 def step(beginning):
-    in_blocks = [part for block in doc_blocks.blocks(PAGE) for command in block.commands for part in command.split(" && ")]
+    in_blocks = [command for block in doc_blocks.blocks(PAGE) for command in block.commands]
     found = [command for command in (*doc_blocks.spans(PAGE), *in_blocks) if command.startswith(beginning)]
     assert found, f"{PAGE} has no `{beginning}...`"
     return found[0]
@@ -68,12 +68,22 @@ class Operations(Case):
     @isolated
     def test_grow_and_shrink(self):
         self.begin()
-        self.machines.start(4, 4, self.shell.type(step("loquet member add")))
-        self.machines.wait(1, 2, 3, 4)
-        self.shell.type(step("loquet member promote"))
-        self.assertEqual(self.voters(), [1, 2, 3, 4])
+        members = ",".join(f"{node}=10.0.0.{node}:7312" for node in range(1, 6))
+        for node in (4, 5):
+            self.machines.start(node, node, f'node_id = {node}; peer = "10.0.0.{node}:7312"; initial_cluster = "{members}";')
+        self.shell.type("LOQUET_ADMIN+=,10.0.0.4,10.0.0.5")
+        self.shell.type(step("loquet cluster join"))
+        self.assertEqual(self.voters(), [1, 2, 3, 4, 5])
         self.shell.type(step("loquet member remove"))
-        self.assertEqual(self.voters(), [1, 2, 3])
+        self.assertEqual(self.voters(), [1, 2, 3, 5])
+
+    @isolated
+    def test_add_a_node_with_the_printed_settings(self):
+        self.begin()
+        self.machines.start(4, 4, self.shell.type("loquet member add 4 10.0.0.4:7312"))
+        self.machines.wait(1, 2, 3, 4)
+        self.shell.type("loquet member promote 4")
+        self.assertEqual(self.voters(), [1, 2, 3, 4])
 
     @covers(PAGE, "Health checks")
     @isolated

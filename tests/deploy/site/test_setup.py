@@ -32,7 +32,7 @@ def contents(folder):
 class SetupCase(Case):
     def prepare(self):
         run("ip", "link", "add", "eth0", "up", "type", "bridge")
-        for number in (1, 2, 3, 4, 13):
+        for number in (1, 2, 3, 4, 5, 13):
             run("ip", "address", "add", f"10.0.0.{number}/24", "dev", "eth0")
         if os.path.isdir("/etc/loquet"):
             run("mount", "-t", "tmpfs", "tmpfs", "/etc/loquet")
@@ -140,9 +140,23 @@ class Cluster(SetupCase):
         for host in HOSTS:
             self.start(host)
         self.shell.type("loquet cluster init --wait 60")
-        self.change("loquet-setup --add", "10.0.0.4")
-        self.shell.type("""loquet member list --json | jq -e '[.members[] | select(.role == "voter").node] | sort == [1, 2, 3, 4]'""")
-        self.assertIn("revoked", self.shell.type("loquet member remove 4 && loquet-setup --remove 10.0.0.4"))
+        setup, join = doc_blocks.block(OPERATIONS, "loquet-setup --add").commands
+        self.assertIn("loquet member add 5 10.0.0.5:7312 && loquet member promote 5", self.shell.type(setup))
+        self.reload()
+        for host in ("10.0.0.4", "10.0.0.5"):
+            self.start(host)
+        self.shell.type(join)
+        self.shell.type("""loquet member list --json | jq -e '[.members[] | select(.role == "voter").node] | sort == [1, 2, 3, 4, 5]'""")
+        self.assertNotIn("member add", self.shell.type("loquet-setup --ssh root"))
+        self.assertIn("revoked", self.shell.type("loquet member remove 4 && loquet-setup --remove 10.0.0.4 --ssh root"))
+        self.replace_a_running_node()
+
+    def replace_a_running_node(self):
+        self.stop("10.0.0.4")
+        self.shell.type("loquet-setup --add 10.0.0.13 --ssh root")
+        self.start("10.0.0.13")
+        self.shell.type("loquet member replace 2 6 10.0.0.13:7312 && loquet-setup --remove 10.0.0.2 --ssh root")
+        self.shell.type("""loquet member list --json | jq -e '[.members[] | select(.role == "voter").node] | sort == [1, 3, 5, 6]'""")
 
     @isolated
     def test_the_watcher_notices_a_plaintext_port(self):
