@@ -323,7 +323,10 @@ static void append_aftermath(struct lq_loss_reason *loss, const struct lq_loss_r
     uint64_t overdue_ms = event->overdue_ms == LQ_LOCKS_JSON_NONE ? 0 : event->overdue_ms;
 
     if (loss->late != NULL) {
-        APPEND(loss, "; a renewal arrived %s too late",
+        /* Only an expiry could have been prevented by an earlier renewal. */
+        APPEND(loss,
+               event->kind == LQ_LOCKS_JSON_EXPIRED ? "; a renewal arrived %s too late"
+                                                    : "; a renewal was refused %s later",
                lq_format_duration(between(event->time_ms, loss->late->time_ms + overdue_ms)).text);
     }
     for (size_t i = 0; i < facts->n_histories && loss->next == NULL; i++) {

@@ -36,7 +36,7 @@ class InspectionCase(CliCase):
         self.assertSays(self.loquet("renew", "--verbose", key, token), 76, "loquet why '%s' %d" % (key, token))
         self.assertRegex(
             self.output("why", key),
-            r'^deploy .* lost .*@.* by force, with the reason "it hangs"; a renewal arrived .* too late; backup .* acquired it next',
+            r'^deploy .* lost .*@.* by force, with the reason "it hangs"; a renewal was refused .* later; backup .* acquired it next',
         )
         return key, token
 
