@@ -108,7 +108,8 @@ check_host() {
     if [[ -z $listen && -e $installed/listen && $(field "$installed" host) == "$host" ]]; then
         listen=$(<"$installed/listen")
     elif [ -z "$listen" ]; then
-        is_own_host || refuse "the bundle is for $host, but this machine is $(hostname) with the addresses $(hostname -I | xargs)." \
+        is_own_host || refuse "the bundle is for $host, but this machine is $(hostname) with the addresses $(hostname -I | xargs)" \
+            "(not counting lo)." \
             "If $host does lead here, as through NAT, add --listen 0.0.0.0"
         listen=$host
         if ! is_ip_address "$host"; then
@@ -286,7 +287,7 @@ while [ $# -gt 0 ]; do
     --listen)
         listen=${2:-} && listen=${listen//[][[:space:]]/} && listen=${listen,,}
         is_ip_address "$listen" || die 64 "--listen takes an IP address without a port, not '${2:-}'"
-        [[ $listen == 0.0.0.0 || $listen == :: ]] || is_own_address "$listen" || die 64 "$listen is not an address of this machine"
+        [[ $listen == 0.0.0.0 || $listen == :: ]] || is_own_address "$listen" || die 64 "$listen is not an address of this machine's interfaces, other than lo"
         shift
         ;;
     --prefix)
