@@ -226,17 +226,32 @@ static bool change(struct sim_progress_run *run, enum lq_change_kind kind, struc
     return false;
 }
 
+static struct sim_node *first_broken(struct sim_progress_run *run)
+{
+    uint32_t id = 1;
+    while (run->broken_us[id] == 0) {
+        id++;
+    }
+    return &run->sim->nodes[id];
+}
+
 static void play_demote(struct sim_progress_run *run)
 {
     struct sim *sim = run->sim;
     enum failure failure = (enum failure)sim_between(sim, HUNG, FROZEN);
     enum lq_change_kind kind = sim_percent(sim, 50) ? LQ_CHANGE_DEMOTE : LQ_CHANGE_REMOVE;
     struct sim_node *node;
+    bool is_done;
     break_minority(run, failure);
     wait_between(run, 0, sim_percent(sim, 50) ? SIM_S : 12 * SIM_S);
     node = sim_percent(sim, 70) ? draw_working(run, NULL)
                                 : &sim->nodes[sim_between(sim, 1, sim->n_nodes)];
-    if (!change(run, kind, node) && run->broken_us[node->id] != 0) {
+    is_done = change(run, kind, node);
+    if (!is_done && run->broken_us[node->id] == 0) {
+        node = first_broken(run); /* the refused change must not block this one */
+        is_done = change(run, kind, node);
+    }
+    if (!is_done) {
         sim_fail(sim, "membership: node %u does not work, but remains a voter", node->id);
     }
     wait_out(run);
