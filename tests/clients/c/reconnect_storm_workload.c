@@ -1,7 +1,7 @@
 /* lq_crowd ENDPOINTS COUNT: the workload of test_reconnect_storm.py.
  * 1. Runs COUNT clients that each hold a lock through the first endpoint.
- * 2. Prints "ready" and waits for a line of input.
- * 3. Starts a 10 s lease for all clients at once, so that they also renew at the same moment, and
+ * 2. Prints "ready" and reads a line with the lease in seconds.
+ * 3. Starts that lease for all clients at once, so that they also renew at the same moment, and
  *    prints "kept".
  * 4. Waits until that first lease would have expired, and releases the locks.
  * 5. Prints the number of releases, the number of locks reported lost, and the smallest remaining
@@ -15,8 +15,7 @@
 
 /* maximum number of clients; each needs 2 of the process's 1024 file descriptors */
 #define COUNT_MAX 400
-#define LEASE_S   10
-#define KEEP_MS   12000
+#define LINGER_MS 2000
 
 static struct loquet_uv *clients[COUNT_MAX];
 static struct loquet_uv_ticket *tickets[COUNT_MAX];
@@ -95,6 +94,8 @@ int main(int argc, char **argv)
 {
     uv_loop_t *loop = uv_default_loop();
     uv_timer_t timer;
+    char line[16];
+    unsigned lease_s;
 
     count = argc == 3 ? strtoul(argv[2], NULL, 10) : 0;
     if (count == 0 || count > COUNT_MAX) {
@@ -106,10 +107,10 @@ int main(int argc, char **argv)
         join(loop, argv[1], i);
     }
     (void)puts("ready");
-    (void)getchar();
-    until_ms = loquet_now_ms() + KEEP_MS;
+    lease_s = fgets(line, sizeof line, stdin) == NULL ? 0 : (unsigned)strtoul(line, NULL, 10);
+    until_ms = loquet_now_ms() + UINT64_C(1000) * lease_s + LINGER_MS;
     for (size_t i = 0; i < count; i++) {
-        loquet_uv_renew(tickets[i], LEASE_S, on_renewed, tickets[i]);
+        loquet_uv_renew(tickets[i], lease_s, on_renewed, tickets[i]);
     }
     (void)uv_timer_init(loop, &timer);
     (void)uv_timer_start(&timer, watch, 50, 50);
