@@ -27,7 +27,7 @@ class Scripts(ScriptCase):
         environment["PATH"] = environment["PATH"].replace(installed_in, f"{os.path.dirname(program())}:{installed_in}")
         environment.update((name, value) for name, value in self.environment.items() if name.startswith("LOQUET_"))
         command = line.split(None, 5)[5].split("%")[0]
-        for old, new in {"/srv/app": self.folder, **(changes or {})}.items():
+        for old, new in {**(changes or {}), "/srv/app": self.folder}.items():  # last: its random name may contain "1m"
             self.assertIn(old, command)
             command = command.replace(old, new)
         return self.start("-c", command, executable="/bin/sh", cwd="/", env=environment)
