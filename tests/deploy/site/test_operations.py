@@ -92,3 +92,18 @@ class Operations(Case):
         shell.type("loquetd &")
         shell.until("loquet ping")
         self.assertIn("ok", shell.section("Health checks"))
+
+    @isolated
+    def test_load_balancer(self):
+        self.begin()
+        # The nodes share this machine, so the balancer cannot have port 7311 on every address.
+        site = (doc_blocks.ROOT / "deploy/proxies/haproxy-tcp.cfg").read_text().replace("bind :", "bind 127.0.0.1:")
+        pathlib.Path("haproxy.cfg").write_text("global\n    maxconn 200\n    nbthread 1\n" + site)
+        self.shell.type("/usr/sbin/haproxy -db -f haproxy.cfg >haproxy.log 2>&1 &")
+        self.shell.until("loquet run --endpoints 127.0.0.1 before -- true")
+        self.machines.kill(2)
+        self.shell.until("grep 'node2 is DOWN' haproxy.log")
+        for attempt in range(3):
+            self.shell.type(f"loquet run --endpoints 127.0.0.1 after{attempt} -- true")
+        self.machines.kill(3)
+        self.shell.until("grep 'node1 is DOWN.*code: 503' haproxy.log")  # it still accepts connections, but has no quorum
