@@ -28,6 +28,16 @@ def mount_overlay(folder):
     run("mount", "-t", "overlay", "-o", f"lowerdir={folder},upperdir={upper},workdir={work},userxattr", "overlay", folder)
 
 
+def empty_usr_local():
+    """Hides everything in /usr/local except llhttp, which install-deps.sh unpacks there on Debian 12."""
+    needed = [path for path in ("share/llhttp", "share/include/llhttp") if pathlib.Path("/usr/local", path).exists()]
+    for path in needed:
+        shutil.copytree(f"/usr/local/{path}", f"kept/{path}")
+    run("mount", "-t", "tmpfs", "tmpfs", "/usr/local")
+    for path in needed:
+        shutil.copytree(f"kept/{path}", f"/usr/local/{path}")
+
+
 def at_the_top_of_the_source(page):
     """Returns a shell at the root of the source tree, without Loquet in its PATH. The existing build is reused but
     not modified."""
@@ -46,8 +56,8 @@ class Readme(Case):
     @isolated
     def test_from_the_source_to_a_cluster_and_a_program(self):
         shell = at_the_top_of_the_source(PAGE)
-        for folder in ("/usr/local", "/var/cache"):
-            run("mount", "-t", "tmpfs", "tmpfs", folder)
+        empty_usr_local()
+        run("mount", "-t", "tmpfs", "tmpfs", "/var/cache")
         # Adapt the commands: the test already runs as root, must not start the test suite again, and must not change
         # the host's linker cache.
         shell.filled = {"sudo ldconfig": "ldconfig -X -C ~/cache && mount --bind ~/cache /etc/ld.so.cache", "sudo ": ""}
