@@ -86,7 +86,7 @@ struct lq_run_report {
     enum loquet_result releases[LOQUET_KEYS_MAX];
     /* index of the lock that was lost, or else of the first that was not released, or else of KEY */
     size_t subject;
-    char why[256]; /* why that lock was lost or not released */
+    char why[320]; /* why that lock was lost or not released */
     struct lq_run_signaled signaled[LQ_RUN_CAUSES];
 };
 

@@ -171,8 +171,10 @@ static void enforce_deadlines(struct lq_supervisor *supervisor)
     int number;
 
     if (lq_renewal_plan_is_lease_over(&supervisor->plan, now_ms)) {
-        lq_supervisor_mark_lost(supervisor, supervisor->weakest,
-                                lq_supervisor_renewal_error(supervisor));
+        char why[sizeof supervisor->report.why];
+
+        lq_supervisor_explain_expiry(supervisor, why, sizeof why);
+        lq_supervisor_mark_lost(supervisor, supervisor->weakest, why);
         if (supervisor->run->cli->on_lost != LQ_CLI_KILL) {
             lq_supervisor_continue_unlocked(supervisor);
         }

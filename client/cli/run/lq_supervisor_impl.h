@@ -84,8 +84,8 @@ void lq_supervisor_step(struct lq_supervisor *supervisor);
 /* Handles the locks that a server has reported as lost. */
 void lq_supervisor_take_losses(struct lq_supervisor *supervisor);
 
-/* Returns a message that explains why no renewal of the weakest lock has succeeded. */
-const char *lq_supervisor_renewal_error(struct lq_supervisor *supervisor);
+/* Writes why the lease of the weakest lock is over, with the last renewal error if there is one. */
+void lq_supervisor_explain_expiry(struct lq_supervisor *supervisor, char *ret_text, size_t cap);
 
 /* Marks a lock as lost, which ends the renewal of all. Only the first loss is recorded. */
 void lq_supervisor_mark_lost(struct lq_supervisor *supervisor, size_t index, const char *why);

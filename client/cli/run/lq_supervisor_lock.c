@@ -199,22 +199,25 @@ void lq_supervisor_stop_renewing(struct lq_supervisor *supervisor)
 
 /* ---- Losing a lock. */
 
-const char *lq_supervisor_renewal_error(struct lq_supervisor *supervisor)
+void lq_supervisor_explain_expiry(struct lq_supervisor *supervisor, char *ret_text, size_t cap)
 {
     struct lq_supervisor_lock *lock = &supervisor->locks[supervisor->weakest];
     struct loquet_why *error = &lock->renewal_error;
     struct lq_operation_outcome outcome = {.result = LOQUET_CLOSED};
 
     if (supervisor->run->cli->no_renew) {
-        return "its lease expired and was not renewed (--no-renew)";
+        (void)snprintf(ret_text, cap, "its lease expired and was not renewed (--no-renew)");
+        return;
     }
-    if (!lq_error_text_stall(supervisor->stall_ms, supervisor->run->cli->lease_ms, error->text,
-                             sizeof error->text) &&
-        lock->lease.renewal != NULL) {
+    if (lq_error_text_stall(supervisor->stall_ms, supervisor->run->cli->lease_ms, ret_text, cap)) {
+        return;
+    }
+    if (lock->lease.renewal != NULL) {
         lq_core_last_error(lock->lease.renewal, &outcome);
         lq_server_set_explain(&supervisor->run->driver->cluster, &outcome, error);
     }
-    return error->text[0] != '\0' ? error->text : "no renewal was confirmed in time";
+    (void)snprintf(ret_text, cap, "no renewal was confirmed in time%s%s",
+                   error->text[0] != '\0' ? ": " : "", error->text);
 }
 
 void lq_supervisor_mark_lost(struct lq_supervisor *supervisor, size_t index, const char *why)

@@ -59,7 +59,8 @@ class Lost(CliCase):
     def test_killed_server(self):
         run = self.start_group("stubborn")
         self.server.kill()
-        self.assertGoneBy(run, boottime() + 1.0)
+        outcome = self.assertGoneBy(run, boottime() + 1.0)
+        self.assertIn("no renewal was confirmed in time", outcome[2])
 
     def test_term_comes_first(self):
         run = self.start_group("notes", count=1)
