@@ -170,6 +170,8 @@ void lq_leadership_iterate(struct lq_replica *replica)
         lq_effects_log_event(&replica->effects, LQ_NOTE_CHANGE_FAILED, replica->transfer_to,
                              LQ_CHANGE_TRANSFER);
         replica->transfer_to = 0;
+        /* libraft would wait for an election timeout, which grows while this disk is stalled. */
+        lq_engine_abandon_transfer(replica->engine);
     } else if (!LQ_PLANTED(LQ_PLANT_SLOW_TRANSFER) ||
                replica->now_ms + replica->timeouts.commit_ms >= replica->transfer_until_ms) {
         (void)lq_engine_transfer(replica->engine, replica->transfer_to);

@@ -150,6 +150,10 @@ enum lq_catch_up lq_engine_catch_up_state(const struct lq_engine *engine, uint32
 bool lq_engine_transfer(struct lq_engine *engine, uint32_t node);
 bool lq_engine_is_transferring(const struct lq_engine *engine);
 
+/* Ends the transfer, if there is one, so that the leader accepts entries and another transfer. The
+ * target may still start an election. */
+void lq_engine_abandon_transfer(struct lq_engine *engine);
+
 /* Asks `node` for its vote again, if this node is a candidate past the pre-vote. libraft asks only
  * once, and then waits for the election timeout, which is up to 20 s on slow disks. */
 void lq_engine_resend_vote_request(struct lq_engine *engine, uint32_t node);

@@ -118,3 +118,10 @@ bool lq_engine_transfer(struct lq_engine *engine, uint32_t node)
     }
     return lq_engine_step(engine, &event, true) == 0;
 }
+
+void lq_engine_abandon_transfer(struct lq_engine *engine)
+{
+    if (lq_libraft_is_leader(&engine->raft)) {
+        lq_libraft_end_transfer(&engine->raft);
+    }
+}

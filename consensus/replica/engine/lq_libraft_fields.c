@@ -85,6 +85,12 @@ void lq_libraft_raise_term(struct raft *raft)
     raft->voted_for = raft->id;
 }
 
+void lq_libraft_end_transfer(struct raft *raft)
+{
+    raft->leader_state.transferee = 0;
+    raft->leader_state.transferring = false;
+}
+
 /* ---- The log. */
 
 uint64_t lq_libraft_last_stored(const struct raft *raft)

@@ -43,6 +43,9 @@ void lq_libraft_return_to_pre_vote(struct raft *raft);
 /* Increments the term, with a vote for this node. The caller persists both. */
 void lq_libraft_raise_term(struct raft *raft);
 
+/* Ends a leader's transfer, as libraft does when it times out. */
+void lq_libraft_end_transfer(struct raft *raft);
+
 /* ---- The log. */
 
 uint64_t lq_libraft_last_stored(const struct raft *raft);

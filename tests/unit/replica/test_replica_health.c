@@ -277,6 +277,24 @@ LQ_TEST(a_transfer_ends_when_its_target_dies)
     ck_assert_int_eq(change(LQ_CHANGE_TRANSFER, 3), LQ_CHANGE_INVALID);
 }
 
+/* libraft's own limit on a transfer is the election timeout, which grows with the leader's write. */
+LQ_TEST(a_stalled_leader_hands_over_again_if_its_first_target_crashes)
+{
+    sync_ms[1] = HUNG;
+    work(300);
+    nodes.is_cut[1][3] = true; /* TimeoutNow is lost */
+    ck_assert_int_eq(change(LQ_CHANGE_TRANSFER, 3), LQ_CHANGE_STARTED);
+    advance(100);
+    lq_nodes_kill(&nodes, 3);
+    advance(50);
+    nodes.is_cut[1][3] = false;
+    lq_nodes_start(&nodes, 3);
+    lq_rig_send_text(client, "A 0 255 999999 after");
+    advance(2000);
+    ck_assert_uint_eq(lq_nodes_leader(&nodes), 2);
+    ck_assert_uint_ne(lq_nodes_holder(&nodes, 2, "after"), 0);
+}
+
 /* The cluster is idle, so the target looks healthy while it fails to store its vote. */
 LQ_TEST(a_repeated_request_neither_extends_nor_restarts_a_transfer)
 {
