@@ -62,6 +62,8 @@ bool lq_cli_tls_open(const struct lq_cli *cli, struct lq_client_tls **ret_tls)
 
 bool lq_cli_tls_init(const struct lq_cli *cli)
 {
+    /* libcurl hands its SSL_CTX to this program, so both must use the same ABI. */
+    static const char expected[] = "OpenSSL/" OPENSSL_MSTR(OPENSSL_VERSION_MAJOR) ".";
     const char *library;
 
     LQ_CHECK(process_tls == NULL);
@@ -69,9 +71,11 @@ bool lq_cli_tls_init(const struct lq_cli *cli)
         return false;
     }
     library = curl_version_info(CURLVERSION_NOW)->ssl_version;
-    if (process_tls != NULL && (library == NULL || strstr(library, "OpenSSL/") != library)) {
-        (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
-                          "TLS to admin ports requires libcurl built with OpenSSL");
+    if (process_tls != NULL && (library == NULL || strstr(library, expected) != library)) {
+        (void)lq_out_fail(
+            cli, "invalid", LQ_EXIT_USAGE,
+            "TLS to admin ports requires libcurl built with OpenSSL %d, but it has %s",
+            OPENSSL_VERSION_MAJOR, library == NULL ? "no TLS" : library);
         return false;
     }
     return true;
