@@ -7,7 +7,7 @@ foreach(kind ARCHIVE LIBRARY)
 endforeach()
 add_subdirectory(c)
 
-if(LOQUET_SERVER)
+if(LOQUET_PROGRAMS)
     set(can_run_programs TRUE)
     if(CMAKE_CROSSCOMPILING AND NOT CMAKE_CROSSCOMPILING_EMULATOR)
         set(can_run_programs FALSE)

@@ -6,7 +6,7 @@ add_library(lq_conf STATIC base/lq_conf_preprocess.c base/lq_duration.c)
 target_include_directories(lq_conf PUBLIC ${include_folders})
 target_link_libraries(lq_conf PUBLIC lq_strict)
 
-if(LOQUET_SERVER)
+if(LOQUET_PROGRAMS)
     add_subdirectory(common)
 endif()
 

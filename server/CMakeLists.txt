@@ -17,6 +17,20 @@ if(LOQUET_PLANTED)
     target_sources(lq_base PRIVATE os/lq_test_hooks.c)
 endif()
 
+# Adds NAME.c and its library to a target, or NAME_none.c in a build without that library.
+function(loquet_optional_source target name library)
+    if(${library}_FOUND)
+        target_sources(${target} PRIVATE ${name}.c)
+        target_link_libraries(${target} PRIVATE PkgConfig::${library})
+        if(LOQUET_TESTS) # so that compilers and linters check both
+            add_library(${name}_none OBJECT ${name}_none.c)
+            target_link_libraries(${name}_none PRIVATE ${target})
+        endif()
+    else()
+        target_sources(${target} PRIVATE ${name}_none.c)
+    endif()
+endfunction()
+
 add_subdirectory(http)
 add_subdirectory(tls)
 add_subdirectory(disk)

@@ -1,60 +1,82 @@
-# System dependencies of the server and the CLI, each with the oldest tested version.
-find_package(PkgConfig REQUIRED)
-# Requires a pkg-config module. Optional extra arguments explain the minimum version in the error message.
-function(loquet_require name module version package)
-    pkg_check_modules(${name} IMPORTED_TARGET GLOBAL "${module}>=${version}")
-    if(NOT ${name}_FOUND)
-        message(FATAL_ERROR "Loquet needs ${module} ${version} or later (Debian package ${package}). "
-                            ${ARGN} "Run ./deploy/install-deps.sh, or install ${package} by other means. "
-                            "-DLOQUET_SERVER=OFF builds only the client library, which does not need it.")
-    endif()
-endfunction()
-loquet_require(UV libuv 1.44 libuv1-dev)
-loquet_require(SODIUM libsodium 1.0.18 libsodium-dev)
-loquet_require(XXHASH libxxhash 0.8.0 libxxhash-dev)
-loquet_require(CONFIG libconfig 1.5 libconfig-dev)
-loquet_require(JANSSON jansson 2.13 libjansson-dev)
-loquet_require(SYSTEMD libsystemd 252 libsystemd-dev)
-loquet_require(GNUTLS gnutls 3.7 libgnutls28-dev)
-loquet_require(URING liburing 2.3 liburing-dev)
-loquet_require(LZ4 liblz4 1.9 liblz4-dev)
-if(LOQUET_CLIENT)
-    loquet_require(CURL libcurl 7.87 libcurl4-openssl-dev)
+# The dependencies that only the server has.
+loquet_find(UV libuv ON)
+loquet_find(SODIUM libsodium ON)
+loquet_find(GNUTLS gnutls ON)
+loquet_find(SYSTEMD libsystemd "${LOQUET_SYSTEMD}")
+if(NOT SYSTEMD_FOUND)
+    message(STATUS "Loquet: building without libsystemd, so loquetd cannot run in a systemd unit of Type=notify")
+endif()
+loquet_find(URING liburing "${LOQUET_URING}")
+if(NOT URING_FOUND)
+    message(STATUS "Loquet: building without liburing, so a thread writes the journal")
 endif()
 
-# Debian 13 has llhttp as a library. Debian 12 has only its C sources, in the package node-llhttp, which
-# deploy/install-deps.sh unpacks under /usr/local.
-find_library(LLHTTP_LIBRARY llhttp)
-if(LLHTTP_LIBRARY)
-    find_path(LLHTTP_INCLUDE llhttp.h PATH_SUFFIXES llhttp REQUIRED)
+include(${CMAKE_CURRENT_LIST_DIR}/pinned.cmake)
+
+# Compiles another project's sources with Loquet's sanitizers and hardening, but without warnings.
+function(loquet_third_party target headers)
+    add_library(${target} STATIC ${ARGN})
+    target_include_directories(${target} SYSTEM PUBLIC ${headers})
+    target_link_libraries(${target} PRIVATE lq_strict)
+    target_compile_options(${target} PRIVATE -w)
+endfunction()
+
+# ---- llhttp.
+
+# Sets RESULT to whether FOLDER has an llhttp.h that is recent enough.
+function(loquet_check_llhttp result folder)
+    set(${result} FALSE PARENT_SCOPE)
+    if(EXISTS ${folder}/llhttp.h)
+        file(STRINGS ${folder}/llhttp.h lines REGEX "^#define LLHTTP_VERSION_")
+        string(REGEX MATCHALL "[0-9]+" numbers "${lines}")
+        list(JOIN numbers . version)
+        if(version VERSION_GREATER_EQUAL LOQUET_MINIMUM_llhttp)
+            set(${result} TRUE PARENT_SCOPE)
+        endif()
+    endif()
+endfunction()
+
+# Debian 12 has only the C sources, in the package node-llhttp, which deploy/install-deps.sh unpacks under /usr/local.
+if(NOT CMAKE_C_COMPILER MATCHES "-conda-linux-") # which cannot use the system's libraries
+    find_library(LLHTTP_LIBRARY llhttp)
+endif()
+find_path(LLHTTP_INCLUDE llhttp.h PATH_SUFFIXES llhttp)
+find_path(LLHTTP_SHARE llhttp/llhttp.c PATHS /usr/share /usr/local/share NO_DEFAULT_PATH NO_CMAKE_FIND_ROOT_PATH)
+loquet_check_llhttp(has_header ${LLHTTP_INCLUDE})
+loquet_check_llhttp(has_sources ${LLHTTP_SHARE}/include/llhttp)
+if(LLHTTP_LIBRARY AND has_header)
     add_library(lq_llhttp INTERFACE)
     target_link_libraries(lq_llhttp INTERFACE ${LLHTTP_LIBRARY})
     target_include_directories(lq_llhttp SYSTEM INTERFACE ${LLHTTP_INCLUDE})
-else()
-    find_path(LLHTTP_SHARE llhttp/llhttp.c PATHS /usr/share /usr/local/share NO_DEFAULT_PATH NO_CMAKE_FIND_ROOT_PATH)
-    if(NOT LLHTTP_SHARE)
-        message(FATAL_ERROR "Loquet needs llhttp 8.1 or later (Debian package libllhttp-dev, or node-llhttp on Debian 12). "
-                            "Run ./deploy/install-deps.sh, or install llhttp by other means. "
-                            "-DLOQUET_SERVER=OFF builds only the client library, which does not need it.")
-    endif()
-    add_library(lq_llhttp STATIC ${LLHTTP_SHARE}/llhttp/api.c ${LLHTTP_SHARE}/llhttp/http.c ${LLHTTP_SHARE}/llhttp/llhttp.c)
-    target_include_directories(lq_llhttp SYSTEM PUBLIC ${LLHTTP_SHARE}/include/llhttp)
+elseif(has_sources)
+    set(source ${LLHTTP_SHARE}/llhttp)
+    loquet_third_party(lq_llhttp ${LLHTTP_SHARE}/include/llhttp ${source}/api.c ${source}/http.c ${source}/llhttp.c)
     target_compile_definitions(lq_llhttp PUBLIC LLHTTP_STRICT_MODE=1)
-    # It gets the same sanitizers and hardening as Loquet's own code, but no warnings.
-    target_link_libraries(lq_llhttp PRIVATE lq_strict)
-    target_compile_options(lq_llhttp PRIVATE -w)
+else()
+    loquet_unpack_pinned(source llhttp src/llhttp.c)
+    loquet_third_party(lq_llhttp ${source}/include ${source}/src/api.c ${source}/src/http.c ${source}/src/llhttp.c)
+    target_compile_definitions(lq_llhttp PUBLIC LLHTTP_STRICT_MODE=1)
 endif()
 
-add_library(lq_libraft INTERFACE)
+# ---- libraft.
+
+loquet_find(RAFT raft AUTO)
 if(LOQUET_RAFT_PREFIX)
     if(NOT EXISTS ${LOQUET_RAFT_PREFIX}/lib/libraft.a)
         message(FATAL_ERROR "LOQUET_RAFT_PREFIX is set, but ${LOQUET_RAFT_PREFIX}/lib/libraft.a does not exist.")
     endif()
+    add_library(lq_libraft INTERFACE)
     target_include_directories(lq_libraft SYSTEM INTERFACE ${LOQUET_RAFT_PREFIX}/include)
     target_link_libraries(lq_libraft INTERFACE ${LOQUET_RAFT_PREFIX}/lib/libraft.a)
-else()
-    loquet_require(RAFT raft 0.22.1 libraft-dev
-        "Version 0.15, which Debian 12 has, commits entries of older terms by counting replicas, so it can lose "
-        "an acknowledged lock. Debian 12 has a newer one in bookworm-backports. ")
+elseif(RAFT_FOUND)
+    add_library(lq_libraft INTERFACE)
     target_link_libraries(lq_libraft INTERFACE PkgConfig::RAFT)
+else()
+    # Only the core, which does no I/O. The settings are those of Debian's library, on which the tests run.
+    loquet_unpack_pinned(source raft include/raft.h.in)
+    configure_file(${source}/include/raft.h.in ${source}/include/raft.h @ONLY)
+    file(GLOB files ${source}/src/*.c)
+    list(FILTER files EXCLUDE REGEX "/(uv[^/]*|fixture|syscall|compress)\\.c$")
+    loquet_third_party(lq_libraft ${source}/include ${files})
+    target_compile_definitions(lq_libraft PRIVATE V0_ENABLED NDEBUG)
 endif()

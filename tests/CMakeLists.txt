@@ -1,7 +1,8 @@
 # ./tests/run.sh builds and runs all tests. docs/testing.md explains how to read and extend them.
-loquet_require(CHECK check 0.15 check)
+loquet_find(CHECK check ON)
+set(LOQUET_TEST_PYTHON /usr/bin/python3 CACHE FILEPATH "The Python that runs the tests")
 # Runs the module of the package `tests` that follows it.
-set(LOQUET_PYTHON env PYTHONPATH=${PROJECT_SOURCE_DIR} /usr/bin/python3 -B -m)
+set(LOQUET_PYTHON env PYTHONPATH=${PROJECT_SOURCE_DIR} ${LOQUET_TEST_PYTHON} -B -m)
 
 # A command prefix for each test program, as a CMake list, such as "valgrind;--quiet" or tests/support/launch.sh.
 set(LOQUET_TEST_LAUNCHER "" CACHE STRING "Command that runs the unit tests (a list), such as valgrind and its options")
@@ -9,6 +10,10 @@ set(LOQUET_TEST_LAUNCHER "" CACHE STRING "Command that runs the unit tests (a li
 if(LOQUET_SANITIZE)
     set(slow_build CK_TIMEOUT_MULTIPLIER=5)
 endif()
+
+# What the quick test run needs.
+add_custom_target(quick-tests)
+add_dependencies(quick-tests loquetd loquet_sim check_client_codec check_peer_codec)
 
 # Registers the program test_NAME as the test unit.NAME, and adds it to the target check-AREA, which builds and runs only the
 # tests of that area. Further arguments are a command that runs the program.
@@ -20,6 +25,7 @@ function(loquet_add_test area name)
             --label-regex ^${area}$ --parallel 3 --output-on-failure --no-tests=error)
     endif()
     add_dependencies(check-${area} test_${name})
+    add_dependencies(quick-tests test_${name})
     add_test(NAME unit.${name} COMMAND ${ARGN} ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_${name}>)
     set_tests_properties(unit.${name} PROPERTIES LABELS "unit;${area}")
 endfunction()
@@ -29,6 +35,7 @@ add_subdirectory(unit)
 if(LOQUET_CLIENT)
     add_subdirectory(clients/c)
     add_subdirectory(clients/conformance)
+    add_dependencies(quick-tests loquet lq_users)
 endif()
 add_subdirectory(unit/golden)
 add_subdirectory(sim)

@@ -11,11 +11,15 @@ set(headers ${CMAKE_CURRENT_SOURCE_DIR}/../c/include/loquet.h ${CMAKE_CURRENT_SO
 list(JOIN CMAKE_CROSSCOMPILING_EMULATOR " " emulator)
 set(script ${CMAKE_CURRENT_SOURCE_DIR}/make_man.py)
 set(pages ${CMAKE_CURRENT_BINARY_DIR}/pages)
+set(server none)
+if(LOQUET_SERVER)
+    set(server $<TARGET_FILE:loquetd>)
+endif()
 add_custom_command(OUTPUT ${pages}/made
     COMMAND ${CMAKE_COMMAND} -E rm -rf ${pages}
     COMMAND ${CMAKE_COMMAND} -E env "LOQUET_EMULATOR=${emulator}" ${Python3_EXECUTABLE} -B ${script} ${pages} ${PROJECT_VERSION}
-            $<TARGET_FILE:loquet> $<TARGET_FILE:loquetd> ${headers}
+            $<TARGET_FILE:loquet> ${server} ${headers}
     COMMAND ${CMAKE_COMMAND} -E touch ${pages}/made
-    DEPENDS loquet loquetd ${script} ${headers} VERBATIM)
+    DEPENDS loquet $<TARGET_NAME_IF_EXISTS:loquetd> ${script} ${headers} VERBATIM)
 add_custom_target(loquet_man ALL DEPENDS ${pages}/made)
 install(DIRECTORY ${pages}/ DESTINATION ${CMAKE_INSTALL_MANDIR} PATTERN made EXCLUDE)

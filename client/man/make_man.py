@@ -275,7 +275,8 @@ def main():
     folder, version, loquet, loquetd, *headers = sys.argv[1:]
     folder = pathlib.Path(folder)
     make_loquet(folder, version, loquet)
-    make_loquetd(folder, version, loquetd)
+    if loquetd != "none":
+        make_loquetd(folder, version, loquetd)
     for header in headers:
         make_header(folder, version, pathlib.Path(header))
 

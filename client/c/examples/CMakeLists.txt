@@ -1,5 +1,9 @@
 # Example programs for users to copy. tests/clients/c/test_examples.py runs them.
-loquet_require(SQLITE sqlite3 3.40 libsqlite3-dev)
+pkg_check_modules(SQLITE QUIET IMPORTED_TARGET sqlite3>=3.40)
+if(NOT SQLITE_FOUND)
+    message(STATUS "Skipping the C examples: pkg-config did not find sqlite3 3.40 or later")
+    return()
+endif()
 loquet_build_quickly()
 foreach(name worker election leader fenced slots)
     add_executable(example_${name} ${name}.c)

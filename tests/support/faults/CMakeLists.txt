@@ -3,12 +3,14 @@
 if(LOQUET_SANITIZE)
     return()
 endif()
-add_library(lqfaults SHARED faults_injection_rules.c faults_file_writes.c faults_hooks.c faults_dir_entries.c faults_watched_dir.c
-                            faults_undo_log.c faults_untracked_calls.c faults_uring.c)
 # These flags must follow those of lq_strict. SHELL: groups them so that CMake does not remove one as a duplicate.
 add_library(lq_unfortified INTERFACE)
 target_compile_options(lq_unfortified INTERFACE "SHELL:-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=0")
-target_link_libraries(lqfaults PRIVATE lq_strict lq_unfortified ${CMAKE_DL_LIBS} pthread PkgConfig::URING)
+if(URING_FOUND AND URING_VERSION VERSION_GREATER_EQUAL 2.3) # it posts completions to the server's ring
+    add_library(lqfaults SHARED faults_injection_rules.c faults_file_writes.c faults_hooks.c faults_dir_entries.c faults_watched_dir.c
+                                faults_undo_log.c faults_untracked_calls.c faults_uring.c)
+    target_link_libraries(lqfaults PRIVATE lq_strict lq_unfortified ${CMAKE_DL_LIBS} pthread PkgConfig::URING)
+endif()
 
 # An LD_PRELOAD library that simulates clock slewing.
 add_library(lqslew SHARED clock_slew_preload.c)
@@ -19,10 +21,11 @@ add_library(lqpause SHARED pause_preload.c)
 target_link_libraries(lqpause PRIVATE lq_strict lq_unfortified)
 
 # An LD_PRELOAD library that imitates other revisions of libraft. It cannot change a static libraft.
-if(NOT LOQUET_RAFT_PREFIX)
+if(RAFT_FOUND AND NOT LOQUET_RAFT_PREFIX)
     add_library(lqlibraft SHARED libraft_preload.c)
     target_link_libraries(lqlibraft PRIVATE lq_strict lq_libraft ${CMAKE_DL_LIBS})
     if(TARGET test_engine_memory)
+        add_dependencies(test_engine_memory lqlibraft)
         add_test(NAME unit.engine_memory_copying COMMAND test_engine_memory)
         set_tests_properties(unit.engine_memory_copying PROPERTIES LABELS unit
             ENVIRONMENT "LD_PRELOAD=$<TARGET_FILE:lqlibraft>;LQ_LIBRAFT=copies")
