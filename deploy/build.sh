@@ -1,14 +1,62 @@
 #!/bin/bash
-# Builds loquetd and loquet in build/release, or in $LQ_BUILD/release. Prints nothing unless the build fails.
+# Builds loquetd and loquet in build/PRESET, or in $LQ_BUILD/PRESET, and reports its progress on standard error.
+#
+# usage: deploy/build.sh [PRESET] [-DOPTION=VALUE]... [--target TARGET]
+#   release   optimized and hardened, for production (default)
+#   quick     compiles in less than half the time, for trying Loquet and for the quick tests
+#
+# LQ_JOBS limits the parallelism, which defaults to the number of cores.
 set -euo pipefail
+# shellcheck source=deps/environment.sh
+. "$(dirname "$0")/deps/environment.sh"
+# shellcheck source=deps/table.sh
+. "$top/deploy/deps/table.sh"
 
-cd "$(dirname "$0")/.."
-build=${LQ_BUILD:-build}/release
-options=()
-[ -e "$build/CMakeCache.txt" ] || options=(-DLOQUET_TESTS=OFF) # Leave out the tests, which need more packages.
-if ! log=$({ cmake --preset release -B "$build" "${options[@]}" &&
-    cmake --build "$build" -j "$(nproc)" --target loquetd loquet; } 2>&1); then
-    tail -30 <<<"$log" >&2
+# Turns the output of make or Ninja into a line for each tenth of the work. A build that takes only a moment prints nothing.
+show_progress() {
+    local line percent shown=0 begin=$SECONDS
+    while IFS= read -r line; do
+        [[ $line =~ ^\[\ *([0-9]+)%\]\ (Building|Linking) ]] || continue
+        percent=$((BASH_REMATCH[1] / 10 * 10))
+        if ((percent > shown && SECONDS - begin > 1)); then
+            shown=$percent
+            echo "build: $percent% after $SECONDS s" >&2
+        fi
+    done
+}
+
+preset=release options=() target=programs
+while [ $# -gt 0 ]; do
+    case $1 in
+    release | quick) preset=$1 ;;
+    -D?*) options+=("$1") ;;
+    --target) target=${2:?--target needs a value} && shift ;;
+    -h | --help) exec sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0" ;;
+    *) echo "build: unknown argument '$1': see --help" >&2 && exit 64 ;;
+    esac
+    shift
+done
+
+cd "$top"
+exec </dev/null
+build=$builds/$preset
+trap return_build_to_user EXIT
+require_writable "$build"
+command -v cmake >/dev/null || { echo "build: CMake is missing: run deploy/install-deps.sh build" >&2 && exit 1; }
+if [ ! -e "$build/Makefile" ] && [ ! -e "$build/build.ninja" ]; then
+    rm -f "$build/CMakeCache.txt" # A failed attempt may have cached a compiler or library that has since been replaced.
+    options=(-DLOQUET_TESTS=OFF "${options[@]}") # The tests need more packages.
+    [ "$preset" = release ] || ! is_present ninja || options+=(-G Ninja)
+fi
+log=$(mktemp)
+trap 'rm -f "$log"; return_build_to_user' EXIT
+if ! cmake --preset "$preset" -B "$build" "${options[@]}" 2>"$log" | sed -un 's/^-- Loquet:/build:/p' >&2; then
+    sed '/^Call Stack/,/^$/d; /^$/d' "$log" >&2
+    exit 1
+fi
+if ! NINJA_STATUS='[%p] ' compiling cmake --build "$build" -j "${LQ_JOBS:-$(nproc)}" --target "$target" 2>&1 |
+    tee "$log" | show_progress; then
+    grep -v '^\[ *[0-9]*%\]' "$log" | tail -30 >&2
     echo "build: the build failed, see above" >&2
     exit 1
 fi

@@ -21,14 +21,15 @@
 #   logs [NODE]       print the log of a node (default: all)
 #   destroy           kill all nodes and delete their files, and also DIR if it is then empty
 #
-# DIR defaults to $LOQUET_CLUSTER_DIR, or build/cluster. The binaries come from build/release unless LOQUETD and LOQUET
-# are set. LOQUET_CLUSTER_OPTIONS holds loquetd options for all nodes.
+# DIR defaults to $LOQUET_CLUSTER_DIR, or build/cluster. The binaries come from the newer of build/release and
+# build/quick, unless LOQUETD and LOQUET are set. LOQUET_CLUSTER_OPTIONS holds loquetd options for all nodes.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
-release=${LQ_BUILD:-$root/build}/release
-loquetd=${LOQUETD:-$release/server/loquetd}
-loquet=${LOQUET:-$release/client/cli/loquet}
+build=${LQ_BUILD:-$root/build}/release
+[ ! "${build%/*}/quick/server/loquetd" -nt "$build/server/loquetd" ] || build=${build%/*}/quick
+loquetd=${LOQUETD:-$build/server/loquetd}
+loquet=${LOQUET:-$build/client/cli/loquet}
 dir=${LOQUET_CLUSTER_DIR:-$root/build/cluster}
 node_count=3 nodes_option='' is_new='' dir_option='' first_port='' has_options='' options=()
 

@@ -1,12 +1,15 @@
 #!/bin/bash
 # A one-minute tour of Loquet. Builds it, starts a local three-node cluster, and kills the leader while one client holds
 # a lock and another waits for it. Safe to run again; it stops everything it started when it exits. Installs missing
-# Debian packages, which requires root or sudo.
+# dependencies with deploy/install-deps.sh. LQ_PRESET=release uses the production build.
 set -euo pipefail
+# shellcheck source=deps/environment.sh
+. "$(dirname "$0")/deps/environment.sh"
 
-root=$(cd "$(dirname "$0")/.." && pwd)
-cd "$root"
-build=${LQ_BUILD:-$root/build}/release
+cd "$top"
+preset=${LQ_PRESET:-quick}
+build=$builds/$preset
+export LOQUETD=${LOQUETD:-$build/server/loquetd} LOQUET=${LOQUET:-$build/client/cli/loquet}
 scratch=$(mktemp -d)
 export LOQUET_CLUSTER_DIR=$scratch/cluster
 waiter=
@@ -50,9 +53,9 @@ token_in() {
     grep -x -m1 '[0-9]*' "$1"
 }
 
-step "Installing dependencies and building (the first run takes a few minutes)..."
+step "Installing dependencies and building (the first run takes a minute or two)..."
 deploy/install-deps.sh build
-deploy/build.sh
+deploy/build.sh "$preset"
 PATH=$build/server:$build/client/cli:$PATH
 
 step "Start a three-node cluster. Each node is a process with its own data directory. The first start runs 'loquet cluster init':"
@@ -111,6 +114,15 @@ step "'loquet run' acquires a lock, renews it while a command runs, and releases
 # shellcheck disable=SC2016 # the inner shell expands the variable
 show loquet run --lease 10 --wait 5 backup -- sh -c 'echo "Running the backup with token $LOQUET_TOKEN"'
 
-step "Finished in $((SECONDS - begin)) s. The binaries are in $build/server and $build/client/cli."
-echo "Next, run 'deploy/cluster.sh --port 7311 start' for a cluster that keeps running, or 'loquetd' for a standalone in-memory server."
-echo "Either way, the web UI is at http://127.0.0.1:7313/"
+step "Finished in $((SECONDS - begin)) s. For a cluster that keeps running, with a web UI at http://127.0.0.1:7313/, paste this:"
+printf -v script %q "$top/deploy/cluster.sh"
+[ "$builds" = "$top/build" ] || printf -v script 'LQ_BUILD=%q %s' "$builds" "$script"
+cat <<EOF
+
+    export PATH=$(printf %q "$build/server:$build/client/cli"):"\$PATH"
+    $script --port 7311 start
+    eval "\$($script env)"
+    loquet run nightly-report -- echo "one at a time"
+
+'deploy/cluster.sh destroy' removes it. Next, read docs/tutorial.md, or docs/install.md for production.
+EOF

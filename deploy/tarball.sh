@@ -33,33 +33,11 @@ bundle() {
     dpkg-query -W -f '${Package}\t${source:Package}\t${source:Version}\n' "$package" >>licenses/versions.tsv
 }
 
-# add_tool NAME SCRIPT: adds a command that runs a script with the programs of this tarball, whatever the caller's PATH.
-add_tool() {
-    cat >"bin/$1" <<EOF
-#!/bin/sh
-bin=\$(dirname "\$(realpath "\$0")")
-PATH=\$bin:\$PATH exec "\$bin/../lib/loquet-tools/$2" "\$@"
-EOF
-    chmod 755 "bin/$1"
-}
-
 # systemd also reads units and users from /usr/local/lib, so copying bin and lib there installs everything.
 add_tools() {
-    local file
-    mkdir -p lib/loquet-tools/{setup,prometheus} lib/sysusers.d
-    for file in "$top"/deploy/{certificates.sh,restart.sh,setup/*.sh}; do
-        install "$file" "lib/loquet-tools/${file#"$top/deploy/"}"
-    done
-    sed -i 's/usage: certificates.sh/usage: loquet-certificates/' lib/loquet-tools/certificates.sh
-    install -m 644 -t lib/loquet-tools/prometheus "$top"/deploy/prometheus/{alerts.yml,dashboard.json}
-    add_tool loquet-setup setup/setup.sh
-    add_tool loquet-install-node setup/install-node.sh
-    add_tool loquet-reset-node setup/reset-node.sh
-    add_tool loquet-certificates certificates.sh
-    add_tool loquet-restart restart.sh
-    install -D -m 644 -t lib/systemd/system "$top"/deploy/*.{service,timer}
-    cat "$top"/deploy/debian/*.sysusers >lib/sysusers.d/loquet.conf
-}
+    cmake --install "$release" --prefix "$PWD" --component tools
+    cmake --install "$release" --prefix "$PWD" --component systemd
+} >/dev/null
 
 write_readme() {
     local glibc
@@ -90,7 +68,7 @@ case $#:${1:-} in
 esac
 mkdir -p "$out"
 "$top/deploy/install-deps.sh" build tarball
-"$top/deploy/build.sh"
+"$top/deploy/build.sh" release -DLOQUET_SYSTEMD=ON -DLOQUET_URING=ON -DLOQUET_TOOLS=ON
 release=$(cd "$top" && realpath "$build/release")
 programs=("$release/server/loquetd" "$release/client/cli/loquet")
 read -r _ version _ < <("${programs[0]}" --version)

@@ -1,12 +1,14 @@
 # The image described in docs/containers.md. The build context is the root of the source tree.
-ARG BUILDER=docker.io/library/debian:12-slim
+ARG BUILDER=docker.io/library/debian:13-slim
 
 FROM ${BUILDER} AS build
 WORKDIR /src
 COPY deploy/install-deps.sh deploy/
+COPY deploy/deps deploy/deps
 RUN deploy/install-deps.sh build && apt-get install -y --no-install-recommends busybox
 COPY . .
-RUN cmake --preset release -DLOQUET_TESTS=OFF && cmake --build --preset release -j "$(nproc)" --target loquetd loquet
+RUN cmake --preset release -DLOQUET_TESTS=OFF -DLOQUET_TOOLS=OFF -DLOQUET_SYSTEMD=ON -DLOQUET_URING=ON
+RUN cmake --build --preset release -j "$(nproc)" --target loquetd loquet
 RUN deploy/container/rootfs.sh /image build/release/server/loquetd build/release/client/cli/loquet
 RUN mkdir /empty
 

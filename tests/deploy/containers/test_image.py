@@ -41,17 +41,18 @@ class Image(Case):
         files = [path for path in root.rglob("*") if path.is_file() and not path.is_symlink()]
         self.assertLess(sum(path.stat().st_size for path in files), 30e6)
         self.assertEqual([path for path in files if path.stat().st_mode & 0o6026 != 0o4], [])
-        for package in ("busybox", "libc6", "libraft0"):
+        for package in ("busybox", "libc6", "libraft0", "libsystemd0", "liburing2"):
             self.assertIn("\nVersion: ", (root / "var/lib/dpkg/status.d" / package).read_text())
             self.assertIn(root / "usr/share/doc" / package / "copyright", files)
 
     @isolated
     def test_the_context_is_enough_to_configure_the_build(self):
         folder = doc_blocks.ROOT / "deploy/container"
-        os.mkdir("context")
         for name in re.findall(r"^!(.*)", (folder / "Dockerfile.dockerignore").read_text(), re.M):
-            run("cp", "-rs", doc_blocks.ROOT / name, "context")
-        run(*re.search(r"^RUN (cmake .*?) &&", (folder / "Dockerfile").read_text(), re.M)[1].split(), cwd="context")
+            pathlib.Path("context", name).parent.mkdir(parents=True, exist_ok=True)
+            run("cp", "-rs", doc_blocks.ROOT / name, f"context/{name}")
+        run("context/deploy/install-deps.sh", "build")
+        run(*re.search(r"^RUN (cmake .*)", (folder / "Dockerfile").read_text(), re.M)[1].split(), cwd="context")
 
     @isolated
     def test_wrong_arguments_leave_nothing(self):

@@ -1,37 +1,129 @@
-"""Tests deploy/install-deps.sh on a system without apt."""
+"""Tests how deploy/install-deps.sh chooses where to get dependencies, with stand-ins for the package managers. run.sh runs the
+real apt and micromamba."""
 
+import os
 import pathlib
+import shutil
 import subprocess
 import tempfile
 import unittest
 
-SCRIPT = pathlib.Path(__file__).resolve().parents[3] / "deploy/install-deps.sh"
+from tests.support.lqprograms import ROOT
+
+USER = 65534
+PASSWORDLESS_SUDO = 'case $1 in -n) exit 0 ;; esac; exec "$@"'
+FORBIDDEN_SUDO = 'echo "Sorry, user nobody may not run sudo on this host." >&2; exit 1'
+CONDA = 'mkdir -p "$5/bin" && ln -s /usr/bin/cmake "$5/bin"'
 
 
-class WithoutApt(unittest.TestCase):
+@unittest.skipUnless(os.getuid() == 0, "needs root, to act as another user")
+class Machine(unittest.TestCase):
+    """A user's source tree, on a system that has every dependency but no package manager."""
+
     def setUp(self):
-        self.bin = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.bin, self.top = self.home / "bin", self.home / "loquet"
+        self.bin.mkdir()
+        shutil.copytree(ROOT / "deploy", self.top / "deploy")
+        (self.home / "calls").touch()
+        subprocess.run(["chown", "-R", str(USER), self.home], check=True)
         for program in pathlib.Path("/usr/bin").iterdir():
-            if not program.name.startswith(("apt", "dpkg")):
+            if not program.name.startswith(("apt", "dpkg", "dnf", "sudo", "micromamba", "mamba", "conda")):
                 (self.bin / program.name).symlink_to(program)
 
-    def install(self, *groups):
-        environment = {"PATH": str(self.bin), "PKG_CONFIG_PATH": str(self.bin)}
-        done = subprocess.run([SCRIPT, *groups], env=environment, capture_output=True, text=True, timeout=60)
-        return done.returncode, done.stderr
+    def program(self, name, script):
+        (self.bin / name).unlink(missing_ok=True)
+        (self.bin / name).write_text(f'#!/bin/sh\necho "{name} $*" >>{self.home}/calls\n{script}\n')
+        (self.bin / name).chmod(0o755)
+
+    def outdate(self, *modules):
+        for module in modules:
+            (self.bin / f"{module}.pc").write_text(f"Name: {module}\nDescription: old\nVersion: 0.1\n")
+
+    def calls(self, beginning):
+        return [line for line in (self.home / "calls").read_text().splitlines() if line.startswith(beginning)]
+
+    def script(self, name, *words, status=0, user=USER, **variables):
+        environment = {"PATH": str(self.bin), "PKG_CONFIG_PATH": str(self.bin), **variables}
+        done = subprocess.run([self.top / "deploy" / name, *words], env=environment, user=user, cwd=self.home, stdin=subprocess.DEVNULL,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=300)
+        self.assertEqual(done.returncode, status, done.stdout)
+        return done.stdout
+
+    def install(self, *groups, **options):
+        return self.script("install-deps.sh", *groups, **options)
 
     def test_succeeds_if_everything_is_there(self):
-        self.assertEqual(self.install("build", "test"), (0, ""))
+        self.assertEqual(self.install("build", "test"), "")
 
-    def test_names_what_is_missing_or_too_old(self):
-        (self.bin / "cmake").unlink()
-        (self.bin / "raft.pc").write_text("Name: raft\nDescription: old\nVersion: 0.15.0\n")
-        for groups in (["build"], []):
-            status, report = self.install(*groups)
+    def test_no_sudo_for_what_dpkg_does_not_know_or_what_is_optional(self):
+        for name in ("sudo", "apt-get", "dpkg-query", "dpkg"):
+            self.program(name, "exit 1")
+        self.outdate("liburing", "libsystemd", "raft")
+        self.assertEqual(self.install("quick", LOQUET_RAFT_ARCHIVE="raft.tar.gz"), "")
+        self.assertEqual(self.calls(""), [])
+
+    def test_names_what_is_missing_or_too_old_and_how_to_go_on(self):
+        self.program("cmake", "echo cmake version 3.9.6")
+        self.outdate("libuv", "raft")
+        for name in ("install-deps.sh", "check-deps.sh"):
+            report = self.script(name, "build", status=1)
             missing = [line.split()[1:3] for line in report.splitlines() if line.startswith("MISSING")]
-            self.assertEqual((status, missing), (1, [["CMake", "3.25"], ["raft", "0.22.1"]]), report)
+            self.assertEqual(missing, [["cmake", "3.22"], ["libuv", "1.40"]], report)
+            self.assertRegex(report, r"(?s)micromamba.*apt-get install cmake libuv1-dev\n.*dnf install cmake libuv-devel\n")
 
-    def test_says_which_steps_need_debian(self):
-        status, report = self.install("build", "tarball")
-        self.assertEqual(status, 1)
-        self.assertIn("only on Debian", report)
+    def test_the_command_line_needs_no_library_of_the_server(self):
+        self.outdate("libuv", "gnutls", "libsodium", "raft")
+        self.assertEqual(self.install("cli"), "")
+
+    def test_says_which_groups_need_debian(self):
+        self.assertIn("only on Debian", self.install("build", "tarball", status=1))
+
+    def test_dnf_with_crb_and_epel(self):
+        self.outdate("libsodium")
+        self.program("sudo", PASSWORDLESS_SUDO)
+        self.program("dnf", """case $* in
+            *repolist*) printf '%s  Name  disabled\\n' baseos crb crb-source codeready-builder-for-rhel-9-x86_64-debug-rpms ;;
+            *epel-release) touch epel ;;
+            *) [ ! -e epel ] || rm -f bin/libsodium.pc ;;
+            esac""")
+        self.install("build")
+        self.assertEqual([line.split()[5:] for line in self.calls("dnf install")],
+                         [["--enablerepo=crb", package] for package in ("libsodium-devel", "epel-release", "libsodium-devel")])
+
+    def test_conda_forge_supplies_only_what_is_missing_and_only_once(self):
+        (self.bin / "cmake").unlink()
+        self.program("sudo", FORBIDDEN_SUDO)
+        self.program("dnf", "exit 1")
+        for name in ("conda", "mamba", "micromamba"):
+            self.program(name, CONDA)
+            self.top = self.top.rename(self.home / name)  # An environment does not survive a move.
+            self.install("quick")
+            self.assertEqual(self.install("quick"), "")
+            (call,) = self.calls(name)
+            self.assertRegex(call, f" create .* {self.top}/build/deps/tools --override-channels --channel conda-forge cmake$")
+        self.assertEqual(set(self.calls("sudo")), {"sudo -n -v"})
+
+    def test_conda_failures(self):
+        (self.bin / "cmake").unlink()
+        self.program("micromamba", 'mkdir -p "$5/bin"; echo no route to host; exit 1')
+        self.assertRegex(self.install("build", status=1), "no route to host\n.*could not install from conda-forge")
+        self.program("micromamba", CONDA)
+        self.assertIn("without blanks", self.install("build", status=1, LQ_DEPS="my files"))
+        self.assertIn("contains other files", self.install("build", status=1, LQ_DEPS=str(self.home)))
+        self.install("build")
+
+    def test_a_mac_is_sent_to_the_container(self):
+        self.program("uname", "echo Darwin")
+        (self.top / "tests").mkdir()
+        shutil.copy(ROOT / "tests/run.sh", self.top / "tests")
+        for name in ("quickstart.sh", "install-deps.sh", "../tests/run.sh"):
+            self.assertIn("docker build", self.script(name, status=1))
+
+    def test_a_build_under_sudo_belongs_to_the_user_even_if_it_fails(self):
+        self.program("cmake", "mkdir -p build/roots/etc && touch build/release/object; exit 1")
+        self.script("build.sh", status=1, user=0)
+        self.assertIn("sudo chown -R", self.script("build.sh", status=1))
+        self.script("build.sh", status=1, user=0, SUDO_UID=str(USER), SUDO_GID=str(USER))
+        owners = [(self.top / "build" / path).stat().st_uid for path in (".", "release/object", "roots/etc")]
+        self.assertEqual(owners, [USER, USER, 0])
