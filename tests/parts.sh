@@ -7,6 +7,8 @@ root=$(cd "$(dirname "$0")/.." && pwd)
 cd "$root"
 # shellcheck source=tests/support/reports.sh
 . tests/support/reports.sh
+# shellcheck source=deploy/deps/environment.sh
+. deploy/deps/environment.sh
 out=${LQ_BUILD:-$root/build}
 jobs=${LQ_JOBS:-2}
 export GOCACHE=${GOCACHE:-$out/go-cache}
@@ -26,7 +28,7 @@ need() {
 
 # python MODULE [ARGUMENT]...: runs a program of the package `tests`.
 python() {
-    /usr/bin/python3 -B -m "tests.$1" "${@:2}"
+    "${LQ_TEST_PYTHON:-/usr/bin/python3}" -B -m "tests.$1" "${@:2}"
 }
 
 # each COMMAND...: runs every command, each a string of words, and fails if any does.
@@ -57,9 +59,8 @@ with_long() {
     LQ_LONG=1 "$@"
 }
 
-# The unit tests that the quick run executes under sanitizers: those that parse untrusted input or generate random
-# histories.
-quick_units=(admin_hostile client_random config datadir entry frame_stream proposer_reconnect proposer_snapshots
+# The unit tests that parse untrusted input or generate random histories.
+random_units=(admin_hostile client_random config datadir entry frame_stream proposer_reconnect proposer_snapshots
     journal_damage journal_forged links_hostile members message message_hello replica_replace session_random
     session_unsent_grants snapfile table_model)
 
@@ -80,21 +81,11 @@ with_tool() {
     "${@:2}"
 }
 
-# compiling COMMAND...: runs the command with a heap that grows in large steps and uses huge pages. Otherwise, a compiler
-# spends a sixth of its short life on page faults.
-compiling() {
-    GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=$((64 << 20)):glibc.malloc.trim_threshold=$((256 << 20)) "$@"
-}
-
-# build PRESET [quick | bench | mutants]: builds the targets that the preset's tests need. "quick" builds only what the
-# quick run needs, "bench" adds the load generator, and "mutants" the programs that search for mutants in one process.
+# build PRESET [bench | mutants]: builds the targets that the preset's tests need. "bench" adds the load generator, and
+# "mutants" the programs that search for mutants in one process.
 build() {
     local options=(-DLOQUET_TESTS=ON -DCMAKE_RULE_MESSAGES=OFF -DCMAKE_TARGET_MESSAGES=OFF) targets=() file
     case $* in
-    *quick)
-        options+=(-DLOQUET_BENCH=OFF)
-        targets=(--target loquetd loquet_sim "${quick_units[@]/#/test_}")
-        ;;
     release*)
         options+=("-DLOQUET_BENCH=$([ "${2:-}" = bench ] && echo ON || echo OFF)")
         options+=("-DLOQUET_TEST_LAUNCHER=$root/tests/support/launch.sh")
@@ -112,6 +103,11 @@ build() {
     esac
     cmake --log-level=WARNING --preset "$1" -S "$root" -B "$out/$1" "${options[@]}"
     compiling cmake --build "$out/$1" -j "$jobs" "${targets[@]}"
+}
+
+# build_quick [tests]: builds what the quickstart does, or adds the quick run's tests to that.
+build_quick() {
+    deploy/build.sh quick ${1:+-DLOQUET_TESTS=ON "-DLOQUET_TEST_PYTHON=${LQ_TEST_PYTHON:-/usr/bin/python3}" --target quick-tests}
 }
 
 # ---- Tests in C, run by ctest.
@@ -146,6 +142,9 @@ unit() {
         default_to LQ_SEEDS 2
         default_to LQ_OPS 20000
         default_to LQ_THREADS 100
+        ;;
+    quick)
+        leave_out=(-E client_package) # this test needs static libraries and a C++ compiler
         ;;
     *small) leave_out=(-E "$large") ;;
     *large) selection=$large ;;
@@ -216,10 +215,6 @@ with_assertions() {
         exit 1
     fi
     "$@"
-}
-
-quick_sim() {
-    each "sim release 500" "sim dev 50"
 }
 
 same_timeline() {
@@ -319,11 +314,11 @@ client_planted() {
     each_mutant client/c/core/lq_client_planted_faults.h LQ_PLANT_CLIENT_ client_detects
 }
 
-quick_unit() {
+random_unit_tests() {
     local IFS='|'
     ctest_limit=170
     export CK_TIMEOUT_MULTIPLIER=5
-    run_ctest dev -R "^unit\.(${quick_units[*]})\$"
+    run_ctest dev -R "^unit\.(${random_units[*]})\$"
 }
 
 fuzz() {
@@ -415,11 +410,6 @@ porcupine() {
     LQ_BUILD=$out tests/support/porcupine/check.sh "$@"
 }
 
-# without_porcupine COMMAND...: for the quick run, which does not install Go.
-without_porcupine() {
-    LQ_PORCUPINE=off "$@"
-}
-
 # Runs the tests that start real clusters and inject faults into their nodes.
 cluster() {
     default_to LQ_POWER_ROUNDS 6
@@ -442,10 +432,11 @@ api() {
     LQ_BUILD=$out tests/cluster/upgrade/api/check.sh
 }
 
-# jepsen_run PRESET SECONDS: runs tests/cluster/jepsen once, and prints the end of the log if the run fails.
+# jepsen_run PRESET SECONDS [OPTION]...: runs tests/cluster/jepsen once, and prints the end of the log if the run fails.
 jepsen_run() {
     local log=$out/jepsen-$1.log kind why
-    if ! python cluster.jepsen.jepsen --out "$out/jepsen" --with "$1" --time "$2" --rate 300 ${LQ_SEED:+--seed "$LQ_SEED"} >"$log" 2>&1; then
+    if ! python cluster.jepsen.jepsen --out "$out/jepsen" --with "$1" --time "$2" --rate 300 ${LQ_SEED:+--seed "$LQ_SEED"} \
+        "${@:3}" >"$log" 2>&1; then
         tail -50 "$log"
         head -1 "$log"
         return 1
@@ -467,6 +458,12 @@ jepsen_runs() {
 jepsen_dev() {
     environment
     with_tls test_case dev jepsen_run dev "${LQ_JEPSEN_SECONDS:-60}"
+}
+
+# Kills and freezes nodes under a light load. That needs neither root nor Go, and fits on one core.
+jepsen_quick() {
+    LQ_PORCUPINE=off test_case "three nodes under faults" jepsen_run quick "${LQ_JEPSEN_SECONDS:-15}" --loopback \
+        --nemesis 'kill-*,freeze-leader' --rate 150 --threads 2 --mix hot=6,churn=4,cancel=2,dying=1,reader=4,worker=4,pooler=3
 }
 
 # Runs the mutants that real clusters can expose.
@@ -643,9 +640,8 @@ soak_sim() {
     soak "sim release 200" "sim dev 20" "with_assertions sim release 100" "sim release 50 --repeat-check"
 }
 
-# Repeats the unit tests that parse untrusted input or generate random histories.
 soak_units() {
-    soak quick_unit
+    soak random_unit_tests
 }
 
 # Each target needs about a second besides its fuzzing time. A time of 0 would mean no limit.

@@ -3,7 +3,7 @@
 # failed". See docs/testing.md.
 #
 # usage: tests/run.sh [--all | --release | --soak MINUTES] [--only NAME]... [--serial] [--strict] [--list]
-#   (no option)     the quick run: a sample of every kind of test
+#   (no option)     the quick run: unit tests, simulated clusters, and a real one under faults
 #   --all           everything that CI runs
 #   --release       every part once, including the slow ones; --long is another name for it
 #   --soak MINUTES  failover tests, the simulator and the fuzzers on fresh seeds, for about that long. Builds and
@@ -16,7 +16,7 @@
 #
 # Variables:
 #   LQ_BUILD                   the directory for builds and logs (default: build/)
-#   LQ_JOBS, LOQUET_TEST_JOBS  parallelism of builds (default: 2), and of pytest within a part
+#   LQ_JOBS, LOQUET_TEST_JOBS  parallelism of builds (default: 2, or all cores in the quick run), and of pytest within a part
 #   LQ_SEED                    the seed of randomized tests
 #   LQ_SEEDS, LQ_OPS           rounds and operations of randomized unit tests
 #   SIM_SEEDS, LQ_JUDGE_SEEDS  seeds for the simulator, and for the tests of the history checkers
@@ -28,11 +28,19 @@
 #   LQ_TLS=1                   mTLS for the servers that Python tests start
 #   LQ_WERROR                  whether compiler warnings are errors (default: ON, except in the quick run)
 set -euo pipefail
+# shellcheck source=../deploy/deps/environment.sh
+. "$(dirname "$0")/../deploy/deps/environment.sh"
+# shellcheck source=../deploy/deps/table.sh
+. "$top/deploy/deps/table.sh"
 
-root=$(cd "$(dirname "$0")/.." && pwd)
 case " $* " in
 *" -h "* | *" --help "*) exec sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0" ;;
+*" --list "*) exec cat "$top/tests/parts.txt" ;;
 esac
-# A bare Debian has no Python, or only python3-minimal.
-/usr/bin/python3 -c 'import concurrent.futures' 2>/dev/null || "$root/deploy/install-deps.sh" build test
-PYTHONPATH=$root exec /usr/bin/python3 -B -P -m tests.support.runner.main "$@"
+cd "$top"
+require_writable "$builds/test-logs"
+deploy/install-deps.sh quick # here, where sudo can ask for a password
+activate_deps
+LQ_TEST_PYTHON=$(test_python)
+export LQ_TEST_PYTHON
+PYTHONPATH=$top exec "$LQ_TEST_PYTHON" -B -m tests.support.runner.main "$@"

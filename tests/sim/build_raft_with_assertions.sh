@@ -1,7 +1,7 @@
 #!/bin/bash
 # Builds libraft with assertions enabled and prints the path of the shared library. The distribution's build disables
 # them, so API misuse would go unnoticed. apt downloads and verifies the source of the installed libraft-dev package.
-# The build is skipped if FOLDER already contains that version.
+# The build is skipped if FOLDER already contains that version. The source stays in FOLDER/source.tar.gz.
 #
 # usage: tests/sim/build_raft_with_assertions.sh FOLDER         (then: LD_LIBRARY_PATH=FOLDER PROGRAM ...)
 #
@@ -64,7 +64,7 @@ prefix=$(cd "$1" && pwd)
 read -r source version < <(dpkg-query -W -f '${source:Package} ${source:Version}\n' libraft-dev 2>/dev/null) ||
     die "libraft-dev is not installed: run deploy/install-deps.sh build"
 
-if [ "$(cat "$prefix/version" 2>/dev/null)" != "$version" ] || [ ! -e "$prefix/libraft.so.0" ]; then
+if [ "$(cat "$prefix/version" 2>/dev/null)" != "$version" ] || [ ! -e "$prefix/libraft.so.0" ] || [ ! -e "$prefix/source.tar.gz" ]; then
     work=$(mktemp -d)
     trap 'rm -rf "$work"' EXIT
     cd "$work"
@@ -73,6 +73,7 @@ if [ "$(cat "$prefix/version" 2>/dev/null)" != "$version" ] || [ ! -e "$prefix/l
     compile
     rm -f "$prefix/version"
     cp libraft.so.0 "$prefix/"
+    cp ./*.orig.tar.gz "$prefix/source.tar.gz"
     echo "$version" >"$prefix/version"
 fi
 echo "$prefix/libraft.so.0"

@@ -134,7 +134,7 @@ class Build:
         self.server = os.path.join(self.folder, "server", "loquetd")
         self.layer = os.path.join(self.folder, "tests", "support", "faults", "liblqfaults.so")
         self.users = os.path.join(self.folder, "tests", "clients", "c", "lq_users")
-        for program in (self.server, self.users, porcupine.PROGRAM):
+        for program in (self.server, self.users, *([] if porcupine.IS_OFF else [porcupine.PROGRAM])):
             if not os.access(program, os.X_OK):
                 refuse("%s is not there; tests/cluster/jepsen/run.sh builds it" % program)
         text = subprocess.run([self.server, "--version"], capture_output=True, text=True, check=True).stdout
@@ -363,8 +363,9 @@ class Run:
                 case = self.judge()
                 print(elections.summary(case.history), file=file)
                 judge.tell(case, file)
-                opinion, text = porcupine.check(case.history.events, max(porcupine.TIMEOUT_S, self.options.time))
-                print(text, file=file)
+                if not porcupine.IS_OFF:
+                    opinion, text = porcupine.check(case.history.events, max(porcupine.TIMEOUT_S, self.options.time))
+                    print(text, file=file)
                 violations, is_judged = case.violations, self.was_of_use(case, file)
             except history.BadHistory as trouble:
                 print("no verdict: %s" % trouble, file=file)
@@ -374,7 +375,7 @@ class Run:
         print("%s" % self.folder)
         if violations or opinion == porcupine.VIOLATED:
             return 1
-        return 0 if is_judged and opinion == porcupine.LINEARIZABLE and not self.troubles else 2
+        return 0 if is_judged and (porcupine.IS_OFF or opinion == porcupine.LINEARIZABLE) and not self.troubles else 2
 
 
 def list_nemeses(build, is_loopback):
@@ -410,7 +411,8 @@ def main():
         print(command, file=file)
     print("seed %d: %s" % (options.seed, command), flush=True)
     for kind, why in run.lacks.items():
-        print("skipped %s faults: %s" % (kind, why), flush=True)
+        if any(nemesis.kind == kind for nemesis in choose(options.nemesis, {})):
+            print("skipped %s faults: %s" % (kind, why), flush=True)
     try:
         return run.go()
     except KeyboardInterrupt:  # it reached the nodes and the clients as well, so what they say now proves nothing

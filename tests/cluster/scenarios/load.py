@@ -121,8 +121,8 @@ def verdict(case):
 
 
 def second_opinion(case):
-    """Returns Porcupine's objection to the history, or "". LQ_PORCUPINE=off is for the quick run, which has no Go."""
-    if os.environ.get("LQ_PORCUPINE") == "off":
+    """Returns Porcupine's objection to the history, or ""."""
+    if porcupine.IS_OFF:
         return ""
     found = porcupine.check(case.history.events)
     return "" if found.status == porcupine.LINEARIZABLE else found.text

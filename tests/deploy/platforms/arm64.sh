@@ -25,5 +25,5 @@ status=0
 tests/parts.sh unit release emulated || status=1
 LOQUETD=$native/server/loquetd LOQUETD_ARM64=$LQ_BUILD/release/server/loquetd \
     tests/parts.sh suite deploy/platforms/test_architectures.py 0 || status=1
-tests/parts.sh quickstart || status=1
+LQ_PRESET=release tests/parts.sh quickstart || status=1
 exit $status

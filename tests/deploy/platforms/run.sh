@@ -1,9 +1,11 @@
 #!/bin/bash
 # Builds and tests this working tree in minimal Debian root file systems (roots), stored in build/roots. Run as root.
 #
-# usage: tests/deploy/platforms/run.sh STEP RELEASE [OPTION]...        (RELEASE: bookworm, trixie or sid)
+# usage: tests/deploy/platforms/run.sh STEP RELEASE [OPTION]...        (RELEASE: bullseye, bookworm, trixie or sid)
 #   bootstrap   create the bare root
 #   readme      run the quickstart, and tests/run.sh with the options, in a fresh copy of the bare root
+#   rootless    the same as a user without sudo, with micromamba but no compiler; the tests get one core
+#   floors      build and run the quick tests with the oldest supported versions; RELEASE must be bullseye
 #   build       install the dependencies and build the programs, with warnings as errors
 # After "build":
 #   smoke       run the quickstart, and the tests of the admin port and of TLS
@@ -36,12 +38,61 @@ copy_source() {
     git ls-files -z --cached --others --exclude-standard | tar -c --null --ignore-failed-read -T - | tar -x -C "$root/src"
 }
 
-readme() {
-    root=$bare-readme settings=()
+fresh_root() {
+    root=$bare-$1
     rm -rf --one-file-system "$root"
     copy_source
+}
+
+readme() {
+    settings=()
+    fresh_root readme
     test_case quickstart inside ./deploy/quickstart.sh
     test_case tests/run.sh inside ./tests/run.sh "$@"
+    rm -rf --one-file-system "$root"
+}
+
+# Serves archives of libraft and llhttp on loopback, made from Debian's sources, and points the build at them.
+serve_archives() {
+    local folder=$root/srv share=/usr/share name port
+    [ -e $share/llhttp ] || share=/usr/local/share
+    cp "$(dirname "$(tests/parts.sh build_assertions)")/source.tar.gz" "$folder/raft.tar.gz"
+    tar -C $share -czf "$folder/llhttp.tar.gz" --transform 's|^llhttp|llhttp/src|; s|^include/llhttp|llhttp/include|' llhttp include/llhttp
+    coproc server { exec /usr/bin/python3 -u -m http.server --bind 127.0.0.1 --directory "$folder" 0; }
+    # shellcheck disable=SC2064 # expand it now
+    trap "kill $!" EXIT
+    read -r _ _ _ _ _ port _ <&"${server[0]}"
+    for name in raft llhttp; do
+        settings+=("LOQUET_${name^^}_ARCHIVE=http://127.0.0.1:$port/$name.tar.gz"
+            "LOQUET_${name^^}_SHA256=$(sha256sum <"$folder/$name.tar.gz" | cut -c -64)")
+    done
+}
+
+# fresh_root_with_micromamba NAME
+fresh_root_with_micromamba() {
+    command -v micromamba >/dev/null || skip_part "needs micromamba in PATH"
+    fresh_root "$1"
+    install "$(command -v micromamba)" "$root/usr/local/bin"
+    install -m 644 /etc/ssl/certs/ca-certificates.crt "$root/etc/host-ca.pem"
+    settings+=(MAMBA_SSL_VERIFY=/etc/host-ca.pem)
+    serve_archives
+}
+
+rootless() {
+    local as_user=(HOME=/home/user setpriv --reuid=user --regid=user --clear-groups)
+    settings=()
+    fresh_root_with_micromamba rootless
+    inside sh -c 'useradd --create-home user && chown -R user: /src'
+    test_case quickstart inside "${as_user[@]}" ./deploy/quickstart.sh
+    test_case tests/run.sh inside "${as_user[@]}" taskset --cpu-list 0 ./tests/run.sh "$@"
+    test_case install inside "${as_user[@]}" sh -ec '(. build/deps/env && cmake --build build/quick --target client/all &&
+        cmake --install build/quick --prefix ~/.local >/dev/null) && ~/.local/bin/loquetd --version && ~/.local/bin/loquet --version'
+    rm -rf --one-file-system "$root"
+}
+
+floors() {
+    fresh_root_with_micromamba floors
+    test_case floors inside tests/deploy/platforms/floors.sh
     rm -rf --one-file-system "$root"
 }
 
@@ -52,7 +103,7 @@ build() {
 }
 
 smoke() {
-    inside tests/parts.sh quickstart
+    inside LQ_PRESET=release tests/parts.sh quickstart
     inside tests/parts.sh integration release test_see test_resource_failures
     inside tests/parts.sh cli release test_tls
     inside tests/parts.sh security release test_certificates.py test_tls_reconfiguration.py
@@ -77,7 +128,7 @@ arm64() {
 }
 
 case $1 in
-bootstrap | readme | build | smoke | build_packages | packages | build_arm64 | arm64) ;;
+bootstrap | readme | rootless | floors | build | smoke | build_packages | packages | build_arm64 | arm64) ;;
 *) echo "unknown step '$1'" >&2 && exit 2 ;;
 esac
 unshare --mount true 2>/dev/null || skip_part "needs root and mount namespaces"

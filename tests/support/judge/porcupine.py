@@ -10,6 +10,7 @@ from tests.support.lqprograms import BUILD
 PROGRAM = BUILD / "porcupine/linearizability"
 LINEARIZABLE, VIOLATED, NO_VERDICT = 0, 1, 2
 TIMEOUT_S = 60
+IS_OFF = os.environ.get("LQ_PORCUPINE") == "off"  # for the quick run, which has no Go
 
 
 class Verdict(NamedTuple):

@@ -1,8 +1,11 @@
 """A running test part: its process, time limit, log, reports and cleanup."""
 
+from __future__ import annotations
+
 import contextlib
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -29,6 +32,7 @@ class Job:
         self.limit_s = limit_s
         self.charged_s = 0.0  # time counted toward the time limit, `limit_s`
         self.cpu_s = 0.0
+        self.n_progress_lines = 0
         self.started = time.monotonic()
         self.mark = f"{os.getpid()}-{part.name}"
         environment = {**os.environ, **settings, "LQ_TEST_RUN": self.mark, "LQ_REPORTS": str(self.reports)}
@@ -48,6 +52,14 @@ class Job:
         else:
             # Start a new process group but not a new session, because sudo caches credentials per terminal.
             os.setpgid(0, 0)
+
+    def new_progress(self) -> list[str]:
+        """Returns the progress that deploy/build.sh has logged since the last call."""
+        if self.part.counts != "-":
+            return []
+        lines = re.findall(r"^build: (\d+%.*)\n", self.log.read_text(errors="replace"), re.M)[self.n_progress_lines:]
+        self.n_progress_lines += len(lines)
+        return lines
 
     def marked_pids(self) -> list[int]:
         """Returns the PIDs of this test part's processes, even those that moved to another process group or session."""

@@ -1,6 +1,8 @@
 """Runs the build steps and test suites (parts) listed in parts.txt.
 Started by tests/run.sh, which documents the options."""
 
+from __future__ import annotations
+
 import argparse
 import dataclasses
 import math
@@ -8,6 +10,7 @@ import os
 import pathlib
 import random
 import signal
+import subprocess
 import sys
 import time
 from collections.abc import Container
@@ -90,6 +93,8 @@ def run(parts: list[Part], settings: Settings) -> dict[Part, Result]:
             time.sleep(0.1)
             for job in list(jobs):
                 job.charged_s += (time.monotonic() - before) * plan.cpu_share(job.part, [other.part for other in jobs])
+                for line in job.new_progress():
+                    print(f"{'':6} {job.part.name:18} {line}", flush=True)
                 if result := job.poll():
                     jobs.remove(job)
                     done[job.part] = check_skips(job.part, result, settings)
@@ -113,16 +118,13 @@ def minutes(text: str) -> float:
 
 def main() -> int:
     parser = Parser()
-    for flag in ("--all", "--serial", "--strict", "--list"):
+    for flag in ("--all", "--serial", "--strict"):
         parser.add_argument(flag, action="store_true")
     parser.add_argument("--release", "--long", action="store_true")
     parser.add_argument("--soak", type=minutes)
     parser.add_argument("--only", action="append", default=[])
     options = parser.parse_args()
     table = (ROOT / "tests/parts.txt").read_text()
-    if options.list:
-        print(table, end="")
-        return 0
     if options.soak and (options.all or options.release):
         parser.error("--soak is a run of its own: omit --all and --release")
     which = "soak" if options.soak else "release" if options.release else "all" if options.all else "quick"
@@ -157,3 +159,5 @@ if __name__ == "__main__":
     except KeyboardInterrupt:
         print("stopped")
         sys.exit(130)
+    finally:
+        subprocess.run([ROOT / "tests/parts.sh", "return_build_to_user"], check=False)

@@ -1,5 +1,7 @@
 """Selects which parts of the test suite (rows of parts.txt) to run, and which may run concurrently. Does no I/O."""
 
+from __future__ import annotations
+
 import dataclasses
 import fnmatch
 
