@@ -186,7 +186,7 @@ static bool check_body_type(const struct lq_http_request *request, struct lq_htt
     return lq_web_is_json(request->headers[LQ_HEADER_CONTENT_TYPE]) || is_form_from_curl(request) ||
            lq_http_fail(ret_error, LQ_HTTP_CONTENT_TYPE, "Content-Type",
                         "a POST needs the header Content-Type: application/json, which prevents "
-                        "cross-site requests; with curl, use --json BODY");
+                        "cross-site requests; with curl, use -H 'Content-Type: application/json'");
 }
 
 static bool read_call(struct lq_http_conn *conn, const struct lq_http_request *request,

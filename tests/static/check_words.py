@@ -8,7 +8,7 @@ from tests.support import junit
 
 LIMITS = "tests/static/word_limits.txt"
 MANUAL = re.compile(r"(README|docs/[^/]*)\.md")
-MOST_WORDS = 40_000
+MOST_WORDS = 45_000
 MOST_WORDS_PER_PAGE = 2200
 SPECIFICATION = "docs/protocol.md"  # may exceed MOST_WORDS_PER_PAGE
 

@@ -5,7 +5,7 @@ from tests.deploy.packages.packagecase import follow
 from tests.deploy.packages.packageclustercase import AS_REPORTS, ClusterCase
 
 CURL = """curl -s -o /dev/null -w '%%{http_code}' --cacert team/ca.pem -H "Authorization: Bearer $(cat team/token)" \\
-          https://%s:7314/v1/acquire --json '{"key": "billing/'$RANDOM'", "lease_ms": 1000, "wait_ms": 30000}'"""
+          https://%s:7314/v1/acquire -d '{"key": "billing/'$RANDOM'", "lease_ms": 1000, "wait_ms": 30000}'"""
 ACQUIRE = "loquet acquire --config team/loquet.conf --endpoints %s --wait 30 --lease 1 billing/cli"
 
 

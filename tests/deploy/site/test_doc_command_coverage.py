@@ -28,8 +28,8 @@ ELSEWHERE = {
     "docs/reference/commands.md": "tests/clients/cli/test_help.py",
     "docs/security.md": "tests/server/security/test_manual_examples.py",
 }
-# Sections whose commands tests/clients/apps/test_install.py runs.
-INSTALL_SECTIONS = {("docs/client-library.md", "Install")}
+# Sections whose commands tests/clients/apps/test_install.py and tests/deploy/platforms/test_reduced_builds.py run.
+INSTALL_SECTIONS = {("docs/client-library.md", "Install"), ("docs/building.md", "Build only the command line")}
 # Sections whose commands tests/deploy/packages runs.
 DEBIAN_SECTIONS = {("docs/disaster-recovery.md", name) for name in ("Restore a backup", "Recover from a surviving disk", "Start over")}
 DEBIAN_SECTIONS |= {("docs/CHANGELOG.md", "Remove bootstrap"), ("docs/operations.md", "Rolling upgrade")}

@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import re
 import shutil
 import sys
 
@@ -11,6 +12,7 @@ from tests.deploy.site.lqshell import Case, Shell, isolated, run
 from tests.support.lqprograms import BUILD
 
 PAGE = "README.md"
+BUILDING = "docs/building.md"
 LIBRARY = "docs/client-library.md"
 JOB = """#include <loquet.h>
 #include <stdio.h>
@@ -70,11 +72,22 @@ class Readme(Case):
         said = "".join(shell.type(command, seconds=500) for command in doc_blocks.commands_under(PAGE, "Quick start"))
         self.assertRegex(said, r"(?s)\$ loquet locks\n.*web-1.*web-2.*http://127\.0\.0\.1:\d+/"
                                r".*Running the backup with token")
+        advice = re.search(r"paste this:\n\n(.*?)\n\n", said, re.S)[1]
+        self.assertIn("one at a time\n", shell.type(f"(set -e; cd /; PATH=/usr/bin\n{advice})"))
+
+    @covers(BUILDING, "Install without root")
+    @isolated
+    def test_install_in_the_home_directory(self):
+        shell = at_the_top_of_the_source(BUILDING)
+        for command in doc_blocks.commands_under(BUILDING, "Install without root"):
+            shell.type(command, seconds=500)
+        shell.type("cd && loquet-setup 127.0.0.{1,2,3} && loquet-install-node --prefix node loquet-cluster/bundles/127.0.0.1.tar")
+        shell.type("loquetd --config node/etc/loquet/loquetd.conf --check-config")
 
     def run_the_example(self, shell):
         server, client, curl = doc_blocks.commands_under(PAGE, "Example")
+        shell.filled["loquetd --http"] = "sleep 1 && exec loquetd --http"  # When both are pasted, the client may start first.
         shell.type(server)
-        shell.until("loquet ping")
         self.assertIn("one at a time\n", shell.type(client))
         program = doc_blocks.block(PAGE, "import loquet").text
         output = run(sys.executable, "-B", "-c", program, env={"PYTHONPATH": str(ROOT / "client/python/src")})

@@ -94,6 +94,6 @@ class Recovery(Case):
         self.shell.type(restore)
         self.shell.type(start)
         self.shell.type("echo 'tls = true;' >secure.conf")
-        self.shell.until(look)
-        self.assertIn("kept", self.shell.type("LOQUET_CONFIG=secure.conf " + look))
+        self.shell.type(look)
+        self.assertIn("kept", self.shell.type(f"(export LOQUET_CONFIG=secure.conf; {look})"))
         self.shell.type("loquet status")

@@ -15,7 +15,7 @@ from tests.deploy.site.test_setup import HOSTS, SECURITY, SETUP, contents
 PKI = "loquet-cluster/certificates"
 INSTALL = f"ssh {HOSTS[0]} loquet-install-node <loquet-cluster/bundles/{HOSTS[0]}.tar"
 CURL = ("curl -s -o /dev/null -w '%{{http_code}}' --cacert {0}/ca.pem -H \"Authorization: Bearer $(cat {0}/token)\" "
-        """https://{1}:7314/v1/acquire --json '{{"key": "billing/'$RANDOM'", "lease_ms": 1000, "wait_ms": 30000}}'""")
+        """https://{1}:7314/v1/acquire -d '{{"key": "billing/'$RANDOM'", "lease_ms": 1000, "wait_ms": 30000}}'""")
 
 
 class Access(test_setup.SetupCase):

@@ -4,7 +4,7 @@ import pathlib
 
 from tests.deploy.site import doc_blocks
 from tests.deploy.site.doc_blocks import covers
-from tests.deploy.site.lqshell import Case, isolated, until
+from tests.deploy.site.lqshell import Case, Shell, isolated, until
 from tests.deploy.site.test_readme import at_the_top_of_the_source
 from tests.support.lqprograms import BUILD
 
@@ -27,8 +27,8 @@ class Tutorial(Case):
         self.fail_over(shell)
 
     def acquire(self, shell):
+        shell.filled["loquetd --log"] = "sleep 1 && exec loquetd --log"  # When all is pasted, the client may start first.
         shell.block("loquetd")
-        shell.until("loquet ping")
         self.assertRegex(shell.block("token="), r"(?s)^\d+\n.*alice")
         (second,) = doc_blocks.block(PAGE, "loquet acquire --name bob").commands
         self.assertIn("alice", shell.type(second, status=HELD))
@@ -47,6 +47,10 @@ class Tutorial(Case):
 
     def fail_over(self, shell):
         self.assertIn("3 of 3 answered", shell.section("Start a three-node cluster"))
+        second = Shell(PAGE)
+        second.filled = shell.filled
+        second.type(doc_blocks.commands_under(PAGE, "Build Loquet")[-1])
+        self.assertIn("alice", second.type("loquet who report"))
         self.assertRegex(shell.section("Survive a failover"), r"(?s)alice.*3 of 3 answered")
         shell.section("Clean up")
         shell.type("test ! -e build/cluster")

@@ -12,7 +12,7 @@ from tests.server.http.httpcase import ROOT, HttpCase, http_address
 BLOCKS = re.findall(r"\n\n((?:    .*\n)+)", (ROOT / "docs/http-api.md").read_text())
 START, LOCKS, POOL, CHECK, CLAIMS, READS = map(textwrap.dedent, BLOCKS)
 README = re.search(r"curl .*/v1/acquire.*", (ROOT / "README.md").read_text())[0]
-EXAMPLES = {"locks": LOCKS, "curl -d": LOCKS.replace("--json", "-d"), "claims": CLAIMS}
+EXAMPLES = {"locks": LOCKS, "curl --json": LOCKS.replace(" -d ", " --json "), "claims": CLAIMS}
 SHELLS = (["bash", "-c"], ["bash", "-ec"], ["bash", "-euo", "pipefail", "-c"])
 
 
@@ -53,7 +53,8 @@ class Manual(HttpCase):
             self.assertEqual((done.returncode != 0, "working" in done.stdout, why in done.stderr), (True, False, True), done)
 
     def test_a_free_key(self):
-        self.assertEqual(START, "loquetd --http 127.0.0.1:7314 &\n")
+        start, wait = START.splitlines()
+        self.assertEqual((start, self.shell(wait, self.node).returncode), ("loquetd --http 127.0.0.1:7314 &", 0))
         self.assertWorked(self.runs(self.node))
         self.assertEqual(self.shell(READS, self.node).stdout.count('"holder":null'), 2)
 
