@@ -10,8 +10,8 @@ if(LOQUET_SERVER)
     add_subdirectory(common)
 endif()
 
-set(common base/lq_buffer.c base/lq_check.c base/lq_heap.c base/lq_lease_clock.c base/lq_mem.c lq_frame.c lq_key.c
-    lq_pool_digest.c)
+set(common base/lq_buffer.c base/lq_check.c base/lq_heap.c base/lq_lease_clock.c base/lq_libc.c base/lq_mem.c lq_frame.c
+    lq_key.c lq_pool_digest.c)
 if(LOQUET_PLANTED)
     list(APPEND common base/lq_planted_faults.c)
 endif()

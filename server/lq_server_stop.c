@@ -16,11 +16,11 @@
  * A standalone server skips the cluster phases and has all responses immediately. A failed node is
  * closed immediately, in any phase. */
 #include "lq_clock.h"
+#include "lq_libc.h"
 #include "lq_log.h"
 #include "lq_server_impl.h"
 
 #include <signal.h>
-#include <string.h>
 
 /* Timeout for resolving pending requests during shutdown. The node that takes over as leader may
  * itself fail at that moment, so the timeout is longer than an election. */
@@ -80,7 +80,7 @@ void lq_server_stop(struct lq_server *server, int signum)
     if (server->stop != LQ_STOP_SERVING) {
         return;
     }
-    lq_log(LQ_LOG_INFO, "stopping", LQ_TEXT("signal", sigabbrev_np(signum)),
+    lq_log(LQ_LOG_INFO, "stopping", LQ_TEXT("signal", lq_libc_signal_name(signum)),
            LQ_NUMBER("connections", lq_clients_counts(server->clients).open));
     lq_sd_notify_stopping(&server->notify);
     if (server->node == NULL) {

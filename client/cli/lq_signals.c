@@ -2,10 +2,10 @@
 
 #include "lq_check.h"
 #include "lq_exit.h"
+#include "lq_libc.h"
 
 #include <poll.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
@@ -185,7 +185,7 @@ void lq_signals_restore(const struct lq_signals *signals)
 const char *lq_signals_name(int number)
 {
     static char text[12];
-    const char *name = sigabbrev_np(number);
+    const char *name = lq_libc_signal_name(number);
     (void)snprintf(text, sizeof text, "%d", number);
     return name == NULL ? text : name;
 }

@@ -1,5 +1,6 @@
 #include "lq_tls_files.h"
 
+#include "lq_libc.h"
 #include "lq_mem.h"
 #include "lq_option_parse.h"
 
@@ -57,7 +58,7 @@ static const char *read_fd(int fd, struct lq_tls_file *ret_file)
         *ret_file = file;
         return NULL;
     }
-    why = len < 0 ? strerrordesc_np(errno) : NULL;
+    why = len < 0 ? lq_libc_error_text(errno) : NULL;
     lq_tls_file_done(&file);
     return why != NULL ? why : "the file changed while it was being read";
 }
@@ -69,7 +70,7 @@ bool lq_tls_file_read(const struct lq_config *config, enum lq_tls_file_kind kind
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0) {
         return lq_config_fail(ret_error, "--%s %s: %s (as user %u)", option, path,
-                              strerrordesc_np(errno), (unsigned)geteuid());
+                              lq_libc_error_text(errno), (unsigned)geteuid());
     }
     why = read_fd(fd, ret_file);
     (void)close(fd);

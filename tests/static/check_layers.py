@@ -52,6 +52,7 @@ REPLICA_HEADERS = {"raft.h", "lz4frame.h", "stdarg.h", "stdio.h"}  # stdio: snpr
 REPLICA_SYMBOLS = re.compile(r"raft_(?!uv_)\w+|LZ4F_\w+|(__)?v?snprintf(_chk)?|qsort")
 PURE_EXCEPTIONS = {
     "protocol/base/lq_check.c": {"stdio.h"},  # says on stderr what failed, then aborts
+    "protocol/base/lq_libc.c": {"locale.h", "signal.h"},  # constant texts alone
     "protocol/base/lq_duration.c": {"stdarg.h", "stdio.h", "strings.h"},  # snprintf alone, see the symbols
     "consensus/table/lq_table_pools.c": {"stdio.h"},  # likewise
     "consensus/session/lq_request_query.c": {"stdio.h"},  # likewise
@@ -78,6 +79,7 @@ SYMBOL_EXCEPTIONS = {
     "lq_table_pools.c.o": {"snprintf", "__snprintf_chk"},
     "lq_request_query.c.o": {"snprintf", "__snprintf_chk"},
     "lq_check.c.o": {"stderr", "fprintf", "__fprintf_chk"},
+    "lq_libc.c.o": {"newlocale", "strerror_l", "freelocale"},
     "lq_mem.c.o": {"__tls_get_addr"},  # its counters, when it was not optimised across files
 }
 

@@ -3,6 +3,7 @@
 
 #include "lq_duration.h"
 #include "lq_frame.h"
+#include "lq_libc.h"
 #include "lq_printable.h"
 #include "lq_tls_backoff.h"
 
@@ -83,8 +84,7 @@ _Static_assert(sizeof wordings / sizeof *wordings == LQ_WHY_COUNT, "an error has
 /* Returns the description of a socket errno. 0 stands for a timeout. */
 static const char *error_text(int code)
 {
-    const char *text = code == 0 ? "no answer" : strerrordesc_np(code);
-    return text == NULL ? "unknown error" : text;
+    return code == 0 ? "no answer" : lq_libc_error_text(code);
 }
 
 void lq_error_text_denied(const struct lq_denied *denied, const char *name, char *ret_text,

@@ -1,5 +1,6 @@
 /* Loads the client's certificate, key and CA files into an OpenSSL context. */
 #include "lq_client_tls_impl.h"
+#include "lq_libc.h"
 #include "lq_printable.h"
 
 #include <errno.h>
@@ -92,7 +93,7 @@ static const char *copy_bytes(int fd, BIO *text)
 
     while (problem == NULL && (n = read(fd, bytes, sizeof bytes)) != 0) {
         if (n < 0) {
-            problem = errno == EINTR ? NULL : strerrordesc_np(errno);
+            problem = errno == EINTR ? NULL : lq_libc_error_text(errno);
         } else if (BIO_write(text, bytes, (int)n) != n || BIO_pending(text) > LQ_TLS_FILE_MAX) {
             problem = "the file is too large";
         }
@@ -108,7 +109,7 @@ static const char *load_file(SSL_CTX *context, enum lq_client_tls_file file, con
     BIO *text;
 
     if (fd < 0) {
-        return strerrordesc_np(errno);
+        return lq_libc_error_text(errno);
     }
     text = BIO_new(BIO_s_secmem());
     problem = text == NULL ? last_error() : copy_bytes(fd, text);

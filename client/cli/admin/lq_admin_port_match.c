@@ -4,6 +4,7 @@
 
 #include "lq_check.h"
 #include "lq_frame.h"
+#include "lq_libc.h"
 #include "lq_time.h"
 
 #include <arpa/inet.h>
@@ -72,7 +73,7 @@ static void dial(struct lq_admin_port_match *probe, const struct lq_endpoint_add
     link->events = POLLOUT;
     link->fd = socket(to->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (link->fd < 0 || (connect(link->fd, to, address->len) != 0 && errno != EINPROGRESS)) {
-        fail(probe, link, strerrordesc_np(errno));
+        fail(probe, link, lq_libc_error_text(errno));
     } else if (lq_cli_tls_is_on() && !start_tls(link, host)) {
         fail(probe, link, "TLS cannot be set up for this host");
     }
@@ -117,7 +118,7 @@ static void send_ping(struct lq_admin_port_match *probe, struct lq_admin_port_ma
         link->is_sent = true;
         link->events = POLLIN;
     } else if (errno != EAGAIN) {
-        fail(probe, link, strerrordesc_np(errno));
+        fail(probe, link, lq_libc_error_text(errno));
     }
 }
 

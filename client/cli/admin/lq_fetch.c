@@ -3,6 +3,7 @@
 
 #include "lq_check.h"
 #include "lq_client_name.h"
+#include "lq_libc.h"
 #include "lq_limits.h"
 #include "lq_locks_parser.h"
 #include "lq_mem.h"
@@ -168,7 +169,7 @@ static const char *error_text(CURLcode code, CURL *curl)
     case CURLE_COULDNT_RESOLVE_HOST:
         return "cannot resolve the host name";
     case CURLE_COULDNT_CONNECT:
-        return number == 0 ? "cannot connect" : strerrordesc_np((int)number);
+        return number == 0 ? "cannot connect" : lq_libc_error_text((int)number);
     case CURLE_OPERATION_TIMEDOUT:
         return TOO_LATE;
     case CURLE_GOT_NOTHING:

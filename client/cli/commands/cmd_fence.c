@@ -7,6 +7,7 @@
  */
 #include "lq_check.h"
 #include "lq_fence_file.h"
+#include "lq_libc.h"
 #include "lq_number.h"
 #include "lq_output.h"
 #include "lq_safe_text.h"
@@ -15,7 +16,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <string.h>
 #include <sys/file.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -31,7 +31,8 @@ _Noreturn static void become_command(const struct lq_cli *cli, const struct lq_s
     error = errno;
     _exit((int)lq_out_fail(cli, error == ENOENT ? "not_found" : "not_executable",
                            error == ENOENT ? LQ_EXIT_NOT_FOUND : LQ_EXIT_NOT_EXECUTABLE,
-                           "cannot run '%.1000s': %s", cli->arguments[1], strerrordesc_np(error)));
+                           "cannot run '%.1000s': %s", cli->arguments[1],
+                           lq_libc_error_text(error)));
 }
 
 /* Waits for the command and returns its exit code. Forwards signals to the command, except those
@@ -63,7 +64,7 @@ static enum lq_exit run(const struct lq_cli *cli)
     }
     if (child < 0) {
         return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "cannot start a process: %s",
-                           strerrordesc_np(errno));
+                           lq_libc_error_text(errno));
     }
     return await(child, signals.ours);
 }
@@ -86,7 +87,7 @@ static enum lq_exit fail_state(const struct lq_cli *cli, int error)
                            cli->state);
     }
     return lq_out_fail(cli, "file", LQ_EXIT_FILE, "not run: cannot use '%.1000s': %s", cli->state,
-                       strerrordesc_np(error));
+                       lq_libc_error_text(error));
 }
 
 static int lock_state(const struct lq_cli *cli, int *ret_fd)

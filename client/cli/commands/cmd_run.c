@@ -3,6 +3,7 @@
 #include "lq_blocking_request.h"
 #include "lq_descendants.h"
 #include "lq_enclosing_runs.h"
+#include "lq_libc.h"
 #include "lq_output.h"
 #include "lq_run.h"
 #include "lq_time.h"
@@ -10,7 +11,6 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
-#include <string.h>
 
 /* Sets LOQUET_KEY and LOQUET_TOKEN, each followed by `suffix`. Removes them if `held` is NULL. */
 static bool export_lock(const struct lq_held_lock *held, const char *suffix)
@@ -83,7 +83,7 @@ enum lq_exit lq_cmd_run(const struct lq_cli *cli)
         int error = errno;
         lq_blocking_release_all(&driver, &run.locks);
         return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "'%s' was not started: %s", run.argv[0],
-                           strerrordesc_np(error));
+                           lq_libc_error_text(error));
     }
     code = lq_run_output_report(&run, &report);
     if (run.tty.fd >= 0) {

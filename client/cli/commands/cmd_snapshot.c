@@ -1,5 +1,6 @@
 /* `loquet snapshot save|inspect` creates and verifies cluster backups (docs/backup.md). */
 #include "lq_format.h"
+#include "lq_libc.h"
 #include "lq_member_change.h"
 #include "lq_output.h"
 #include "lq_server_addresses.h"
@@ -19,7 +20,7 @@ static enum lq_exit fail_file(const struct lq_cli *cli, const char *what, const 
                               int error)
 {
     return lq_out_fail(cli, "file", LQ_EXIT_FILE, "%s '%.1000s': %s", what, path,
-                       strerrordesc_np(error));
+                       lq_libc_error_text(error));
 }
 
 static json_t *object_of(const struct lq_cli *cli, const char *result, const char *path,
@@ -197,7 +198,7 @@ static enum lq_exit write_stream(const struct lq_cli *cli, const struct lq_endpo
     return error == 0 ? code
                       : lq_out_fail(cli, "file", LQ_EXIT_FILE,
                                     "the backup is incomplete: cannot write to standard output: %s",
-                                    strerrordesc_np(error));
+                                    lq_libc_error_text(error));
 }
 
 /* Tries the nodes in turn, beginning with `first`, so that the result is counted once. */

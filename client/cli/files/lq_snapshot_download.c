@@ -8,6 +8,7 @@
 #include "lq_snapshot_download.h"
 
 #include "lq_fetch.h"
+#include "lq_libc.h"
 #include "lq_locks_parser.h"
 #include "lq_output.h"
 #include "lq_snapshot_retention.h"
@@ -134,7 +135,7 @@ static void download(struct run *run, size_t at)
                             admin, &call);
     }
     if (run->error != 0) {
-        record_failure(run, UNWRITTEN, run->temp->path, "", strerrordesc_np(run->error));
+        record_failure(run, UNWRITTEN, run->temp->path, "", lq_libc_error_text(run->error));
     }
     lq_fetch_done(&call);
 }

@@ -8,6 +8,7 @@
 #include "lq_conf_file.h"
 #include "lq_endpoints.h"
 #include "lq_flags.h"
+#include "lq_libc.h"
 #include "lq_limits.h"
 #include "lq_nearest.h"
 #include "lq_output.h"
@@ -192,7 +193,7 @@ static void on_error(void *context, const struct lq_conf_error *error)
     case LQ_CONF_CANNOT_READ:
         (void)fail(context, "%s cannot be %s: %s. Fix this, or choose another file with --config",
                    path, error->kind == LQ_CONF_CANNOT_OPEN ? "opened" : "read",
-                   strerrordesc_np(error->number));
+                   lq_libc_error_text(error->number));
         break;
     case LQ_CONF_UTF16:
         (void)fail(context, "%s is encoded in UTF-16: save it as UTF-8", path);

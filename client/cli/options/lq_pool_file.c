@@ -1,5 +1,6 @@
 #include "lq_pool_file.h"
 
+#include "lq_libc.h"
 #include "lq_mem.h"
 
 #include <errno.h>
@@ -21,7 +22,7 @@ static const char *read_all(int fd, struct lq_pool_option *ret_pool)
         n = read(fd, bytes + len, FILE_MAX_BYTES + 1 - len);
         len += n > 0 ? (size_t)n : 0;
     } while (len <= FILE_MAX_BYTES && (n > 0 || (n < 0 && errno == EINTR)));
-    problem = n < 0                  ? strerrordesc_np(errno)
+    problem = n < 0                  ? lq_libc_error_text(errno)
               : len > FILE_MAX_BYTES ? "the file is larger than 32 MiB"
                                      : lq_pool_option_parse_file(bytes, len, ret_pool);
     lq_free(bytes);
@@ -38,7 +39,7 @@ const char *lq_pool_file_read(const char *path, struct lq_pool_option *ret_pool)
     }
     fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
-        return strerrordesc_np(errno);
+        return lq_libc_error_text(errno);
     }
     problem = read_all(fd, ret_pool);
     (void)close(fd);

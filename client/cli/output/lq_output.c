@@ -4,6 +4,7 @@
 #include "lq_check.h"
 #include "lq_duration.h"
 #include "lq_holder_format.h"
+#include "lq_libc.h"
 #include "lq_safe_text.h"
 #include "lq_secret.h"
 #include "lq_time.h"
@@ -225,7 +226,7 @@ enum lq_exit lq_out_end(void)
         return LQ_EXIT_OK;
     }
     if (error != EPIPE) { /* a broken pipe needs no message */
-        lq_out_warn("cannot write the output: %s", strerrordesc_np(error));
+        lq_out_warn("cannot write the output: %s", lq_libc_error_text(error));
     }
     return LQ_EXIT_OUTPUT;
 }

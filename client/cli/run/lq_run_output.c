@@ -1,5 +1,6 @@
 /* Prints the final report of `loquet run`, as text or JSON, to standard error. */
 #include "lq_duration.h"
+#include "lq_libc.h"
 #include "lq_output.h"
 #include "lq_run.h"
 #include "lq_time.h"
@@ -79,11 +80,11 @@ static void describe_end(const struct lq_run *run, const struct lq_run_report *r
         break;
     case LQ_RUN_EXEC_FAILED:
         (void)snprintf(ret_text, cap, "'%s' cannot be executed: %s", command,
-                       strerrordesc_np(report->number));
+                       lq_libc_error_text(report->number));
         break;
     case LQ_RUN_FORK_FAILED:
         (void)snprintf(ret_text, cap, "'%s' was not started: cannot create a process: %s", command,
-                       strerrordesc_np(report->number));
+                       lq_libc_error_text(report->number));
         break;
     case LQ_RUN_INTERRUPTED:
         (void)snprintf(ret_text, cap, "'%s' was not started: interrupted by signal %s", command,

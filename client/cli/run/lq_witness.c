@@ -11,6 +11,11 @@
 /* How often to check that an exiting witness is only slow, and has not been stopped by a debugger. */
 #define STOP_CHECK_MS 1000
 
+/* The witness closes descriptors up to this far beyond the newest, which covers all that loquet has
+ * opened. Higher ones are inherited, and the supervisor keeps them open just as long. closefrom(3)
+ * would need glibc 2.34, and either Linux 5.9 or /proc. */
+#define FDS_MARGIN 1024
+
 /* Reports signals on `link_fd` until the supervisor closes that socket or dies. */
 __attribute__((noreturn)) static void become_witness(const struct lq_run *run, int link_fd,
                                                      pid_t supervisor)
@@ -25,7 +30,9 @@ __attribute__((noreturn)) static void become_witness(const struct lq_run *run, i
     (void)dup2(link_fd, STDIN_FILENO);
     (void)close(STDOUT_FILENO);
     tty.fd = dup2(tty.fd, STDOUT_FILENO);
-    closefrom(STDOUT_FILENO + 1);
+    for (int fd = STDOUT_FILENO + 1; fd < link_fd + FDS_MARGIN; fd++) {
+        (void)close(fd);
+    }
     (void)sigfillset(&all);
     pollfds[1].fd = signalfd(-1, &all, SFD_NONBLOCK);
     while (pollfds[0].revents == 0) {
