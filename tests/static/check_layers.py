@@ -53,6 +53,7 @@ REPLICA_SYMBOLS = re.compile(r"raft_(?!uv_)\w+|LZ4F_\w+|(__)?v?snprintf(_chk)?|q
 PURE_EXCEPTIONS = {
     "protocol/base/lq_check.c": {"stdio.h"},  # says on stderr what failed, then aborts
     "protocol/base/lq_libc.c": {"locale.h", "signal.h"},  # constant texts alone
+    "protocol/base/lq_libc.h": {"sys/syscall.h"},  # numbers alone
     "protocol/base/lq_duration.c": {"stdarg.h", "stdio.h", "strings.h"},  # snprintf alone, see the symbols
     "consensus/table/lq_table_pools.c": {"stdio.h"},  # likewise
     "consensus/session/lq_request_query.c": {"stdio.h"},  # likewise

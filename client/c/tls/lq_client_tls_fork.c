@@ -9,11 +9,22 @@
 #include <openssl/err.h>
 #include <pthread.h>
 
-static pthread_rwlock_t fork_lock = PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP;
+static pthread_rwlock_t fork_lock = PTHREAD_RWLOCK_INITIALIZER;
+
+/* Held while taking `fork_lock`, so that new readers cannot starve a fork. Only glibc has locks that
+ * prefer writers. */
+static pthread_mutex_t entry = PTHREAD_MUTEX_INITIALIZER;
+
+static void lock(int (*take)(pthread_rwlock_t *))
+{
+    LQ_CHECK(pthread_mutex_lock(&entry) == 0);
+    LQ_CHECK(take(&fork_lock) == 0);
+    LQ_CHECK(pthread_mutex_unlock(&entry) == 0);
+}
 
 static void before_fork(void)
 {
-    LQ_CHECK(pthread_rwlock_wrlock(&fork_lock) == 0);
+    lock(pthread_rwlock_wrlock);
 }
 
 static void unlock(void)
@@ -26,7 +37,8 @@ static void unlock(void)
  * there. */
 static void in_child(void)
 {
-    fork_lock = (pthread_rwlock_t)PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP;
+    fork_lock = (pthread_rwlock_t)PTHREAD_RWLOCK_INITIALIZER;
+    entry = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
 }
 
 static void watch_forks(void)
@@ -39,7 +51,7 @@ void lq_client_tls_enter(void)
     static pthread_once_t once = PTHREAD_ONCE_INIT;
 
     LQ_CHECK(pthread_once(&once, watch_forks) == 0);
-    LQ_CHECK(pthread_rwlock_rdlock(&fork_lock) == 0);
+    lock(pthread_rwlock_rdlock);
     /* If initialization fails, the following OpenSSL calls report the error. */
     (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
     if (ERR_peek_error() != 0) {

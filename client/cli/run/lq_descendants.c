@@ -4,13 +4,13 @@
  * refers to the scanned process. */
 #include "lq_descendants.h"
 
+#include "lq_libc.h"
 #include "lq_mem.h"
 
 #include <dirent.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 struct process {
