@@ -3,6 +3,7 @@
 
 #include "lq_check.h"
 #include "lq_client_name.h"
+#include "lq_fetch_lookup.h"
 #include "lq_libc.h"
 #include "lq_limits.h"
 #include "lq_locks_parser.h"
@@ -34,7 +35,8 @@
 /* How long lq_fetch_survey waits for the other nodes once it has the response that it needs. */
 #define SURVEY_GRACE_MS 500
 
-#define TOO_LATE "no response in time"
+#define TOO_LATE   "no response in time"
+#define UNRESOLVED "cannot resolve the host name"
 
 struct lq_fetch {
     CURLM *multi;
@@ -44,6 +46,8 @@ struct lq_fetch {
     size_t n;
     struct lq_fetch_call *calls[LQ_ENDPOINTS_MAX];
     CURL *curls[LQ_ENDPOINTS_MAX];
+    struct lq_fetch_lookup *lookups[LQ_ENDPOINTS_MAX]; /* NULL unless one is in progress */
+    struct curl_slist *addresses[LQ_ENDPOINTS_MAX];    /* their results */
 };
 
 /* ---- Request setup. */
@@ -106,6 +110,23 @@ static struct curl_slist *make_headers(void)
     return headers;
 }
 
+static uint64_t timeout_ms(const struct lq_fetch_call *call)
+{
+    return call->timeout_ms != 0 ? call->timeout_ms : LQ_FETCH_MS;
+}
+
+/* `spent_ms` is the time that the name lookup took, and is less than both timeouts. */
+static void set_timeouts(struct lq_fetch_call *call, uint64_t spent_ms)
+{
+    SET(call, CONNECTTIMEOUT_MS, (long)(CONNECT_MS - spent_ms));
+    if (call->on_body == NULL) {
+        SET(call, TIMEOUT_MS, (long)(timeout_ms(call) - spent_ms));
+    } else {
+        SET(call, LOW_SPEED_LIMIT, 1L);
+        SET(call, LOW_SPEED_TIME, STALL_S);
+    }
+}
+
 static CURL *open_call(const char *url, struct lq_fetch_call *call, struct curl_slist *headers)
 {
     CURL *curl = curl_easy_init();
@@ -119,14 +140,7 @@ static CURL *open_call(const char *url, struct lq_fetch_call *call, struct curl_
      * proxy support rejects this option. */
     (void)curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
     SET(call, NOSIGNAL, 1L);
-    SET(call, QUICK_EXIT, 1L); /* do not wait for a hung DNS lookup at exit */
-    SET(call, CONNECTTIMEOUT_MS, (long)CONNECT_MS);
-    if (call->on_body == NULL) {
-        SET(call, TIMEOUT_MS, (long)(call->timeout_ms != 0 ? call->timeout_ms : LQ_FETCH_MS));
-    } else {
-        SET(call, LOW_SPEED_LIMIT, 1L);
-        SET(call, LOW_SPEED_TIME, STALL_S);
-    }
+    set_timeouts(call, 0);
     SET(call, WRITEFUNCTION, on_bytes);
     SET(call, WRITEDATA, call);
     SET(call, PRIVATE, call);
@@ -167,7 +181,7 @@ static const char *error_text(CURLcode code, CURL *curl)
     (void)curl_easy_getinfo(curl, CURLINFO_OS_ERRNO, &number);
     switch ((int)code) {
     case CURLE_COULDNT_RESOLVE_HOST:
-        return "cannot resolve the host name";
+        return UNRESOLVED;
     case CURLE_COULDNT_CONNECT:
         return number == 0 ? "cannot connect" : lq_libc_error_text((int)number);
     case CURLE_OPERATION_TIMEDOUT:
@@ -223,10 +237,9 @@ static struct lq_fetch_call *finish(CURL *curl, CURLcode code)
         return call;
     }
     if (code != CURLE_OK) {
-        const char *text = error_text(code, curl);
         call->may_have_arrived =
             !is_unsent(code) && (call->handshake.is_complete || !lq_cli_tls_is_on());
-        (void)snprintf(call->reason, sizeof call->reason, "%s", text == NULL ? "?" : text);
+        (void)snprintf(call->reason, sizeof call->reason, "%s", error_text(code, curl));
         return call;
     }
     call->may_have_arrived = false;
@@ -271,11 +284,51 @@ void lq_fetch_begin(struct lq_fetch *http, const char *address, const char *path
                                    .on_body = call->on_body,
                                    .reason = TOO_LATE};
     http->curls[http->n] = open_call(url, call, http->headers);
-    http->calls[http->n++] = call;
+    http->lookups[http->n] = lq_fetch_lookup_new(address);
+    http->calls[http->n] = call;
     if (lq_cli_tls_is_on() && !call->has_failed) {
         enable_tls(call, address);
     }
-    start(http, call);
+    if (http->lookups[http->n] == NULL) {
+        start(http, call);
+    }
+    http->n++;
+}
+
+/* Starts or fails call `i` if its lookup has ended or timed out. Returns false if it goes on. */
+static bool finish_lookup(struct lq_fetch *http, size_t i)
+{
+    struct lq_fetch_call *call = http->calls[i];
+    uint64_t spent_ms = lq_fetch_lookup_age_ms(http->lookups[i]);
+
+    if (call->has_failed || spent_ms >= lq_earlier(CONNECT_MS, timeout_ms(call))) {
+        call->has_failed = true; /* its reason is TOO_LATE by default */
+    } else if (!lq_fetch_lookup_collect(http->lookups[i], &http->addresses[i])) {
+        return false;
+    } else if (http->addresses[i] == NULL) {
+        call->has_failed = true;
+        (void)snprintf(call->reason, sizeof call->reason, UNRESOLVED);
+    } else {
+        SET(call, RESOLVE, http->addresses[i]);
+        set_timeouts(call, spent_ms);
+        start(http, call);
+    }
+    lq_fetch_lookup_free(http->lookups[i]);
+    http->lookups[i] = NULL;
+    return true;
+}
+
+/* Returns how soon to check again, or LQ_NEVER if no lookup is left. */
+static uint64_t check_lookups(struct lq_fetch *http)
+{
+    uint64_t pause_ms = LQ_NEVER;
+
+    for (size_t i = 0; i < http->n; i++) {
+        if (http->lookups[i] != NULL && !finish_lookup(http, i)) {
+            pause_ms = lq_earlier(pause_ms, lq_fetch_lookup_pause_ms(http->lookups[i]));
+        }
+    }
+    return pause_ms;
 }
 
 /* Fails all calls in progress if the multi handle reports an error. Their requests may have been
@@ -338,7 +391,7 @@ static bool repeat(const struct lq_fetch *http, CURL *curl, CURLcode code)
 struct lq_fetch_call *lq_fetch_next(struct lq_fetch *http, uint64_t until_ms)
 {
     for (;;) {
-        uint64_t now_ms = lq_time_now_ms();
+        uint64_t now_ms = lq_time_now_ms(), pause_ms = check_lookups(http);
         const CURLMsg *message;
         struct lq_fetch_call *failed;
         int running = 0, left;
@@ -355,12 +408,12 @@ struct lq_fetch_call *lq_fetch_next(struct lq_fetch *http, uint64_t until_ms)
         if (message != NULL) {
             return finish(message->easy_handle, message->data.result);
         }
-        if (running == 0 || now_ms >= until_ms ||
+        if ((running == 0 && pause_ms == LQ_NEVER) || now_ms >= until_ms ||
             (http->interrupt != NULL &&
              !http->interrupt->handle_events(http->interrupt->context))) {
             return NULL;
         }
-        await(http, until_ms - now_ms);
+        await(http, lq_earlier(until_ms - now_ms, pause_ms));
     }
 }
 
@@ -372,6 +425,8 @@ void lq_fetch_free(struct lq_fetch *http)
     for (size_t i = 0; i < http->n; i++) {
         (void)curl_multi_remove_handle(http->multi, http->curls[i]);
         curl_easy_cleanup(http->curls[i]);
+        curl_slist_free_all(http->addresses[i]);
+        lq_fetch_lookup_free(http->lookups[i]);
     }
     (void)curl_multi_cleanup(http->multi);
     curl_slist_free_all(http->headers);

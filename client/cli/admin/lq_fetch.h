@@ -31,7 +31,7 @@ struct lq_fetch_call {
     uint32_t timeout_ms;              /* 0 means LQ_FETCH_MS */
     bool may_have_arrived;            /* no response, but the request may have arrived */
     bool is_denied;                   /* rejected by an ACL or certificate check; not executed */
-    bool has_failed;                  /* libcurl could not perform the request */
+    bool has_failed;                  /* the name lookup or libcurl itself failed */
     bool is_returned;                 /* already returned by lq_fetch_next */
     long status;                      /* HTTP status, or 0 if there was no response */
     json_t *json;                     /* the response body if it is a JSON object, or NULL */

@@ -1,13 +1,14 @@
 """`loquet status`: one row for each node, whatever is at the other end, and an exit status for scripts."""
 
 import json
-import os
+import pathlib
+import socket
 import subprocess
-import sys
 import time
 
 from tests.clients.cli.admins import Cluster
-from tests.clients.cli.clicase import SLACK, CliCase, program
+from tests.clients.cli.clicase import SLACK, CliCase
+from tests.support import lqnamespaces
 from tests.support.lqports import free_endpoint, free_port
 from tests.support.lqscripted import FakeServer
 
@@ -203,33 +204,37 @@ class Status(CliCase):
         self.assertEqual(self.loquet("status", "--admin", cluster.admins)[0], 0)
         self.assertEqual(self.loquet("status", "--admin", "%s,%s" % (cluster.admin(2), cluster.admin(1)))[0], 0)
 
+
+@lqnamespaces.inside
+class HostNames(CliCase):
+    def resolve_by(self, sources):
+        """The name server never answers."""
+        self.enterContext(socket.socket(type=socket.SOCK_DGRAM)).bind(("127.0.0.1", 53))
+        files = {"resolv.conf": "nameserver 127.0.0.1\noptions timeout:20\n", "nsswitch.conf": f"hosts: {sources}\n",
+                 "hosts": "::1 known.example\n127.0.0.1 known.example\n"}  # fmt: skip
+        for name, text in files.items():
+            path = pathlib.Path(self.folder, name)
+            path.write_text(text)
+            subprocess.run(["mount", "--bind", path, "/etc/" + name], check=True)
+        self.environment["RESOLV_MULTI"] = "on"
+        return self.server.admin_text().replace("127.0.0.1", "known.example")
+
     def test_hanging_name_lookup(self):
-        """A resolver that never answers; the time for an answer is over after 3 s."""
-        script = (
-            'ip link set lo up && mount --bind "$1" /etc/resolv.conf && mount --bind "$2" /etc/nsswitch.conf && '
-            'exec "$3" -S -c "$4" "$5"'
-        )
-        python = (
-            "import socket, subprocess, sys, time\n"
-            "mute = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)\n"
-            "mute.bind(('127.0.0.1', 53))\n"
-            "began = time.monotonic()\n"
-            "status = subprocess.run([sys.argv[1], 'status', '--admin', 'host.example']).returncode\n"
-            "print(status, time.monotonic() - began)\n"
-        )
-        paths = []
-        for name, text in (("resolv", "nameserver 127.0.0.1\noptions timeout:20\n"), ("switch", "hosts: dns\n")):
-            paths.append(os.path.join(self.folder, name))
-            with open(paths[-1], "w", encoding="ascii") as file:
-                file.write(text)
-        namespace = ["unshare", "--map-root-user", "--mount", "--net", "sh", "-c"]
-        if subprocess.run([*namespace, "ip link set lo up"], capture_output=True).returncode != 0:
-            self.skipTest("no namespaces can be had")
-        run = subprocess.run([*namespace, script, "sh", *paths, sys.executable, python, program()],
-                             env=self.environment, capture_output=True, text=True)  # fmt: skip
-        status, took = run.stdout.split()[-2:]
-        self.assertEqual(status, "69", run.stdout + run.stderr)
-        self.assertLess(float(took), 3 + SLACK)
+        """The time for an answer is over after 3 s."""
+        self.resolve_by("dns")
+        status, out, err = self.loquet("status", "--admin", "host.example", timeout=3 + SLACK)
+        self.assertEqual(status, 69, err)
+        self.assertIn("no response in time", out + err)
+
+    def test_a_hanging_lookup_delays_no_other_node(self):
+        known = self.resolve_by("files dns")
+        self.assertIn("standalone", self.loquet("status", "--admin", "host.example," + known, timeout=3 + SLACK)[1])
+
+    def test_an_unknown_name(self):
+        self.resolve_by("files")
+        status, out, err = self.loquet("status", "--admin", "host.example")
+        self.assertEqual(status, 69, err)
+        self.assertIn("cannot resolve the host name", out + err)
 
 
 class Garbage(CliCase):
