@@ -101,10 +101,10 @@ class CliCase(unittest.TestCase):
 
     # Running loquet
 
-    def start(self, *args, **kwargs):
+    def start(self, *args, prefix=(), **kwargs):
         kwargs = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE,
                   "text": True, "errors": "replace", "env": self.environment, **kwargs}  # fmt: skip
-        run = Run([program(), *(a if isinstance(a, bytes) else str(a) for a in args)], **kwargs)
+        run = Run([*prefix, program(), *(a if isinstance(a, bytes) else str(a) for a in args)], **kwargs)
         self.addCleanup(self.clean_up, run)
         return run
 

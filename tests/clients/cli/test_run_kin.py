@@ -1,39 +1,19 @@
 """What a command leaves behind in sessions of its own; and locks that are not renewed, or whose loss spares the command."""
 
-import ctypes
 import json
 import os
 import socket
-import struct
 import subprocess
 import time
-import unittest
 
 from tests.clients.cli.clicase import KILL, CliCase, Run, boottime, children
-from tests.support import lqprograms
+from tests.support import lqprograms, lqsandbox
 from tests.support.lqprocess import cpu_ticks, state_of
 from tests.support.lqscripted import FakeServer, well_behaved
 
-SENDTO = {"x86_64": 44, "aarch64": 206}.get(os.uname().machine)  # the number of the system call
-
-
-def mute_keeper():
-    """Makes the keeper's non-blocking messages fail, by a filter of system calls: the front never hears that the
-    command was started, as when the keeper is killed right after its fork."""
-    flags = socket.MSG_NOSIGNAL | socket.MSG_DONTWAIT
-    load, equal, result = 0x20, 0x15, 0x06
-    rules = (
-        (load, 0, 0, 0), (equal, 0, 3, SENDTO),  # its number; another one is let through
-        (load, 0, 0, 16 + 3 * 8), (equal, 0, 1, flags),  # its fourth argument
-        (result, 0, 0, 0x00050000 | 11),  # EAGAIN
-        (result, 0, 0, 0x7FFF0000),
-    )  # fmt: skip
-    program = ctypes.create_string_buffer(b"".join(struct.pack("=HBBI", *rule) for rule in rules))
-    head = ctypes.create_string_buffer(struct.pack("@HP", len(rules), ctypes.addressof(program)))
-    libc = ctypes.CDLL(None, use_errno=True)
-    no_new_privileges, seccomp, by_filter = 38, 22, 2
-    if libc.prctl(no_new_privileges, 1, 0, 0, 0) != 0 or libc.prctl(seccomp, by_filter, head) != 0:
-        raise OSError(ctypes.get_errno(), "no filter")
+# Makes the keeper's non-blocking messages fail: the front never hears that the command was started, as when the keeper is
+# killed right after its fork.
+MUTE_KEEPER = lqsandbox.without("sendto:3=%d" % (socket.MSG_NOSIGNAL | socket.MSG_DONTWAIT), "EAGAIN")
 
 
 class Away(CliCase):
@@ -76,10 +56,9 @@ class Away(CliCase):
         self.assertGone(pids, boottime())
         self.assertFalse(self.is_held("k"))
 
-    @unittest.skipIf(SENDTO is None, "its number is not known for this machine")
     def test_the_keeper_is_killed_before_it_tells_of_the_command(self):
         run = self.start(
-            "run", "--lease", 5, "k", "--", *self.holder("away", "stubborn", count=3), preexec_fn=mute_keeper
+            "run", "--lease", 5, "k", "--", *self.holder("away", "stubborn", count=3), prefix=MUTE_KEEPER
         )
         pids = self.held_by(3)
         os.kill(run.keeper(), KILL)
