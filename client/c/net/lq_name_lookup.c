@@ -21,6 +21,7 @@ struct lq_name_lookup {
     unsigned process; /* the fork generation of the process that has the thread */
     atomic_int
         n_owners; /* the thread and the client; the result is valid once the thread is gone */
+    bool has_thread;
     int code;
     struct addrinfo *found;
 };
@@ -35,14 +36,18 @@ static void unref(struct lq_name_lookup *lookup)
     }
 }
 
-static void *look_up(void *argument)
+static void resolve(struct lq_name_lookup *lookup)
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
-    struct lq_name_lookup *lookup = argument;
 
-    (void)prctl(PR_SET_NAME, "loquet-names");
     lookup->code =
         getaddrinfo(lookup->endpoint.host, lookup->endpoint.port, &hints, &lookup->found);
+}
+
+static void *look_up(void *lookup)
+{
+    (void)prctl(PR_SET_NAME, "loquet-names");
+    resolve(lookup);
     unref(lookup);
     return NULL;
 }
@@ -56,7 +61,8 @@ static struct lq_name_lookup *start(const struct lq_endpoint *endpoint)
     lookup->process = lq_fork_generation();
     lookup->code = EAI_AGAIN;
     atomic_init(&lookup->n_owners, 2);
-    if (lq_client_thread_start(&thread, look_up, lookup) == 0) {
+    lookup->has_thread = lq_client_thread_start(&thread, look_up, lookup) == 0;
+    if (lookup->has_thread) {
         (void)pthread_detach(thread);
     } else {
         atomic_store(&lookup->n_owners, 1); /* no thread is available, so the lookup has failed */
@@ -71,6 +77,18 @@ void lq_name_lookups_start(struct lq_name_lookups *lookups, const struct lq_endp
             lookups->pending[i] = start(&endpoints->items[i]);
             lookups->n_pending++;
             lookups->began_ms = lq_time_now_ms();
+        }
+    }
+}
+
+void lq_name_lookups_start_or_block(struct lq_name_lookups *lookups,
+                                    const struct lq_endpoints *endpoints)
+{
+    lq_name_lookups_start(lookups, endpoints);
+    for (size_t i = 0; i < endpoints->n; i++) {
+        struct lq_name_lookup *lookup = lookups->pending[i];
+        if (lookup != NULL && !lookup->has_thread && lookup->code != 0) {
+            resolve(lookup);
         }
     }
 }
@@ -147,7 +165,7 @@ bool lq_name_lookups_resolve(struct lq_name_lookups *lookups, struct lq_endpoint
         endpoints->n_addresses = 0; /* a sole name delays no other, so it needs no thread */
         return lq_endpoints_resolve(endpoints, lookups->error, sizeof lookups->error);
     }
-    lq_name_lookups_start(lookups, endpoints);
+    lq_name_lookups_start_or_block(lookups, endpoints);
     while (lookups->n_pending > 0 &&
            (!drop_missing(endpoints) || lq_time_now_ms() < lookups->began_ms + GRACE_MS)) {
         (void)poll(NULL, 0, (int)lq_name_lookups_pause_ms(lookups));

@@ -21,6 +21,11 @@ struct lq_name_lookups {
 /* Starts a lookup for each host name that has none in progress. */
 void lq_name_lookups_start(struct lq_name_lookups *lookups, const struct lq_endpoints *endpoints);
 
+/* Likewise, but if no thread can be created, as in a sandbox that denies clone3, resolves the name in
+ * this call. Not for a caller that has leases to renew. */
+void lq_name_lookups_start_or_block(struct lq_name_lookups *lookups,
+                                    const struct lq_endpoints *endpoints);
+
 /* Returns whether a lookup has finished, so that lq_name_lookups_collect has work to do. */
 bool lq_name_lookups_have_result(const struct lq_name_lookups *lookups);
 

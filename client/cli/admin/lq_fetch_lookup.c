@@ -36,7 +36,7 @@ struct lq_fetch_lookup *lq_fetch_lookup_new(const char *address)
         lq_free(lookup);
         return NULL;
     }
-    lq_name_lookups_start(&lookup->names, endpoints);
+    lq_name_lookups_start_or_block(&lookup->names, endpoints);
     return lookup;
 }
 

@@ -8,7 +8,7 @@ import time
 
 from tests.clients.cli.admins import Cluster
 from tests.clients.cli.clicase import SLACK, CliCase
-from tests.support import lqnamespaces
+from tests.support import lqnamespaces, lqsandbox
 from tests.support.lqports import free_endpoint, free_port
 from tests.support.lqscripted import FakeServer
 
@@ -207,6 +207,8 @@ class Status(CliCase):
 
 @lqnamespaces.inside
 class HostNames(CliCase):
+    options = ("--name", "known.example")
+
     def resolve_by(self, sources):
         """The name server never answers."""
         self.enterContext(socket.socket(type=socket.SOCK_DGRAM)).bind(("127.0.0.1", 53))
@@ -228,7 +230,13 @@ class HostNames(CliCase):
 
     def test_a_hanging_lookup_delays_no_other_node(self):
         known = self.resolve_by("files dns")
-        self.assertIn("standalone", self.loquet("status", "--admin", "host.example," + known, timeout=3 + SLACK)[1])
+        self.assertIn("1 of 2 answered", self.loquet("status", "--admin", "host.example," + known, timeout=3 + SLACK)[1])
+
+    def test_without_threads(self):
+        known, endpoints = self.resolve_by("files"), "host.example,known.example:%d" % self.server.address[1]
+        for args in (("status", "--admin", known), ("ping", "--endpoints", endpoints)):
+            status, out, err = self.loquet(*args, prefix=lqsandbox.without("clone3", "EPERM"))
+            self.assertEqual(status, 0, out + err)
 
     def test_an_unknown_name(self):
         self.resolve_by("files")
