@@ -5,6 +5,7 @@
 #include "lq_log.h"
 #include "lq_offline_commands.h"
 #include "lq_privileges.h"
+#include "lq_random.h"
 #include "lq_reload_request.h"
 #include "lq_revocation_record.h"
 #include "lq_server.h"
@@ -15,6 +16,7 @@
 #include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 /* EX_USAGE from sysexits(3). */
@@ -84,6 +86,18 @@ static bool check_files(const struct lq_config *config)
     return is_valid;
 }
 
+static bool check_kernel(void)
+{
+    int error = lq_random_check();
+    if (error != 0) {
+        (void)fprintf(stderr,
+                      "loquetd: the system call getrandom failed: %s. Use Linux 3.17 or later, "
+                      "and allow the call in any sandbox\n",
+                      strerror(error));
+    }
+    return error == 0;
+}
+
 /* Returns whether this configuration can run with the libraft that was loaded. */
 static bool check_libraft(const struct lq_config *config)
 {
@@ -138,6 +152,9 @@ int main(int argc, char *argv[])
     }
     if (config.reload_pid != 0) {
         return lq_reload_request((pid_t)config.reload_pid);
+    }
+    if (config.inspect[0] == '\0' && !config.check_config && !check_kernel()) {
+        return EXIT_FAILURE;
     }
     if (config.inspect[0] != '\0' || config.recover[0] != '\0' || config.restore[0] != '\0') {
         return work_offline(&config);

@@ -12,6 +12,7 @@
 #include "lq_file.h"
 #include "lq_log.h"
 #include "lq_mem.h"
+#include "lq_thread.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -253,7 +254,7 @@ static bool start_workers(struct lq_disk *disk)
     if (error != 0) {
         lq_log(LQ_LOG_ERROR,
                "cannot start a disk thread; raise the task limit (ulimit -u, TasksMax)",
-               LQ_TEXT("reason", strerror(error)));
+               LQ_TEXT("reason", lq_thread_error_text(error)));
     }
     return error == 0;
 }

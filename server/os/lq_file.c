@@ -86,6 +86,13 @@ int lq_file_write(int fd, const uint8_t *bytes, size_t len, uint64_t offset)
     return 0;
 }
 
+/* Returns whether the file system, the kernel or a sandbox refuses an optional call. If EPERM concerns
+ * the file instead, the plain write that follows fails too. */
+static bool is_unavailable(int error)
+{
+    return error == EOPNOTSUPP || error == ENOSYS || error == EPERM;
+}
+
 static int write_and_sync(int fd, const uint8_t *bytes, size_t len, uint64_t offset)
 {
     int error = lq_file_write(fd, bytes, len, offset);
@@ -100,7 +107,7 @@ int lq_file_write_durable(int fd, const uint8_t *bytes, size_t len, uint64_t off
         /* iov_base is not const, but pwritev2 only reads from it. */
         struct iovec piece = {.iov_base = (void *)(uintptr_t)(bytes + done), .iov_len = len - done};
         ssize_t n = lq_file_calls.pwritev2(fd, &piece, 1, (off_t)(offset + done), RWF_DSYNC);
-        if (n < 0 && (errno == EOPNOTSUPP || errno == ENOSYS)) {
+        if (n < 0 && is_unavailable(errno)) {
             *needs_separate_sync = true;
         } else if (n == 0 || (n < 0 && errno != EINTR)) {
             return n == 0 ? EIO : errno;
@@ -116,7 +123,7 @@ int lq_file_reserve(int fd, uint64_t len)
     do {
         result = lq_file_calls.fallocate(fd, 0, 0, (off_t)len);
     } while (result < 0 && errno == EINTR);
-    return result == 0 || errno == EOPNOTSUPP || errno == ENOSYS ? 0 : errno;
+    return result == 0 || is_unavailable(errno) ? 0 : errno;
 }
 
 /* EINTR is not a sync failure, so retrying is safe: the next call writes whatever is left. */

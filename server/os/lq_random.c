@@ -2,7 +2,14 @@
 
 #include "lq_check.h"
 
+#include <errno.h>
 #include <sys/random.h>
+
+int lq_random_check(void)
+{
+    uint8_t byte;
+    return getrandom(&byte, sizeof byte, GRND_NONBLOCK) < 0 && errno != EAGAIN ? errno : 0;
+}
 
 void lq_random_fill(uint8_t *ret_bytes, size_t len)
 {

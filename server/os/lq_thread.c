@@ -4,8 +4,10 @@
 #include "lq_check.h"
 #include "lq_mem.h"
 
+#include <errno.h>
 #include <signal.h>
 #include <stdbool.h>
+#include <string.h>
 
 struct task {
     void (*work)(void *);
@@ -24,6 +26,13 @@ int lq_thread_start(pthread_t *ret_thread, void *(*run)(void *), void *argument)
     error = pthread_create(ret_thread, NULL, run, argument);
     LQ_CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
     return error;
+}
+
+const char *lq_thread_error_text(int error)
+{
+    return error == EPERM || error == ENOSYS
+               ? "a sandbox denies the system call clone3 or clone; allow it"
+               : strerror(error);
 }
 
 static void *run_task(void *argument)

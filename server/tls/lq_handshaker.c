@@ -174,7 +174,7 @@ struct lq_handshaker *lq_handshaker_start(struct lq_security *security, enum lq_
     error = start_thread(handshaker);
     if (error != 0) {
         lq_log(LQ_LOG_ERROR, "cannot start a thread for handshakes",
-               LQ_TEXT("reason", strerror(error)));
+               LQ_TEXT("reason", lq_thread_error_text(error)));
         uv_close((uv_handle_t *)&handshaker->async, on_closed);
         return NULL;
     }

@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -59,9 +60,24 @@ static int copy(int from, int to)
     return error;
 }
 
+/* Returns a file without a name, in memory unless a sandbox denies that. Returns -1 on failure. */
+static int open_unnamed(void)
+{
+    int fd = memfd_create("loquet-snapshot", MFD_CLOEXEC);
+    char path[] = "/tmp/loquet-snapshot-XXXXXX";
+
+    if (fd < 0 && (errno == ENOSYS || errno == EPERM)) {
+        fd = mkostemp(path, O_CLOEXEC);
+        if (fd >= 0) {
+            (void)unlink(path);
+        }
+    }
+    return fd;
+}
+
 int lq_snapshot_stream_buffer(int *ret_fd)
 {
-    int fd = memfd_create("loquet-snapshot", MFD_CLOEXEC), error;
+    int fd = open_unnamed(), error;
     (void)signal(SIGXFSZ, SIG_IGN); /* the write then fails, which gives a better message */
     if (fd < 0) {
         return errno;
