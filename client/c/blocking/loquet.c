@@ -9,6 +9,7 @@
 #include "lq_client_thread.h"
 #include "lq_error_class.h"
 #include "lq_holder_description.h"
+#include "lq_kernel.h"
 #include "lq_mem.h"
 #include "lq_time.h"
 #include "lq_transport.h"
@@ -78,9 +79,15 @@ static struct loquet_client *make(struct lq_client_tls *tls)
     lq_list_init(&client->observers);
     lq_list_init(&client->followers);
     lq_list_init(&client->lost);
-    client->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-    client->worker_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     return client;
+}
+
+/* Returns NULL, or the reason for a failure. */
+static const char *open_wakeups(struct loquet_client *client)
+{
+    client->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    client->worker_fd = client->wake_fd < 0 ? -1 : eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    return client->worker_fd < 0 ? lq_kernel_explain(LQ_KERNEL_EVENTFD, errno) : NULL;
 }
 
 static void close_fd(int fd)
@@ -105,10 +112,12 @@ static void free_client(struct loquet_client *client)
 static bool set_up(struct loquet_client *client, const struct loquet_options *options,
                    struct loquet_why *ret_why)
 {
+    const char *problem = open_wakeups(client);
     int code;
 
-    if (client->base.alarm_fd < 0 || client->wake_fd < 0 || client->worker_fd < 0) {
-        lq_error_class_report(ret_why, LOQUET_ERROR_UNAVAILABLE, "out of file descriptors");
+    problem = problem != NULL ? problem : lq_client_base_check(&client->base);
+    if (problem != NULL) {
+        lq_error_class_report(ret_why, LOQUET_ERROR_UNAVAILABLE, problem);
         return false;
     }
     if (client->base.driver.transport != NULL) {
@@ -120,7 +129,9 @@ static bool set_up(struct loquet_client *client, const struct loquet_options *op
     lq_server_set_use_name(&client->base.driver.cluster, options->name);
     code = lq_client_thread_start(&client->worker, lq_worker_main, client);
     if (code != 0) {
-        lq_error_class_report(ret_why, LOQUET_ERROR_UNAVAILABLE, "cannot create a thread");
+        lq_error_class_report(ret_why, LOQUET_ERROR_UNAVAILABLE,
+                              code == EAGAIN ? "cannot create a thread"
+                                             : lq_kernel_explain(LQ_KERNEL_CLONE, code));
     }
     return code == 0;
 }

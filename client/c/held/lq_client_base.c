@@ -1,6 +1,7 @@
 #include "lq_client_base.h"
 
 #include "lq_api_args.h"
+#include "lq_kernel.h"
 #include "lq_time.h"
 
 #include <unistd.h>
@@ -19,6 +20,12 @@ void lq_client_base_init(struct lq_client_base *base, struct lq_client_tls *tls)
     for (size_t i = 0; i < LQ_CLIENT_BASE_BUCKETS; i++) {
         lq_list_init(&base->by_key[i]);
     }
+}
+
+const char *lq_client_base_check(const struct lq_client_base *base)
+{
+    const char *problem = lq_kernel_check();
+    return problem == NULL && base->alarm_fd < 0 ? "out of file descriptors" : problem;
 }
 
 void lq_client_base_done(struct lq_client_base *base)

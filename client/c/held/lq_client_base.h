@@ -30,6 +30,9 @@ void lq_client_base_init(struct lq_client_base *base, struct lq_client_tls *tls)
 /* Closes all descriptors. No lock may still be renewed. */
 void lq_client_base_done(struct lq_client_base *base);
 
+/* Returns why a client that was just initialized cannot work (lq_kernel.h), or NULL if it can. */
+const char *lq_client_base_check(const struct lq_client_base *base);
+
 static inline struct lq_core *lq_client_base_core(const struct lq_client_base *base)
 {
     return base->driver.cluster.core;

@@ -140,9 +140,9 @@ const char *loquet_result_text(enum loquet_result result);
  * fails or is slow, then tries others. It identifies itself as "HOST/PID PROGRAM", which is shown to
  * anyone who finds one of its locks held. Use loquet_open_with to choose a different name.
  *
- * Returns NULL if the list is invalid, if no name could be resolved, or if the process is out of
- * file descriptors or threads. `ret_why`, which may be NULL, receives the reason. Free the client
- * with loquet_close.
+ * Returns NULL if the list is invalid, if no name could be resolved, if the process is out of file
+ * descriptors or threads, or if a sandbox denies a system call. `ret_why`, which may be NULL,
+ * receives the reason. Free the client with loquet_close.
  *
  *     struct loquet_why why;
  *     struct loquet_client *client = loquet_open("locks.example.org:7311", &why);

@@ -48,8 +48,8 @@ struct loquet_uv_wait;   /* an acquire in progress */
  * The client keeps the loop alive only while it has a request, an observer or an automatically
  * renewed lock. Abandoning an unanswered acquire adds at most 1.25 s, and releasing a late grant 5 s.
  * A release whose call has ended adds nothing. A DNS lookup keeps the loop alive until the system
- * resolver returns, even if the client is closed first. Returns NULL if the endpoint list is invalid or
- * the process is out of file descriptors. */
+ * resolver returns, even if the client is closed first. Returns NULL if the endpoint list is invalid,
+ * the process is out of file descriptors, or a sandbox denies a system call. */
 struct loquet_uv *loquet_uv_open(uv_loop_t *loop, const char *endpoints,
                                  struct loquet_why *ret_why);
 

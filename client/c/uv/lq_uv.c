@@ -318,6 +318,7 @@ static struct loquet_uv *make(uv_loop_t *loop, struct lq_client_tls *tls,
                               struct loquet_why *ret_why)
 {
     struct loquet_uv *client = lq_calloc(1, sizeof *client);
+    const char *problem;
 
     client->loop = loop;
     lq_client_base_init(&client->base, tls);
@@ -327,8 +328,9 @@ static struct loquet_uv *make(uv_loop_t *loop, struct lq_client_tls *tls,
     lq_list_init(&client->terms);
     lq_list_init(&client->stopping_terms);
     client->base.driver.watch = &client->watch;
-    if (client->base.alarm_fd < 0) {
-        lq_error_class_report(ret_why, LOQUET_ERROR_UNAVAILABLE, "out of file descriptors");
+    problem = lq_client_base_check(&client->base);
+    if (problem != NULL) {
+        lq_error_class_report(ret_why, LOQUET_ERROR_UNAVAILABLE, problem);
         lq_client_base_done(&client->base);
         lq_free(client);
         return NULL;

@@ -8,6 +8,7 @@
 #include "lq_blocking_request.h"
 #include "lq_cli_tls.h"
 #include "lq_error_text.h"
+#include "lq_kernel.h"
 #include "lq_latency_histogram.h"
 #include "lq_mem.h"
 #include "lq_output.h"
@@ -16,6 +17,7 @@
 #include "lq_single_request.h"
 #include "lq_time.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <pthread.h>
@@ -242,7 +244,8 @@ static enum lq_exit run_all(struct bench *bench)
     uint32_t n;
     int signal;
     if (!lq_signals_init(&signals)) {
-        return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
+        return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "%s",
+                           lq_kernel_explain(LQ_KERNEL_SIGNALFD, errno));
     }
     start_all(bench);
     n = bench->n_working;
@@ -336,7 +339,8 @@ enum lq_exit lq_cmd_bench(const struct lq_cli *cli)
     enum lq_exit code;
 
     if (bench.ended_fd < 0) {
-        return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
+        return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "%s",
+                           lq_kernel_explain(LQ_KERNEL_EVENTFD, errno));
     }
     bench.workers = lq_calloc(cli->connections, sizeof *bench.workers);
     code = open_all(&bench);

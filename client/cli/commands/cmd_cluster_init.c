@@ -8,14 +8,15 @@
  *
  * An interrupted command leaves some nodes with the ID but no cluster. Running it again resumes
  * with that ID. */
-#include "lq_check.h"
 #include "lq_init_preflight.h"
+#include "lq_kernel.h"
 #include "lq_member_change.h"
 #include "lq_output.h"
 #include "lq_server_addresses.h"
 #include "lq_status_poll.h"
 #include "lq_time.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/random.h>
@@ -83,13 +84,17 @@ static enum lq_exit check(struct init *init)
 
 /* ---- Step 2: assign the cluster ID. */
 
-static void generate_id(char ret_id[17])
+/* Returns false and sets errno on failure. */
+static bool generate_id(char ret_id[17])
 {
     uint64_t id = 0;
     while (id == 0) {
-        LQ_CHECK(getrandom(&id, sizeof id, 0) == (ssize_t)sizeof id);
+        if (getrandom(&id, sizeof id, 0) < 0) {
+            return false;
+        }
     }
     (void)snprintf(ret_id, 17, "%016" PRIx64, id);
+    return true;
 }
 
 static enum lq_exit report_incomplete(const struct init *init, const char *admin, const char *why)
@@ -128,8 +133,9 @@ static enum lq_exit assign(struct init *init)
 {
     bool is_new = init->plan.cluster_id[0] == '\0';
     enum lq_exit code = LQ_EXIT_OK;
-    if (is_new) {
-        generate_id(init->plan.cluster_id);
+    if (is_new && !generate_id(init->plan.cluster_id)) {
+        return lq_out_fail(init->cli, "system", LQ_EXIT_SYSTEM, NOT_CREATED ": %s",
+                           lq_kernel_explain(LQ_KERNEL_GETRANDOM, errno));
     }
     for (size_t i = 0; i < init->plan.n_members && code == LQ_EXIT_OK; i++) {
         code = assign_one(init, init->plan.members[i], is_new && i == 0);

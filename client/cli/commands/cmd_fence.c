@@ -7,6 +7,7 @@
  */
 #include "lq_check.h"
 #include "lq_fence_file.h"
+#include "lq_kernel.h"
 #include "lq_libc.h"
 #include "lq_number.h"
 #include "lq_output.h"
@@ -57,8 +58,13 @@ static enum lq_exit await(pid_t child, sigset_t set)
 static enum lq_exit run(const struct lq_cli *cli)
 {
     struct lq_signals signals;
-    pid_t child = lq_signals_init(&signals) ? fork() : -1;
+    pid_t child;
 
+    if (!lq_signals_init(&signals)) {
+        return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "cannot start a process: %s",
+                           lq_kernel_explain(LQ_KERNEL_SIGNALFD, errno));
+    }
+    child = fork();
     if (child == 0) {
         become_command(cli, &signals);
     }

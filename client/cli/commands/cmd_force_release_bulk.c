@@ -7,6 +7,7 @@
 #include "lq_check.h"
 #include "lq_client_name.h"
 #include "lq_format.h"
+#include "lq_kernel.h"
 #include "lq_lock_query_output.h"
 #include "lq_output.h"
 #include "lq_prompt.h"
@@ -15,6 +16,7 @@
 #include "lq_status_parser.h"
 #include "lq_time.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
 
@@ -355,8 +357,8 @@ static enum lq_exit report_stopped(const struct job *job)
 static enum lq_exit release(struct job *job)
 {
     if (!lq_signals_init(&job->signals)) {
-        return lq_out_fail(job->cli, "system", LQ_EXIT_SYSTEM,
-                           "nothing was released: out of file descriptors");
+        return lq_out_fail(job->cli, "system", LQ_EXIT_SYSTEM, "nothing was released: %s",
+                           lq_kernel_explain(LQ_KERNEL_SIGNALFD, errno));
     }
     job->interrupt = (struct lq_interrupt){
         .fds = {job->signals.fd, -1}, .handle_events = handle_signals, .context = job};

@@ -6,12 +6,14 @@
  * the footer shows its age. */
 #include "lq_check.h"
 #include "lq_format.h"
+#include "lq_kernel.h"
 #include "lq_lock_query_output.h"
 #include "lq_output.h"
 #include "lq_screen.h"
 #include "lq_time.h"
 #include "lq_top_view.h"
 
+#include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
 
@@ -149,7 +151,8 @@ static bool handle_events(void *context)
 static enum lq_exit run_on_screen(struct top *top)
 {
     if (!lq_screen_init(&top->screen)) {
-        return lq_out_fail(top->cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
+        return lq_out_fail(top->cli, "system", LQ_EXIT_SYSTEM, "%s",
+                           lq_kernel_explain(LQ_KERNEL_SIGNALFD, errno));
     }
     top->interrupt = (struct lq_interrupt){.handle_events = handle_events, .context = top};
     top->selector.interrupt = &top->interrupt;

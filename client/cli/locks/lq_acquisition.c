@@ -4,6 +4,7 @@
 #include "lq_campaign.h"
 #include "lq_check.h"
 #include "lq_error_exit.h"
+#include "lq_kernel.h"
 #include "lq_limits.h"
 #include "lq_lock_set.h"
 #include "lq_mem.h"
@@ -12,6 +13,7 @@
 #include "lq_time.h"
 #include "lq_wait_notes.h"
 
+#include <errno.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -278,7 +280,8 @@ enum lq_exit lq_acquisition_open(const struct lq_cli *cli, struct lq_driver *dri
     enum lq_exit code = lq_blocking_open(cli, driver);
     return code != LQ_EXIT_OK || lq_signals_init(signals)
                ? code
-               : lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
+               : lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "%s",
+                             lq_kernel_explain(LQ_KERNEL_SIGNALFD, errno));
 }
 
 bool lq_acquisition_run(const struct lq_cli *cli, struct lq_driver *driver,

@@ -3,7 +3,9 @@
 #include "lq_check.h"
 #include "lq_cli_tls.h"
 #include "lq_client_name.h"
+#include "lq_kernel.h"
 #include "lq_limits.h"
+#include "lq_output.h"
 #include "lq_server_addresses.h"
 #include "lq_time.h"
 
@@ -15,8 +17,12 @@ enum lq_exit lq_blocking_open(const struct lq_cli *cli, struct lq_driver *driver
     enum loquet_result result;
     char name[LQ_NAME_MAX + 1];
     struct lq_client_tls *tls;
+    const char *problem = lq_kernel_check();
 
     lq_driver_init(driver);
+    if (problem != NULL) {
+        return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "%s", problem);
+    }
     result = lq_driver_set_endpoints(driver, cli->endpoints.text, &why);
     if (result != LOQUET_ALIVE) {
         return lq_server_addresses_fail(cli, result, why.text);

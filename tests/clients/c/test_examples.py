@@ -7,6 +7,7 @@ import subprocess
 import tempfile
 
 from tests.support import lqcase, lqprograms
+from tests.support.lqsandbox import ERRORS, OPTIONAL, THREADS, without
 
 SECONDS = 30
 
@@ -35,6 +36,17 @@ class Worker(ExamplesCase):
         self.assertEqual(len(lines), 20)
         tokens = sorted(int(re.fullmatch(r"done (\d+)", line)[1]) for line in lines)
         self.assertEqual(len(set(tokens)), 20)
+
+    def test_in_a_sandbox(self):
+        """glibc does without clone3 only after ENOSYS."""
+        worker = [os.path.join(lqprograms.find("LQ_EXAMPLES"), "worker"), "%s:%d" % self.server.address, "k", "1"]
+        cases = [(call, error, call) for call in ("getrandom", "timerfd_create", "timerfd_settime", "eventfd2") for error in ERRORS]
+        cases += [(OPTIONAL + ",clone3", "ENOSYS", ""), (OPTIONAL, "EPERM", ""), (THREADS, "EPERM", "clone3")]
+        for calls, error, complaint in cases:
+            with self.subTest(calls=calls, error=error):
+                done = subprocess.run([*without(calls, error), *worker], capture_output=True, text=True, timeout=SECONDS, check=False)
+                self.assertEqual(done.returncode, 1 if complaint else 0, done.stderr)
+                self.assertIn(complaint, done.stderr)
 
 
 class Election(ExamplesCase):
