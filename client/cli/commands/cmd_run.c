@@ -66,11 +66,19 @@ enum lq_exit lq_cmd_run(const struct lq_cli *cli)
     struct lq_run run = {.cli = cli, .driver = &driver, .signals = &signals};
     struct lq_run_report report;
     enum lq_exit code = lq_acquisition_open(cli, &driver, &signals);
+    const char *obstacle;
 
     if (code != LQ_EXIT_OK) {
         return code;
     }
-    run.had_children = lq_descendants_exist(); /* this check is slow, so do it before acquiring */
+    obstacle = lq_descendants_adopt(); /* the supervisor's children become ours if it dies */
+    if (obstacle != NULL && cli->on_lost != LQ_CLI_WARN) {
+        return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM,
+                           "'%s' was not started, because loquet could not stop all of its "
+                           "processes: %s. If they may outlive the lock, use --on-lost warn",
+                           cli->arguments[1], obstacle);
+    }
+    run.had_children = lq_descendants_exist();
     if (!lq_acquisition_run(cli, &driver, &signals, &run.locks, &code)) {
         return code;
     }

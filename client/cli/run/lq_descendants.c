@@ -1,21 +1,31 @@
 /* One scan of /proc yields the parent of every process, and from that all descendants. A PID may be
  * reused between the scan and the signal. To prevent signaling the wrong process, each one is
  * pinned with a pidfd and its start time is read again. If the start time is unchanged, the pidfd
- * refers to the scanned process. */
+ * refers to the scanned process. Without pidfds, kill(2) follows the second reading at once, so
+ * the kernel would have to reuse the PID between those two calls.
+ *
+ * With hidepid, /proc omits even the user's own processes if they are not dumpable, like ssh-agent.
+ * Our list of children still names them, and each becomes our child once its ancestors are gone. */
 #include "lq_descendants.h"
 
+#include "lq_kernel.h"
 #include "lq_libc.h"
 #include "lq_mem.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 struct process {
     struct lq_process stat;
     bool is_descendant;
+    bool is_hidden_child; /* its PID stays valid until we reap it */
 };
 
 struct table {
@@ -30,6 +40,27 @@ static void add(struct table *table, const struct process *process)
         table->items = lq_realloc(table->items, table->cap, sizeof *table->items);
     }
     table->items[table->n++] = *process;
+}
+
+/* Children beyond the size of the buffer are found by a later scan, once others have been reaped. */
+static void add_hidden_children(struct table *table)
+{
+    char name[32], text[4096], *end;
+    pid_t self = getpid();
+
+    (void)snprintf(name, sizeof name, "task/%d/children", self);
+    (void)lq_process_read_file(self, name, text, sizeof text);
+    for (const char *at = text; strchr(at, ' ') != NULL; at = end + 1) {
+        pid_t pid = (pid_t)strtol(at, &end, 10);
+        struct process child = {
+            .stat = {.pid = pid, .parent = self, .handled = UINT64_MAX, .name = "?"},
+            .is_hidden_child = true};
+
+        if (pid > 0 && !lq_process_read(pid, &child.stat)) {
+            child.stat.group = getpgid(pid);
+            add(table, &child);
+        }
+    }
 }
 
 static struct table scan_processes(void)
@@ -49,6 +80,7 @@ static struct table scan_processes(void)
     if (folder != NULL) {
         (void)closedir(folder);
     }
+    add_hidden_children(&table);
     return table;
 }
 
@@ -90,19 +122,24 @@ static void mark_descendants(struct table *table)
 }
 
 /* Returns true if the process has received the signal. Makes the system calls directly, because
- * their wrappers need glibc 2.36, and the tarball must run on 2.34. */
-static bool send_signal(const struct lq_process *process, int number)
+ * their wrappers need glibc 2.36. */
+static bool send_signal(const struct process *process, int number)
 {
-    int fd = (int)syscall(SYS_pidfd_open, process->pid, 0);
+    pid_t pid = process->stat.pid;
+    int fd = (int)syscall(SYS_pidfd_open, pid, 0);
     struct lq_process now;
-    bool is_sent;
+    bool is_sent = false;
 
-    if (fd < 0) {
-        return false;
+    if (process->is_hidden_child ||
+        (lq_process_read(pid, &now) && now.started == process->stat.started)) {
+        is_sent = fd >= 0 && syscall(SYS_pidfd_send_signal, fd, number, NULL, 0) == 0;
+        if (!is_sent && (fd < 0 || errno != ESRCH)) {
+            is_sent = kill(pid, number) == 0;
+        }
     }
-    is_sent = lq_process_read(process->pid, &now) && now.started == process->started &&
-              syscall(SYS_pidfd_send_signal, fd, number, NULL, 0) == 0;
-    (void)close(fd);
+    if (fd >= 0) {
+        (void)close(fd);
+    }
     return is_sent;
 }
 
@@ -126,17 +163,31 @@ static void add_to_list(struct lq_descendants_list *list, const struct lq_proces
     list->n++;
 }
 
+const char *lq_descendants_adopt(void)
+{
+    struct lq_process process;
+    DIR *folder;
+
+    if (prctl(PR_SET_CHILD_SUBREAPER, 1) != 0) {
+        return lq_kernel_explain(LQ_KERNEL_SUBREAPER, errno);
+    }
+    folder = opendir("/proc");
+    if (folder == NULL && (errno == EMFILE || errno == ENFILE)) {
+        return "out of file descriptors";
+    }
+    if (folder == NULL || closedir(folder) != 0 || !lq_process_read(getpid(), &process)) {
+        return "/proc is missing, unreadable or from another PID namespace. Mount it";
+    }
+    if (!lq_process_read(1, &process) && access("/proc/thread-self/children", R_OK) != 0) {
+        return "/proc hides processes, and lists no children. Mount it without hidepid";
+    }
+    return NULL;
+}
+
 bool lq_descendants_exist(void)
 {
-    struct table table = scan_processes();
-    bool exist = false;
-
-    mark_descendants(&table);
-    for (size_t i = 0; i < table.n; i++) {
-        exist |= table.items[i].is_descendant;
-    }
-    lq_free(table.items);
-    return exist;
+    siginfo_t child;
+    return waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) == 0;
 }
 
 void lq_descendants_signal(int number, const struct lq_descendants_filter *filter,
@@ -148,7 +199,7 @@ void lq_descendants_signal(int number, const struct lq_descendants_filter *filte
     for (size_t i = 0; i < table.n; i++) {
         const struct lq_process *process = &table.items[i].stat;
         if (table.items[i].is_descendant && is_selected(process, filter) &&
-            send_signal(process, number) && list != NULL && !process->has_exited) {
+            send_signal(&table.items[i], number) && list != NULL && !process->has_exited) {
             add_to_list(list, process);
         }
     }

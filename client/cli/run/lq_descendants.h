@@ -30,12 +30,16 @@ struct lq_descendants_list {
     } items[LQ_DESCENDANTS_LISTED];
 };
 
+/* Makes the calling process a child subreaper. Returns NULL if it can then find all descendants, and
+ * otherwise a message with the obstacle and its remedy. */
+const char *lq_descendants_adopt(void);
+
 /* Returns true if the calling process has any descendants. */
 bool lq_descendants_exist(void);
 
 /* Sends a signal, or none if `number` is 0, to the selected descendants. Adds those that had not yet
  * exited to `list`, unless that is NULL. Processes forked during the call may be missed, so repeat the
- * call until none is left. An unrelated process that reuses a descendant's PID is never signaled. */
+ * call until none is left. */
 void lq_descendants_signal(int number, const struct lq_descendants_filter *filter,
                            struct lq_descendants_list *list);
 

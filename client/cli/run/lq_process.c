@@ -58,6 +58,16 @@ static bool parse_fields(const char *at, struct lq_process *process)
     return state != 'X';
 }
 
+bool lq_process_has_proc(void)
+{
+    static bool is_confirmed;
+    char self[16] = "";
+
+    is_confirmed = is_confirmed || (readlink("/proc/self", self, sizeof self - 1) > 0 &&
+                                    strtol(self, NULL, 10) == getpid());
+    return is_confirmed;
+}
+
 size_t lq_process_read_file(pid_t pid, const char *name, char *ret_text, size_t cap)
 {
     char path[48];
@@ -65,7 +75,7 @@ size_t lq_process_read_file(pid_t pid, const char *name, char *ret_text, size_t 
     int fd;
 
     (void)snprintf(path, sizeof path, "/proc/%d/%s", pid, name);
-    fd = open(path, O_RDONLY | O_CLOEXEC);
+    fd = lq_process_has_proc() ? open(path, O_RDONLY | O_CLOEXEC) : -1;
     if (fd >= 0) {
         len = read(fd, ret_text, cap - 1);
         (void)close(fd);

@@ -19,6 +19,10 @@ struct lq_process {
     char name[LQ_PROCESS_NAME_MAX]; /* any bytes */
 };
 
+/* Returns false if /proc is missing, or belongs to another PID namespace, whose numbers mean other
+ * processes. The functions below then find nothing. */
+bool lq_process_has_proc(void);
+
 /* Reads /proc/PID/`name` as a NUL-terminated string, which is empty on failure. Returns its length. */
 size_t lq_process_read_file(pid_t pid, const char *name, char *ret_text, size_t cap);
 

@@ -131,7 +131,7 @@ enum lq_exit lq_run_exit_code(const struct lq_run_report *report);
 
 /* Forks the supervisor and waits until the run has finished, then fills `ret_report`. Returns false
  * and sets errno if the process cannot be created. In that case nothing was started, and the caller
- * still owns the driver's connections. */
+ * still owns the driver's connections. Call lq_descendants_adopt first. */
 bool lq_run_frontend_run(struct lq_run *run, struct lq_run_report *ret_report);
 
 /* ---- lq_supervisor.c */

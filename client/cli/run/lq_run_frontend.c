@@ -28,7 +28,6 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -292,7 +291,6 @@ bool lq_run_frontend_run(struct lq_run *run, struct lq_run_report *ret_report)
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) != 0) {
         return false;
     }
-    (void)prctl(PR_SET_CHILD_SUBREAPER, 1); /* adopt the supervisor's children if it dies */
     lq_signals_add_job_control(run->signals);
     lq_tty_init(&run->tty);
     run->foreground = lq_tty_is_wanted(&run->tty);

@@ -4,7 +4,7 @@ COUNT processes in one group (the first is the parent of the others) write the t
 FOLDER/beat-PID every 2 ms. WORDs: `stubborn`: all ignore TERM, INT and HUP; `notes`: all write the names of signals that
 come into FOLDER/notes and live on; `leave`: the first one ends at once with status 5, the others stay; `away`: the
 others leave the group for sessions of their own, and their parent for good, as daemons do; `headless`: the main thread of
-each of the others ends, and another one goes on.
+each of the others ends, and another one goes on; `undumpable`: hidepid hides all of them, as it does ssh-agent.
 """
 
 import ctypes
@@ -32,6 +32,8 @@ def beat(folder):
 
 def main():
     folder, count, words = sys.argv[1], int(sys.argv[2]), sys.argv[3:]
+    if "undumpable" in words:
+        ctypes.CDLL(None).prctl(4, ctypes.c_ulong(0))  # PR_SET_DUMPABLE
     for name in SIGNALS:
         if "notes" in words:
             signal.signal(getattr(signal, "SIG" + name), note)

@@ -81,7 +81,7 @@ class Scripts(ScriptCase):
         command = [word.replace("/srv/app", self.folder) for word in container["command"]]
         first = self.start("-rpf", "--mount-proc", "--kill-child", *command, executable="unshare")
         self.until(self.noted, "the job runs")
-        self.assertSays(self.start("-rpf", *command, executable="unshare").end(), 0, "did not become free")
+        self.assertSays(self.start("-rpf", "--mount-proc", *command, executable="unshare").end(), 0, "did not become free")
         os.kill(children(first.pid)[0], TERM)
         self.assertEqual((first.end(), self.noted()), ((0, "", ""), ["up", "TERM", "drained"]))
         self.assertFalse(self.is_held("billing/nightly"))
