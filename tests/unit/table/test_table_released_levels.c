@@ -2,6 +2,7 @@
  * log, so all must produce identical outcomes, digests and snapshots. The expected values below came
  * from the lock table of the release that introduced each level, running this exact command
  * sequence. Never update them: a change of behavior needs a new level. */
+#include "lq_pool_digest.h"
 #include "lq_snapshot.h"
 #include "lq_test.h"
 
@@ -11,6 +12,7 @@
 #define KEYS        24
 #define NODES       3
 #define CLAIMS      3    /* per key */
+#define ITEMS       6    /* per list */
 #define CHECKPOINT  5000 /* commands between comparisons; more from level 4, for its rare cases */
 #define CHECKPOINTS 6
 
@@ -80,6 +82,22 @@ static const struct known level_4[CHECKPOINTS] = {
      6098},
     {UINT64_C(0x1c0575f17e9eeefe), UINT64_C(0x011d233f6fad81ba), UINT64_C(0x5392ce4da99e6d09),
      5157},
+};
+
+/* The results of release 0.5.0 (commit 4debf5b6). */
+static const struct known level_5[CHECKPOINTS] = {
+    {UINT64_C(0x30ba13055a9ed14c), UINT64_C(0x855773722cfec9ef), UINT64_C(0xbebc929fd5dd935f),
+     6385},
+    {UINT64_C(0x183f2585ae06aa89), UINT64_C(0xe973227236ff51ca), UINT64_C(0xf6ab8868d39fcd84),
+     6486},
+    {UINT64_C(0x8e8755f38cfa6936), UINT64_C(0x3aab57c9670a3d41), UINT64_C(0x009803a9fbd6c113),
+     7385},
+    {UINT64_C(0xba087b935d7d2edb), UINT64_C(0x724297ca9ad1bb73), UINT64_C(0x77acb83de3d14756),
+     6791},
+    {UINT64_C(0x5fadb7c787390b38), UINT64_C(0xd8fadc283fff4961), UINT64_C(0x6aabcd8ea5f0d58c),
+     5973},
+    {UINT64_C(0x283863ef0a2aec73), UINT64_C(0x223950d918397345), UINT64_C(0xf548ed000a5c793b),
+     7156},
 };
 
 /* Generator of the command sequence, which must depend on nothing outside this file. */
@@ -236,6 +254,75 @@ static void use_claims(struct history *history, struct lq_command *command, size
     }
 }
 
+/* The items of pools, two bytes each. The first stands for pools that are only a size, and the other
+ * two agree up to a size of 3. */
+static const char *const lists[] = {"0\n1\n2\n3\n4\n5\n", "a\nb\nc\nd\ne\nf\n",
+                                    "a\nb\nc\nx\ny\nz\n"};
+
+/* Returns one of `lists`, mostly the same for a key. */
+static const char *draw_list(struct history *history, size_t key)
+{
+    return lists[draw(history, 8) > 0 ? key % 3 : draw(history, 3)];
+}
+
+/* Makes a prefix of `list` the command's pool. The protocol fixes its digest. */
+static void set_pool(struct history *history, struct lq_command *command, const char *list)
+{
+    command->limit = (uint16_t)(1 + draw(history, ITEMS));
+    if (list == lists[0]) {
+        command->pool = lq_pool_size_digest(command->limit);
+        return;
+    }
+    command->pool = lq_pool_list_digest((const uint8_t *)list, strlen(list), command->limit);
+    if (draw(history, 3) > 0) {
+        command->list = (const uint8_t *)list;
+        command->list_len = (uint16_t)(2 * command->limit);
+    }
+}
+
+/* Uses the features of level 5 in a level 4 acquire with a pool. */
+static void use_lists(struct history *history, struct lq_command *command, size_t key)
+{
+    const char *list = draw_list(history, key);
+    set_pool(history, command, list);
+    command->has_list = command->list_len > 0 || (list != lists[0] && draw(history, 2) == 0);
+    if (command->limit > 1 && draw(history, 3) == 0) {
+        command->count = (uint8_t)(2 + draw(history, command->limit - 1U));
+    }
+    ck_assert(lq_command_is_valid_pool_acquire(command));
+}
+
+/* Lifts more often than it reserves, so that most keys and items remain available. */
+static void change_reservation(struct history *history, struct lq_command command, uint32_t node,
+                               size_t key)
+{
+    const char *list = draw_list(history, key);
+    size_t slot = draw(history, ITEMS);
+    bool is_item = key % 2 == 1 && draw(history, 6) > 0;
+    command.type = draw(history, is_item ? 4 : 10) == 0 ? LQ_COMMAND_RESERVE : LQ_COMMAND_UNRESERVE;
+    command.origin = (struct lq_origin_id){.node = node, .incarnation = history->incarnation[node]};
+    command.seq = ++history->seq[node];
+    command.token = 0;
+    command.name = (const uint8_t *)"ops";
+    command.name_len = draw(history, 2) == 0 ? 3 : 0;
+    if (command.type == LQ_COMMAND_RESERVE) {
+        command.reason = (const uint8_t *)"fan broken";
+        command.reason_len = draw(history, 2) == 0 ? 3 : 10;
+        command.wall_ms = UINT64_C(1700000000000) + history->stamp.time_ms;
+        if (is_item && draw(history, 2) == 0) {
+            set_pool(history, &command, list);
+            slot %= command.limit;
+            command.index = (uint16_t)slot;
+        }
+    }
+    if (is_item) {
+        command.value = (const uint8_t *)&list[2 * slot];
+        command.value_len = 1;
+    }
+    ck_assert(lq_command_is_valid_reservation(&command));
+    apply(history, &command);
+}
+
 static void change_revocation(struct history *history)
 {
     struct lq_revocation_change change = {.action = LQ_REVOCATION_ADD};
@@ -281,6 +368,9 @@ static void request(struct history *history, struct lq_command command, uint32_t
     if (history->level >= 4) {
         use_claims(history, &command, key);
     }
+    if (history->level >= 5 && command.pool != 0) {
+        use_lists(history, &command, key);
+    }
     apply(history, &command);
 }
 
@@ -316,6 +406,8 @@ static void step(struct history *history)
         apply(history, &command);
     } else if (history->level >= 4 && what < 17) {
         change_revocation(history);
+    } else if (history->level >= 5 && what < 25) {
+        change_reservation(history, command, node, number);
     } else {
         request(history, command, node, number);
     }
@@ -357,9 +449,10 @@ static void begin(struct history *history, uint8_t level)
 
 LQ_FIXTURE(.timeout_s = 60);
 
-LQ_LOOP_TEST(matches_the_release, 1, 5)
+LQ_LOOP_TEST(matches_the_release, 1, 6)
 {
-    static const struct known *const releases[] = {NULL, level_1, level_2, level_3, level_4};
+    static const struct known *const releases[] = {NULL,    level_1, level_2,
+                                                   level_3, level_4, level_5};
     const struct known *known = releases[_i];
     struct history history;
     begin(&history, (uint8_t)_i);
