@@ -431,9 +431,11 @@ released() {
     compiling tests/cluster/upgrade/build_past_releases.sh "$out/released"
 }
 
-# upgrade [older]: tests the last release, and the data and configurations of all. "older" runs the remaining tests instead.
+# upgrade [older]: tests the last release, raising the level from the one below today's, and the data and configurations
+# of all releases. "older" runs the remaining tests instead.
 upgrade() {
     local older='(_0_1_0 or _0_2_0 or _0_3_0) and not (test_data.py or test_config.py)'
+    older+=' or _0_4_0 and (test_upgrade.py or test_mixed.py or test_restored.py) and not Status_0_4_0'
     suite cluster/upgrade 3 "-k$([ $# -gt 0 ] || echo not)($older)"
 }
 

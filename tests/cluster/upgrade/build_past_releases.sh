@@ -17,6 +17,7 @@ releases=(
     0.2.0=0b10d7c8379c969f53db53792d3e8db50bc4de4a
     0.3.0=1577ab268c530f1496feca9fb506003b11f3b5fa
     0.4.0=1d6a844a8c9fd3acdac1a00810add8643fc942f5
+    0.5.0=4debf5b69be0d8f1d5c3dbac54d491b1b4109108
 )
 
 die() {

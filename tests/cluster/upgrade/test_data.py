@@ -35,7 +35,7 @@ class DataOfTheRelease:
 
 @for_releases(SINCE_0_2_0)
 class Level2Data:
-    """Shared locks, client names, long leases and, from level 3, values, in the log, in snapshots and in backups."""
+    """Shared locks, client names, long leases, values (level 3) and reserved pools (level 5), in the log, in snapshots and in backups."""
 
     options = ("--snapshot-entries=100", "--trailing-entries=10", "--segment-bytes=1M", "--max-lease=24h")
 
@@ -55,7 +55,22 @@ class Level2Data:
                         answer = c.share(key, self.owner(), lease_ms=lease_ms, limit=limit)
                 self.assertEqual(answer.op, "A")
                 locks.setdefault(key, []).append((answer.token, "127.0.0.1 " + name, limit, lease_ms))
+            if self.release.level >= 5:
+                self.use_pool(key + b"/pool")
         return locks
+
+    def use_pool(self, key):
+        """Reserves the second of four items, and takes two."""
+        node = self.random.choice(self.cluster.running())
+        self.assertEqual(node.reserve(key.decode(), item="b", pool=list("abcd"), reason="fan")[0], 200)
+        with lqwire.Connection(node.client) as c:
+            c.send(lqwire.pool_frame(key, self.owner(), self.random.randbytes(16), [b"a", b"b", b"c", b"d"], count=2, lease_ms=LEASE_MS))
+            self.assertEqual(c.receive().op, "J")
+
+    def check_pool(self, node, key):
+        lock = node.see("lock", key=key)
+        self.assertEqual([holder["items"] for holder in lock["holding"]], [["a", "c"]])
+        self.assertEqual([(each["item"], each["reason"]) for each in lock["reservations"]], [("b", "fan")])
 
     def compact_logs(self):
         """Writes until all earlier entries exist only in snapshots."""
@@ -81,6 +96,8 @@ class Level2Data:
                 self.assertHeld(c, key)
                 if self.release.level >= 3:
                     self.assertEqual(c.watch(key, self.owner(), lqwire.WATCH_ONCE).value, key)
+                if self.release.level >= 5:
+                    self.check_pool(node, key + b"/pool")
 
     def test_log_and_snapshot_in_both_directions(self):
         locks = {}

@@ -4,8 +4,9 @@ The environment variable LQ_RELEASED names the folder that build_past_releases.s
 A node of a cluster here can be started as either: `self.become(node, self.release)`, `self.become(node, TODAY)`.
 
 No upgrade may lose a lock; test_programs.py bounds the unknown outcomes. api/check.sh compares the libraries' public APIs.
-To add a release, list it here and in build_past_releases.sh, make it the baseline in tests/bench/measure.py, and pin its
-feature level in test_table_released_levels.c.
+To add a release, list it here and in build_past_releases.sh, make it the baseline in tests/bench/measure.py and
+test_chart_upgrade.py, and review `upgrade` in tests/parts.sh. Pin a new feature level in test_table_released_levels.c.
+The last release may have today's level and version number. A test that needs a lower level uses BELOW_TODAYS_LEVEL.
 """
 
 import itertools
@@ -64,8 +65,9 @@ V0_1_0 = _released("0.1.0", 1)
 V0_2_0 = _released("0.2.0", 2)
 V0_3_0 = _released("0.3.0", 3)
 V0_4_0 = _released("0.4.0", 4)
+V0_5_0 = _released("0.5.0", 5)
 TODAY = _today()
-RELEASES = (V0_1_0, V0_2_0, V0_3_0, V0_4_0)
+RELEASES = (V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0)
 SINCE_0_2_0 = RELEASES[1:]
 BELOW_LEVEL_3 = RELEASES[:2]
 BELOW_TODAYS_LEVEL = [release for release in RELEASES if release.level < TODAY.level]
@@ -148,7 +150,8 @@ class UpgradeCase(ClusterCase):
 
     def with_shared_locks(self, mix):
         """Adds readers, semaphores and pools, which use claims, to a load's mix if the release supports them."""
-        return mix + "".join(kinds for level, kinds in ((2, ",reader=6,slots=4"), (4, ",pooler=4")) if self.release.level >= level)
+        by_level = {2: ",reader=6,slots=4", 4: ",pooler=4", 5: ",grower=4"}
+        return mix + "".join(kinds for level, kinds in by_level.items() if self.release.level >= level)
 
     def become(self, node, version, load=None):
         """Restarts the node as that version, as an operator does, and waits until it is ready. With a load only effects

@@ -10,14 +10,14 @@ from tests.deploy.site import doc_blocks
 from tests.deploy.site.lqshell import isolated, run, until
 from tests.support import lqprograms
 
-RELEASE = "0.4.0"
+RELEASE = "0.5.0"
 REPOSITORY = "registry.example.org/loquet"
 # Each job fails if its lock is lost or its outcome is unknown. The first holds a short lease throughout.
 LOAD = """cd /load
-loquet run --wait 60 --lease $LEASE kept-$LEASE -- sh -c 'until [ -e enough ]; do sleep 1; done' & jobs=$!
+loquet run --wait 60 --lease 5 kept-$NAME -- sh -c 'until [ -e enough ]; do sleep 1; done' & jobs=$!
 for worker in 1 2; do
     until [ -e enough ]; do
-        loquet run --wait 60 --lease $LEASE work -- sh -c 'echo $LOQUET_TOKEN; sleep 0.2; echo $LOQUET_TOKEN' || exit
+        loquet run --wait 60 --lease 5 work -- sh -c 'echo $LOQUET_TOKEN; sleep 0.2; echo $LOQUET_TOKEN' || exit
     done >>tokens & jobs="$jobs $!"
 done
 for job in $jobs; do wait $job || exit; done
@@ -25,12 +25,12 @@ for job in $jobs; do wait $job || exit; done
 
 
 class Upgrade(KubernetesCase):
-    def start_load(self, image, lease):
+    def start_load(self, image, label):
         """Starts clients in a container of their own, because the admin pod restarts too."""
         environment = {f"LOQUET_TLS_{name.upper()}": f"/load/tls/{name}.pem" for name in ("cert", "key", "ca")}
         environment["LOQUET_ENDPOINTS"] = ",".join(f"{name}.loquet-peers.locks.svc.cluster.local" for name in NODES)
-        environment["LEASE"] = lease
-        spec = Spec(f"load-{lease}", ["sh", "-c", LOAD], image.user, environment=environment, mounts=[("load", "/load", False)])
+        environment["NAME"] = label
+        spec = Spec(f"load-{label}", ["sh", "-c", LOAD], image.user, environment=environment, mounts=[("load", "/load", False)])
         return Container(image, Host(self.kubelet.network), spec)
 
     def tokens(self):
@@ -51,8 +51,7 @@ class Upgrade(KubernetesCase):
         self.shell.until(f"{LOQUET} ping")
 
         self.shell.type("mkdir load && cp -r certificates/operator load/tls && chmod -R a+rwX load")
-        # The released client is slow to notice that all pods have new addresses, and so needs the longer lease.
-        loads, before = [self.start_load(old, "10"), self.start_load(new, "5")], dict(self.kubelet.pods)
+        loads, before = [self.start_load(old, "old"), self.start_load(new, "new")], dict(self.kubelet.pods)
         until("the clients are at work", lambda: os.path.exists("load/tokens") and self.tokens())
         self.shell.type("helm -n locks upgrade loquet deploy/helm/loquet --reuse-values --set image.tag=new --wait", seconds=300)
         self.assertEqual([name for name in NODES if self.kubelet.pods[name] is before[name]], [])
