@@ -31,8 +31,7 @@ else
 fi
 
 cd "$work"
-cp -r "$here" source # Build from a copy, because setuptools writes into the source directory.
-quietly "$tools" -m build --no-isolation --outdir dist source # builds the sdist, then the wheel from it
+"$here/package.sh" dist
 "${LQ_PYTHON:-$tools}" -m venv --without-pip --system-site-packages venv
 packages=$(venv/bin/python -c 'import sysconfig; print(sysconfig.get_path("purelib"))')
 quietly "$tools" -m pip install --no-index --no-cache-dir --target "$packages" dist/loquet-*.whl

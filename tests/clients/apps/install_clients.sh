@@ -10,9 +10,8 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$work"
 
-cp -r "$root/client/python" source # Build from a copy, because setuptools writes into the source directory.
+"$root/client/python/package.sh" .
 pip=("$out/python/bin/python" -m pip --quiet --disable-pip-version-check --no-cache-dir)
-"${pip[@]}" wheel --no-index --no-build-isolation ./source
 "${pip[@]}" install --no-index --force-reinstall loquet-*.whl
 
 # `npm install` would also rewrite the lock file and check every other package.
