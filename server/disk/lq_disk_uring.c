@@ -123,7 +123,8 @@ bool lq_disk_uring_write(struct lq_disk *disk, struct lq_disk_op *op)
     memset(ring->blocks + head + write->len, 0, len - head - write->len);
     entry = io_uring_get_sqe(&ring->uring);
     LQ_CHECK(entry != NULL && ring->op == NULL);
-    io_uring_prep_write(entry, ring->fd, ring->blocks, (unsigned)len, write->offset - head);
+    io_uring_prep_write(entry, ring->fd, ring->blocks, (unsigned)len, 0);
+    entry->off = write->offset - head; /* that parameter is signed in some versions of liburing */
     ring->start_us = lq_clock_us();
     n = io_uring_submit(&ring->uring);
     /* If submitting fails, the write stays in the submission queue, so this io_uring must never be
