@@ -13,13 +13,13 @@ static pthread_rwlock_t fork_lock = PTHREAD_RWLOCK_INITIALIZER;
 
 /* Held while taking `fork_lock`, so that new readers cannot starve a fork. Only glibc has locks that
  * prefer writers. */
-static pthread_mutex_t entry = PTHREAD_MUTEX_INITIALIZER;
+static pthread_mutex_t fork_gate = PTHREAD_MUTEX_INITIALIZER;
 
 static void lock(int (*take)(pthread_rwlock_t *))
 {
-    LQ_CHECK(pthread_mutex_lock(&entry) == 0);
+    LQ_CHECK(pthread_mutex_lock(&fork_gate) == 0);
     LQ_CHECK(take(&fork_lock) == 0);
-    LQ_CHECK(pthread_mutex_unlock(&entry) == 0);
+    LQ_CHECK(pthread_mutex_unlock(&fork_gate) == 0);
 }
 
 static void before_fork(void)
@@ -38,7 +38,7 @@ static void unlock(void)
 static void in_child(void)
 {
     fork_lock = (pthread_rwlock_t)PTHREAD_RWLOCK_INITIALIZER;
-    entry = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
+    fork_gate = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
 }
 
 static void watch_forks(void)
