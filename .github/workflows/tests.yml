@@ -19,7 +19,7 @@ concurrency:
 jobs:
   tests:
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 300
     container:
       image: debian:12
       # The tests make namespaces, mounts and loop devices, and need orphaned processes to be reaped.
