@@ -3,6 +3,8 @@
 #include "lq_admin_grants.h"
 #include "lq_holder_name.h"
 
+#include <stdio.h>
+
 #define SAMPLE_MAX  10
 #define HOLDERS_MAX 10
 
@@ -12,13 +14,16 @@
 
 static void count_identity(json_t *identities, const struct lq_holder *holder)
 {
-    const char *name = holder->name == NULL ? "" : (const char *)holder->name;
-    size_t len = lq_name_known_len(holder->name, holder->name_len);
-    json_t *count = json_object_getn(identities, name, len);
+    char name[UINT8_MAX + 1]; /* jansson takes keys with a length only since 2.14 */
+    json_t *count;
+    (void)snprintf(name, sizeof name, "%.*s",
+                   (int)lq_name_known_len(holder->name, holder->name_len),
+                   holder->name == NULL ? "" : (const char *)holder->name);
+    count = json_object_get(identities, name);
     if (count != NULL) {
         (void)json_integer_set(count, json_integer_value(count) + 1);
     } else if (json_object_size(identities) < IDENTITIES_MAX) {
-        (void)json_object_setn_new(identities, name, len, json_integer(1));
+        (void)json_object_set_new(identities, name, json_integer(1));
     }
 }
 
