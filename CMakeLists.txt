@@ -109,7 +109,7 @@ macro(loquet_build_quickly)
     if(CMAKE_INTERPROCEDURAL_OPTIMIZATION AND CMAKE_C_COMPILER_ID STREQUAL GNU)
         loquet_link_quickly()
         add_compile_options(-Og -g1)
-    elseif(LOQUET_SANITIZE OR CMAKE_BUILD_TYPE STREQUAL Quick)
+    elseif(LOQUET_SANITIZE OR (CMAKE_BUILD_TYPE STREQUAL Quick AND NOT LOQUET_HARDEN)) # _FORTIFY_SOURCE needs optimization
         add_compile_options(-O0)
     endif()
 endmacro()
