@@ -56,7 +56,7 @@ if ! cmake --preset "$preset" -B "$build" "${options[@]}" 2>"$log" | sed -un 's/
 fi
 if ! NINJA_STATUS='[%p] ' compiling cmake --build "$build" -j "${LQ_JOBS:-$(nproc)}" --target "$target" 2>&1 |
     tee "$log" | show_progress; then
-    grep -v '^\[ *[0-9]*%\]' "$log" | tail -30 >&2
+    grep -vE '^(\[ *[0-9]+%|Consolidate compiler)' "$log" | tail -30 >&2
     echo "build: the build failed, see above" >&2
     exit 1
 fi

@@ -2,7 +2,7 @@
 loquet_build_quickly()
 add_library(lq_client_rig STATIC idle_threads.c server_process.c)
 target_include_directories(lq_client_rig PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(lq_client_rig PUBLIC lq_test)
+target_link_libraries(lq_client_rig PUBLIC lq_test ${CMAKE_DL_LIBS})
 
 # Extra arguments are environment variables. If ctest runs with LQ_TLS=1, all of these tests use TLS.
 function(loquet_client_test name library)
