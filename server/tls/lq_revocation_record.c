@@ -64,6 +64,18 @@ bool lq_revocation_record_restore(const struct lq_config *config, struct lq_trus
     return has_added;
 }
 
+bool lq_revocation_record_is_enforced(const struct lq_config *config,
+                                      const struct lq_trust_store *trust)
+{
+    struct lq_buffer record = read_record(config);
+    bool is_enforced =
+        record.len == 0 ||
+        lq_trust_store_revokes_all(trust, (const struct lq_cert_id *)(record.bytes + COUNT_BYTES),
+                                   (record.len - COUNT_BYTES) / sizeof(struct lq_cert_id));
+    lq_buffer_done(&record);
+    return is_enforced;
+}
+
 static bool is_recorded(const struct lq_config *config, const struct lq_trust_store *trust)
 {
     struct lq_buffer record = read_record(config);

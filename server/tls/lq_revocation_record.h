@@ -16,6 +16,10 @@ size_t lq_revocation_record_count(const struct lq_config *config);
  * Returns whether any of them was missing. */
 bool lq_revocation_record_restore(const struct lq_config *config, struct lq_trust_store *trust);
 
+/* Returns whether `trust` has every recorded revocation. */
+bool lq_revocation_record_is_enforced(const struct lq_config *config,
+                                      const struct lq_trust_store *trust);
+
 /* Records the revocations of `trust` durably, if there is a data directory. Returns 0 or an errno. */
 int lq_revocation_record_write(const struct lq_config *config, const struct lq_trust_store *trust);
 

@@ -229,7 +229,7 @@ void lq_security_install(struct lq_security *security, struct lq_trust_store *tr
                          const char *msg)
 {
     struct lq_trust_store *before = security->trust;
-    if (trust->n_revocations < before->n_revocations) {
+    if (!lq_trust_store_revokes_all(trust, before->revoked, before->n_revoked)) {
         lq_log(LQ_LOG_WARN, "a reload lifted revocations",
                LQ_NUMBER("before", before->n_revocations),
                LQ_NUMBER("revoked", trust->n_revocations),
@@ -272,6 +272,11 @@ static void warn_of_missing_revocations(const struct lq_security *security)
         lq_log(LQ_LOG_WARN, "the revocation file lacks earlier revocations, which stay in force",
                LQ_TEXT("file", security->config.revoked),
                LQ_TEXT("advice", "restore the file, or lift them with systemctl reload loquetd"));
+    } else if (!lq_revocation_record_is_enforced(&security->config, security->trust)) {
+        lq_log(LQ_LOG_WARN, "a restart lifted revocations",
+               LQ_NUMBER("before", lq_revocation_record_count(&security->config)),
+               LQ_NUMBER("revoked", security->trust->n_revocations),
+               LQ_TEXT("advice", "check that --revoked names a complete revocation file"));
     } else if (security->trust->is_revoked_empty) {
         lq_log(
             LQ_LOG_WARN, "the revocation file is empty, so no certificate is revoked",

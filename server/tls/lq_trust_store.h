@@ -159,6 +159,10 @@ const char *lq_trust_store_recheck(struct lq_trust_store *trust, enum lq_port_ki
 
 bool lq_trust_store_is_revoked(const struct lq_trust_store *trust, const struct lq_cert_id *id);
 
+/* Returns whether each of the `n` ids is revoked. */
+bool lq_trust_store_revokes_all(const struct lq_trust_store *trust, const struct lq_cert_id *ids,
+                                size_t n);
+
 /* Returns the wall clock time used for certificate validity. */
 int64_t lq_trust_store_now_s(void);
 

@@ -252,6 +252,17 @@ static bool load_file(struct loading *loading, enum lq_tls_file_kind kind, parse
 
 /* ---- What an automatic reload keeps. */
 
+bool lq_trust_store_revokes_all(const struct lq_trust_store *trust, const struct lq_cert_id *ids,
+                                size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (!lq_trust_store_is_revoked(trust, &ids[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
 bool lq_trust_store_keep_revocations(struct lq_trust_store *trust, const struct lq_cert_id *kept,
                                      size_t n_kept, size_t n_revocations)
 {

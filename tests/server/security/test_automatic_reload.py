@@ -146,6 +146,22 @@ class SwitchedLinks(AutomaticCase):
         self.await_certificate(server, new)
         self.assertEqual(security(server)["pending_reload"], ["revoked", "rights"], "these were written in place")
 
+    def test_a_lifted_revocation_is_logged_even_if_another_replaces_it(self):
+        self.link_files("current")
+        a, b, c = (text_of(self.ca.client().cert) for _ in range(3))
+        flags = [*self.flags, f"--data-dir={self.folder / 'data'}"]
+        for revoked, warnings in ((a, 0), (a + b, 0), (a, 1), (a, 0), (c, 1)):
+            self.switch(revoked=revoked)
+            server = self.single(flags=flags)
+            server.stop()
+            self.assertEqual(count(server, "a restart lifted revocations"), warnings)
+        server = self.single(flags=flags)
+        self.switch(revoked=b)
+        server.logged("a reload lifted revocations", before="1", revoked="1")
+        server.stop()
+        server = self.single(flags=[flag for flag in flags if not flag.startswith("--revoked")])
+        server.logged("a restart lifted revocations", before="1", revoked="0")
+
     def test_unusable_revocations_stop_neither_a_renewal_nor_a_restart(self):
         self.link_files("..data")
         stolen = self.ca.client()
