@@ -130,8 +130,10 @@ static void find_holder(const struct lq_request *request, const struct lq_table 
         }
     } else if (exists) {
         describe_holder(&holder, now_ms, frame);
-        pool.list_len = has_room_for_names(request->session) ? pool.list_len : 0;
-        frame->items_len = write_held_items(&holder, &pool, parts);
+        if (request->frame_op == LQ_OP_DETAILS) {
+            pool.list_len = has_room_for_names(request->session) ? pool.list_len : 0;
+            frame->items_len = write_held_items(&holder, &pool, parts);
+        }
     } else if (holder.n_holders == 0 && pool.n_reservations > 0) {
         frame->holders = 1;
         if (request->index == 0) {

@@ -69,11 +69,12 @@ void lq_http_slots_add_fields(const struct lq_http_conn *conn, const struct lq_f
                               struct lq_buffer *body)
 {
     size_t count = grant->slots_len / 2U;
+    const char *item = conn->items; /* slots ascend, so one pass finds all their items */
     lq_http_add(body, ",\"slot\":");
     lq_http_add_number(body, slot_at(grant, 0), 10, 1);
     if (conn->items != NULL) {
         lq_http_add(body, ",\"item\":");
-        lq_http_json_dump(lq_pool_json_item(conn->items, slot_at(grant, 0)), body);
+        lq_http_json_dump(lq_pool_json_seek(&item, slot_at(grant, 0)), body);
     }
     if (grant->op == LQ_OP_SLOT) {
         return; /* at level 4, the grant may be posted to a node that refuses further fields */
@@ -85,8 +86,9 @@ void lq_http_slots_add_fields(const struct lq_http_conn *conn, const struct lq_f
     }
     lq_http_add(body, "],\"items\":[");
     for (size_t i = 0; i < count && conn->items != NULL; i++) {
+        size_t step = i > 0 ? (size_t)(slot_at(grant, i) - slot_at(grant, i - 1)) : 0;
         lq_http_add(body, i > 0 ? "," : "");
-        lq_http_json_dump(lq_pool_json_item(conn->items, slot_at(grant, i)), body);
+        lq_http_json_dump(lq_pool_json_seek(&item, step), body);
     }
     lq_http_add(body, "]");
 }

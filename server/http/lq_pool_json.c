@@ -81,11 +81,11 @@ char *lq_pool_json_pack(const json_t *array)
     return packed;
 }
 
-json_t *lq_pool_json_item(const char *packed, uint16_t slot)
+json_t *lq_pool_json_seek(const char **packed, size_t n)
 {
-    for (; slot > 0 && *packed != '\0'; slot--) {
-        packed += strcspn(packed, "\n") + 1;
+    for (; n > 0 && **packed != '\0'; n--) {
+        *packed += strcspn(*packed, "\n") + 1;
     }
-    LQ_CHECK(*packed != '\0');
-    return json_stringn_nocheck(packed, strcspn(packed, "\n"));
+    LQ_CHECK(**packed != '\0');
+    return json_stringn_nocheck(*packed, strcspn(*packed, "\n"));
 }

@@ -13,7 +13,8 @@ bool lq_pool_json_read(const json_t *json, struct lq_frame *frame, struct lq_htt
  * The caller frees it with lq_free. */
 char *lq_pool_json_pack(const json_t *array);
 
-/* Returns the item for a slot of the packed pool. The caller owns the result. */
-json_t *lq_pool_json_item(const char *packed, uint16_t slot);
+/* Skips `n` items of a packed pool, and returns the one at which `*packed` then points. The caller owns
+ * the result. */
+json_t *lq_pool_json_seek(const char **packed, size_t n);
 
 #endif
