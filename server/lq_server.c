@@ -62,6 +62,9 @@ static void work(struct lq_server *server, uint64_t now_ms)
     if (server->reserve != NULL) {
         lq_token_reserve_refill(server->reserve, server->backend, now_ms);
     }
+    if (server->http != NULL) {
+        lq_http_iterate(server->http);
+    }
     lq_clients_reset_budget(server->clients);
     while (has_more && !has_failed(server)) {
         has_more = lq_clients_serve_next(server->clients, now_ms);

@@ -32,6 +32,7 @@ struct lq_http *lq_http_new(const struct lq_http_options *options, struct lq_hub
     http->backend = backend;
     lq_list_init(&http->conns);
     lq_list_init(&http->touched);
+    lq_list_init(&http->turns);
     lq_heap_init(&http->timers);
     return http;
 }
@@ -118,6 +119,16 @@ void lq_http_touch(struct lq_http_conn *conn)
     }
 }
 
+void lq_http_iterate(struct lq_http *http)
+{
+    struct lq_list *member = lq_list_take(&http->turns);
+    if (member != NULL) {
+        struct lq_http_conn *conn = LQ_CONTAINER(member, struct lq_http_conn, in_turns);
+        conn->has_turn = true;
+        lq_http_touch(conn);
+    }
+}
+
 void *lq_http_take_touched(struct lq_http *http, uint64_t now_ms)
 {
     struct lq_list *member;
@@ -134,7 +145,8 @@ void *lq_http_take_touched(struct lq_http *http, uint64_t now_ms)
 
 uint64_t lq_http_deadline(const struct lq_http *http)
 {
-    return lq_list_is_empty(&http->touched) ? lq_heap_first_ms(&http->timers) : 0;
+    bool is_idle = lq_list_is_empty(&http->touched) && lq_list_is_empty(&http->turns);
+    return is_idle ? lq_heap_first_ms(&http->timers) : 0;
 }
 
 uint64_t lq_http_take_work(struct lq_http *http)

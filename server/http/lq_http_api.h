@@ -71,10 +71,14 @@ void lq_http_set_revocations(struct lq_http *http, const struct lq_revocations *
 /* Starts the shutdown, together with lq_hub_stop. Each connection closes after its next response. */
 void lq_http_stop(struct lq_http *http);
 
+/* Lets one connection build a response that lists many slots or reservations. Call it once per event
+ * loop iteration, so that other clients never wait for a whole burst of such responses. */
+void lq_http_iterate(struct lq_http *http);
+
 /* Returns the link of the next connection that needs lq_http_conn_advance, or NULL. */
 void *lq_http_take_touched(struct lq_http *http, uint64_t now_ms);
 
-/* Returns when lq_http_take_touched will have a result: 0 for now, or LQ_NEVER. */
+/* Returns when either of these two functions will have work: 0 for now, or LQ_NEVER. */
 uint64_t lq_http_deadline(const struct lq_http *http);
 
 /* Returns the cost of the parsing since the last call, in the units of LQ_ITERATION_WORK. */

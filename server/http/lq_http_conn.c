@@ -350,6 +350,7 @@ struct lq_http_conn *lq_http_conn_new(struct lq_http *http, void *link,
     conn->by_deadline.place = LQ_HEAP_OUT;
     (void)snprintf(conn->address, sizeof conn->address, "%s", peer->address);
     lq_list_init(&conn->in_touched);
+    lq_list_init(&conn->in_turns);
     lq_list_append(&http->conns, &conn->in_conns);
     http->counters.connections++;
     http->now_ms = now_ms;
@@ -385,6 +386,7 @@ void lq_http_conn_closed(struct lq_http_conn *conn)
     }
     lq_list_remove(&conn->in_conns);
     lq_list_remove(&conn->in_touched);
+    lq_list_remove(&conn->in_turns);
     lq_http_session_close(conn);
     lq_http_parser_free(conn->parser);
     lq_free(conn->items);

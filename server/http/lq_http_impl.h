@@ -23,6 +23,7 @@ struct lq_http {
     uint64_t work;
     bool is_stopping;
     struct lq_list conns, touched;
+    struct lq_list turns; /* the connections whose long response is yet to be built, oldest first */
     struct lq_heap timers;
     struct lq_http_counters counters;
     struct lq_buffer openapi; /* empty until it is first requested */
@@ -82,10 +83,11 @@ struct lq_http_conn {
     bool is_session_ending; /* its token was removed between two requests */
     bool has_name;          /* the session has a self-reported name from an earlier request */
     bool is_due;            /* `timer` has expired */
+    bool has_turn;          /* it may build one long response */
     enum lq_http_phase phase;
     enum lq_http_timer timer;
     struct lq_heap_node by_deadline;
-    struct lq_list in_conns, in_touched;
+    struct lq_list in_conns, in_touched, in_turns;
     struct lq_session *session;    /* NULL before a token identifies the client, or when closing */
     struct lq_http_bearer *bearer; /* NULL unless the session belongs to a token */
     struct lq_http_parser *parser; /* NULL between requests */
@@ -145,6 +147,10 @@ bool lq_http_fail_for(const struct lq_http_conn *conn, uint8_t reason,
                       struct lq_http_error *ret_error);
 
 /* ---- lq_http_state.c. These functions need an empty `conn->out`. */
+
+/* Returns true if the response to the WATCH response `event` is long and must wait. The connection is
+ * then touched when it has its turn. */
+bool lq_http_await_turn(struct lq_http_conn *conn, const struct lq_frame *event);
 
 /* Responds to /v1/holders, after the WATCH response `event` has arrived. */
 void lq_http_respond_holders(struct lq_http_conn *conn, const struct lq_frame *event);

@@ -45,7 +45,11 @@
  * server stores. The slots of its last holder may exceed that. */
 #define LQ_HTTP_LISTED_MAX 256
 
-/* Listing this many costs one unit of work (see LQ_ITERATION_WORK). */
+/* A response with more slots and reservations than this takes several times as long as any other,
+ * so it waits for its turn (lq_http_iterate). */
+#define LQ_HTTP_LISTED_AT_ONCE 16
+
+/* Reading this many from the table costs one unit of work (see LQ_ITERATION_WORK). */
 #define LQ_HTTP_LISTED_PER_WORK 2
 
 /* Interval of the comments on a silent event stream, well below the read timeouts of proxies. */

@@ -261,6 +261,10 @@ void lq_http_take_outcome(struct lq_http_conn *conn)
             conn->phase = LQ_HTTP_CLOSING;
             return;
         }
+        if (frame.op == LQ_OP_WATCH && conn->exchange.operation != LQ_HTTP_WATCH &&
+            lq_http_await_turn(conn, &frame)) {
+            return;
+        }
         LQ_CHECK(!lq_op_is_grant(frame.op) || conn->phase == LQ_HTTP_PENDING);
         if (has_request(conn) && !is_superseded(conn, &frame, len)) {
             on_frame(conn, &frame);

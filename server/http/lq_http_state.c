@@ -151,6 +151,23 @@ static void add_first_reservation(struct lq_buffer *text, const struct state *st
 
 /* ---- Responses. */
 
+bool lq_http_await_turn(struct lq_http_conn *conn, const struct lq_frame *event)
+{
+    const struct lq_backend *backend = conn->http->backend;
+    struct lq_pool_view pool =
+        lq_table_pool(backend->ops->applied(backend).table, event->key, event->key_len);
+    uint32_t n_slots = conn->exchange.operation == LQ_HTTP_HOLDERS ? pool.n_slots_held : 0;
+    if (conn->has_turn || n_slots + pool.n_reservations <= LQ_HTTP_LISTED_AT_ONCE) {
+        conn->has_turn = false;
+        lq_list_remove(&conn->in_turns);
+        return false;
+    }
+    if (lq_list_is_empty(&conn->in_turns)) {
+        lq_list_append(&conn->http->turns, &conn->in_turns);
+    }
+    return true;
+}
+
 void lq_http_respond_holders(struct lq_http_conn *conn, const struct lq_frame *event)
 {
     struct state state;

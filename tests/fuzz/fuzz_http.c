@@ -83,6 +83,7 @@ static void run(void)
 {
     do {
         lq_hub_iterate(hub, now_ms);
+        lq_http_iterate(http);
         while (lq_hub_take_touched(hub) != NULL || lq_http_take_touched(http, now_ms) != NULL) {
             serve();
         }

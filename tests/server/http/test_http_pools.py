@@ -4,7 +4,7 @@ import signal
 import socket
 import time
 
-from tests.server.http.httpcase import HTTP, Clients, HttpCase, acquire, request, wait_until
+from tests.server.http.httpcase import HTTP, Clients, HttpCase, acquire, query, request, wait_until
 from tests.support import lqwire
 from tests.support.clustercase import ClusterCase
 
@@ -134,6 +134,25 @@ class Pools(HttpCase):
         self.assertEqual((state["holders"], state["reserved"], len(state["reservations"])), (300, 300, 256))
         self.assertEqual([each["slots"] for each in state["holding"]], [[n] for n in range(256)])
         self.assertEqual(len(self.c.get("holders", "counts").body["holding"]), 4)
+
+    def test_other_keys_are_served_during_a_burst_of_long_responses(self):
+        for n in range(32):
+            self.server.reserve("reserved", item=str(n), pool=64, reason="r")
+        readers = [self.http() for _ in range(32)]
+        for key, asking in (("held", request("GET", query("holders", "held"))), ("reserved", acquire("reserved", pool=64))):
+            with self.subTest(key):
+                grant = self.c.acquire(key, pool=64, count=32).body
+                for reader in readers:
+                    self.assertEqual(reader.ask(asking).body["holders"], 1)
+                self.server.freeze()
+                for reader in readers:
+                    reader.send(asking)
+                # The release is read only after both grants were written, so a response that shows it was built later.
+                self.c.send(acquire(key + "1") + acquire(key + "2") + request("POST", "/v1/release", grant))
+                self.server.thaw()
+                readers.pop().reset()
+                self.assertEqual([self.c.receive().status for _ in range(3)], [200] * 3)
+                self.assertLess([reader.receive().body.get("holders") for reader in readers].count(1), 16)
 
     def test_an_invalid_pool_is_explained(self):
         for pools, why in (

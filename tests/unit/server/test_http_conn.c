@@ -104,6 +104,7 @@ static void run_for(uint64_t ms)
         struct lq_session *session;
         struct client *client;
         lq_hub_iterate(hub, now_ms);
+        lq_http_iterate(http);
         while ((session = lq_hub_take_touched(hub)) != NULL) {
             lq_http_conn_advance(((struct client *)lq_session_link(session))->conn, now_ms);
         }
