@@ -90,6 +90,7 @@ struct lq_cli {
     uint32_t keep_ms;                  /* --keep-at-least, or 0 if not given */
     uint32_t limit;                    /* --limit, or 0 if not given */
     bool is_shared;                    /* --shared */
+    bool is_exclusive;                 /* --exclusive was given */
     const struct lq_pool_option *pool; /* NULL if not given */
     const char *item;                  /* --item, or NULL if not given */
     const char *name;                  /* --name, or NULL if not given */

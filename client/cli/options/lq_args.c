@@ -12,6 +12,7 @@
 #include "lq_suggest.h"
 #include "lq_time.h"
 
+#include <ctype.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,6 +21,8 @@
 
 /* Tokens are times in microseconds, so a number above this is a token and not an item. */
 #define TOKEN_MIN 1000000000000000
+
+#define DASH_HINT "put -- before a key that starts with -"
 
 /* ---- Option and command lookup. */
 
@@ -33,24 +36,40 @@ static const struct {
     {"-c", "command", NULL},
     {"-E", "conflict-exit-code", NULL},
     {"-w", "wait", NULL},
+    {"--timeout", "wait", NULL},
     {"-n", "wait", "0"},
+    {"--nb", "wait", "0"},
+    {"--nonblock", "wait", "0"},
+    {"--nonblocking", "wait", "0"},
+    {"-x", "exclusive", NULL},
+    {"-e", "exclusive", NULL},
     {"-s", "shared", NULL},
     {"-o", "leave-daemons", NULL},
     {"--close", "leave-daemons", NULL},
 };
 
-/* Returns the option named by "--NAME", "--NAME=VALUE" or an alias, or NULL if there is none. A number
- * may follow a short option directly, as in -E0. `ret_value` is NULL if `text` includes no value. */
+/* Returns how many of flock's switches precede the last option in `text`: 1 in -xn and in -sw5. */
+static size_t count_joined(const char *text)
+{
+    size_t n = text[0] == '-' ? strspn(text + 1, "enosx") : 0;
+
+    return n > 0 && !isalpha((unsigned char)text[1 + n]) ? n - 1 : n;
+}
+
+/* Returns the option named by "--NAME", "--NAME=VALUE" or an alias, or NULL if there is none. Of joined
+ * short options, it returns the last. A number may follow a short option directly, as in -E0.
+ * `ret_value` is NULL if `text` includes no value. */
 static const struct lq_cli_option *option_of(const char *text, const char **ret_value)
 {
+    const char *last = text[0] == '-' ? text + 1 + count_joined(text) : "";
     size_t len = strcspn(text, "=");
 
     for (size_t i = 0; i < sizeof aliases / sizeof *aliases; i++) {
-        size_t alias_len = strlen(aliases[i].given);
-        if (strncmp(text, aliases[i].given, alias_len) == 0 &&
-            (text[alias_len] == '\0' ||
-             (aliases[i].value == NULL && strchr("=.0123456789", text[alias_len]) != NULL))) {
-            const char *rest = text + alias_len;
+        size_t alias_len = strlen(aliases[i].given + 1);
+        if (strncmp(last, aliases[i].given + 1, alias_len) == 0 &&
+            (last[alias_len] == '\0' ||
+             (aliases[i].value == NULL && strchr("=.0123456789", last[alias_len]) != NULL))) {
+            const char *rest = last + alias_len;
             *ret_value = *rest == '\0' ? aliases[i].value : rest + (*rest == '=');
             return lq_flags_find(aliases[i].name, strlen(aliases[i].name));
         }
@@ -111,13 +130,33 @@ static bool reject_command(struct lq_cli *cli, const char *name)
                   suggestion.text[0] != '\0' ? suggestion.text : "see the list of commands");
 }
 
+/* Returns the advice for an option of flock that `run` lacks, or NULL for any other. */
+static const char *flock_advice(const char *given)
+{
+    const char *letters =
+        given[1 + strspn(given + 1, "enosxuFwEc.0123456789")] == '\0' ? given : "";
+
+    if (strchr(letters, 'u') != NULL || strcmp(given, "--unlock") == 0) {
+        return "run releases the lock when its command exits; otherwise use loquet acquire and "
+               "loquet release";
+    }
+    if (strchr(letters, 'F') != NULL || strcmp(given, "--no-fork") == 0) {
+        return "omit flock's -F, because loquet must keep running to renew the lease";
+    }
+    return NULL;
+}
+
 static bool reject_option(struct lq_cli *cli, const char *given)
 {
-    struct lq_suggestion suggestion = lq_suggest_option(cli->command, given);
-    const char *fix = cli->command != NULL && cli->command->has_key
-                          ? "put -- before a key that starts with -"
-                          : "see the list of options";
-    return reject(cli, "unknown option", given, suggestion.text[0] != '\0' ? suggestion.text : fix);
+    const struct lq_cli_command *command = cli->command;
+    struct lq_suggestion suggestion = lq_suggest_option(command, given);
+    const char *advice = command != NULL && command->run == lq_cmd_run ? flock_advice(given) : NULL;
+
+    return reject(cli, "unknown option", given,
+                  advice != NULL                        ? advice
+                  : suggestion.text[0] != '\0'          ? suggestion.text
+                  : command != NULL && command->has_key ? "see the list of options, or " DASH_HINT
+                                                        : "see the list of options");
 }
 
 /* Reports that there is no command. Someone who has typed only "loquet" gets the overview. */
@@ -149,9 +188,10 @@ static bool reject_value(struct lq_cli *cli, const struct lq_cli_option *option,
 static bool reject_count(struct lq_cli *cli, bool is_too_many)
 {
     const char *usage = cli->command->usage;
-    const char *pool_hint =
-        is_too_many && cli->command->takes_grant ? "; put what acquire printed in quotes"
-        : cli->pool == NULL                      ? ""
+    const char *cause =
+        is_too_many && cli->command->takes_grant     ? "; put what acquire printed in quotes"
+        : cli->is_exclusive && cli->n_arguments == 0 ? "; " DASH_HINT
+        : cli->pool == NULL                          ? ""
         : is_too_many ? "; --pool takes its items as one argument, as in --pool gpu0,gpu1"
                       : "; a pool needs both items and a key, as in --pool gpu0,gpu1 gpus";
     char message[1000], hint[LQ_TEXT_HINT_MAX] = "";
@@ -162,7 +202,7 @@ static bool reject_count(struct lq_cli *cli, bool is_too_many)
     }
     (void)snprintf(message, sizeof message, "too %s arguments for '%s', which takes %s%s%s",
                    is_too_many ? "many" : "few", cli->command->name,
-                   *usage == '\0' ? "none" : usage, hint, pool_hint);
+                   *usage == '\0' ? "none" : usage, hint, cause);
     return usage_error(cli, message);
 }
 
@@ -211,7 +251,9 @@ static bool reject_missing_value(struct lq_cli *cli, const char *given, const ch
  * acquire take flock's -n and -w: for `loquet member`, -n could be meant as a dry run. */
 static unsigned set_of(const struct lq_cli_option *option, const char *given)
 {
-    return given[1] == 'n' || given[1] == 'w' ? LQ_CLI_VALUE : option->set;
+    bool is_n_or_w = option->set == LQ_CLI_WAIT && (given[1] != '-' || given[2] == 'n');
+
+    return is_n_or_w ? LQ_CLI_VALUE : option->set;
 }
 
 /* Parses the option argv[*at], and advances `*at` if the option's value is the next argument. */
@@ -244,6 +286,21 @@ static bool parse_option(struct lq_cli *cli, char **argv, int *at)
     return problem == NULL || reject_value(cli, option, value, problem);
 }
 
+/* Like parse_option, and first parses the switches that are joined to the option. */
+static bool parse_options(struct lq_cli *cli, char **argv, int *at)
+{
+    const char *given = argv[*at], *unused;
+    size_t n = option_of(given, &unused) != NULL ? count_joined(given) : 0;
+
+    for (size_t i = 1; i <= n; i++) {
+        char word[] = {'-', given[i], '\0'};
+        if (!parse_option(cli, (char *[]){word, NULL}, &(int){0})) {
+            return false;
+        }
+    }
+    return parse_option(cli, argv, at);
+}
+
 static bool choose_command(struct lq_cli *cli, const char *name)
 {
     cli->command = lq_cli_find_command(name);
@@ -274,6 +331,9 @@ static bool check_sharing(struct lq_cli *cli)
         return usage_error(
             cli,
             "--shared and --limit are mutually exclusive: --shared allows any number of holders");
+    }
+    if (cli->is_exclusive && (cli->limit > 1 || cli->pool != NULL)) {
+        return usage_error(cli, "--exclusive allows one holder, so omit it with --limit or --pool");
     }
     if (cli->pool != NULL && (cli->is_shared || cli->limit != 0)) {
         return usage_error(
@@ -434,7 +494,7 @@ bool lq_args_parse(struct lq_cli *ret_cli, int argc, char **argv)
             options = false;
             is_key_after_dashes = cli->n_arguments == 0;
         } else if (options && argv[at][0] == '-' && argv[at][1] != '\0') {
-            if (!parse_option(cli, argv, &at)) {
+            if (!parse_options(cli, argv, &at)) {
                 return false;
             }
         } else if (cli->command == NULL) {

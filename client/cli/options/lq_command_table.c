@@ -99,8 +99,9 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "lock is held or reserved, loquet names the holder and exits with 75. If the lock\n"
                 "is lost, loquet terminates the command and exits with 76.\n"
                 "\n"
-                "As in flock, -c is --command, -E is --conflict-exit-code, -w is --wait, -n is\n"
-                "--wait 0, -s is --shared, and -o and --close are --leave-daemons.\n"
+                "As in flock, -c is --command, -E is --conflict-exit-code, -w and --timeout are\n"
+                "--wait, -n and --nonblock are --wait 0, -s is --shared, -x is --exclusive, and\n"
+                "-o and --close are --leave-daemons. Short options can be joined, as in -xn.\n"
                 "\n"
                 "To run for leader, pass --wait forever, and the address of this host as --value.\n"
                 "Others find it with loquet leader and loquet watch.\n",

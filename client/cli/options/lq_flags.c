@@ -113,6 +113,15 @@ static const char *parse_wait(struct lq_cli *cli, const char *value)
     return NULL;
 }
 
+/* As in flock, the last of --shared and --exclusive applies. */
+static const char *parse_exclusive(struct lq_cli *cli, const char *value)
+{
+    (void)value;
+    cli->is_exclusive = true;
+    cli->is_shared = false;
+    return NULL;
+}
+
 static const char *parse_value(struct lq_cli *cli, const char *value)
 {
     cli->value = value;
@@ -280,6 +289,7 @@ const struct lq_cli_option lq_cli_options[] = {
      "take the read side of a read-write lock, together with all other --shared holders; a reader "
      "queues behind a waiting writer",
      LQ_CLI_SHARED, SWITCH(is_shared)},
+    {"exclusive", NULL, "be the only holder (default)", LQ_CLI_SHARED, OWN(parse_exclusive)},
     {"limit", "N", "use the lock as a semaphore with at most N holders (default 1)",
      LQ_CLI_LIMIT_QUIET, COUNT(limit, 1, UINT16_MAX)},
     {"pool", "ITEMS",

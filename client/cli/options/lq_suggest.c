@@ -12,10 +12,10 @@
 static const struct {
     const char *word, *name;
 } synonyms[] = {
-    {"lock", "acquire"},  {"unlock", "release"},  {"exec", "run"},         {"list", "locks"},
-    {"ls", "locks"},      {"backup", "snapshot"}, {"health", "status"},    {"durations", "syntax"},
-    {"flags", "options"}, {"ls", "list"},         {"rm", "remove"},        {"delete", "remove"},
-    {"ttl", "lease"},     {"timeout", "wait"},    {"server", "endpoints"}, {"cacert", "ca"},
+    {"lock", "acquire"},  {"unlock", "release"},   {"exec", "run"},      {"list", "locks"},
+    {"ls", "locks"},      {"backup", "snapshot"},  {"health", "status"}, {"durations", "syntax"},
+    {"flags", "options"}, {"ls", "list"},          {"rm", "remove"},     {"delete", "remove"},
+    {"ttl", "lease"},     {"server", "endpoints"}, {"cacert", "ca"},
 };
 
 /* Like lq_nearest_offer, but a synonym counts as an exact match. */

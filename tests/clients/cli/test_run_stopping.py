@@ -198,6 +198,18 @@ class Options(CliCase):
         self.server.kill()
         self.assertSays(self.loquet("run", "-E0", "k", "true"), 69)
 
+    def test_the_spellings_of_flock(self):
+        self.output("acquire", "-sn", "k")
+        for options, code in (("-x", 75), ("-e", 75), ("--exclusive", 75), ("-sx", 75), ("-xs", 0), ("-nso", 0), ("-xnE9", 9),
+                              ("-nE 9", 9), ("-w 60 -xn", 75), ("-w 60 -nx", 75), ("-w 60 --nb", 75), ("-w 60 --nonblock", 75)):
+            self.assertEqual(self.loquet("run", *options.split(), "k", "-c", "true")[0], code, options)
+        for options in ("-xw.1", "-xw 0.1", "--timeout 0.1", "--timeout=0.1"):
+            self.assertIn("did not become free", self.ask("run", *options.split(), "k", "true", code=75)["message"])
+        for line, said in (("run -u", "loquet release"), ("run -Fn", "renew the lease"), ("run --no-fork", "renew the lease"),
+                           ("run -xq", "'-xq': see the list"), ("run -shared", "'--shared'?"), ("run -x --limit 2", "one holder"),
+                           ("member --nonblock", "not supported"), ("acquire -on", "'-o': not supported")):
+            self.assertSays(self.loquet(*line.split(), "k", "true"), 64, said)
+
     def test_later_options_belong_to_the_command(self):
         self.assertEqual(self.output("run", "k", "echo", "-c", "-E", 1), "-c -E 1\n")
         self.assertEqual(json.loads(self.loquet("run", "-c", "exit 2", "-E", 0, "k", "--json")[2])["status"], 2)
