@@ -269,6 +269,10 @@
  * lines are only counted. */
 #define LQ_LOG_LINES_PER_S 20
 
+/* The same for forced releases, of which a bulk release makes millions. journald by default drops all
+ * of a service's lines beyond 10,000 in 30 s. */
+#define LQ_LOG_FORCED_PER_S 250
+
 /* ---- Time. */
 
 /* Interval at which a standalone server sweeps expired keys (docs/protocol.md, "Expiry"). */

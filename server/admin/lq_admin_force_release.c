@@ -2,6 +2,7 @@
  * uses /v1/ping to check that the admin address and its lock connection lead to the same server. */
 #include "lq_admin_grants.h"
 #include "lq_admin_pools.h"
+#include "lq_log.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -166,6 +167,16 @@ struct lq_operator_request *lq_admin_force_begin(struct lq_admin_query *query, u
     return force;
 }
 
+/* The line for the grant is rate-limited, because the table cannot tell it from a bulk release. */
+static void audit(const struct lq_admin_job *job)
+{
+    const struct lq_caller *by = job->force->caller;
+    lq_log(LQ_LOG_INFO, "a forced release was asked for",
+           lq_log_bytes("key", job->key, job->key_len), LQ_NUMBER("token", job->token),
+           by == NULL ? LQ_TEXT("by", "") : lq_log_bytes("by", by->name, by->len),
+           lq_log_bytes("reason", job->force->reason, job->force->reason_len));
+}
+
 struct lq_admin_response lq_admin_force(const struct lq_admin_request *request)
 {
     struct lq_admin_query query = {.request = request};
@@ -175,6 +186,7 @@ struct lq_admin_response lq_admin_force(const struct lq_admin_request *request)
     if (job.force == NULL) {
         return query.fault;
     }
+    audit(&job);
     lq_operator_release(job.force, request->view->sessions, job.key, job.key_len, job.token);
     return lq_admin_defer(&job);
 }

@@ -31,13 +31,22 @@ static enum lq_log_level level_of(enum lq_notice_kind kind)
     return kind == LQ_NOTICE_EXPIRED ? LQ_LOG_INFO : LQ_LOG_WARN;
 }
 
+/* Each change of a reservation takes a request of an administrator, so none is left out. */
+static uint64_t lines_per_s(enum lq_notice_kind kind)
+{
+    if (kind == LQ_NOTICE_RESERVED || kind == LQ_NOTICE_UNRESERVED) {
+        return UINT64_MAX;
+    }
+    return kind == LQ_NOTICE_FORCED ? LQ_LOG_FORCED_PER_S : LQ_LOG_LINES_PER_S;
+}
+
 static void end_window(uv_timer_t *timer)
 {
     struct lq_log_rate_limit *client_log = LQ_CONTAINER(timer, struct lq_log_rate_limit, timer);
     for (enum lq_notice_kind kind = 0; kind < LQ_NOTICE_KINDS; kind++) {
-        if (client_log->counts[kind] > LQ_LOG_LINES_PER_S) {
+        if (client_log->counts[kind] > lines_per_s(kind)) {
             lq_log(level_of(kind), "lines were left out", LQ_TEXT("about", messages[kind]),
-                   LQ_NUMBER("lines", client_log->counts[kind] - LQ_LOG_LINES_PER_S));
+                   LQ_NUMBER("lines", client_log->counts[kind] - lines_per_s(kind)));
         }
         client_log->counts[kind] = 0;
     }
@@ -48,7 +57,7 @@ static bool may_log(struct lq_log_rate_limit *client_log, enum lq_notice_kind ki
     if (!uv_is_active((uv_handle_t *)&client_log->timer)) {
         LQ_CHECK(uv_timer_start(&client_log->timer, end_window, 1000, 0) == 0);
     }
-    return ++client_log->counts[kind] <= LQ_LOG_LINES_PER_S;
+    return ++client_log->counts[kind] <= lines_per_s(kind);
 }
 
 const char *lq_log_rate_limit_admit(struct lq_log_rate_limit *client_log, enum lq_notice_kind kind)

@@ -1,5 +1,5 @@
 /* Rate-limited logging of events that clients cause: lost locks, reservations, malformed frames and
- * rejections. Each kind is limited to LQ_LOG_LINES_PER_S lines per second, followed by a count of
+ * rejections. Each kind but reservations has a limit of lines per second, followed by a count of
  * the suppressed lines. */
 #ifndef LQ_LOG_RATE_LIMIT_H
 #define LQ_LOG_RATE_LIMIT_H

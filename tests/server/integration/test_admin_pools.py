@@ -113,6 +113,18 @@ class Reservations(PoolsCase):
         self.server.logged("a reservation was made", key="k", by="127.0.0.1 Ada", reason="broken", slot="1", item=GPUS[1])
         self.server.logged("a reservation was lifted", key="k", by="127.0.0.1 Bob", reason="fan")
 
+    def test_the_log_has_every_action_of_an_administrator(self):
+        for _ in range(100):
+            token = str(self.take(1))
+            self.server.ask("POST", "/v1/lock/release?key=k", {"token": token, "by": "Ada", "reason": "hung"})
+            self.reserve()
+            self.server.unreserve("k")
+        self.reserve("last")
+        self.server.logged("a reservation was made", key="last")
+        for message in ("a reservation was made", "a reservation was lifted", "a lock was released by force"):
+            self.assertEqual(sum('msg="%s" key=k ' % message in line for line in self.server.lines), 100, message)
+        self.server.logged("a forced release was asked for", key="k", token=token, by="127.0.0.1 Ada", reason="hung")
+
     def test_a_queue_without_a_holder(self):
         self.grant(self.c, b"a/held")
         self.assertEqual([self.reserve(key)["holders"] for key in ("a/held", "a/queued", "b")], [1, 0, 0])
