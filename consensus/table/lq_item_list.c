@@ -149,6 +149,15 @@ static bool fits(const struct lq_command *command, uint32_t n, uint64_t bytes)
                LQ_LISTS_BYTES_MAX;
 }
 
+struct lq_list_usage lq_table_list_usage(const struct lq_table *table)
+{
+    static const struct lq_command largest = {
+        .key_len = LQ_KEY_MAX, .limit = LQ_LIST_ITEMS_MAX, .list_len = LQ_LIST_BYTES_MAX};
+    const struct lq_lists *lists = &table->lists;
+    return (struct lq_list_usage){lists->n_in_use, lists->bytes_in_use,
+                                  !fits(&largest, lists->n_in_use, lists->bytes_in_use)};
+}
+
 /* Stores the command's list in place of `old`, which may be NULL. Returns false if there is no room. */
 static bool replace(struct lq_table *table, const struct lq_command *command,
                     struct lq_item_list *old)

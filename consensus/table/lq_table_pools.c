@@ -91,6 +91,10 @@ struct lq_pool_item lq_reservation_item_name(const struct lq_reservation *reserv
 
 /* ---- Explaining a mismatch. The text has room for three items. */
 
+#define NOT_COMPARABLE                                                                             \
+    "this list (size %u) cannot be compared with the one in use (size %u), because the server "    \
+    "does not know the items of the longer one: "
+
 /* Compares the command's list with the key's, which differ. Returns the length of the text, and the
  * first slot that differs in `ret_slot`. */
 static int compare_lists(const struct lq_item_list *list, const struct lq_command *command,
@@ -114,10 +118,12 @@ static int compare_lists(const struct lq_item_list *list, const struct lq_comman
 }
 
 /* Explains a mismatch that the names of the items cannot. */
-static int compare_sizes(const struct lq_pool_state *pool, const struct lq_pool_use *largest,
-                         const struct lq_command *command, char *ret_text)
+static int compare_sizes(const struct lq_table *table, const struct lq_pool_state *pool,
+                         const struct lq_pool_use *largest, const struct lq_command *command,
+                         char *ret_text)
 {
     bool is_known = command->list_len > 0 || lq_item_list_has(pool, command->limit, command->pool);
+    bool may_lack_room = command->limit < largest->size && largest->size <= LQ_LIST_ITEMS_MAX;
     bool is_provable = command->limit > largest->size
                            ? is_known
                            : lq_pool_use_find(pool, command->limit) != NULL ||
@@ -137,11 +143,15 @@ static int compare_sizes(const struct lq_pool_state *pool, const struct lq_pool_
                         "this list differs from the one in use below slot %u",
                         command->limit < largest->size ? command->limit : largest->size);
     }
+    if (may_lack_room && lq_table_list_usage(table).is_full) {
+        return snprintf(ret_text, LQ_MISMATCH_TEXT_MAX, NOT_COMPARABLE LQ_LISTS_FULL_TEXT,
+                        command->limit, largest->size);
+    }
     return snprintf(ret_text, LQ_MISMATCH_TEXT_MAX,
-                    "this list (size %u) cannot be compared with the one in use (size %u), because "
-                    "the server does not know the items of the longer one: it has more than %u "
-                    "items or %u bytes, or comes from an older client",
-                    command->limit, largest->size, LQ_LIST_ITEMS_MAX, LQ_LIST_BYTES_MAX);
+                    NOT_COMPARABLE
+                    "it has more than %u items or %u bytes, %sor comes from an older client",
+                    command->limit, largest->size, LQ_LIST_ITEMS_MAX, LQ_LIST_BYTES_MAX,
+                    may_lack_room ? "found the store of lists full, " : "");
 }
 
 size_t lq_table_explain_mismatch(const struct lq_table *table, const struct lq_command *command,
@@ -157,7 +167,7 @@ size_t lq_table_explain_mismatch(const struct lq_table *table, const struct lq_c
     }
     len = command->list_len > 0 && lq_item_list_has(pool, largest->size, largest->digest)
               ? compare_lists(pool->list, command, ret_text, &slot)
-              : compare_sizes(pool, largest, command, ret_text);
+              : compare_sizes(table, pool, largest, command, ret_text);
     for (size_t i = 0; (stored = lq_reservation_at(pool, i)) != NULL; i++) {
         if (stored->fields.size > slot) {
             len += snprintf(ret_text + len, LQ_MISMATCH_TEXT_MAX - (size_t)len,

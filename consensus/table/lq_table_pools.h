@@ -71,6 +71,16 @@ const struct lq_reservation *lq_table_next_reservation(const struct lq_table *ta
 
 size_t lq_table_count_reservations(const struct lq_table *table);
 
+/* The lists of the pools in use. Others do not count, because they are forgotten to make room. */
+struct lq_list_usage {
+    uint64_t n, bytes; /* toward LQ_LISTS_MAX and LQ_LISTS_BYTES_MAX */
+    bool is_full;      /* a list of the largest size would not be stored */
+};
+
+struct lq_list_usage lq_table_list_usage(const struct lq_table *table);
+
+#define LQ_LISTS_FULL_TEXT "its store of lists is full (see loquet status)"
+
 /* Explains why the pool of an ACQUIRE or RESERVE does not agree with that of its key: where the lists
  * differ, and which reservation pins the key's. Reads only the command's key, limit, pool and list.
  * Writes one line of UTF-8 without a final period and without a NUL, and returns its length. The text

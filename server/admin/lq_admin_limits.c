@@ -5,6 +5,7 @@
 #include "lq_admin_reports.h"
 #include "lq_identity_usage.h"
 #include "lq_session_quota.h"
+#include "lq_table_pools.h"
 
 #define USERS_SHOWN 5
 
@@ -115,12 +116,17 @@ void lq_admin_set_limits(json_t *status, const struct lq_admin_request *request)
     const struct lq_node_view *view = request->view;
     struct lq_need see_all = {LQ_RIGHT_SEE, LQ_NEED_PREFIX, (const uint8_t *)"", 0};
     bool may_see_names = lq_admin_allows(request->user->security, request->names, &see_all);
+    struct lq_list_usage lists = lq_table_list_usage(view->locks);
     json_t *limits = json_object(), *largest = may_see_names ? json_object() : json_null();
     lq_json_set(limits, "max_keys", limit_of(view->table.keys, view->limits.keys));
     lq_json_set(limits, "max_waiters", limit_of(view->table.waiters, view->limits.waiters));
     lq_json_set(limits, "max_state_bytes",
                 limit_of(view->table.state_bytes, view->limits.state_bytes));
     lq_json_set(limits, "max_connections", limit_of(view->connections, view->max_connections));
+    lq_json_set(limits, "reservations",
+                limit_of(lq_table_count_reservations(view->locks), LQ_RESERVATIONS_MAX));
+    lq_json_set(limits, "pool_lists", limit_of(lists.n, LQ_LISTS_MAX));
+    lq_json_set(limits, "pool_list_bytes", limit_of(lists.bytes, LQ_LISTS_BYTES_MAX));
     for (enum lq_quota_kind kind = 0; kind < LQ_QUOTA_KINDS; kind++) {
         struct usage usage;
         measure(view, kind, &usage);

@@ -65,7 +65,17 @@ static void expose_table(struct lq_prometheus_text *out, const struct lq_node_vi
     lq_expose_gauge(out, "loquet_waiters_limit", view->limits.waiters,
                     "Maximum number of waiting requests (max_waiters).");
     lq_expose_gauge(out, "loquet_reservations", lq_table_count_reservations(view->locks),
-                    "Reserved keys and items of pools, cluster-wide; at most 1000.");
+                    "Reserved keys and items of pools, cluster-wide.");
+    lq_expose_gauge(out, "loquet_reservations_limit", LQ_RESERVATIONS_MAX,
+                    "Maximum number of reservations.");
+    lq_expose_gauge(out, "loquet_pool_lists", lq_table_list_usage(view->locks).n,
+                    "Stored lists of the pools in use, cluster-wide.");
+    lq_expose_gauge(out, "loquet_pool_lists_limit", LQ_LISTS_MAX,
+                    "Maximum number of stored lists.");
+    lq_expose_gauge(out, "loquet_pool_list_bytes", lq_table_list_usage(view->locks).bytes,
+                    "Size of the stored lists of the pools in use, cluster-wide.");
+    lq_expose_gauge(out, "loquet_pool_list_limit_bytes", LQ_LISTS_BYTES_MAX,
+                    "Maximum size of all stored lists.");
     lq_expose_gauge(out, "loquet_state_bytes", view->table.state_bytes,
                     "Memory used by the lock table, cluster-wide.");
     lq_expose_gauge(out, "loquet_state_limit_bytes", view->limits.state_bytes,

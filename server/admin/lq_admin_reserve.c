@@ -76,8 +76,11 @@ static struct lq_admin_response decided(struct lq_admin_job *job, const struct l
     struct lq_admin_response response;
     switch ((enum lq_reservation_result)job->force->result) {
     case LQ_RESERVATION_NO_LIST:
-        return refuse("no_list",
-                      "the server does not know the key's pool, so the request needs it");
+        return lq_admin_error(LQ_STATUS_CONFLICT, "no_list",
+                              "nothing was reserved: the server does not know the key's pool, so "
+                              "the request needs it%s",
+                              lq_table_list_usage(view->locks).is_full ? "; " LQ_LISTS_FULL_TEXT
+                                                                       : "");
     case LQ_RESERVATION_NO_ITEM:
         return no_item();
     case LQ_RESERVATION_OTHER_POOL:

@@ -655,6 +655,9 @@ components:
             max_waiters: *used
             max_state_bytes: *used
             max_connections: *used
+            reservations: *used
+            pool_lists: *used
+            pool_list_bytes: *used
             lock_quota: &quota
               anyOf: [&user {$ref: '#/components/schemas/Usage'}, *null]
               description: The identity that is closest to its quota, or null if the option is not set.

@@ -14,13 +14,19 @@
 #define APPEND(line, ...) lq_format_append((line)->text, sizeof(line)->text, __VA_ARGS__)
 
 static const struct limit {
-    const char *name;  /* the server option, and the field in "limits" */
-    const char *users; /* the list in "largest_users"; NULL for a quota, which names one user */
-    bool is_per_node, is_bytes;
+    const char *name;  /* the field in "limits", and the server option if there is one */
+    const char *users; /* the list in "largest_users", or NULL */
+    bool is_per_node, is_bytes, is_quota;
 } limits[] = {
-    {"max_keys", "locks", false, false},       {"max_waiters", "locks", false, false},
-    {"max_state_bytes", "locks", false, true}, {"max_connections", "connections", true, false},
-    {"lock_quota", NULL, false, false},        {"connection_quota", NULL, true, false},
+    {"max_keys", .users = "locks"},
+    {"max_waiters", .users = "locks"},
+    {"max_state_bytes", .users = "locks", .is_bytes = true},
+    {"max_connections", .users = "connections", .is_per_node = true},
+    {"lock_quota", .is_quota = true},
+    {"connection_quota", .is_quota = true, .is_per_node = true},
+    {.name = "reservations"},
+    {.name = "pool_lists"},
+    {"pool_list_bytes", .is_bytes = true},
 };
 
 #define N_LIMITS (sizeof limits / sizeof *limits)
@@ -63,7 +69,8 @@ static struct reading fullest(const struct limit *limit, const struct lq_health_
 
 static const json_t *users_of(const struct limit *limit, struct reading reading)
 {
-    return json_object_get(json_object_get(reading.node->json, "largest_users"), limit->users);
+    const json_t *largest = json_object_get(reading.node->json, "largest_users");
+    return limit->users == NULL ? NULL : json_object_get(largest, limit->users);
 }
 
 /* ---- Formatting. */
@@ -130,7 +137,7 @@ void lq_limit_report_add(const struct lq_health *health, const struct lq_health_
         if (reading.node == NULL || percent_of(reading) < NEARLY_FULL_PERCENT) {
             continue;
         }
-        if (limit->users == NULL) {
+        if (limit->is_quota) {
             APPEND(&line, "warning: %s uses %u%% of its %s%s",
                    identity.text[0] == '\0' ? "an identity" : identity.text, percent_of(reading),
                    limit->name, where(limit, reading).text);

@@ -105,10 +105,10 @@ static enum lq_exit report_refusal(const struct job *job)
                            job->result, job->source->address);
     }
     if (lq_json_is_text(call->json, "error", "no_list")) {
-        return lq_out_fail(job->cli, "no_list", LQ_EXIT_REFUSED,
-                           "nothing was %s: the server does not know the items of %s. Check the "
-                           "key, or pass the jobs' list with --pool or --pool-file",
-                           job->result, lq_format_key(job->key).text);
+        return lq_out_fail(
+            job->cli, "no_list", LQ_EXIT_REFUSED,
+            "%s: %s. Check the key, or pass the jobs' list with --pool or --pool-file",
+            job->subject, lq_fetch_why(call));
     }
     for (size_t i = 0; i < sizeof results / sizeof *results; i++) {
         if (lq_json_is_text(call->json, "error", results[i])) {

@@ -15,6 +15,9 @@ const LIMITS = [
   { option: "max_connections", title: "Connections", users: "connections" },
   { option: "lock_quota", title: "Lock quota" },
   { option: "connection_quota", title: "Connection quota" },
+  { option: "reservations", title: "Reservations" },
+  { option: "pool_lists", title: "Pool lists" },
+  { option: "pool_list_bytes", title: "Pool list memory" },
 ];
 
 /**
@@ -37,7 +40,7 @@ function readings(status) {
 
 /** @param {Reading} reading */
 function limitItem({ option, title, used, limit, identity, percent, tone }) {
-  const format = option === "max_state_bytes" ? bytes : number;
+  const format = option.endsWith("_bytes") ? bytes : number;
   const bar = set(el("rect"), { width: `${Math.min(100 * used / limit, 100)}%`, height: "100%" });
   const item = el("li",
     el("div.bar", el("span", title), el(tone ? `span.state.${tone}` : "span.quiet", `${percent}%`)),
@@ -56,7 +59,7 @@ function userList(title, users) {
 function warning({ option, users, identity, percent, tone }, largest) {
   const named = (users && largest ? largest[users] : []).slice(0, USERS_IN_WARNING).flatMap((user, at) =>
     [at === 0 ? ` Most ${users}: ` : ", ", foreign(user.identity || "unknown"), ` (${number(user.used)})`]);
-  const text = users
+  const text = !option.endsWith("_quota")
     ? [el("code", option), ` is ${percent}% full.`, ...named, named.length > 0 && "."]
     : [identity ? foreign(identity) : "An identity", ` uses ${percent}% of its `, el("code", option), "."];
   return set(el(`p.${tone}`, text), { "data-id": option });

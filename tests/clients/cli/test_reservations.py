@@ -2,6 +2,7 @@
 
 from tests.clients.cli.clicase import CliCase
 from tests.clients.cli.fake_locks_api import EVIL, FakeNodeCase, holder
+from tests.support import lqwire
 from tests.support.lqcluster import Cluster
 
 POOL = ("--pool", "gpu0,gpu1,gpu2")
@@ -70,6 +71,20 @@ class OneServer(CliCase):
         self.assertIn("\n240 reservations not shown", self.output("who", "ids"))
         self.assertIn("\n10 reservations not shown", self.output("show", "ids"))
         self.assertEqual([one["slot"] for one in self.ask("locks")["reservations"]], list(range(260)))
+
+    def test_a_full_store_of_lists_is_reported(self):
+        items, client = [b"%0255d" % n for n in range(64)], self.connect()
+        for n in range(1, 501):
+            client.send(lqwire.pool_frame(b"%d" % n, n, n.to_bytes(16, "big"), items, 1))
+            self.assertEqual(client.receive().op, "J")
+        self.reserve("k")
+        for line in ("reservations +1 +1000 ", "pool_lists +496 +16384 ", "warning: pool_list_bytes is 99% full\n"):
+            self.assertRegex(self.output("status"), line)
+        samples = self.server.samples()
+        self.assertEqual((samples["loquet_pool_lists"], samples["loquet_reservations_limit"]), (496, 1000))
+        self.assertGreater(samples["loquet_pool_list_bytes"] / samples["loquet_pool_list_limit_bytes"], 0.99)
+        self.assertSays(self.loquet("acquire", "--pool", b",".join(items[:2]), 500), 78, "store of lists is full")
+        self.assertSays(self.loquet("reserve", "--item", items[0], "--reason", "why", 500), 78, "store of lists is full")
 
     def test_a_refusal_names_no_item_beyond_the_pool(self):
         self.server.ask("POST", "/v1/lock/reserve?key=k", {"item": "c,d", "pool": ["a", "b", "c,d"], "reason": "gone"})

@@ -197,6 +197,25 @@ LoquetManyConnections:
   silent:
     1 loquet_connections: 100x3 80x36
 
+LoquetManyReservations:
+  given:
+    1 loquet_reservations_limit: 100x40
+  fires:
+    1 loquet_reservations: 81x40
+  silent:
+    1 loquet_reservations: 100x3 80x36
+
+LoquetManyPoolLists:
+  given:
+    1 loquet_pool_lists_limit: 100x40
+    1 loquet_pool_list_limit_bytes: 1000x40
+  fires:
+    1 loquet_pool_lists: 81x3 0x36
+    1 loquet_pool_list_bytes: 0x3 810x36
+  silent:
+    1 loquet_pool_lists: 100x3 80x36
+    1 loquet_pool_list_bytes: 1000x3 800x36
+
 LoquetRefusingAcquires:
   fires:
     1 loquet_busy_total: 0+1x40

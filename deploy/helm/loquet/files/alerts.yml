@@ -311,6 +311,27 @@ groups:
             connections; a process needs only one connection for all its locks. Otherwise raise `max_connections` and the open
             file limit.
 
+      - alert: LoquetManyReservations
+        expr: loquet_reservations / loquet_reservations_limit > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} uses more than 80% of its limit on reservations'
+          description: >-
+            At the limit, which is fixed, nobody can freeze a key or take an item out of use. `loquet locks` lists the
+            reservations. Lift obsolete ones with `loquet unreserve`.
+
+      - alert: LoquetManyPoolLists
+        expr: >-
+          loquet_pool_lists / loquet_pool_lists_limit > 0.8 or loquet_pool_list_bytes / loquet_pool_list_limit_bytes > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} uses more than 80% of its store for the lists of pools'
+          description: >-
+            At the limit, which is fixed, further pools still work, but show no item names and cannot change while in use.
+            Use `loquet locks` to look for leaked locks. Otherwise shorten the items, or give pools as sizes.
+
   - name: loquet-clients
     rules:
       - alert: LoquetRefusingAcquires
