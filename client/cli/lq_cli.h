@@ -160,7 +160,7 @@ enum lq_cli_option_set {
     LQ_CLI_ROWS = 4096,
     LQ_CLI_OFFSET = 8192,
     LQ_CLI_TOP = 16384,   /* --interval */
-    LQ_CLI_FORCE = 32768, /* --yes, --dry-run, --prefix, --all-keys, --up-to */
+    LQ_CLI_FORCE = 32768, /* --dry-run, --prefix, --all-keys, --up-to */
     LQ_CLI_SHARED = 65536,
     LQ_CLI_KEEP = 131072,
     LQ_CLI_STATE = 262144,
@@ -171,6 +171,7 @@ enum lq_cli_option_set {
     LQ_CLI_POOL = 1 << 23, /* --pool, --pool-file */
     LQ_CLI_COUNT = 1 << 24,
     LQ_CLI_ITEM = 1 << 25,
+    LQ_CLI_YES = 1 << 26,
     LQ_CLI_REASON = 1 << 28,
     LQ_CLI_CERTIFICATE = 1 << 29,
     /* The groups that most commands accept. The help of a command does not explain them again. */

@@ -1,11 +1,18 @@
 /* `loquet reserve` and `loquet unreserve` take a key or one item of its pool out of use, and return it.
  *
- * Any node accepts the request, also in quarantine. It is repeated only if it certainly had no effect. */
+ * Any node accepts the request, also in quarantine. It is repeated only if it certainly had no effect.
+ * The query that selects the node also shows what a reservation would replace or disagree with. */
+#include "lq_check.h"
 #include "lq_client_name.h"
 #include "lq_format.h"
 #include "lq_lock_query_output.h"
+#include "lq_mem.h"
 #include "lq_output.h"
+#include "lq_pool_items.h"
+#include "lq_prompt.h"
 #include "lq_reservation_format.h"
+#include "lq_safe_text.h"
+#include "lq_secret.h"
 #include "lq_time.h"
 
 #include <inttypes.h>
@@ -23,11 +30,117 @@ struct job {
     struct lq_best_node_query selector;
     struct lq_source *source;
     struct lq_locks_json_reserved response;
+    json_t *former; /* an array with the reservation that the request replaces, or NULL */
+    struct lq_format other_list; /* the key's remembered list if --pool disagrees with it, or "" */
+    bool is_confirmed;
 };
 
 static bool is_reserving(const struct lq_cli *cli)
 {
     return cli->command->run == lq_cmd_reserve;
+}
+
+/* ---- Effects that the user may not intend. */
+
+/* Returns true if the server will find that one list is a prefix of the other. */
+static bool agrees(const struct lq_pool_option *pool, const json_t *items)
+{
+    uint16_t len;
+
+    lq_free(lq_pool_items_list(pool->items, pool->size, &len));
+    if (len == 0) {
+        return false; /* a size, or a list that is too long to compare */
+    }
+    for (size_t i = 0; i < pool->size && i < json_array_size(items); i++) {
+        if (strcmp(pool->items[i], json_string_value(json_array_get(items, i))) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static json_t *find_former(const struct job *job, struct lq_locks_json_reservations shown)
+{
+    const char *item = job->cli->item != NULL ? job->cli->item : "";
+    json_t *former = NULL,
+           *all = shown.total > json_array_size(shown.list)
+                      ? lq_best_node_query_reservations(&job->selector, job->source, job->key)
+                      : NULL;
+    const json_t *list = all != NULL ? all : shown.list;
+
+    for (size_t i = 0; former == NULL && i < json_array_size(list); i++) {
+        struct lq_locks_json_reservation one = lq_locks_json_reservation_at(list, i);
+        if (strcmp(one.item, item) == 0 && (all == NULL || strcmp(one.key, job->key) == 0)) {
+            former = json_pack("[O]", json_array_get(list, i));
+        }
+    }
+    json_decref(all);
+    return former;
+}
+
+static void warn_of_list(const struct job *job)
+{
+    lq_out_warn("%s was last used with another pool: %s. Jobs that pass that list will fail with a "
+                "pool mismatch while this item is reserved",
+                lq_format_key(job->key).text, job->other_list.text);
+}
+
+/* Reads the key's state from the response that selected the node. */
+static void inspect(struct job *job)
+{
+    static struct lq_locks_json_lock lock;
+    const struct lq_pool_option *pool = job->cli->pool;
+
+    LQ_CHECK(lq_locks_json_lock(job->source->call.json, &lock)); /* the selector validated it */
+    json_decref(job->former);
+    job->former = find_former(job, lock.reservations);
+    job->other_list = lq_format_items(pool == NULL || agrees(pool, lock.items) ? NULL : lock.items);
+}
+
+/* Prints the command that reserves the job's subject for `reason`, or lifts it if that is NULL. */
+static void print_command(const struct job *job, const char *reason)
+{
+    const char *const words[][2] = {{" --reason=", reason},
+                                    {" --item=", job->cli->item},
+                                    {job->key[0] == '-' ? " -- " : " ", job->key}};
+    char quoted[LQ_TEXT_QUOTED_MAX];
+
+    (void)fprintf(stderr, "    loquet %s", reason != NULL ? "reserve" : "unreserve");
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
+        if (words[i][1] != NULL) {
+            lq_text_quote(quoted, words[i][1], strlen(words[i][1]));
+            (void)fprintf(stderr, "%s%.*s", words[i][0],
+                          (int)lq_secret_redact(quoted, strlen(quoted)), quoted);
+        }
+    }
+    (void)fputc('\n', stderr);
+}
+
+/* Also call this if the outcome is unknown, because a retry may no longer see the former state. */
+static void warn_of_effects(const struct job *job)
+{
+    if (job->other_list.text[0] != '\0') {
+        if (!job->is_confirmed) {
+            warn_of_list(job);
+        }
+        lq_out_warn("to undo it, run this, and then reserve the item with the jobs' own --pool or "
+                    "--pool-file:");
+        print_command(job, NULL);
+    }
+    if (job->former != NULL) {
+        struct lq_locks_json_reservation former = lq_locks_json_reservation_at(job->former, 0);
+        lq_out_warn("this replaces the reservation by %s: %s",
+                    lq_format_client(former.by, "an operator").text, former.reason);
+        lq_out_warn("unreserve would end both; to put that one back, run:");
+        print_command(job, former.reason);
+    }
+    if (is_reserving(job->cli) &&
+        (strpbrk(job->key, "*?[") != NULL || job->key[strlen(job->key) - 1] == '/')) {
+        lq_out_warn("a key is not a pattern or prefix, so this freezes nothing but the literal key "
+                    "%s. Reserve each key by name. To undo it, run:",
+                    lq_format_key(job->key).text);
+        print_command(job, NULL);
+    }
 }
 
 /* ---- Success. */
@@ -64,7 +177,11 @@ static enum lq_exit report_done(const struct job *job)
         lq_report_copy_fields(object, job->source->call.json, fields);
         if (is_reserving(cli)) {
             lq_report_copy_fields(object, job->source->call.json, of_holders);
+            lq_json_set(object, "replaced",
+                        job->former != NULL ? json_incref(json_array_get(job->former, 0))
+                                            : json_null());
         }
+        warn_of_effects(job);
         return lq_report_end_json(object);
     }
     if (is_reserving(cli)) {
@@ -82,6 +199,7 @@ static enum lq_exit report_done(const struct job *job)
     if (is_reserving(cli) && response->is_standalone) {
         lq_out_warn("a standalone server loses this reservation when it restarts");
     }
+    warn_of_effects(job);
     return code;
 }
 
@@ -144,6 +262,7 @@ static enum lq_exit report_failure(const struct job *job, enum lq_reply_force re
     case LQ_REPLY_FORCE_UNKNOWN:
         break;
     }
+    warn_of_effects(job);
     return lq_out_fail(job->cli, "unknown", LQ_EXIT_UNKNOWN,
                        "it is unknown whether %s was %s, or still will be (%s: %s). It is safe to "
                        "retry",
@@ -193,9 +312,26 @@ static enum lq_exit change(struct job *job)
             struct lq_report_failure failure = lq_report_explain(&job->selector);
             return fail(job, failure.result, failure.code, failure.message);
         }
+        if (is_reserving(job->cli)) {
+            inspect(job);
+        }
+        if (job->other_list.text[0] != '\0' && !job->is_confirmed && !job->cli->yes &&
+            lq_prompt_is_possible()) {
+            warn_of_list(job);
+            if (!lq_prompt_confirm("Reserve it with your pool anyway?")) {
+                return fail(job, "declined", LQ_EXIT_REFUSED,
+                            "if the jobs pass that list, omit your pool");
+            }
+            job->is_confirmed = true;
+            until_ms = lq_time_now_ms() + ELECTION_MS;
+        }
         reply = post(job);
         if (job->source->call.status == 200 &&
             lq_locks_json_reserved(job->source->call.json, job->result, &job->response)) {
+            if (!job->response.is_changed) {
+                json_decref(job->former);
+                job->former = NULL;
+            }
             return report_done(job);
         }
         lq_best_node_query_record_failure(job->source);
@@ -218,6 +354,7 @@ static enum lq_exit run(const struct lq_cli *cli, const char *result)
     lq_reservation_format_subject(job.subject, sizeof job.subject, job.key,
                                   cli->item != NULL ? cli->item : "");
     code = change(&job);
+    json_decref(job.former);
     lq_best_node_query_done(&job.selector);
     return code;
 }

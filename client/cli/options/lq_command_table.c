@@ -423,7 +423,7 @@ const struct lq_cli_command lq_cli_commands[] = {
      .examples = {"loquet force-release --reason 'web-3 hangs' nightly",
                   "loquet force-release --dry-run --prefix import/"},
      .group = LQ_CLI_OPERATION,
-     .options = INSPECTOR | LQ_CLI_FORCE | LQ_CLI_REASON | LQ_CLI_HOLDER,
+     .options = INSPECTOR | LQ_CLI_FORCE | LQ_CLI_YES | LQ_CLI_REASON | LQ_CLI_HOLDER,
      .n_arguments = 1,
      .n_optional = 1,
      .has_key = true,
@@ -436,20 +436,25 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "A current holder keeps its lock and may renew it; loquet names it.\n"
                 "\n"
                 "If the server does not know the key's items, pass the jobs' --pool or\n"
-                "--pool-file too. A standalone server loses reservations when it restarts.\n"
+                "--pool-file too. Jobs with another pool then fail, so loquet warns if the server\n"
+                "remembers another, and on a terminal asks first.\n"
                 "\n"
-                "The command is idempotent, and works in a quarantine. Reserving again replaces\n"
-                "the reason. It needs the permission of force-release, and feature level 5.\n",
+                "KEY is one key, not a pattern. Reserving it again replaces the user and the\n"
+                "reason. loquet prints the former ones, with --json also as \"replaced\".\n"
+                "\n"
+                "The command is idempotent, and works in a quarantine. It needs the permission of\n"
+                "force-release, and feature level 5. A standalone server loses reservations when\n"
+                "it restarts.\n",
      .notes = {"Exit codes and results, also of unreserve:\n"
                "  0     reserved or unreserved; \"changed\" is false if that was so already\n"
                "  69    unreachable, no_leader or unsupported, with no effect\n"
                "  70    unknown: retry\n"
                "  78    no_list: pass --pool or --pool-file; no_item, pool_mismatch, too_many\n"
-               "        (more than 1,000 reservations), other_server or refused, with no effect\n"},
+               "        (over 1,000), declined, other_server or refused, with no effect\n"},
      .examples = {"loquet reserve --item gpu1 --reason 'fan failed' gpus"},
      .wordings = {{"pool", "the items or the size of the key's pool, as its jobs pass them"}},
      .group = LQ_CLI_OPERATION,
-     .options = INSPECTOR | LQ_CLI_REASON | LQ_CLI_ITEM | LQ_CLI_POOL,
+     .options = INSPECTOR | LQ_CLI_REASON | LQ_CLI_ITEM | LQ_CLI_POOL | LQ_CLI_YES,
      .n_arguments = 1,
      .has_key = true,
      .run = lq_cmd_reserve},

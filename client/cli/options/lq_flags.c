@@ -372,7 +372,7 @@ const struct lq_cli_option lq_cli_options[] = {
      LQ_CLI_REASON, UTF8(reason, LQ_CLI_REASON_BYTES, "expected at most 200 bytes of UTF-8")},
     {"certificate", "FILE", "select the key of the first certificate in this PEM file",
      LQ_CLI_CERTIFICATE, PATH(certificate)},
-    {"yes", NULL, "do not prompt for confirmation", LQ_CLI_FORCE, SWITCH(yes)},
+    {"yes", NULL, "do not prompt for confirmation", LQ_CLI_YES, SWITCH(yes)},
     {"quarantine", "TIME",
      "init: grant no locks for this long, because clients may still hold locks of an earlier "
      "server or cluster",

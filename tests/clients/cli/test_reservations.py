@@ -1,7 +1,8 @@
 """Tests `loquet reserve` and `unreserve`, and how other commands show reservations and the names of items."""
 
-from tests.clients.cli.clicase import CliCase
+from tests.clients.cli.clicase import CliCase, ScriptCase
 from tests.clients.cli.fake_locks_api import EVIL, FakeNodeCase, holder
+from tests.clients.cli.pty_runner import Console
 from tests.support import lqwire
 from tests.support.lqcluster import Cluster
 
@@ -71,6 +72,7 @@ class OneServer(CliCase):
         self.assertIn("\n240 reservations not shown", self.output("who", "ids"))
         self.assertIn("\n10 reservations not shown", self.output("show", "ids"))
         self.assertEqual([one["slot"] for one in self.ask("locks")["reservations"]], list(range(260)))
+        self.assertEqual(self.ask("reserve", "ids", "--item", 259, "--reason", "other")["replaced"]["slot"], 259)
 
     def test_a_full_store_of_lists_is_reported(self):
         items, client = [b"%0255d" % n for n in range(64)], self.connect()
@@ -132,6 +134,59 @@ class OneServer(CliCase):
         for text in shown + [self.output(command, "k") for command in ("who", "show", "locks", "why", "unreserve")]:
             self.assertIn("c\\u202ed", text)
             self.assertTrue(text.replace("\n", "").isprintable(), text)
+
+
+class Mistakes(ScriptCase):
+    RESERVE = ("reserve", "gpus", "--item", 1, "--reason", "fan failed")
+    JOB = ("run", "--pool", "0,1,2", "gpus", "true")
+
+    def setUp(self):
+        super().setUp()
+        self.environment["LOQUET_ADMIN"] = self.server.admin_text()
+        self.output(*self.JOB)
+
+    def follow(self, outcome, *words):
+        """Runs the command with which a warning ends."""
+        self.assertSays(outcome, 0, *words)
+        self.assertTrue(outcome[2].replace("\n", "").isprintable(), outcome)
+        self.assertEqual(self.loquet("-c", outcome[2].splitlines()[-1], executable="bash")[0], 0)
+
+    def test_a_pool_that_stops_the_jobs(self):
+        for pool in (3, "1,0,2", "0,1,3", ",".join(map(str, range(257)))):
+            outcome = self.loquet(*self.RESERVE, "--pool", pool)
+            self.assertEqual(self.loquet(*self.JOB)[0], 78)
+            self.follow(outcome, "another pool: 0, 1, 2.", "will fail")
+            self.output(*self.JOB)
+
+    def test_a_pool_that_agrees(self):
+        for pool in ("0,1,2", "0,1", "0,1,2,3"):
+            self.output("--json", *self.RESERVE, "--pool", pool)
+            self.output(*self.JOB)
+            self.output("unreserve", "gpus", "--item", 1)
+
+    def test_a_terminal_asks_first(self):
+        for answer, code, job_code in (("n\n", 78, 0), ("y\n", 0, 78), (None, 0, 78)):
+            console = Console(self, *self.RESERVE, "--pool", 3, *([] if answer else ["--yes"]))
+            if answer:
+                console.until_printed("[y/N]")
+                console.type(answer)
+            self.assertEqual((console.end(), console.text().count("will fail"), self.loquet(*self.JOB)[0]), (code, 1, job_code))
+            self.output("unreserve", "gpus", "--item", 1)
+            self.output(*self.JOB)
+
+    def test_a_second_reservation(self):
+        reason = "it's $(the) \\ audit"
+        for key, fields, options in (("-k", {}, ()), ("gpus", {}, ()), ("gpus", {"item": "1"}, ("--item", 1))):
+            self.server.reserve(key, by="Ada", reason=reason, **fields)
+            reserve = ("reserve", "--reason", "incident", *options, "--", key)
+            self.follow(self.loquet(*reserve), "replaces the reservation by Ada (127.0.0.1): it's")
+            self.assertEqual(self.ask(*reserve)["replaced"]["reason"], reason)
+            self.assertIsNone(self.ask(*reserve)["replaced"])
+
+    def test_a_pattern(self):
+        for key in ("deploy/*", "deploy/", "host[12]"):
+            self.follow(self.loquet("reserve", key, "--reason", "audit"), "freezes nothing but")
+        self.assertEqual(self.ask("locks")["reservations"], [])
 
 
 class Quarantine(CliCase):
