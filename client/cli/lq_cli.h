@@ -91,6 +91,7 @@ struct lq_cli {
     uint32_t limit;                    /* --limit, or 0 if not given */
     bool is_shared;                    /* --shared */
     bool is_exclusive;                 /* --exclusive was given */
+    bool retries_mismatch;             /* --retry-mismatch */
     const struct lq_pool_option *pool; /* NULL if not given */
     const char *item;                  /* --item, or NULL if not given */
     const char *name;                  /* --name, or NULL if not given */
@@ -167,8 +168,8 @@ enum lq_cli_option_set {
     LQ_CLI_QUARANTINE = 524288,
     LQ_CLI_END_QUARANTINE = 1048576, /* --force */
     LQ_CLI_HOLDER = 2097152,
-    LQ_CLI_VALUE = 4194304,
-    LQ_CLI_POOL = 1 << 23, /* --pool, --pool-file */
+    LQ_CLI_VALUE = 4194304, /* --value, --retry-mismatch */
+    LQ_CLI_POOL = 1 << 23,  /* --pool, --pool-file */
     LQ_CLI_COUNT = 1 << 24,
     LQ_CLI_ITEM = 1 << 25,
     LQ_CLI_YES = 1 << 26,

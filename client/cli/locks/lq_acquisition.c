@@ -25,6 +25,8 @@ struct acquisition {
     uint64_t end_ms; /* exit deadline; LQ_NEVER until a signal arrives */
     struct lq_wait_notes notes;
     struct lq_pool_request pool;
+    struct lq_operation_outcome mismatch; /* the latest pool mismatch, if `why` says so */
+    char mismatch_text[LQ_MISMATCH_TEXT_MAX + 1];
     struct lq_error_exit_blocker blocker; /* valid if the lock was not granted */
     struct lq_held_locks *locks; /* the keys; their grants are valid once all are acquired */
     size_t failed;               /* index in `locks` of the key that was not acquired */
@@ -175,12 +177,13 @@ static bool is_closed_before_send(const struct lq_operation_outcome *outcome)
            (outcome->why == LQ_WHY_EOF || outcome->why == LQ_WHY_BROKEN);
 }
 
-/* Sleeps before the next attempt, or until a signal arrives. Returns the next backoff delay. */
-static uint64_t back_off(struct acquisition *acquisition, uint64_t pause_ms)
+/* Sleeps before the next attempt, at most until `by_ms` or a signal. Returns the next backoff delay. */
+static uint64_t back_off(struct acquisition *acquisition, uint64_t pause_ms, uint64_t by_ms)
 {
     struct pollfd signals = {.fd = acquisition->signals->fd, .events = POLLIN};
+    uint64_t left_ms = by_ms - lq_earlier(by_ms, lq_time_now_ms());
 
-    (void)poll(&signals, 1, (int)pause_ms);
+    (void)poll(&signals, 1, (int)lq_earlier(pause_ms, left_ms));
     handle_signals(acquisition, NULL);
     return pause_ms == 0 ? LQ_BACKOFF_MIN_MS : lq_earlier(2 * pause_ms, LQ_BACKOFF_MAX_MS);
 }
@@ -191,12 +194,29 @@ static uint64_t back_off(struct acquisition *acquisition, uint64_t pause_ms)
 static bool must_retry(const struct lq_cli *cli, const struct lq_operation_outcome *outcome,
                        bool is_retry, bool after_unknown)
 {
+    if (outcome->why == LQ_WHY_POOL_MISMATCH) {
+        return cli->retries_mismatch && cli->wait_ms > 0;
+    }
     if (cli->is_wait_endless) {
         return !lq_campaign_is_final(outcome);
     }
     return cli->command->runs_command && cli->wait_ms > 0 &&
            (is_retryable_unknown(outcome) || (is_retry && is_closed_before_send(outcome)) ||
             is_temporarily_unavailable(outcome, after_unknown));
+}
+
+/* The wait can end before a retry has sent its list. The mismatch before it is then the outcome. */
+static void keep_mismatch(struct acquisition *acquisition, struct lq_operation_outcome *outcome)
+{
+    if (outcome->why == LQ_WHY_POOL_MISMATCH) {
+        acquisition->mismatch = *outcome;
+        acquisition->mismatch.mismatch =
+            memcpy(acquisition->mismatch_text, acquisition->pool.mismatch,
+                   sizeof acquisition->mismatch_text);
+    } else if (outcome->why == LQ_WHY_LIST_WANTED && outcome->result != LOQUET_INDETERMINATE &&
+               acquisition->mismatch.why == LQ_WHY_POOL_MISMATCH) {
+        *outcome = acquisition->mismatch;
+    }
 }
 
 /* Repeats the request until its outcome is final or the wait times out. Each request has a new owner
@@ -220,6 +240,7 @@ static struct lq_operation_outcome acquire_with_retries(struct acquisition *acqu
             return outcome;
         }
         finish_cleanup(acquisition, &outcome);
+        keep_mismatch(acquisition, &outcome);
         if (outcome.result == LOQUET_INDETERMINATE && !cli->is_wait_endless) {
             unknown = outcome;
             unknown_key = acquisition->failed;
@@ -228,11 +249,13 @@ static struct lq_operation_outcome acquire_with_retries(struct acquisition *acqu
             !must_retry(cli, &outcome, pause_ms > 0, unknown.result == LOQUET_INDETERMINATE)) {
             break;
         }
-        if (cli->is_wait_endless) {
+        if (outcome.why == LQ_WHY_POOL_MISMATCH) {
+            lq_wait_notes_mismatch(&acquisition->notes, &outcome);
+        } else if (cli->is_wait_endless) {
             lq_wait_notes_failure(&acquisition->notes, &outcome);
         }
-        pause_ms = back_off(acquisition,
-                            lq_time_now_ms() - now_ms >= LQ_REQUEST_TIMEOUT_MS ? 0 : pause_ms);
+        pause_ms = back_off(
+            acquisition, lq_time_now_ms() - now_ms >= LQ_REQUEST_TIMEOUT_MS ? 0 : pause_ms, by_ms);
         now_ms = lq_time_now_ms();
     } while (acquisition->signal == 0 && now_ms < by_ms);
     if (unknown.result != LOQUET_INDETERMINATE) {

@@ -1,6 +1,7 @@
 #include "lq_wait_notes.h"
 
 #include "lq_enclosing_runs.h"
+#include "lq_error_text.h"
 #include "lq_output.h"
 #include "lq_time.h"
 
@@ -76,6 +77,18 @@ void lq_wait_notes_failure(struct lq_wait_notes *notes, const struct lq_operatio
         if (++notes->n_failures >= OUTAGE_FAILURES) {
             warn_of_outage(notes, outcome);
         }
+    }
+}
+
+void lq_wait_notes_mismatch(struct lq_wait_notes *notes, const struct lq_operation_outcome *outcome)
+{
+    char why[LQ_MISMATCH_TEXT_MAX + 100];
+    uint64_t now_ms = lq_time_now_ms();
+
+    if (now_ms >= notes->mismatch_ms && lq_out_can_warn()) {
+        lq_error_text(outcome, "", why, sizeof why);
+        lq_out_warn("cannot queue for '%s': %s; retrying", notes->cli->arguments[0], why);
+        notes->mismatch_ms = now_ms + OUTAGE_REPEAT_MS;
     }
 }
 

@@ -155,7 +155,8 @@ const struct lq_cli_command lq_cli_commands[] = {
                "--count, several are joined by commas in the pool's order. An item may contain\n"
                "commas, so LOQUET_ITEMS has one item per line. A run without a pool unsets all\n"
                "three. A list may grow at its end; if callers' lists differ otherwise, the exit\n"
-               "code is 78. loquet help syntax says how to write a pool.\n"
+               "code is 78. --retry-mismatch waits for that to end, outside the queue. loquet\n"
+               "help syntax says how to write a pool.\n"
                "\n"
                "A pool cannot be combined with --limit, --shared or --also. To hold a key and an\n"
                "item, nest two runs, with --pool on the inner one.\n",

@@ -300,6 +300,10 @@ const struct lq_cli_option lq_cli_options[] = {
      "like --pool, with one item per line; blank lines and lines that start with # are skipped, "
      "and - is standard input",
      LQ_CLI_POOL, OWN(parse_pool_file)},
+    {"retry-mismatch", NULL,
+     "while others use a different pool, say so and retry until --wait ends, instead of exiting "
+     "with 78 at once",
+     LQ_CLI_VALUE, SWITCH(retries_mismatch)},
     {"count", "N",
      "take N items of the pool together, up to 64 (default 1); top: print N reports, then exit",
      LQ_CLI_COUNT, COUNT(count, 1, UINT32_MAX), .invalid = "expected an integer of at least 1"},

@@ -2,6 +2,7 @@
 
 import json
 import pathlib
+import time
 
 from tests.clients.cli.clicase import CliCase, program
 from tests.support.lqcluster import Cluster
@@ -51,6 +52,31 @@ class Pools(CliCase):
             self.assertSays(self.loquet("run", "-E", 0, "--quiet", "--wait", "forever", "--pool", other, "gpus", "true"), 78,
                             "'gpus' was not acquired: pool mismatch", "order")
         self.assertEqual(self.ask("acquire", "--pool", "gpu1", "gpus", code=78)["result"], "pool_mismatch")
+
+    def test_a_mismatch_is_retried_until_the_wait_ends(self):
+        grant, other = self.output("acquire", *GPUS), ("--retry-mismatch", "--pool", "gpu0,new", "gpus")
+        for wait, lines in ((0, 1), (0.5, 2)):
+            status, _, err = self.loquet("run", "-E", 0, "--wait", wait, *other, "true")
+            self.assertEqual((status, err.count("pool mismatch")), (78, lines), err)
+        canceled, *waiting = (self.start("acquire", "--wait", wait, *other) for wait in (60, 60, "forever"))
+        for job in (canceled, *waiting):
+            self.assertRegex(job.stderr.readline(), "slot 1 is 'new' in this list, but 'gpu1' .*; retrying\n")
+        canceled.terminate()
+        self.assertSays(canceled.end(), 143, "stopped waiting")
+        self.output("release", "gpus", grant)
+        self.assertEqual({job.end()[1].split()[1] for job in waiting}, {"gpu0", "new"})
+
+    def test_a_wait_that_ends_before_the_list_is_resent_reports_the_mismatch(self):
+        def script(peer):
+            other_pool, needs_list = 16, 17
+            peer.refuse(peer.request(), other_pool)
+            retry = peer.request()
+            time.sleep(0.5)  # the whole wait
+            peer.refuse(retry, needs_list)
+            peer.idle()
+
+        with FakeServer(script, level=5) as server:
+            self.ask("acquire", "--endpoints", server.endpoint, "--retry-mismatch", "--wait", 0.5, *GPUS, code=78)
 
     def test_a_list_that_the_shell_split_is_explained(self):
         for words in (("gpu0,", "gpu1,", "no-gpu2", "gpus", "--"), ("gpu0", "gpu1", "no-gpus"), ("a,b,", "c", "no-gpus", "--")):
