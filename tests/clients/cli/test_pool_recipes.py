@@ -1,7 +1,9 @@
 """Runs the recipes of docs/pools.md."""
 
+import contextlib
 import os
 import pathlib
+import pwd
 import re
 import signal
 import time
@@ -44,12 +46,64 @@ class Recipes(ScriptCase):
         self.file("done").touch()
         self.assertEqual([job.end()[0] for job in jobs], [0] * len(jobs))
 
+    def step(self, recipe):
+        """Unlike `bash -c`, a script never replaces its shell with the last command."""
+        def kill_group():
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(shell.pid, signal.SIGKILL)
+
+        self.script("step", recipe)
+        shell = self.start("-e", "step", executable="bash", cwd=self.folder, start_new_session=True)
+        self.addCleanup(kill_group)
+        return shell
+
+    def cancel(self, recipe, key, kill, number, n=1):
+        """Cancels a recipe of `n` jobs while they wait, and while they work."""
+        for name in ("train", "test-on", "update-drivers", "worker", "deploy", "write-to"):
+            self.script(name, "trap 'echo stopping >>running' INT TERM; echo up >>running; %s; exit 1" % UNTIL_DONE)
+        self.file("running").write_text("")
+        self.file("done").unlink(missing_ok=True)
+        if "--wait" in recipe:
+            client, token = self.take(key)
+            shell = self.step(recipe)
+            self.until(lambda: client.look(key.encode()).waiters == n, "it waits")
+            kill(shell.pid, number)
+            self.assertNotEqual(shell.end()[0], 0)
+            client.release(key.encode(), token)
+            self.assertEqual((self.is_held(key), self.running(0)), (False, []))
+        shell = self.step(recipe)
+        self.running(n)
+        kill(shell.pid, number)
+        self.until(lambda: self.file("running").read_text().count("stopping") >= n, "the work is told to stop")
+        self.assertEqual(self.ask("who", key)["holders"], n)
+        self.file("done").touch()
+        self.assertNotEqual(shell.end()[0], 0)
+        self.assertEqual((self.is_held(key), self.file("running").read_text().count("up")), (False, n))
+
+    def test_canceling_a_typed_command(self):
+        for recipe, key in ((ONE_GPU, "gpus/a"), (TWO_GPUS, "gpus/a"), (DRAIN, "gpus/a"),
+                            (*recipes("Protect an item from a paused holder"), "disks")):
+            self.cancel(recipe, key, os.killpg, signal.SIGINT)
+            self.cancel("exec " + recipe, key, os.kill, signal.SIGINT)
+
+    def test_canceling_a_ci_step(self):
+        """GitHub Actions signals the shell, and GitLab its process group."""
+        for recipe, key in ((DEVICE, "devices/a"), (*recipes("Keep an item across several steps"), "staging")):
+            self.cancel(recipe, key, os.kill, signal.SIGINT)
+            self.cancel(recipe, key, os.killpg, signal.SIGTERM)
+
+    def test_canceling_the_workers(self):
+        recipe = recipes("Assign worker IDs")[0].replace("sleep 2", ":")
+        self.cancel(recipe, "worker-ids", os.killpg, signal.SIGINT, n=4)
+        self.cancel(recipe, "worker-ids", os.kill, signal.SIGTERM, n=4)
+
     def test_gpus_on_two_machines(self):
         jobs = [self.shell("export TEST_HOST=%s; %s" % (host, ONE_GPU)) for host in "aab"]
         self.assertEqual(self.running(3), ["a 0", "a 1", "b 0"])
         jobs += [self.shell(TWO_GPUS) for _ in range(2)]
         self.assertIn("a 2,3", self.running(4))
         self.until(lambda: re.search(r" 2, 3\n1 waits\n$", self.shell(WHO).end()[1]), "who shows the items and the waiter")
+        self.assertEqual({one["name"] for one in self.ask("who", "gpus/a")["held_by"]}, {pwd.getpwuid(os.getuid()).pw_name})
         self.finish(jobs)
 
     def test_a_gpu_job_survives_eight_minutes_without_a_server(self):
@@ -71,6 +125,7 @@ class Recipes(ScriptCase):
     def test_a_broken_device(self):
         reserve, unreserve = recipes("Take a broken device out of use")
         self.script("train", 'echo "$CUDA_VISIBLE_DEVICES"')
+        self.assertEqual(self.shell(ONE_GPU).end(), (0, "0\n", ""))
         self.assertEqual(self.shell(reserve).end()[0], 0)
         self.assertEqual(self.shell(ONE_GPU).end(), (0, "1\n", ""))
         self.assertIn("fan failed", self.shell("loquet locks").end()[1])
@@ -97,6 +152,14 @@ class Recipes(ScriptCase):
         self.output("acquire", "--count", 2, "--pool-file", self.file("devices.txt"), "devices/a")
         self.assertEqual(self.shell(GROW + DEVICE).end(), (0, "emulator-5558\n", ""))
 
+    def test_a_replaced_device(self):
+        grant = self.output("acquire", "--pool-file", self.file("devices.txt"), "devices/a")
+        self.file("devices.txt").write_text("new\nphone B,usb\n")
+        job = self.shell(DEVICE)
+        self.assertIn("slot 0 is 'new'", job.stderr.readline())
+        self.output("release", "devices/a", grant)
+        self.assertEqual(job.end(), (0, "new\n", ""))
+
     def test_draining(self):
         self.script("update-drivers", "echo updated >>running")
         jobs, client = [self.shell(ONE_GPU)], self.connect()
@@ -117,7 +180,8 @@ class Recipes(ScriptCase):
 
     def test_several_steps(self):
         self.script("deploy", 'echo "$1"; exit 3')
-        self.assertEqual(self.shell(*recipes("Keep an item across several steps")).end(), (3, "staging-a\nreleased staging\n", ""))
+        self.assertEqual(self.shell(*recipes("Keep an item across several steps")).end(), (3, "staging-a\n", ""))
+        self.assertFalse(self.is_held("staging"))
 
     def test_fencing(self):
         self.script("write-to", 'echo "$1"')
