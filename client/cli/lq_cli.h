@@ -90,6 +90,8 @@ struct lq_cli {
     uint32_t keep_ms;                  /* --keep-at-least, or 0 if not given */
     uint32_t limit;                    /* --limit, or 0 if not given */
     bool is_shared;                    /* --shared */
+    bool is_exclusive;                 /* --exclusive was given */
+    bool retries_mismatch;             /* --retry-mismatch */
     const struct lq_pool_option *pool; /* NULL if not given */
     const char *item;                  /* --item, or NULL if not given */
     const char *name;                  /* --name, or NULL if not given */
@@ -159,17 +161,18 @@ enum lq_cli_option_set {
     LQ_CLI_ROWS = 4096,
     LQ_CLI_OFFSET = 8192,
     LQ_CLI_TOP = 16384,   /* --interval */
-    LQ_CLI_FORCE = 32768, /* --yes, --dry-run, --prefix, --all-keys, --up-to */
+    LQ_CLI_FORCE = 32768, /* --dry-run, --prefix, --all-keys, --up-to */
     LQ_CLI_SHARED = 65536,
     LQ_CLI_KEEP = 131072,
     LQ_CLI_STATE = 262144,
     LQ_CLI_QUARANTINE = 524288,
     LQ_CLI_END_QUARANTINE = 1048576, /* --force */
     LQ_CLI_HOLDER = 2097152,
-    LQ_CLI_VALUE = 4194304,
-    LQ_CLI_POOL = 1 << 23, /* --pool, --pool-file */
+    LQ_CLI_VALUE = 4194304, /* --value, --retry-mismatch */
+    LQ_CLI_POOL = 1 << 23,  /* --pool, --pool-file */
     LQ_CLI_COUNT = 1 << 24,
     LQ_CLI_ITEM = 1 << 25,
+    LQ_CLI_YES = 1 << 26,
     LQ_CLI_REASON = 1 << 28,
     LQ_CLI_CERTIFICATE = 1 << 29,
     /* The groups that most commands accept. The help of a command does not explain them again. */

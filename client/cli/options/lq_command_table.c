@@ -99,8 +99,9 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "lock is held or reserved, loquet names the holder and exits with 75. If the lock\n"
                 "is lost, loquet terminates the command and exits with 76.\n"
                 "\n"
-                "As in flock, -c is --command, -E is --conflict-exit-code, -w is --wait, -n is\n"
-                "--wait 0, -s is --shared, and -o and --close are --leave-daemons.\n"
+                "As in flock, -c is --command, -E is --conflict-exit-code, -w and --timeout are\n"
+                "--wait, -n and --nonblock are --wait 0, -s is --shared, -x is --exclusive, and\n"
+                "-o and --close are --leave-daemons. Short options can be joined, as in -xn.\n"
                 "\n"
                 "To run for leader, pass --wait forever, and the address of this host as --value.\n"
                 "Others find it with loquet leader and loquet watch.\n",
@@ -154,7 +155,8 @@ const struct lq_cli_command lq_cli_commands[] = {
                "--count, several are joined by commas in the pool's order. An item may contain\n"
                "commas, so LOQUET_ITEMS has one item per line. A run without a pool unsets all\n"
                "three. A list may grow at its end; if callers' lists differ otherwise, the exit\n"
-               "code is 78. loquet help syntax says how to write a pool.\n"
+               "code is 78. --retry-mismatch waits for that to end, outside the queue. loquet\n"
+               "help syntax says how to write a pool.\n"
                "\n"
                "A pool cannot be combined with --limit, --shared or --also. To hold a key and an\n"
                "item, nest two runs, with --pool on the inner one.\n",
@@ -422,7 +424,7 @@ const struct lq_cli_command lq_cli_commands[] = {
      .examples = {"loquet force-release --reason 'web-3 hangs' nightly",
                   "loquet force-release --dry-run --prefix import/"},
      .group = LQ_CLI_OPERATION,
-     .options = INSPECTOR | LQ_CLI_FORCE | LQ_CLI_REASON | LQ_CLI_HOLDER,
+     .options = INSPECTOR | LQ_CLI_FORCE | LQ_CLI_YES | LQ_CLI_REASON | LQ_CLI_HOLDER,
      .n_arguments = 1,
      .n_optional = 1,
      .has_key = true,
@@ -435,20 +437,25 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "A current holder keeps its lock and may renew it; loquet names it.\n"
                 "\n"
                 "If the server does not know the key's items, pass the jobs' --pool or\n"
-                "--pool-file too. A standalone server loses reservations when it restarts.\n"
+                "--pool-file too. Jobs with another pool then fail, so loquet warns if the server\n"
+                "remembers another, and on a terminal asks first.\n"
                 "\n"
-                "The command is idempotent, and works in a quarantine. Reserving again replaces\n"
-                "the reason. It needs the permission of force-release, and feature level 5.\n",
+                "KEY is one key, not a pattern. Reserving it again replaces the user and the\n"
+                "reason. loquet prints the former ones, with --json also as \"replaced\".\n"
+                "\n"
+                "The command is idempotent, and works in a quarantine. It needs the permission of\n"
+                "force-release, and feature level 5. A standalone server loses reservations when\n"
+                "it restarts.\n",
      .notes = {"Exit codes and results, also of unreserve:\n"
                "  0     reserved or unreserved; \"changed\" is false if that was so already\n"
                "  69    unreachable, no_leader or unsupported, with no effect\n"
                "  70    unknown: retry\n"
                "  78    no_list: pass --pool or --pool-file; no_item, pool_mismatch, too_many\n"
-               "        (more than 1,000 reservations), other_server or refused, with no effect\n"},
+               "        (over 1,000), declined, other_server or refused, with no effect\n"},
      .examples = {"loquet reserve --item gpu1 --reason 'fan failed' gpus"},
      .wordings = {{"pool", "the items or the size of the key's pool, as its jobs pass them"}},
      .group = LQ_CLI_OPERATION,
-     .options = INSPECTOR | LQ_CLI_REASON | LQ_CLI_ITEM | LQ_CLI_POOL,
+     .options = INSPECTOR | LQ_CLI_REASON | LQ_CLI_ITEM | LQ_CLI_POOL | LQ_CLI_YES,
      .n_arguments = 1,
      .has_key = true,
      .run = lq_cmd_reserve},

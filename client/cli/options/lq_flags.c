@@ -113,6 +113,15 @@ static const char *parse_wait(struct lq_cli *cli, const char *value)
     return NULL;
 }
 
+/* As in flock, the last of --shared and --exclusive applies. */
+static const char *parse_exclusive(struct lq_cli *cli, const char *value)
+{
+    (void)value;
+    cli->is_exclusive = true;
+    cli->is_shared = false;
+    return NULL;
+}
+
 static const char *parse_value(struct lq_cli *cli, const char *value)
 {
     cli->value = value;
@@ -280,6 +289,7 @@ const struct lq_cli_option lq_cli_options[] = {
      "take the read side of a read-write lock, together with all other --shared holders; a reader "
      "queues behind a waiting writer",
      LQ_CLI_SHARED, SWITCH(is_shared)},
+    {"exclusive", NULL, "be the only holder (default)", LQ_CLI_SHARED, OWN(parse_exclusive)},
     {"limit", "N", "use the lock as a semaphore with at most N holders (default 1)",
      LQ_CLI_LIMIT_QUIET, COUNT(limit, 1, UINT16_MAX)},
     {"pool", "ITEMS",
@@ -290,6 +300,10 @@ const struct lq_cli_option lq_cli_options[] = {
      "like --pool, with one item per line; blank lines and lines that start with # are skipped, "
      "and - is standard input",
      LQ_CLI_POOL, OWN(parse_pool_file)},
+    {"retry-mismatch", NULL,
+     "while others use a different pool, say so and retry until --wait ends, instead of exiting "
+     "with 78 at once",
+     LQ_CLI_VALUE, SWITCH(retries_mismatch)},
     {"count", "N",
      "take N items of the pool together, up to 64 (default 1); top: print N reports, then exit",
      LQ_CLI_COUNT, COUNT(count, 1, UINT32_MAX), .invalid = "expected an integer of at least 1"},
@@ -362,7 +376,7 @@ const struct lq_cli_option lq_cli_options[] = {
      LQ_CLI_REASON, UTF8(reason, LQ_CLI_REASON_BYTES, "expected at most 200 bytes of UTF-8")},
     {"certificate", "FILE", "select the key of the first certificate in this PEM file",
      LQ_CLI_CERTIFICATE, PATH(certificate)},
-    {"yes", NULL, "do not prompt for confirmation", LQ_CLI_FORCE, SWITCH(yes)},
+    {"yes", NULL, "do not prompt for confirmation", LQ_CLI_YES, SWITCH(yes)},
     {"quarantine", "TIME",
      "init: grant no locks for this long, because clients may still hold locks of an earlier "
      "server or cluster",
