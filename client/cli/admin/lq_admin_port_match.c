@@ -64,12 +64,15 @@ static bool start_tls(struct lq_admin_port_match_link *link, const char *host)
 }
 
 static void dial(struct lq_admin_port_match *probe, const struct lq_endpoint_address *address,
-                 const char *host)
+                 const char *host, struct lq_admin_port_match_group *group)
 {
+    const struct lq_frame ping = {.op = LQ_OP_PING, .owner = group->nonce};
     const struct sockaddr *to = (const struct sockaddr *)&address->socket_address;
     struct lq_admin_port_match_link *link = &probe->links[probe->n++];
 
+    LQ_CHECK(lq_request_encode(&ping, link->ping, sizeof link->ping) == sizeof link->ping);
     probe->n_pending++;
+    link->group = group;
     link->events = POLLOUT;
     link->fd = socket(to->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (link->fd < 0 || (connect(link->fd, to, address->len) != 0 && errno != EINPROGRESS)) {
@@ -80,15 +83,19 @@ static void dial(struct lq_admin_port_match *probe, const struct lq_endpoint_add
 }
 
 void lq_admin_port_match_init(struct lq_admin_port_match *probe,
-                              const struct lq_endpoints *endpoints)
+                              const struct lq_endpoints *endpoints,
+                              const size_t group_of[LQ_ENDPOINTS_MAX])
 {
-    struct lq_frame ping = {.op = LQ_OP_PING, .owner = make_nonce()};
+    uint64_t nonce = make_nonce();
 
-    *probe = (struct lq_admin_port_match){.nonce = ping.owner, .reason = "no response in time"};
-    LQ_CHECK(lq_request_encode(&ping, probe->ping, sizeof probe->ping) == sizeof probe->ping);
+    *probe = (struct lq_admin_port_match){.reason = "no response in time"};
+    for (size_t i = 0; i < LQ_ENDPOINTS_MAX; i++) {
+        probe->groups[i].nonce = nonce + 2 * i; /* still odd */
+    }
     for (size_t i = 0; i < endpoints->n_addresses; i++) {
         const struct lq_endpoint_address *address = &endpoints->addresses[i];
-        dial(probe, address, endpoints->items[address->endpoint].host);
+        dial(probe, address, endpoints->items[address->endpoint].host,
+             &probe->groups[group_of[address->endpoint]]);
     }
 }
 
@@ -111,8 +118,8 @@ static ssize_t as_socket(struct lq_admin_port_match_link *link, int result)
 static void send_ping(struct lq_admin_port_match *probe, struct lq_admin_port_match_link *link)
 {
     ssize_t len = link->ssl == NULL
-                      ? send(link->fd, probe->ping, sizeof probe->ping, MSG_NOSIGNAL)
-                      : as_socket(link, SSL_write(link->ssl, probe->ping, sizeof probe->ping));
+                      ? send(link->fd, link->ping, sizeof link->ping, MSG_NOSIGNAL)
+                      : as_socket(link, SSL_write(link->ssl, link->ping, sizeof link->ping));
 
     if (len >= 0 || (errno != EAGAIN && link->handshake.is_complete)) {
         link->is_sent = true;
@@ -135,7 +142,7 @@ static void receive_pong(struct lq_admin_port_match *probe, struct lq_admin_port
     if (link->n_echoed == 0 && bytes[0] == LQ_OP_ERROR && bytes[1] == LQ_WIRE_NEEDS_TLS) {
         link->handshake.why = LQ_WHY_NEEDS_TLS;
     }
-    if (len <= 0 || memcmp(bytes, probe->ping + link->n_echoed, (size_t)len) != 0) {
+    if (len <= 0 || memcmp(bytes, link->ping + link->n_echoed, (size_t)len) != 0) {
         fail(probe, link,
              len <= 0 ? "closed the connection" : "sent an unexpected response to a ping");
         return;
@@ -144,6 +151,7 @@ static void receive_pong(struct lq_admin_port_match *probe, struct lq_admin_port
     if (link->n_echoed == LQ_ADMIN_PORT_MATCH_BYTES) {
         probe->n_pending--;
         probe->n_confirmed++;
+        link->group->is_confirmed = true;
     }
 }
 

@@ -27,20 +27,32 @@
 /* The error message of release 0.2.0 for a listing by holder. */
 #define NO_HOLDER_FILTER "holder: there is no such parameter here"
 
+void lq_best_node_query_set_admins(struct lq_best_node_query *selector,
+                                   const struct lq_endpoints *admins)
+{
+    selector->n = admins->n;
+    for (size_t i = 0; i < admins->n; i++) {
+        lq_endpoints_text(admins, i, selector->items[i].address, sizeof selector->items[i].address);
+        for (size_t k = 0; k < selector->endpoints.n && selector->is_guessing; k++) {
+            if (strcmp(selector->endpoints.items[k].host, admins->items[i].host) == 0) {
+                selector->item_of[k] = i;
+            }
+        }
+    }
+}
+
 bool lq_best_node_query_init(struct lq_best_node_query *selector, const struct lq_cli *cli)
 {
     struct lq_endpoints admins;
 
-    *selector = (struct lq_best_node_query){
-        .cli = cli, .must_match_endpoints = lq_server_addresses_endpoints_override(cli)};
+    *selector = (struct lq_best_node_query){.cli = cli,
+                                            .is_guessing = cli->admin.source == LQ_CLI_DEFAULT,
+                                            .must_match_endpoints =
+                                                lq_server_addresses_endpoints_override(cli)};
     if (!lq_server_addresses_both(cli, &selector->endpoints, &admins)) {
         return false;
     }
-    selector->n = admins.n;
-    for (size_t i = 0; i < admins.n; i++) {
-        lq_endpoints_text(&admins, i, selector->items[i].address,
-                          sizeof selector->items[i].address);
-    }
+    lq_best_node_query_set_admins(selector, &admins);
     return true;
 }
 
@@ -143,17 +155,21 @@ static void handle_nonce_response(struct lq_source *source, const struct lq_admi
     }
 }
 
-static void query_nonce(struct lq_best_node_query *selector,
+/* For each item without a match, asks the source with the same index whether it has seen the ping. */
+static void query_nonce(const struct lq_best_node_query *selector, struct lq_source *sources,
                         const struct lq_admin_port_match *probe)
 {
     struct lq_fetch *http = lq_fetch_new(selector->interrupt);
     uint64_t until_ms = LQ_NEVER;
     char path[64];
 
-    (void)snprintf(path, sizeof path, "/v1/ping?nonce=%" PRIu64, probe->nonce);
     for (size_t i = 0; i < selector->n; i++) {
+        const struct lq_admin_port_match_group *group =
+            &probe->groups[selector->is_guessing ? i : 0];
         if (!selector->items[i].matches_endpoints) {
-            begin(http, &selector->items[i], path, LQ_FETCH_MS);
+            (void)snprintf(path, sizeof path, "/v1/ping?nonce=%" PRIu64, group->nonce);
+            sources[i].was_pinged = group->is_confirmed;
+            begin(http, &sources[i], path, LQ_FETCH_MS);
         }
     }
     for (;;) {
@@ -168,7 +184,34 @@ static void query_nonce(struct lq_best_node_query *selector,
     lq_fetch_free(http);
 }
 
-static void check(struct lq_best_node_query *selector)
+/* By default a server's admin port listens only on loopback. If that port has seen the ping to a host
+ * that has no match, it becomes that host's address. */
+static void try_loopback(struct lq_best_node_query *selector,
+                         const struct lq_admin_port_match *probe)
+{
+    struct lq_source tries[LQ_ENDPOINTS_MAX] = {0};
+    const char *address = selector->cli->admin.text;
+
+    for (size_t i = 0; i < selector->n; i++) {
+        if (strcmp(selector->items[i].address, address) == 0) {
+            return;
+        }
+        (void)snprintf(tries[i].address, sizeof tries[i].address, "%s", address);
+    }
+    query_nonce(selector, tries, probe);
+    for (size_t i = 0; i < selector->n; i++) {
+        if (selector->loopback != LQ_SOURCE_ANSWERED) {
+            selector->loopback = tries[i].matches_endpoints ? LQ_SOURCE_ANSWERED : tries[i].state;
+            if (tries[i].matches_endpoints) {
+                memcpy(selector->items[i].address, tries[i].address, sizeof tries[i].address);
+                selector->items[i].matches_endpoints = true;
+            }
+        }
+        lq_fetch_done(&tries[i].call);
+    }
+}
+
+bool lq_best_node_query_match(struct lq_best_node_query *selector)
 {
     uint64_t until_ms;
     struct lq_admin_port_match probe;
@@ -176,17 +219,20 @@ static void check(struct lq_best_node_query *selector)
     if (count_matching(selector) == 0 &&
         !lq_endpoints_resolve(&selector->endpoints, selector->probe_error,
                               sizeof selector->probe_error)) {
-        return;
+        return false;
     }
     until_ms = lq_time_now_ms() + LQ_FETCH_MS;
-    lq_admin_port_match_init(&probe, &selector->endpoints);
+    lq_admin_port_match_init(&probe, &selector->endpoints, selector->item_of);
     /* Keep waiting for the servers in --endpoints until one of them is matched to an admin address.
      * The only matching server may be the slowest to respond. */
     while (lq_admin_port_match_next(&probe, until_ms, selector->interrupt)) {
         uint64_t grace_ms = sooner(selector, until_ms, GRACE_MS);
         while (lq_admin_port_match_next(&probe, grace_ms, selector->interrupt)) {
         }
-        query_nonce(selector, &probe);
+        query_nonce(selector, selector->items, &probe);
+        if (selector->is_guessing) {
+            try_loopback(selector, &probe);
+        }
         if (count_matching(selector) > 0) {
             break;
         }
@@ -199,6 +245,7 @@ static void check(struct lq_best_node_query *selector)
     }
     lq_admin_port_match_done(&probe);
     selector->checked_ms = lq_time_now_ms();
+    return count_matching(selector) > 0;
 }
 
 static bool is_check_due(const struct lq_best_node_query *selector)
@@ -249,7 +296,7 @@ struct lq_source *lq_best_node_query_query(struct lq_best_node_query *selector,
     uint64_t until_ms = LQ_NEVER;
 
     if (mode != LQ_BEST_NODE_QUERY_AGAIN && is_check_due(selector)) {
-        check(selector);
+        (void)lq_best_node_query_match(selector);
     }
     for (size_t i = 0; i < selector->n; i++) {
         struct lq_source *source = &selector->items[i];

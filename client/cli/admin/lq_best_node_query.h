@@ -23,6 +23,7 @@ struct lq_source {
     char address[LQ_ENDPOINT_TEXT_MAX];
     enum lq_source_state state;
     bool matches_endpoints; /* confirmed to belong to a server in --endpoints */
+    bool was_pinged;        /* an endpoint that it may belong to has responded to the ping */
     /* In the state LQ_SOURCE_ANSWERED, `call.json` is validated and lives until the next query.
      * Otherwise `call.reason` has the error. */
     struct lq_fetch_call call;
@@ -39,6 +40,11 @@ struct lq_best_node_query {
     struct lq_endpoints endpoints;
     char probe_error[LQ_FETCH_REASON_MAX]; /* why no endpoint answered the ping, or "" */
     bool is_probe_denied;                  /* `probe_error` is a TLS rejection */
+    /* No admin address is configured, so each item stands for one host of the endpoints. */
+    bool is_guessing;
+    size_t item_of[LQ_ENDPOINTS_MAX]; /* for each endpoint; all 0 unless `is_guessing` */
+    enum lq_source_state
+        loopback; /* of the default address; ANSWERED once an item has moved there */
     uint64_t checked_ms;
     size_t n;
     struct lq_source items[LQ_ENDPOINTS_MAX];
@@ -48,6 +54,14 @@ struct lq_best_node_query {
  * exit with LQ_EXIT_USAGE. */
 bool lq_best_node_query_init(struct lq_best_node_query *selector, const struct lq_cli *cli);
 void lq_best_node_query_done(struct lq_best_node_query *selector);
+
+/* Sets the addresses of a selector that has made no query yet. */
+void lq_best_node_query_set_admins(struct lq_best_node_query *selector,
+                                   const struct lq_endpoints *admins);
+
+/* Checks which admin addresses belong to the endpoints, and returns true if any does. Queries do this
+ * by themselves if `must_match_endpoints` is set. */
+bool lq_best_node_query_match(struct lq_best_node_query *selector);
 
 enum lq_best_node_query_mode {
     LQ_BEST_NODE_QUERY_BEST, /* query all nodes, but stop once the leader responds */

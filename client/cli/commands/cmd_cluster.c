@@ -1,8 +1,8 @@
 /* `loquet cluster ACTION`: operations on the cluster as a whole. */
+#include "lq_admin_target.h"
 #include "lq_change_failure.h"
 #include "lq_cluster_join.h"
 #include "lq_output.h"
-#include "lq_server_addresses.h"
 #include "lq_status_poll.h"
 #include "lq_suggest.h"
 
@@ -75,7 +75,7 @@ static enum lq_exit send_to_leader(const struct lq_cli *cli, const struct action
                                       .path = action->path,
                                       .body = cli->is_forced ? "{\"force\": true}" : "{}",
                                       .wait_ms = lq_member_wait_ms(cli)};
-    if (!lq_server_addresses_admins(cli, &admins)) {
+    if (!lq_admin_target_to_change(cli, &admins)) {
         return LQ_EXIT_USAGE;
     }
     if (action == &raise_level && has_older_leader(&admins)) {

@@ -8,11 +8,11 @@
  *
  * An interrupted command leaves some nodes with the ID but no cluster. Running it again resumes
  * with that ID. */
+#include "lq_admin_target.h"
 #include "lq_check.h"
 #include "lq_init_preflight.h"
 #include "lq_member_change.h"
 #include "lq_output.h"
-#include "lq_server_addresses.h"
 #include "lq_status_poll.h"
 #include "lq_time.h"
 
@@ -197,10 +197,10 @@ enum lq_exit lq_cmd_cluster_init(const struct lq_cli *cli)
     static struct init init;
     enum lq_exit code;
     init.cli = cli;
-    init.until_ms = lq_time_now_ms() + lq_member_wait_ms(cli);
-    if (!lq_server_addresses_admins(cli, &init.admins)) {
+    if (!lq_admin_target_to_change(cli, &init.admins)) {
         return LQ_EXIT_USAGE;
     }
+    init.until_ms = lq_time_now_ms() + lq_member_wait_ms(cli);
     code = check(&init);
     code = code == LQ_EXIT_OK ? assign(&init) : code;
     code = code == LQ_EXIT_OK && !cli->no_wait ? await(&init) : code;

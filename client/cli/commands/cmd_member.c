@@ -1,6 +1,7 @@
 /* `loquet member ACTION`, and `loquet transfer` as a shortcut for the most common action. Each
  * action in the table builds the path and body of a request, and lq_member_change.c carries out the
  * change. */
+#include "lq_admin_target.h"
 #include "lq_change_failure.h"
 #include "lq_check.h"
 #include "lq_columns.h"
@@ -10,7 +11,6 @@
 #include "lq_member_rejoin.h"
 #include "lq_number.h"
 #include "lq_output.h"
-#include "lq_server_addresses.h"
 #include "lq_status_parser.h"
 #include "lq_suggest.h"
 #include "lq_time.h"
@@ -405,7 +405,10 @@ static enum lq_exit run_list(struct job *job)
     struct lq_fetch_call calls[LQ_ENDPOINTS_MAX];
     char first[LQ_ENDPOINT_TEXT_MAX];
     size_t best = LQ_ENDPOINTS_MAX;
-    enum lq_exit code;
+    enum lq_exit code = lq_admin_target_to_read(job->cli, 0, &job->admins);
+    if (code != LQ_EXIT_OK) {
+        return code;
+    }
     query_all(job, "/v1/members", calls);
     for (size_t i = 0; i < job->admins.n; i++) {
         if (calls[i].status == 200 && lq_reply_members(calls[i].json, &members[i]) &&
@@ -453,7 +456,8 @@ static enum lq_exit run(const struct lq_cli *cli, const char *name, char **argum
         if (strcmp(actions[i].name, name) == 0) {
             struct job job = {.cli = cli, .action = &actions[i], .arguments = arguments};
             job.n_arguments = cli->n_arguments - (int)(arguments - cli->arguments);
-            if (!read_arguments(&job) || !lq_server_addresses_admins(cli, &job.admins)) {
+            if (!read_arguments(&job) ||
+                (actions[i].run != run_list && !lq_admin_target_to_change(cli, &job.admins))) {
                 return LQ_EXIT_USAGE;
             }
             return actions[i].run(&job);

@@ -1,10 +1,10 @@
 /* `loquet revoke` and `loquet unrevoke` add and lift a revocation (lq_revocation.h). */
+#include "lq_admin_target.h"
 #include "lq_change_failure.h"
 #include "lq_check.h"
 #include "lq_output.h"
 #include "lq_printable.h"
 #include "lq_revocation.h"
-#include "lq_server_addresses.h"
 
 #include <errno.h>
 #include <openssl/pem.h>
@@ -123,7 +123,7 @@ static enum lq_exit send_change(const struct lq_cli *cli, const struct action *a
                                       .on_committed = on_committed,
                                       .context = &caveats};
     char *body;
-    if (!lq_server_addresses_admins(cli, &admins)) {
+    if (!lq_admin_target_to_change(cli, &admins)) {
         return LQ_EXIT_USAGE;
     }
     change.body = body =

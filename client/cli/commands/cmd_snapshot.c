@@ -1,9 +1,9 @@
 /* `loquet snapshot save|inspect` creates and verifies cluster backups (docs/backup.md). */
+#include "lq_admin_target.h"
 #include "lq_format.h"
 #include "lq_libc.h"
 #include "lq_member_change.h"
 #include "lq_output.h"
-#include "lq_server_addresses.h"
 #include "lq_snapshot_download.h"
 #include "lq_snapshot_retention.h"
 #include "lq_snapshot_stream.h"
@@ -264,11 +264,12 @@ static enum lq_exit save(const struct lq_cli *cli, const char *given)
     char named[PATH_MAX];
     const char *path = cli->keep == 0 ? given : named;
     struct lq_retention_pruned pruned = {0};
-    enum lq_exit code;
+    uint32_t wait_ms = (cli->used & LQ_CLI_WAIT) != 0 ? cli->wait_ms : 0;
+    enum lq_exit code = lq_admin_target_to_read(cli, wait_ms, &admins);
     int error;
 
-    if (!lq_server_addresses_admins(cli, &admins)) {
-        return LQ_EXIT_USAGE;
+    if (code != LQ_EXIT_OK) {
+        return code;
     }
     error = cli->keep == 0 ? 0 : lq_retention_name(given, named);
     code = error != 0               ? fail_file(cli, "cannot create the directory", given, error)

@@ -1,8 +1,8 @@
 /* `loquet status` prints the status of each node and the health of the cluster. */
+#include "lq_admin_target.h"
 #include "lq_columns.h"
 #include "lq_limit_report.h"
 #include "lq_output.h"
-#include "lq_server_addresses.h"
 #include "lq_status_poll.h"
 
 #include <inttypes.h>
@@ -132,13 +132,14 @@ static json_t *nodes_of(const struct lq_status_poll *view)
     return nodes;
 }
 
-static enum lq_exit print_json(const struct lq_cli *cli, const struct lq_status_poll *view)
+static enum lq_exit print_json(const struct lq_cli *cli, const struct lq_status_poll *view,
+                               enum lq_exit code)
 {
     const struct lq_health *health = &view->health;
-    enum lq_exit code = code_of(view);
     json_t *object = lq_out_object(cli, code == LQ_EXIT_OK         ? "ok"
                                         : code == LQ_EXIT_DEGRADED ? "degraded"
                                         : code == LQ_EXIT_DENIED   ? "denied"
+                                        : code == LQ_EXIT_REFUSED  ? "other_server"
                                                                    : "unavailable");
     lq_json_set(object, "leader", health->leader == 0 ? json_null() : json_integer(health->leader));
     lq_json_set_number(object, "answered", health->n_answered);
@@ -149,18 +150,40 @@ static enum lq_exit print_json(const struct lq_cli *cli, const struct lq_status_
     return lq_out_end_json(object);
 }
 
+/* Reports that no admin port was found. The JSON has the fields of any other status. */
+static enum lq_exit fail(const struct lq_cli *cli, const struct lq_report_failure *failure,
+                         const struct lq_endpoints *tried)
+{
+    static struct lq_status_poll view;
+    if (!cli->json) {
+        return lq_out_fail(cli, failure->result, failure->code, "%s", failure->message);
+    }
+    view.n = tried->n;
+    for (size_t i = 0; i < view.n; i++) {
+        lq_endpoints_text(tried, i, view.admins[i], sizeof view.admins[i]);
+        view.nodes[i] = (struct lq_health_node){
+            .admin = view.admins[i], .reason = "not confirmed to belong to the endpoints"};
+    }
+    view.health = lq_health_of(view.nodes, view.n);
+    lq_health_add(view.health.problems, "%s", failure->message);
+    (void)print_json(cli, &view, failure->code);
+    lq_status_poll_done(&view);
+    return failure->code;
+}
+
 enum lq_exit lq_cmd_status(const struct lq_cli *cli)
 {
     static struct lq_status_poll view;
     static struct lq_endpoints admins;
     enum lq_exit code, written;
-    if (!lq_server_addresses_admins(cli, &admins)) {
-        return LQ_EXIT_USAGE;
+    struct lq_report_failure failure = lq_admin_target_find(cli, 0, &admins);
+    if (failure.code != LQ_EXIT_OK) {
+        return failure.result == NULL ? failure.code : fail(cli, &failure, &admins);
     }
     lq_status_poll_run(&view, &admins);
     lq_limit_report_add(&view.health, view.nodes, view.n);
     code = code_of(&view);
-    written = cli->json ? print_json(cli, &view) : print_text(&view);
+    written = cli->json ? print_json(cli, &view, code) : print_text(&view);
     lq_status_poll_done(&view);
     return code == LQ_EXIT_OK ? written : code;
 }

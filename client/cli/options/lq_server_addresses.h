@@ -9,7 +9,7 @@
  * prints the error and returns false; the caller should exit with LQ_EXIT_USAGE. */
 bool lq_server_addresses_admins(const struct lq_cli *cli, struct lq_endpoints *ret_admins);
 
-/* Parses both the endpoints and the admin addresses, for commands that inspect locks. If no admin
+/* Parses both the endpoints and the admin addresses, for commands that need both. If no admin
  * address is configured, uses port 7313 on the endpoint hosts. Fails like
  * lq_server_addresses_admins. */
 bool lq_server_addresses_both(const struct lq_cli *cli, struct lq_endpoints *ret_endpoints,

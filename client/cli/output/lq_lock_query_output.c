@@ -19,7 +19,7 @@ static void explain_no_response(const struct lq_best_node_query *selector,
 {
     size_t n_named = 0;
 
-    APPEND(failure, "no server returned lock information (");
+    APPEND(failure, "no admin port returned a result (");
     for (size_t i = 0; i < selector->n && n_named < NAMED_MAX; i++) {
         const struct lq_source *source = &selector->items[i];
         if (source->state > LQ_SOURCE_ANSWERED) {
