@@ -263,13 +263,23 @@ install_files() {
     done
 }
 
+# Prints the ID of the voter that the cluster's leader lists at this node's address, if any. The bundle cannot tell: it
+# may predate the cluster, and each replacement changes the ID.
+listed_voter() {
+    local tls=$new/maintenance
+    loquet member list --json --config /dev/null --admin "$(grep '^admin ' "$new/loquet.conf" | cut -d'"' -f2)" \
+        --cert "$tls/cert.pem" --key "$tls/key.pem" --ca "$tls/ca.pem" 2>/dev/null |
+        jq --arg peer "$(grep '^peer ' "$new/loquetd.conf" | cut -d'"' -f2)" \
+            'select(.leader == .node).members[]? | select(.address == $peer and .role == "voter").node' || true
+}
+
 print_next_step() {
     local next
     next=$(field "$new" next)
-    if [[ -n $next && (-n $has_data || $next != *' update '*) ]]; then
+    if [[ -z $voter && -n $next && (-n $has_data || $next != *' update '*) ]]; then
         log "next, on the operator's machine: $next"
-    elif [[ -z $has_data && -n $(field "$new" cluster) ]]; then
-        log "this node has no data. If it has lost its disk, run on the operator's machine: loquet member replace $node"
+    elif [[ -z $has_data && -n $voter$(field "$new" cluster) ]]; then
+        log "this node has no data. If it has lost its disk, run on the operator's machine: loquet member replace ${voter:-$node}"
     elif [ -z "$has_data" ]; then
         log "next, once all nodes are installed, on the operator's machine: loquet cluster init"
     fi
@@ -330,6 +340,8 @@ check_history
 check_data
 check_certificates
 build_configuration
+voter=''
+[ -n "$has_data" ] || voter=$(listed_voter)
 
 result="is up to date"
 ! differs "${secrets[@]}" || result="has new certificates, and loads them by itself"

@@ -85,7 +85,7 @@ write_state() {
 # ---- The running cluster.
 
 as_operator() {
-    loquet "$1" --admin "$(addresses 2)" --config /dev/null \
+    env -u LOQUET_ENDPOINTS loquet "$1" --admin "$(addresses 2)" --config /dev/null \
         --cert "$pki/operator/cert.pem" --key "$pki/operator/key.pem" --ca "$pki/ca.pem" "${@:2}" </dev/null
 }
 
@@ -180,7 +180,7 @@ replace_node() {
 
 # change_host move|replace OLD=NEW
 change_host() {
-    local old new id other
+    local old new id other member
     [[ $2 == ?*=?* ]] || die 64 "--$1 takes OLD=NEW, the node's current host and its new one, not '$2'"
     old=$(canonical_host "${2%%=*}")
     new=$(canonical_host "${2#*=}")
@@ -193,7 +193,8 @@ change_host() {
     elif [ "$old" != "$new" ]; then
         "$1_node" "$id" "$new"
     elif [ "$1" = replace ]; then
-        die 64 "a node that has lost its disk keeps its bundle: install it again, then run loquet member replace $id"
+        member=$(member_on "$old")
+        die 64 "a node that has lost its disk keeps its bundle: install it again, then run loquet member replace ${member:-$id}"
     fi
 }
 
@@ -210,12 +211,13 @@ remove_host() {
     require_leader remove
     read -r _ member _ <<<"${pending[id]:-}"
     [[ ${pending[id]:-} == move* ]] || member=$(member_on "$1")
-    [ -z "$member" ] || ! grep -q "^$member " <<<"$members" || die 1 "the node on $1 is still a member: first run loquet member remove $member"
+    [ -z "$member" ] || ! grep -q "^$member " <<<"$members" || obstacle="the node on $1 is still a member: first run loquet member remove $member"
     retire "$id"
 }
 
+# A removal is advised only after the remaining hosts have been accepted.
 change_nodes() {
-    local host
+    local host obstacle=''
     set -- "${changes[@]}"
     while [ $# -gt 0 ]; do
         case $1 in
@@ -228,6 +230,7 @@ change_nodes() {
         shift 2
     done
     check_hosts "${hosts[@]}"
+    [ -z "$obstacle" ] || die 1 "$obstacle"
 }
 
 # Prints the hosts for a node's certificate. During a move, the other nodes still expect the former one.

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Takes this machine's node out of a cluster that is lost: stops it, moves its data aside, and starts it again. Run it as
-# root on every node, and with --restore or --recover on exactly one, the last. Then run loquet cluster join. To replace
-# the disk of a single node, use loquet member replace instead.
+# root on every node, and with --restore or --recover on exactly one, the last. Then run loquet cluster join. To repair
+# a single damaged node, run it only there, without options, and then run loquet member replace.
 #
 # usage: loquet-reset-node [--restore BACKUP | --recover] [--force] [--prefix DIR]
 #   --restore BACKUP  create a new cluster from a backup: a file, a directory for its newest one, or - for standard input
@@ -64,7 +64,7 @@ sed -E 's/\b(bootstrap|cluster_id) *[=:] *"?\w+"? *[;,]? *//g; T; /^$/d' "$conf"
 mkdir "$work/data"
 if [ -n "$action" ]; then
     loquetd --config "$work/conf" "$action" "${backup:-$data}" --to "$work/data" >"$work/output" ||
-        die 1 "the node is stopped, and its data is unchanged"
+        die 1 "the node is stopped, and its data is unchanged. $(paste -sd' ' "$work/output")"
     sed "/^What to do next/,\$d; s|$work/data|$data|g" "$work/output"
 fi
 
@@ -85,5 +85,5 @@ fi
 if [ -n "$action" ]; then
     echo "next, once all other nodes are reset, on the operator's machine: loquet cluster join"
 else
-    echo "the node is empty, and waits for loquet cluster join or loquet cluster init"
+    echo "the node is empty, and waits for loquet member replace or, if its cluster is lost, loquet cluster join or loquet cluster init"
 fi

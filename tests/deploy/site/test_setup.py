@@ -315,6 +315,7 @@ class Installer(SetupCase):
     @isolated
     def test_refusals_change_nothing(self):
         self.prepare()
+        run("ip", "route", "add", "unreachable", "10.0.0.99")  # or each installation waits for this node
         bundle, install = "loquet-cluster/bundles/10.0.0.1.tar", "loquet-install-node --prefix node "
         self.shell.type(f"loquet-setup 10.0.0.1 10.0.0.2 10.0.0.99 && cp {bundle} old.tar && loquet-setup")
         self.shell.type("loquet-setup --dir other 10.0.0.1 10.0.0.2 10.0.0.3")
