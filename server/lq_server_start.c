@@ -26,7 +26,7 @@
 /* Warn if the descriptor limit allows fewer connections than this. */
 #define CONNECTIONS_WANTED 10000
 
-/* Exit status of a node that stopped itself. */
+/* Exit status of a node that stopped itself, or whose data is damaged. */
 #define EXIT_FAILED 3
 
 /* Used in place of an exit status if the server is to start again. */
@@ -238,7 +238,7 @@ static bool open_ports(struct lq_server *server, const struct lq_config *config,
 static int exit_status(const struct lq_server *server, bool is_started)
 {
     if (server->node != NULL && lq_node_has_failed(server->node) &&
-        (is_started || lq_node_is_rolled_back(server->node))) {
+        (is_started || lq_node_is_damaged(server->node))) {
         return EXIT_FAILED;
     }
     if (server->is_restarting) {

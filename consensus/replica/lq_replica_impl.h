@@ -12,10 +12,6 @@
 __attribute__((format(printf, 2, 3))) void lq_replica_stop(struct lq_replica *replica,
                                                            const char *format, ...);
 
-/* Suffix for the message that a node logs when it can no longer be a member. */
-#define LQ_REJOIN_ADVICE                                                                           \
-    "; to come back it must be added under a new id, with an empty data directory"
-
 /* Returns a pseudorandom number from `low` to `high`, inclusive. */
 uint64_t lq_replica_random(struct lq_replica *replica, uint64_t low, uint64_t high);
 /* Detects and handles a change of role, term or leader. Call this after every call into the Raft

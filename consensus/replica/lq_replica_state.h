@@ -465,7 +465,7 @@ struct lq_replica {
     struct lq_replay replay;
     const char *stop; /* why this node is stopping, or NULL; reported once */
     bool is_stop_reported;
-    char stop_text[384];
+    char stop_text[512];
 
     bool is_formed;               /* this node has a nonzero Raft term, so Raft is running */
     struct lq_boot_history boots; /* this node's current and earlier boots (process runs) */

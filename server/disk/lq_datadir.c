@@ -150,11 +150,8 @@ static bool check_node_files(struct lq_datadir *dir)
                                       "the right path? Give the node its own directory",
                                       dir->path, file->name);
         } else if (file->kind != LQ_DATADIR_IS_UNFINISHED && file->kind != LQ_DATADIR_IS_METADATA) {
-            is_good = lq_datadir_fail(dir,
-                                      "%s: contains %s, but the identity file is missing, so the "
-                                      "directory is incomplete. Restore the whole directory, or "
-                                      "empty it and add the node again under a new id",
-                                      dir->path, file->name);
+            is_good = lq_datadir_fail_damaged(
+                dir, "", "the identity file is missing, so the directory is incomplete");
         }
     }
     lq_datadir_files_done(&files);

@@ -36,6 +36,7 @@ struct lq_datadir {
     uint64_t cluster; /* from the identity file; 0 if there is none yet */
     uint32_t node;
     bool is_standalone;                     /* the directory belongs to a standalone server */
+    bool is_damaged;                        /* a failure has shown that the node must be replaced */
     char text[LQ_DATADIR_TEXT];             /* the latest error message, or "" */
     char skipped_snapshot[LQ_DATADIR_NAME]; /* name of the newest damaged snapshot, or "" */
 };

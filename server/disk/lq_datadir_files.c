@@ -4,6 +4,7 @@
 #include "lq_file.h"
 #include "lq_log.h"
 #include "lq_mem.h"
+#include "lq_repair_advice.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -34,6 +35,13 @@ bool lq_datadir_fail(struct lq_datadir *dir, const char *format, ...)
     return false;
 }
 
+bool lq_datadir_fail_damaged(struct lq_datadir *dir, const char *name, const char *why)
+{
+    dir->is_damaged = true;
+    return lq_datadir_fail(dir, "%s%s%s: %s. " LQ_ADVICE_REPAIR, dir->path,
+                           *name == '\0' ? "" : "/", name, why);
+}
+
 /* Returns advice for the operator on how to fix `error`. */
 static const char *advice_for(const struct lq_datadir *dir, int error)
 {
@@ -49,9 +57,8 @@ static const char *advice_for(const struct lq_datadir *dir, int error)
     case EIO:
         return dir->is_standalone ? "the disk has failed: check the kernel log, and give the "
                                     "server a directory on another disk"
-                                  : "the disk has failed: check the kernel log. If the other nodes "
-                                    "still form a quorum, remove this node, and add it again under "
-                                    "a new id with an empty data directory on another disk";
+                                  : "the disk has failed: check the kernel log, and replace the "
+                                    "disk. " LQ_ADVICE_REPAIR;
     case ENOENT:
         return "check that the path is correct and that its parent directory exists";
     case EFBIG:
@@ -66,6 +73,7 @@ static const char *advice_for(const struct lq_datadir *dir, int error)
 
 bool lq_datadir_fail_file(struct lq_datadir *dir, const char *name, const char *what, int error)
 {
+    dir->is_damaged = dir->is_damaged || error == EIO;
     return lq_datadir_fail(dir, "%s%s%s: cannot %s: %s; %s", dir->path, *name == '\0' ? "" : "/",
                            name, what, strerror(error), advice_for(dir, error));
 }

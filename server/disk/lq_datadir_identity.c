@@ -7,6 +7,7 @@
 #include "lq_datadir.h"
 #include "lq_datadir_impl.h"
 #include "lq_file.h"
+#include "lq_repair_advice.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -56,12 +57,13 @@ static bool parse(struct lq_datadir *dir, const char *text)
     /* Validate the text by formatting the parsed values again and comparing the result. */
     format(again, dir->cluster, dir->node);
     dir->has_identity = dir->cluster != 0 && dir->node != 0 && strcmp(text, again) == 0;
+    dir->is_damaged = !dir->has_identity;
     return dir->has_identity ||
            lq_datadir_fail(dir,
                            "%s/" LQ_DATADIR_IDENTITY
                            ": the file is damaged. Restore its three lines ('" MAGIC
-                           "%d', 'cluster ID' with 16 hexadecimal digits, and 'node ID'), or empty "
-                           "the directory and add the node again under a new id",
+                           "%d', 'cluster ID' with 16 hexadecimal digits, and 'node ID'), or "
+                           "repair the node. " LQ_ADVICE_REPAIR,
                            dir->path, LQ_DATADIR_VERSION);
 }
 

@@ -38,6 +38,10 @@ __attribute__((format(printf, 2, 3))) bool lq_datadir_fail(struct lq_datadir *di
  * the error and advice. */
 bool lq_datadir_fail_file(struct lq_datadir *dir, const char *name, const char *what, int error);
 
+/* Like lq_datadir_fail, for damage to the file `name`, or to the directory if that is "". Sets
+ * dir->is_damaged, and adds how to repair the node. */
+bool lq_datadir_fail_damaged(struct lq_datadir *dir, const char *name, const char *why);
+
 /* Reads at most `cap` - 1 bytes of a file into a zeroed buffer. Returns 0 or an errno. */
 int lq_datadir_read_text(const struct lq_datadir *dir, const char *name, char *ret_text, size_t cap,
                          size_t *ret_len);

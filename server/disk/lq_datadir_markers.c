@@ -3,6 +3,7 @@
 #include "lq_datadir_impl.h"
 #include "lq_file.h"
 #include "lq_limits.h"
+#include "lq_repair_advice.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -67,11 +68,7 @@ bool lq_datadir_read_creation(struct lq_datadir *dir, struct lq_datadir_creation
         return lq_datadir_fail_file(dir, LQ_DATADIR_CREATION, "read", error);
     }
     return parse_creation(text, ret_creation) ||
-           lq_datadir_fail(
-               dir,
-               "%s/" LQ_DATADIR_CREATION
-               ": the file is damaged. Empty the directory and add the node again under a new id",
-               dir->path);
+           lq_datadir_fail_damaged(dir, LQ_DATADIR_CREATION, "the file is damaged");
 }
 
 bool lq_datadir_write_creation(struct lq_datadir *dir, const struct lq_datadir_creation *creation)
@@ -125,10 +122,7 @@ bool lq_datadir_read_rejoin(struct lq_datadir *dir, struct lq_datadir_rejoin *re
     }
     format_rejoin(&rejoin, again);
     if (error == 0 && (strcmp(text, again) != 0 || rejoin.node == 0 || rejoin.cluster == 0)) {
-        return lq_datadir_fail(dir,
-                               "%s/" LQ_DATADIR_REJOIN ": the file is damaged. Remove it, and set "
-                               "node_id to the ID in the file " LQ_DATADIR_IDENTITY,
-                               dir->path);
+        return lq_datadir_fail_damaged(dir, LQ_DATADIR_REJOIN, "the file is damaged");
     }
     *ret_rejoin = rejoin;
     return true;
@@ -196,11 +190,10 @@ bool lq_datadir_is_rolled_back(struct lq_datadir *dir)
     if (fstatat(dir->fd, LQ_DATADIR_ROLLBACK_MARKER, &status, AT_SYMLINK_NOFOLLOW) != 0) {
         return false;
     }
-    (void)lq_datadir_fail(
-        dir,
-        "the data directory of this node is an old copy, as an earlier start "
-        "recorded in %s/" LQ_DATADIR_ROLLBACK_MARKER
-        "; to rejoin, the node must be added under a new id, with an empty data directory",
-        dir->path);
+    dir->is_damaged = true;
+    (void)lq_datadir_fail(dir,
+                          "the data directory of this node is an old copy, as an earlier start "
+                          "recorded in %s/" LQ_DATADIR_ROLLBACK_MARKER ". " LQ_ADVICE_REPAIR,
+                          dir->path);
     return true;
 }

@@ -138,16 +138,21 @@ static bool clean_up(struct reading *reading)
 }
 
 /* Stores the recovery's message in dir->text, prefixed with the path of the affected file. */
-static void report_fault(struct lq_datadir *dir, const struct lq_recovery *recovery)
+static void report_fault(struct lq_datadir *dir, const struct lq_recovery *recovery,
+                         enum lq_recovery_verdict verdict)
 {
     uint64_t number = lq_recovery_fault_segment(recovery);
-    char name[LQ_DATADIR_NAME];
-    if (number == 0) {
-        (void)lq_datadir_fail(dir, "%s: %s", dir->path, lq_recovery_text(recovery));
-        return;
+    char name[LQ_DATADIR_NAME] = "", why[LQ_DATADIR_TEXT];
+    if (number != 0) {
+        lq_datadir_segment_name(number, name);
     }
-    lq_datadir_segment_name(number, name);
-    (void)lq_datadir_fail(dir, "%s/%s: %s", dir->path, name, lq_recovery_text(recovery));
+    if (verdict == LQ_RECOVERY_CORRUPT) {
+        (void)snprintf(why, sizeof why, "%s; nothing was changed", lq_recovery_text(recovery));
+        (void)lq_datadir_fail_damaged(dir, name, why);
+    } else {
+        (void)lq_datadir_fail(dir, "%s%s%s: %s", dir->path, number == 0 ? "" : "/", name,
+                              lq_recovery_text(recovery));
+    }
 }
 
 static bool read_all(struct reading *reading, enum lq_recovery_verdict *ret_verdict)
@@ -165,7 +170,7 @@ static bool read_all(struct reading *reading, enum lq_recovery_verdict *ret_verd
     bool is_refused;
     is_refused = lq_recovery_is_refused(*ret_verdict);
     if (is_refused || *ret_verdict == LQ_RECOVERY_TORN) {
-        report_fault(dir, reading->recovery);
+        report_fault(dir, reading->recovery, *ret_verdict);
     }
     return is_refused || !reading->is_writable || clean_up(reading);
 }

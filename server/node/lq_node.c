@@ -70,9 +70,9 @@ void lq_node_end(struct lq_node *node)
     node->is_awake = false;
 }
 
-bool lq_node_is_rolled_back(const struct lq_node *node)
+bool lq_node_is_damaged(const struct lq_node *node)
 {
-    return node->is_rolled_back;
+    return node->dir.is_damaged;
 }
 
 bool lq_node_has_failed(const struct lq_node *node)

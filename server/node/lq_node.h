@@ -29,9 +29,9 @@ struct lq_node;
 struct lq_node *lq_node_start(uv_loop_t *loop, const struct lq_config *config,
                               struct lq_monitor *monitor, struct lq_security *security);
 
-/* Returns true if the node failed, in this run or an earlier one, because its data directory was
- * rolled back to an older state. */
-bool lq_node_is_rolled_back(const struct lq_node *node);
+/* Returns true if the data directory is corrupt, an old copy or on a failed disk, so that another start
+ * would fail too. */
+bool lq_node_is_damaged(const struct lq_node *node);
 
 struct lq_backend *lq_node_backend(struct lq_node *node);
 

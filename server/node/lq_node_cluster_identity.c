@@ -34,8 +34,9 @@ static bool identify_empty(struct lq_node *node, const struct lq_config *config)
     if (node->cluster == 0 && !is_initial_member(node, config)) {
         return refuse(
             "the data directory is empty. To create a cluster, list this node in --initial-cluster "
-            "and run `loquet cluster init` (or use --bootstrap for a demo). To join a cluster, run "
-            "`loquet member add` and set --cluster-id to the ID that `loquet status` shows",
+            "and run `loquet cluster init` (or use --bootstrap for a demo). To join a cluster, set "
+            "--cluster-id to the ID that `loquet status` shows, and run `loquet cluster join`, or "
+            "`loquet member replace` if this node lost its disk",
             node);
     }
     if (node->cluster == 0) {

@@ -26,7 +26,7 @@ static void stop(struct lq_node *node, const struct lq_effect *effect)
                "cannot mark the data directory as rolled back; do not restart this node",
                LQ_TEXT("why", node->dir.text));
     }
-    node->is_rolled_back = effect->is_rolled_back;
+    node->dir.is_damaged = node->dir.is_damaged || effect->is_rolled_back;
     fail(node, effect->text);
 }
 

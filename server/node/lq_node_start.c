@@ -227,8 +227,7 @@ static bool start(struct lq_node *node, uv_loop_t *loop, const struct lq_config 
         return refuse(node->dir.text, config);
     }
     node->is_open = true;
-    node->is_rolled_back = lq_datadir_is_rolled_back(&node->dir);
-    if (node->is_rolled_back || !lq_node_resolve_id(node)) {
+    if (lq_datadir_is_rolled_back(&node->dir) || !lq_node_resolve_id(node)) {
         return refuse(node->dir.text, config);
     }
     if (!lq_node_identify(node, config) || !make_replica(node, config)) {

@@ -102,8 +102,8 @@ static const char *describe_empty_node(struct lq_node *node, const struct lq_nod
     }
     (void)snprintf(node->not_ready, sizeof node->not_ready,
                    "the data directory is empty, but existing cluster %016" PRIx64
-                   " is contacting this node: replace this node or, after a restore, set "
-                   "cluster_id to that ID and add the node",
+                   " is contacting this node: replace this node with loquet member replace or, "
+                   "after a restore, run loquet cluster join",
                    view->creation.existing_cluster);
     return node->not_ready;
 }

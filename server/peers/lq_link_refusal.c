@@ -2,6 +2,7 @@
 #include "lq_link_refusal.h"
 
 #include "lq_check.h"
+#include "lq_repair_advice.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -64,17 +65,6 @@ __attribute__((format(printf, 2, 3))) static void advise(struct lq_link_refusal_
 static bool is_new(const struct lq_hello *hello)
 {
     return hello->is_blank || hello->is_fresh;
-}
-
-/* Sets the advice for a node whose id can no longer be used: how to rejoin under a new id. */
-static void advise_new_id(struct lq_link_refusal_text *text, uint32_t node, uint64_t cluster)
-{
-    advise(text,
-           "a node id is tied to one disk. On a node that is ready, run: loquet member replace "
-           "%" PRIu32 " NEW HOST:PORT; then start node %" PRIu32
-           " with node-id NEW, cluster-id %016" PRIx64
-           ", an empty data directory, and without bootstrap",
-           node, node, cluster);
 }
 
 /* Sets the advice for a node that seems to have lost its disk. The advice explains how to rejoin
@@ -150,7 +140,7 @@ void lq_link_refusal_of_other(enum lq_link_verdict verdict, const struct lq_hell
     case LQ_LINK_ROLLED_BACK:
         why(ret_text, "the peer's data directory is an old copy: it has no record of one of the "
                       "peer's later boots");
-        advise_new_id(ret_text, node, mine->cluster);
+        advise(ret_text, "repair node %" PRIu32 ". " LQ_ADVICE_REPAIR, node);
         break;
     case LQ_LINK_OLD_BOOT:
         why(ret_text, "this node has already seen a later boot of the peer");
@@ -187,9 +177,7 @@ void lq_link_refusal_of_self(enum lq_link_verdict verdict, const struct lq_hello
         break;
     case LQ_LINK_NOT_MEMBER:
         why(ret_text, "this node was removed from the cluster");
-        advise(
-            ret_text,
-            "stop this node; it can only rejoin under a new node id, with an empty data directory");
+        advise(ret_text, "stop this node; " LQ_ADVICE_REJOIN);
         break;
     case LQ_LINK_LOST_DISK:
         why(ret_text, "this node's disk was lost or emptied");
@@ -197,7 +185,7 @@ void lq_link_refusal_of_self(enum lq_link_verdict verdict, const struct lq_hello
         break;
     case LQ_LINK_ROLLED_BACK:
         why(ret_text, "this node's data directory is a copy, or was restored from a backup");
-        advise_new_id(ret_text, mine->from, mine->cluster);
+        advise(ret_text, LQ_ADVICE_REPAIR);
         break;
     case LQ_LINK_OLD_BOOT:
         why(ret_text, "the remote node has already seen a later boot of this node");

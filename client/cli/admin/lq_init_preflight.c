@@ -7,6 +7,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#define REPAIR                                                                                     \
+    "Replace a node that lost its disk with loquet member replace; after losing quorum, see "      \
+    "loquetd --recover"
 #define START_OVER "stop all nodes and empty their data directories"
 
 __attribute__((format(printf, 3, 4))) static bool
@@ -46,18 +49,15 @@ static bool check_empty(const struct lq_health_node *node, struct lq_init_plan *
             node->admin);
     }
     if (strcmp(status->role, "waiting") != 0) {
-        return set_verdict(
-            plan, LQ_INIT_REFUSE,
-            "node %" PRIu32
-            " at %s already belongs to cluster %s. Replace a node that lost its disk with loquet "
-            "member replace; after losing quorum, see loquetd --recover",
-            status->node, node->admin, status->cluster_id);
+        return set_verdict(plan, LQ_INIT_REFUSE,
+                           "node %" PRIu32 " at %s already belongs to cluster %s. " REPAIR,
+                           status->node, node->admin, status->cluster_id);
     }
     if (existing != NULL) {
         return set_verdict(plan, LQ_INIT_REFUSE,
                            "a running node of cluster %s is contacting node %" PRIu32
-                           ". That cluster still has state: recover it with loquetd --recover, or "
-                           "stop all its nodes",
+                           ". That cluster still has state. " REPAIR
+                           ". To start over, stop all its nodes",
                            existing, status->node);
     }
     if (!is_initialized(node) && !lq_json_is_text(creation_of(node), "state", "awaits_init")) {

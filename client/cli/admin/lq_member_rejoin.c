@@ -113,8 +113,8 @@ static enum step explain_absence(uint32_t old_node, const struct lq_status_poll 
     }
     lq_member_explain(outcome, LQ_MEMBER_NO_LEADER,
                       "no node with an empty data directory responds in place of node %" PRIu32
-                      ". Start it and pass its admin address, or run loquet member replace %" PRIu32
-                      " NEW ADDRESS",
+                      ". Start it on an empty data directory, and pass its admin address. To use "
+                      "another machine, run loquet member replace %" PRIu32 " NEW ADDRESS",
                       old_node, old_node);
     return STEP_RETRY;
 }

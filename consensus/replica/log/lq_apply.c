@@ -3,6 +3,7 @@
  * each other node the outcomes of that node's commands. */
 #include "lq_check.h"
 #include "lq_planted_faults.h"
+#include "lq_repair_advice.h"
 #include "lq_replica_impl.h"
 
 #include <inttypes.h>
@@ -52,8 +53,7 @@ static void compare_digests(struct lq_replica *replica, uint64_t index)
             lq_replica_stop(replica,
                             "the state of this node at log index %" PRIu64 " differs from that of "
                             "a majority: its memory or disk is damaged, or another node was put "
-                            "back to an old copy of its disk; remove this one from the cluster, "
-                            "empty its data directory and add it under a new id",
+                            "back to an old copy of its disk. " LQ_ADVICE_REPAIR,
                             index);
         }
     }

@@ -2,6 +2,7 @@
 #include "lq_check.h"
 #include "lq_drop_budget.h"
 #include "lq_planted_faults.h"
+#include "lq_repair_advice.h"
 #include "lq_replica_impl.h"
 
 /* A removed node stays up this long, so that a removed leader can still tell the others that the
@@ -309,9 +310,9 @@ static void continue_removal(struct lq_replica *replica)
 void lq_change_iterate(struct lq_replica *replica)
 {
     if (replica->removed_ms != 0 && replica->now_ms >= replica->removed_ms + REMOVED_MS) {
-        lq_replica_stop(replica,
-                        "this node was removed from the cluster (log index %llu)" LQ_REJOIN_ADVICE,
-                        (unsigned long long)replica->replay.members_index);
+        lq_replica_stop(
+            replica, "this node was removed from the cluster (log index %llu); " LQ_ADVICE_REJOIN,
+            (unsigned long long)replica->replay.members_index);
     }
     if (!replica->lead.is_leading) {
         return;

@@ -1,6 +1,7 @@
 /* Validates messages from peers and dispatches them to the parts of the replica. */
 #include "lq_check.h"
 #include "lq_planted_faults.h"
+#include "lq_repair_advice.h"
 #include "lq_replica_impl.h"
 
 /* Maximum amount by which a peer's term may exceed this node's term. */
@@ -145,7 +146,7 @@ static void receive_removed(struct lq_replica *replica, uint64_t index)
     if (index > replica->applied) {
         lq_replica_stop(
             replica,
-            "this node was removed from the cluster (as of log index %llu)" LQ_REJOIN_ADVICE,
+            "this node was removed from the cluster (as of log index %llu); " LQ_ADVICE_REJOIN,
             (unsigned long long)index);
     }
 }

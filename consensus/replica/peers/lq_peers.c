@@ -3,6 +3,7 @@
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_planted_faults.h"
+#include "lq_repair_advice.h"
 #include "lq_replica_impl.h"
 
 /* ---- The peer list. */
@@ -262,7 +263,7 @@ void lq_replica_link_refused(struct lq_replica *replica, uint32_t node, enum lq_
      * `loquet member replace` can give it a new id. */
     if (reason == LQ_LINK_NOT_MEMBER && replica->creation.state != LQ_CREATION_FORBIDDEN) {
         lq_replica_stop(replica,
-                        "this node was removed from the cluster, says node %u" LQ_REJOIN_ADVICE,
+                        "this node was removed from the cluster, says node %u; " LQ_ADVICE_REJOIN,
                         (unsigned)node);
     } else if (reason == LQ_LINK_ROLLED_BACK) {
         /* The peer reports that this node's disk was rolled back, so this node must stop. Other

@@ -290,7 +290,7 @@ static bool may_recover(struct lq_disaster_recovery *result, const struct lq_rec
     case LQ_RECOVERY_CORRUPT:
         return refuse(result,
                       "the disk is damaged (%.300s). Use another surviving node. If no other node "
-                      "survived, restore from a snapshot file",
+                      "survived, restore from a snapshot file or a backup",
                       recovery->text);
     case LQ_RECOVERY_TOO_NEW:
         return refuse(result, "%.300s", recovery->text);

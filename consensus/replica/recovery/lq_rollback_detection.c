@@ -13,6 +13,7 @@
 #include "lq_entry.h"
 #include "lq_mem.h"
 #include "lq_planted_faults.h"
+#include "lq_repair_advice.h"
 #include "lq_replica_impl.h"
 
 #define ROLLED_BACK                                                                                \
@@ -24,13 +25,13 @@
 static void stop_rolled_back(struct lq_replica *replica)
 {
     replica->rollback.is_rolled_back |= replica->stop == NULL;
-    lq_replica_stop(replica, ROLLED_BACK LQ_REJOIN_ADVICE);
+    lq_replica_stop(replica, ROLLED_BACK ". " LQ_ADVICE_REPAIR);
 }
 
 void lq_rollback_stop_reported(struct lq_replica *replica, uint32_t node)
 {
     replica->rollback.is_rolled_back |= replica->stop == NULL;
-    lq_replica_stop(replica, ROLLED_BACK ", says node %u" LQ_REJOIN_ADVICE, (unsigned)node);
+    lq_replica_stop(replica, ROLLED_BACK ", says node %u. " LQ_ADVICE_REPAIR, (unsigned)node);
 }
 
 /* Returns whether `boot`, a boot number of this node found in a Raft log, is in this disk's boot

@@ -15,11 +15,6 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Advice for the operator when the data on a disk cannot be trusted. */
-#define REJOIN                                                                                     \
-    "; nothing was changed. If the other nodes still have a quorum, remove this node from the "    \
-    "cluster, empty its data directory and add it again under a new id"
-
 static void on_record(void *context, const struct lq_journal_record *record,
                       const struct lq_journal_state *state);
 
@@ -147,14 +142,14 @@ static enum lq_recovery_verdict check_journal(struct lq_recovery *recovery)
         break;
     }
     recovery->fault_segment = finding.number;
-    set_text(recovery, "journal segment %" PRIu64 ", offset %" PRIu64 ": %s" REJOIN, finding.number,
+    set_text(recovery, "journal segment %" PRIu64 ", offset %" PRIu64 ": %s", finding.number,
              finding.offset, lq_journal_fault_text(finding.fault));
     return LQ_RECOVERY_CORRUPT;
 }
 
 static enum lq_recovery_verdict refuse(struct lq_recovery *recovery, const char *why)
 {
-    set_text(recovery, "%s" REJOIN, why);
+    set_text(recovery, "%s", why);
     return LQ_RECOVERY_CORRUPT;
 }
 

@@ -190,7 +190,7 @@ class Damaged(ClusterCase):
             node.start()
         text = str(caught.exception)
         self.assertIn("%s: journal segment %d, offset " % (path, int(path.rpartition("-")[2])), text)
-        self.assertIn("new id", text)
+        self.assertIn("loquet member replace", text)
         self.assertEqual([], [line for line in text.splitlines() if lqserver.ACCIDENT.search(line)])
         return text
 

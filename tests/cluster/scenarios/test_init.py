@@ -130,6 +130,23 @@ class Init(Case):
         self.start(self.first)
         self.assertGreater(self.wait_for_quarantine(self.cluster.wait_for_leader())["left_ms"], 500000)
 
+    def test_the_advice_to_start_over(self):
+        one, two, three = self.first
+        three.options.append("--cluster-id=00000000000000aa")
+        self.start(self.first)
+        self.assertIn("Remove that option, empty its data directory and start it again", self.init(self.first, code=78)["message"])
+        three.options.pop()
+        self.lose_disks([three])
+        three.start()
+        for node in (one, two):
+            self.assertEqual(node.ask("POST", "/v1/cluster/init", {"cluster_id": "%016x" % node.id})[0], 200)
+        self.assertIn("stop all nodes and empty their data directories", self.init(self.first, code=78)["message"])
+        one.kill()
+        self.assertIn("empty the data directories of all initial members", self.run_offline(*one.options, "--cluster-name=other")[1])
+        self.lose_disks(self.first)
+        self.start(self.first)
+        self.init(self.first)
+
     def test_the_longest_configured_quarantine_counts(self):
         self.first[2].options.append("--quarantine=900")
         self.start(self.first)

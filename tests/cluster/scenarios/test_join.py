@@ -41,6 +41,26 @@ class Join(OperatorCase):
         self.loquet(nodes, "cluster", "end-quarantine", "--force")
         self.cluster.wait_ready()
 
+    def test_the_advice_after_a_restore_on_two_machines(self):
+        """The third machine is empty, and still has `bootstrap`."""
+        nodes = first, second, third = list(self.cluster.nodes.values())
+        saved = self.save(*nodes)
+        for node in nodes:
+            node.kill()
+            shutil.rmtree(node.data_dir)
+        for node in (first, second):
+            place = ("--to", node.data_dir, f"--node-id={node.id}", "--peer=" + node.peer_text)
+            self.assertIn("add them with loquet cluster join", self.run_offline("--restore", saved["file"], *place)[1])
+            node.start()
+        advice = "on the others, empty the data directory and add them with loquet cluster join"
+        wait_until("they find each other", lambda: advice in str(self.loquet([first], "status", code=77)["notes"]))
+        advice = "empty this data directory, start this node without bootstrap, then run loquet cluster join"
+        self.assertTrue(third.start().wait_for_log(lambda pairs: advice in pairs.get("advice", ""), 20), third.story())
+        for node in (second, third):
+            self.start_empty(node)
+        self.loquet(nodes, "cluster", "join")
+        self.assertEqual([member["role"] for member in first.status()["members"]], ["voter"] * 3)
+
     def test_a_voter_that_lost_its_disk_is_refused(self):
         node = self.cluster.followers()[0]
         self.start_empty(node)

@@ -5,6 +5,7 @@ import http.client
 import json
 import os
 import pathlib
+import re
 import shutil
 import time
 
@@ -165,6 +166,24 @@ class Replace(MemberCase):
         self.assertIn("not a member", self.member("replace", 2, code=REFUSED)["message"])
         self.member("replace", 4)
         self.assertReplaced(node, 5)
+
+    def test_the_command_in_the_log_of_a_peer(self):
+        node = self.cluster[2]
+        node.configure("--cluster-id=" + node.status()["cluster_id"])
+        self.lose_disk(node)
+        line = self.cluster[1].wait_for_log(lambda pairs: "leave it running" in pairs.get("advice", ""), 20)
+        self.member(*re.search(r"run loquet member (\w+) (\d+)", line["advice"]).groups())
+        self.assertReplaced(node, 4)
+
+    def test_the_advice_to_an_empty_node_that_names_no_cluster(self):
+        lost, new = self.cluster[2], self.cluster.add_node(7)
+        lost.kill()
+        shutil.rmtree(lost.data_dir)
+        for node, command, arguments in ((lost, "member replace", ["2"]), (new, "cluster join", [])):
+            self.assertRegex(self.run_offline(*node.configure().options)[1], f"set --cluster-id .*`loquet {command}`")
+            node.configure("--cluster-id=" + self.cluster[1].status()["cluster_id"]).start()
+            self.loquet(self.cluster.running(), *command.split(), *arguments)
+            self.assertTrue(self.held(node.wait_ready(), self.lock))
 
     def test_a_node_that_waits_for_init_gets_a_chosen_id(self):
         node = self.cluster[3]

@@ -47,7 +47,7 @@ class OldDisk(CopyCase):
         node.start()
         self.assertEqual(node.wait(20), FAILED, node.story())
         self.assertIn("the data directory of this node is an old copy", node.story())
-        self.assertIn("it must be added under a new id", node.story())
+        self.assertIn("loquet member replace", node.story())
         self.assertTrue(witness.running(), witness.story())
         self.assertFalse(witness.is_ready())
         other.start().wait_ready()

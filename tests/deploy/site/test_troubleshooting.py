@@ -93,8 +93,17 @@ class Symptoms(Case):
         with min(pathlib.Path("data1").glob("segment-*")).open("r+b") as segment:
             segment.write(b"damage")
         self.assertQuoted("corrupt", self.shell.type(inspect, status=2))
-        self.shell.type("loquetd --config 1.conf", status=1)
+        self.shell.type("loquetd --config 1.conf", status=3)
         self.assertIn("unknown key", self.shell.type(f"echo 'lisen = 1;' >>1.conf; {check}", status=64))
+
+    @isolated
+    def test_a_lost_disk(self):
+        self.cluster()
+        self.create()
+        self.shell.type("kill $node1; wait $node1; rm -r data1; loquetd --config 1.conf &")
+        self.shell.until("{ loquet status || true; } | grep 'not ready: .*loquet member replace'")
+        self.assertQuoted("is contacting this node", self.shell.type("loquet status", status=77))
+        self.assertIn("loquet member replace", self.shell.type("loquet cluster init", status=78))
 
 
 class Quotations(Case):

@@ -99,7 +99,7 @@ LQ_TABLE_TEST(a_rolled_back_disk_does_not_count_toward_a_quorum, copies)
     lq_nodes_advance(&nodes, 3000);
     ck_assert_ptr_null(replica_of(2));
     ck_assert_ptr_nonnull(strstr(nodes.nodes[2].stop_text, "is an old copy"));
-    ck_assert_ptr_nonnull(strstr(nodes.nodes[2].stop_text, "under a new id"));
+    ck_assert_ptr_nonnull(strstr(nodes.nodes[2].stop_text, "loquet member replace"));
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 0);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 1).term, term);
     lq_nodes_start(&nodes, 3);

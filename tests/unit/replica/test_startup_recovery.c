@@ -170,8 +170,6 @@ static void refuses_with(const char *expected)
     ck_assert_int_eq(offer_journal(), LQ_RECOVERY_CORRUPT);
     ck_assert_msg(strstr(lq_recovery_text(recovery), expected) != NULL, "%s",
                   lq_recovery_text(recovery));
-    /* The message must advise rejoining the cluster with a new node id. */
-    ck_assert_ptr_nonnull(strstr(lq_recovery_text(recovery), "new id"));
 }
 
 LQ_TEST(an_empty_disk_is_blank)

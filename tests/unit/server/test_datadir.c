@@ -1,5 +1,6 @@
 /* Tests opening a data directory: locking, which directories are refused, and the error messages.
  */
+#include "lq_repair_advice.h"
 #include "support/datadir_rig.h"
 
 #include <signal.h>
@@ -223,6 +224,8 @@ LQ_TEST(failed_sync_leaves_no_identity)
     lq_file_calls.fsync = failing_sync;
     ck_assert(!lq_datadir_write_identity(&dir, CLUSTER, NODE));
     assert_contains(dir.text, "identity: cannot write: Input/output error");
+    assert_contains(dir.text, LQ_ADVICE_REPAIR);
+    ck_assert(dir.is_damaged);
     ck_assert(!dir.has_identity);
     ck_assert(!exists("identity"));
     lq_datadir_close(&dir);

@@ -115,7 +115,8 @@ LQ_LOOP_TEST(a_flipped_bit_is_refused, 0, 2)
     flip(segment_of(1), _i == 0 ? 2 * LQ_SECTOR + 9 : last.offset + 40);
     lq_recovery_free(recover_datadir(LQ_RECOVERY_CORRUPT));
     assert_contains(dir.text, "/segment-00000000000000000001: journal segment 1, offset");
-    assert_contains(dir.text, "new id");
+    assert_contains(dir.text, "loquet member replace");
+    ck_assert(dir.is_damaged);
     assert_contains(dir.text, data_path);
     ck_assert(exists("spare-ready.tmp")); /* recovery removed nothing */
 }

@@ -1,5 +1,6 @@
 /* Tests the log texts that operators see when one node refuses another. */
 #include "lq_link_refusal.h"
+#include "lq_repair_advice.h"
 #include "lq_test.h"
 
 #include <string.h>
@@ -58,7 +59,7 @@ LQ_TEST(lost_and_rolled_back_disks_are_explained)
     assert_text("came back with an empty data directory", "loquet member replace 2,");
     assert_text("", "node 1 still has the old data");
     refuse(LQ_LINK_ROLLED_BACK, false, false);
-    assert_text("old copy", "loquet member replace 2 NEW");
+    assert_text("old copy", "repair node 2. " LQ_ADVICE_REPAIR);
 }
 
 /* Both sides have a text for each verdict, and even the largest ids do not truncate it. */

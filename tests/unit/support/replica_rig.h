@@ -65,7 +65,7 @@ struct lq_nodes_node {
     bool holds_disk;       /* the disk is stalled: queued I/O requests do not complete */
     bool is_full;          /* the disk has no space for another segment */
     bool may_stop;
-    char stop_text[256];            /* why the node stopped; "" if it did not */
+    char stop_text[512];            /* why the node stopped; "" if it did not */
     bool is_rolled_back;            /* it stopped because its disk is an old copy */
     uint64_t notes[LQ_NODES_NOTES]; /* how often each enum lq_note was logged */
     struct {

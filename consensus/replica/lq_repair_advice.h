@@ -1,0 +1,18 @@
+/* What a node that cannot continue tells its operator. Both procedures leave the node's configuration
+ * as it is, because loquet-install-node refuses a node whose `node_id` was changed by hand. */
+#ifndef LQ_REPAIR_ADVICE_H
+#define LQ_REPAIR_ADVICE_H
+
+/* For a member whose data cannot be trusted. That includes its ID and its list of voters, so the
+ * sentence depends on neither. */
+#define LQ_ADVICE_REPAIR                                                                           \
+    "If the other voters have a quorum, restart the node on an empty data directory and run "      \
+    "`loquet member replace ID`, with its ID from `loquet member list`; if they have lost it for " \
+    "good, or it is the only voter, keep the directory and recover or restore the cluster "        \
+    "(docs/disaster-recovery.md)"
+
+/* For a node that was removed from the cluster. */
+#define LQ_ADVICE_REJOIN                                                                           \
+    "to bring it back, restart it on an empty data directory and run `loquet cluster join`"
+
+#endif

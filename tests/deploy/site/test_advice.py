@@ -1,0 +1,165 @@
+"""Provokes the messages that advise a repair or membership command, and runs the commands as they are printed."""
+
+import json
+import pathlib
+import re
+
+from tests.deploy.site import test_setup
+from tests.deploy.site.lqshell import PATIENCE_S, isolated, until
+from tests.deploy.site.test_setup import HOSTS, SETUP
+
+HOST = HOSTS[1]
+DATA = f"hosts/{HOST}/var/lib/loquet"
+INSTALL = f"ssh {HOST} loquet-install-node <loquet-cluster/bundles/{HOST}.tar"
+CORRUPT = "for file in segment-*; do echo damage 1<>$file; done"
+REPLACE = r"(loquet member replace \d+)"
+
+
+class AdviceCase(test_setup.SetupCase):
+    def create(self):
+        self.prepare()
+        said = self.shell.type(SETUP + " --ssh root")
+        for host in HOSTS:
+            self.start(host)
+        self.follow("(loquet cluster init)", said)
+        self.shell.type("loquet member transfer 1 && loquet acquire --wait 60 --lease 1h kept")
+        self.shell.until("loquet status")
+
+    def command(self, pattern, said):
+        self.assertRegex(said, pattern)
+        return re.search(pattern, said)[1]
+
+    def follow(self, pattern, said):
+        return self.shell.type(self.command(pattern, said))
+
+    def await_advice(self, pattern, command="loquet status"):
+        return until(f"{command} prints {pattern}", lambda: re.search(pattern, self.shell.attempt(command)[1]))[1]
+
+    def members(self):
+        members = json.loads(self.shell.type("loquet member list --json"))["members"]
+        return {member["address"].partition(":")[0]: member for member in members}
+
+    def last_error(self, host=HOST):
+        self.assertEqual(self.servers.pop(host).wait(PATIENCE_S), 3)
+        return re.findall("level=error.*", pathlib.Path(f"{host}.log").read_text())[-1]
+
+    def damage(self, command):
+        self.stop(HOST)
+        self.shell.type(f"(cd {DATA} && {command})")
+        self.start(HOST)
+        return self.last_error()
+
+    def start_empty(self, host=HOST):
+        self.shell.type(f"rm -rf hosts/{host}/var/lib/loquet {host}.log")
+        self.start(host)
+
+    def repair(self, said):
+        command = self.command("restart the node on an empty data directory and run `(.*?)`, with its ID from `loquet member list`", said)
+        self.start_empty()
+        self.shell.type(command.replace("ID", str(self.members()[HOST]["node"])))
+        self.assertWhole()
+
+    def assertWhole(self, n_voters=3):
+        self.shell.until("loquet status")
+        self.assertEqual([member["role"] for member in self.members().values()], ["voter"] * n_voters)
+        self.shell.type(f"loquet who kept && {INSTALL}")
+
+
+class Repair(AdviceCase):
+    @isolated
+    def test_a_corrupt_journal(self):
+        self.create()
+        self.repair(self.damage(CORRUPT))
+        self.assertNotIn("loquet member", self.shell.type("loquet-setup --client search --ssh root"))
+
+
+class Membership(AdviceCase):
+    @isolated
+    def test_other_damaged_files(self):
+        self.create()
+        for command in ("echo x >identity", "echo x >rejoin", "rm identity", "echo x >creation", "touch old-copy"):
+            self.repair(self.damage(command))
+
+    @isolated
+    def test_an_old_copy(self):
+        self.create()
+        self.stop(HOST)
+        self.shell.type(f"cp -a {DATA} copy")
+        self.start(HOST)
+        self.shell.until("loquet status")
+        self.repair(self.damage("rm * && cp -a ~/copy/* ."))
+
+    @isolated
+    def test_a_disk_is_lost_twice(self):
+        """The bundle predates the cluster, and the second time the node's ID is not the configured one."""
+        self.create()
+        for _ in range(2):
+            self.stop(HOST)
+            command = self.command(REPLACE, self.shell.type(f"rm -r hosts/{HOST} && {INSTALL}"))
+            self.assertIn(command, self.shell.type(f"loquet-setup --replace {HOST}={HOST}", 64))
+            self.assertIn("Start it on an empty data directory", self.shell.type(command + " --no-wait", 69))
+            self.assertIn("loquet member replace", self.shell.type(f"ssh {HOST} loquet-reset-node"))
+            self.start_empty()
+            self.assertEqual(self.await_advice(REPLACE), command)
+            self.assertIn(command, self.shell.type("loquet cluster join", 78))
+            self.await_advice("advice=.*(loquet member replace)", f"cat {HOST}.log")
+            self.shell.type(command)
+            self.assertWhole()
+
+    @isolated
+    def test_a_node_is_added_removed_and_brought_back(self):
+        self.create()
+        new = "10.0.0.4"
+        self.assertNotIn("member remove", self.shell.type(f"loquet-setup --remove {HOST}", 64))
+        said = self.shell.type(f"loquet-setup --add {new} --ssh root")
+        self.reload()
+        self.start(new)
+        self.follow("operator's machine: (.*)", said)
+        for host in (new, HOST):
+            self.follow("first run (.*)", self.shell.type(f"loquet-setup --remove {host}", 1))
+            said = self.last_error(host)
+            self.start_empty(host)
+            self.follow("restart it on an empty data directory and run `(.*?)`", said)
+            self.assertWhole(4)
+        self.assertNotIn("loquet member", self.shell.type("loquet-setup --ssh root"))
+
+    @isolated
+    def test_a_node_whose_id_was_changed_by_hand(self):
+        """Releases up to 0.5.0 advised this. docs/troubleshooting.md has the way back."""
+        self.create()
+        self.stop(HOST)
+        said = self.shell.type(f"loquet member remove 2 && loquet member add 4 {HOST}:7312")
+        settings = " ".join(re.findall(r"\w+_id = .*;", said))
+        self.shell.type(f"sed -i 's/node_id = 2;/{settings}/' hosts/{HOST}/etc/loquet/loquetd.conf")
+        self.start_empty()
+        self.shell.type("loquet member promote 4")
+        self.assertIn("has the data of node", self.shell.type(INSTALL, 1))
+        self.stop(HOST)
+        said = self.shell.type(f"rm -r {DATA} && {INSTALL}")
+        self.start(HOST)
+        self.follow(REPLACE, said)
+        self.assertWhole()
+
+    @isolated
+    def test_a_sole_voter_recovers_or_restores(self):
+        self.create()
+        self.shell.type("loquet snapshot save backup")
+        reset = f"ssh {HOST} loquet-reset-node "
+        for damage, option in (("echo x >creation", "--recover"), (CORRUPT, "--restore backup")):
+            self.shell.type("loquet member transfer 2")
+            for host in HOSTS[::2]:
+                self.shell.type(f"loquet member demote {self.members()[host]['node']}")
+                self.stop(host)
+            self.assertIn("the only voter, keep the directory and recover or restore", self.damage(damage))
+            if damage == CORRUPT:
+                said = self.shell.type(reset + "--recover", 1)
+                self.assertIn("restore from a snapshot file or a backup", said)
+                self.assertNotIn("empty", said)
+            said = self.shell.type(reset + option)
+            self.start(HOST)
+            for host in HOSTS[::2]:
+                self.start_empty(host)
+                self.await_advice("restored from a backup.* run (loquet cluster join)", f"cat {host}.log")
+            self.follow("operator's machine: (.*)", said)
+            self.shell.type(self.await_advice("end the quarantine now: (.*)"))
+            self.assertWhole()
