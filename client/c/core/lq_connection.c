@@ -137,6 +137,8 @@ static void count(struct lq_connection *connection, const struct lq_operation *r
     }
     if (request->step == LQ_OP_RELEASE && request->role != LQ_OPERATION_PLACEHOLDER) {
         connection->n_releases += (size_t)change;
+    } else if (request->attempts.are_awaited) {
+        connection->n_awaited += (size_t)change;
     }
 }
 
@@ -180,6 +182,7 @@ struct lq_operation *lq_connection_leave_placeholder(struct lq_operation *reques
     lq_list_init(&placeholder->all);
     lq_list_append(&request->link, &placeholder->link); /* insert just before the request */
     count(request->connection, placeholder, 1);
+    request->attempts.n_open += request->attempts.are_awaited;
     lq_connection_remove(request);
     return placeholder;
 }
@@ -369,7 +372,7 @@ struct lq_operation *lq_connection_sole_request(struct lq_connection *connection
 
 bool lq_connection_is_busy(const struct lq_connection *connection)
 {
-    return connection->n_queued + connection->n_sent > 0;
+    return connection->n_queued + connection->n_sent + connection->n_awaited > 0;
 }
 
 size_t lq_connection_room(const struct lq_connection *connection)

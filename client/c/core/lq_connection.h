@@ -164,6 +164,7 @@ struct lq_connection {
     size_t n_sent_acquires;  /* number of acquires in `sent`, including placeholders */
     size_t n_waiting_claims; /* number of waiting CLAIMs in `sent`, excluding placeholders */
     size_t n_releases;       /* number of releases in `sent`, excluding placeholders */
+    size_t n_awaited;        /* number of placeholders in `sent` whose response a release awaits */
     struct lq_list sent[LQ_CONNECTION_BUCKETS];
 
     struct lq_list watches[LQ_CONNECTION_BUCKETS]; /* the live watches (lq_connection_watches.h) */
@@ -228,7 +229,7 @@ struct lq_operation *lq_connection_match(struct lq_connection *connection,
  * several, or if a PING or an abandoned request also awaits a response. */
 struct lq_operation *lq_connection_sole_request(struct lq_connection *connection);
 
-/* Returns whether the connection has queued or sent requests, not counting placeholders. */
+/* Returns whether the connection has queued or sent requests, or placeholders that are awaited. */
 bool lq_connection_is_busy(const struct lq_connection *connection);
 
 /* Returns how many more acquires the connection may carry. */

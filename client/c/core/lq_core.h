@@ -190,6 +190,13 @@ struct lq_request_params {
      * lease that the lock may have, or 0 if that is unknown. */
     bool is_persistent;
     bool is_allowed_while_closing; /* RELEASE: it is sent even after lq_core_shutdown */
+    /* RELEASE: the lease's conservative expiry, or 0. If the release begins before it, NOT_HELD for
+     * a resent attempt counts as RELEASED. */
+    uint64_t ends_ms;
+    /* RELEASE, without `ends_ms`: the result is RELEASED if any attempt succeeds, and NOT_HELD only
+     * if all are answered. An unanswered attempt keeps its connection open even past the deadline,
+     * so this is only for a client that closes afterward. */
+    bool awaits_attempts;
     uint64_t max_hold_ms; /* ACQUIRE: determines the outcome's `hold_until_ms`; 0 for no limit */
     /* ACQUIRE, RENEW: 1,000 to LQ_LEASE_MAX_MS. RENEW also accepts 0, which keeps the lease's
      * current length and leaves its expiry unknown to the client. */

@@ -10,7 +10,7 @@
  *
  * If a request is given up or moved to another connection while its frame is unanswered, a
  * placeholder takes its place to match the late response. That response is ignored, except that a
- * late grant is released.
+ * late grant is released, and that a release with `awaits_attempts` counts it.
  *
  * A request is "detached" when it is in no queue and on no connection. */
 #ifndef LQ_OPERATION_H
@@ -76,6 +76,14 @@ struct lq_operation {
     bool is_unlimited;
     bool is_replaced; /* a placeholder whose grant is not released: the next attempt replaces it */
     bool is_persistent;
+    bool was_held; /* the lease was live when this release began */
+    /* The earlier attempts of a release with the parameter `awaits_attempts`. */
+    struct {
+        bool are_awaited;
+        bool has_released; /* one of them succeeded */
+        bool has_unknown;  /* one of them lost its connection */
+        unsigned n_open;   /* number of their placeholders */
+    } attempts;
     bool is_started_release; /* the request counts toward LQ_RELEASES_MAX */
     bool is_unsupported;     /* the server that would get the queued request cannot execute it */
     bool has_paused;         /* the current attempt has been PAUSED */
@@ -256,6 +264,11 @@ void lq_operation_disown(struct lq_core *core, struct lq_operation *request);
  * freed, unless a caller still has to take its outcome. */
 void lq_operation_finish(struct lq_core *core, struct lq_operation *request,
                          enum loquet_result result, uint64_t now_ms);
+
+/* Frees a detached placeholder. For a release, `result` is what became of its attempt: RELEASED,
+ * INDETERMINATE, or NOT_HELD if it had no effect. */
+void lq_operation_end_placeholder(struct lq_core *core, struct lq_operation *placeholder,
+                                  enum loquet_result result, uint64_t now_ms);
 
 /* Handles the response to a request, which must already be removed from its connection. */
 void lq_operation_handle_response(struct lq_core *core, struct lq_operation *request,

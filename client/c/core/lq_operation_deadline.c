@@ -135,16 +135,17 @@ static void end_margin(struct lq_core *core, struct lq_operation *request, uint6
 static void fail_over(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     struct lq_connection *connection = request->connection;
+    /* Reconnecting would lose the response that such a release awaits. */
+    bool drains = core->selection.n > 1 || request->attempts.are_awaited;
 
-    if (core->selection.n > 1 ||
-        (connection->kind == LQ_CONNECTION_WAITING && connection->n_sent_acquires > 0)) {
+    if (drains || (connection->kind == LQ_CONNECTION_WAITING && connection->n_sent_acquires > 0)) {
         (void)lq_connection_leave_placeholder(request);
         request->phase = LQ_PHASE_QUEUED;
         request->outcome.why = LQ_WHY_RESPONSE_TIMEOUT;
         request->failures_seen = core->selection.failures;
         lq_operation_renumber(core, request);
         lq_operation_set_timer(core, request);
-        if (core->selection.n > 1) {
+        if (drains) {
             lq_router_avoid(core, connection);
             lq_router_drain(core, connection, now_ms);
         }

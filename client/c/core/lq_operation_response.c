@@ -11,6 +11,52 @@
 #include "lq_renewal_plan.h"
 #include "lq_router.h"
 
+/* ---- Resent releases. */
+
+/* Returns whether an earlier attempt can still change the result of a finished release. */
+static bool awaits_attempt(const struct lq_operation *request)
+{
+    return request->attempts.n_open > 0 && !request->attempts.has_released &&
+           request->outcome.result != LOQUET_RELEASED;
+}
+
+void lq_operation_end_placeholder(struct lq_core *core, struct lq_operation *placeholder,
+                                  enum loquet_result result, uint64_t now_ms)
+{
+    for (struct lq_list *at = core->all.next; placeholder->attempts.are_awaited && at != &core->all;
+         at = at->next) {
+        struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, all);
+        if (request->number != placeholder->number || request->phase == LQ_PHASE_DONE) {
+            continue;
+        }
+        request->attempts.n_open--;
+        request->attempts.has_released |= result == LOQUET_RELEASED;
+        request->attempts.has_unknown |= result == LOQUET_INDETERMINATE;
+        if (result == LOQUET_RELEASED ||
+            (request->phase == LQ_PHASE_PAUSED && !awaits_attempt(request))) {
+            request->step_by_ms = now_ms; /* the next tick ends the request, in any phase */
+            lq_operation_set_timer(core, request);
+        }
+    }
+    lq_operation_free(core, placeholder);
+}
+
+/* Corrects the result of a release's last attempt, because an earlier one may have freed the key. */
+static void conclude_release(struct lq_operation *request)
+{
+    struct lq_operation_outcome *outcome = &request->outcome;
+    bool is_ambiguous = outcome->result == LOQUET_NOT_HELD && outcome->repeated;
+
+    if (request->attempts.has_released || (is_ambiguous && request->was_held)) {
+        outcome->result = LOQUET_RELEASED;
+        outcome->why = LQ_WHY_NOTHING;
+    } else if (is_ambiguous && (request->attempts.has_unknown || request->attempts.n_open > 0)) {
+        outcome->result = LOQUET_INDETERMINATE;
+    }
+}
+
+/* ---- Completion. */
+
 void lq_operation_finish(struct lq_core *core, struct lq_operation *request,
                          enum loquet_result result, uint64_t now_ms)
 {
@@ -20,7 +66,12 @@ void lq_operation_finish(struct lq_core *core, struct lq_operation *request,
     }
     switch (request->role) {
     case LQ_OPERATION_CALLER:
-        lq_operation_deliver(core, request, result);
+        if (awaits_attempt(request) && now_ms < request->step_by_ms) {
+            request->phase = LQ_PHASE_DONE;
+            lq_operation_pause(core, request, request->step_by_ms);
+        } else {
+            lq_operation_deliver(core, request, result);
+        }
         return;
     case LQ_OPERATION_LEASE:
         lq_lease_renewal_done(core, request->lease, &request->outcome, now_ms);
@@ -151,6 +202,8 @@ void lq_operation_conclude(struct lq_core *core, struct lq_operation *request, u
             request->outcome.hold_until_ms =
                 now_ms + lq_earlier(request->max_hold_ms, LQ_NEVER - now_ms);
         }
+    } else if (request->goal == LQ_GOAL_RELEASE) {
+        conclude_release(request);
     }
     request->phase = LQ_PHASE_DONE;
     lq_abandon_unknown(core, request, now_ms);
@@ -298,7 +351,8 @@ void lq_operation_handle_response(struct lq_core *core, struct lq_operation *req
         if (lq_op_is_grant(frame->op) && !request->is_replaced) {
             release_grant(core, request, frame->token, now_ms);
         }
-        lq_operation_free(core, request);
+        lq_operation_end_placeholder(
+            core, request, frame->op == LQ_OP_RELEASE ? LOQUET_RELEASED : LOQUET_NOT_HELD, now_ms);
         return;
     }
     if (request->step == LQ_OP_EXTEND) {

@@ -91,6 +91,8 @@ static void init(struct lq_core *core, struct lq_operation *request,
         .is_campaign = params->is_campaign,
         .is_unlimited = params->is_unlimited,
         .is_persistent = params->is_persistent,
+        .was_held = params->goal == LQ_GOAL_RELEASE && core->now_ms < params->ends_ms,
+        .attempts.are_awaited = params->awaits_attempts,
         .max_hold_ms = params->max_hold_ms,
         .must_shorten =
             params->goal == LQ_GOAL_RENEW && params->lease_ms > 0 && !params->extends_only,

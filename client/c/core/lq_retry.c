@@ -137,6 +137,7 @@ void lq_operation_lost(struct lq_core *core, struct lq_operation *request, uint6
                  (LQ_PLANTED(LQ_PLANT_CLIENT_WHOLE_FRAMES) && !request->outcome.maybe_sent);
 
     record_fault(request, fault);
+    request->attempts.has_unknown |= request->attempts.are_awaited;
     /* An acquire may already have been executed, so unless it can be superseded, it fails instead of being sent again (the
      * "never resend an acquire" rule). */
     if (!again || lq_operation_is_querying_holder(request) || now_ms >= request->step_by_ms) {
@@ -183,7 +184,7 @@ void lq_operation_not_executed(struct lq_core *core, struct lq_operation *reques
                                const struct lq_fault *fault)
 {
     if (request->role == LQ_OPERATION_PLACEHOLDER) {
-        lq_operation_free(core, request);
+        lq_operation_end_placeholder(core, request, LOQUET_NOT_HELD, now_ms);
         return;
     }
     record_fault(request, fault);

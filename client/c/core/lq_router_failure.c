@@ -53,10 +53,10 @@ static void lose_sent(struct lq_core *core, struct lq_connection *connection,
             struct lq_operation *request =
                 LQ_CONTAINER(connection->sent[i].next, struct lq_operation, link);
             lq_connection_remove(request);
-            if (request->role == LQ_OPERATION_PLACEHOLDER) {
-                lq_operation_free(core, request);
-            } else if (fault->is_not_executed) {
+            if (fault->is_not_executed) {
                 lq_operation_not_executed(core, request, now_ms, fault);
+            } else if (request->role == LQ_OPERATION_PLACEHOLDER) {
+                lq_operation_end_placeholder(core, request, LOQUET_INDETERMINATE, now_ms);
             } else {
                 lq_operation_lost(core, request, now_ms, fault);
             }

@@ -57,6 +57,8 @@ struct lq_request_params lq_lock_state_params(const struct lq_lock_state *state,
                                       .instance = state->instance,
                                       .is_persistent = is_release && !state->is_release_continued,
                                       .is_allowed_while_closing = is_first_release,
+                                      .ends_ms =
+                                          is_first_release ? lq_lock_state_ends_ms(state) : 0,
                                       .lease_ms = is_release ? state->longest_ms : state->lease_ms,
                                       .deadline_ms = deadline_ms,
                                       .redial_until_ms = deadline_ms};

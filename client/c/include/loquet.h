@@ -215,7 +215,8 @@ enum loquet_result loquet_acquire(struct loquet_client *client,
  * loquet_close, or after one lease plus an hour.
  *
  * A release is idempotent, so the client retries it on another connection if the first one breaks.
- * In that case, and in a second call, NOT_HELD may mean that an earlier attempt released the lock.
+ * A retry that finds the lock gone returns RELEASED if the ticket was held when the call began.
+ * Otherwise, as in a second call, NOT_HELD may mean that an earlier attempt released the lock.
  * The ticket stays valid until it is freed. */
 enum loquet_result loquet_release(struct loquet_ticket *ticket, struct loquet_why *ret_why);
 

@@ -10,6 +10,11 @@
  * It only has to be long enough for the request to reach a live server. */
 #define LOST_RELEASE_MS 200
 
+static bool is_lost(const struct lq_supervisor *supervisor, size_t index)
+{
+    return supervisor->report.lost && index == supervisor->report.subject;
+}
+
 /* Returns the deadline for the final release or renewal of a lock. */
 static uint64_t last_by_ms(const struct lq_supervisor *supervisor, size_t index, uint64_t now_ms)
 {
@@ -17,7 +22,7 @@ static uint64_t last_by_ms(const struct lq_supervisor *supervisor, size_t index,
     uint64_t by_ms = now_ms + LQ_REQUEST_TIMEOUT_MS;
     uint64_t ends_ms = supervisor->locks[index].plan.ends_ms;
 
-    if (report->lost && index == report->subject) {
+    if (is_lost(supervisor, index)) {
         return now_ms + LOST_RELEASE_MS;
     }
     /* Use a short timeout, because whoever sent the signal is waiting for loquet to exit. */
@@ -70,6 +75,7 @@ void lq_supervisor_release(struct lq_supervisor *supervisor)
         }
         params.lease_ms = hold_ms > 0 ? hold_ms : params.lease_ms;
         params.deadline_ms = params.redial_until_ms = last_by_ms(supervisor, i, now_ms);
+        params.ends_ms = is_lost(supervisor, i) ? 0 : supervisor->locks[i].plan.ends_ms;
         params.user = &supervisor->locks[i];
         supervisor->locks[i].is_releasing = true;
         LQ_CHECK(lq_driver_submit(run->driver, &params, &unused) != NULL);
@@ -83,15 +89,11 @@ static void on_released(struct lq_supervisor *supervisor,
     struct lq_supervisor_lock *lock = outcome->user;
     size_t index = (size_t)(lock - supervisor->locks);
     struct lq_run_report *report = &supervisor->report;
-    bool not_held = outcome->result == LOQUET_NOT_HELD;
 
     lock->is_releasing = false;
     report->has_stray |= outcome->n_stray > 0;
     report->releases[index] = outcome->result;
-    if (not_held && outcome->repeated && report->held_until_ms == 0) {
-        /* The first attempt released the lock, but its response was lost. */
-        report->releases[index] = LOQUET_RELEASED;
-    } else if (not_held) {
+    if (outcome->result == LOQUET_NOT_HELD) {
         lq_supervisor_mark_lost(
             supervisor, index,
             "on release, the server reported that this client no longer held it");

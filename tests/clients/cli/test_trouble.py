@@ -197,7 +197,24 @@ class Odd(CliCase):
             self.assertSays(self.loquet("release", "k", 5, "--endpoints", one.endpoint), 70, "closed the connection")
             for _ in range(6):
                 both = "%s,%s" % (one.endpoint, two.endpoint)
-                self.assertSays(self.loquet("release", "k", 5, "--endpoints", both), 76)
+                before = one.ops()
+                outcome = self.loquet("release", "k", 5, "--endpoints", both)
+                self.assertSays(outcome, 76 if one.ops() == before else 70, "this token")
+
+    def test_resent_release_that_finds_the_lock_gone(self):
+        """Only `run` knows that the lease was live."""
+
+        def script(peer):
+            while (request := peer.request()).op == "A":
+                peer.grant(request)
+            if (one.ops() + two.ops()).count("R") % 2 == 0:
+                peer.answer("N", request)
+                peer.idle()
+
+        with FakeServer(script) as one, FakeServer(script) as two:
+            self.environment["LOQUET_ENDPOINTS"] = "%s,%s" % (one.endpoint, two.endpoint)
+            self.assertEqual(self.ask("run", "k", "true")["release"], "released")
+            self.assertSays(self.loquet("release", "k", 5), 70, "no longer holds 'k'")
 
     def test_server_that_does_not_know_renewals(self):
         def script(peer):

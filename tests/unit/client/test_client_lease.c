@@ -41,6 +41,62 @@ LQ_TEST(release_is_resent)
     ck_assert(!outcome.repeated);
 }
 
+/* Sends a release at time 1000, and again at 2000 on another connection. Returns its frame. */
+static struct lq_frame release_twice(uint64_t ends_ms, struct lq_connection *ret_connections[2])
+{
+    struct lq_request_params params = params_of(LQ_GOAL_RELEASE, 1000);
+    params.ends_ms = ends_ms;
+    params.awaits_attempts = ends_ms == 0;
+    (void)lq_core_submit(core, &params, 1000);
+    ret_connections[0] = connect_now(1000);
+    (void)written(ret_connections[0], 1000);
+    lq_core_tick(core, 2000);
+    ret_connections[1] = connect_now(2000);
+    return written(ret_connections[1], 2000);
+}
+
+LQ_TEST(resent_release_of_an_expired_lease_is_not_held)
+{
+    struct lq_connection *connections[2];
+    struct lq_frame frame;
+    use_addresses(2);
+    frame = release_twice(1000, connections);
+    answer(connections[1], frame, 'N', 2001);
+    expect(LOQUET_NOT_HELD, 2001);
+}
+
+LQ_TEST(release_without_a_lease_awaits_its_attempts)
+{
+    /* The responses to the second attempt and then to the first. '-' is none, and '!' a disconnect. */
+    static const struct {
+        const char *responses;
+        enum loquet_result result;
+        uint64_t at_ms;
+    } cases[] = {{"NR", LOQUET_RELEASED, 2001},      {"R-", LOQUET_RELEASED, 2001},
+                 {"-R", LOQUET_RELEASED, 2001},      {"!R", LOQUET_RELEASED, 2001},
+                 {"NN", LOQUET_NOT_HELD, 2001},      {"N!", LOQUET_INDETERMINATE, 2001},
+                 {"N-", LOQUET_INDETERMINATE, 4000}, {"-N", LOQUET_INDETERMINATE, 4000}};
+
+    for (size_t i = 0; i < 2 * (sizeof cases / sizeof *cases); i++) {
+        struct lq_connection *connections[2];
+        struct lq_frame frame;
+        teardown();
+        setup();
+        use_addresses(1 + i % 2);
+        frame = release_twice(0, connections);
+        for (size_t j = 0; j < 2; j++) {
+            char op = cases[i / 2].responses[j];
+            if (op == '!') {
+                lq_core_lost(core, connections[1 - j], 2001, LQ_WHY_EOF, 0);
+            } else if (op != '-') {
+                answer(connections[1 - j], frame, op, 2001);
+            }
+        }
+        lq_core_tick(core, cases[i / 2].at_ms);
+        expect(cases[i / 2].result, cases[i / 2].at_ms);
+    }
+}
+
 LQ_TEST(renewed_lease_starts_when_the_renewal_is_sent)
 {
     struct lq_connection *connection;

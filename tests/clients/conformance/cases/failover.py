@@ -73,6 +73,14 @@ async def repeated(s, kind, servers):
     took(await call.gives("ok"), 0, 1)
 
 
+@case("A resent release that finds its lock gone succeeds, because the lease was live")
+async def released_by_first_attempt(s):
+    call = await s.start_call(await s.start(2), "R")
+    (await s.next("R")).conn.cut()
+    s.answer(await s.next("R"), "N")
+    await call.gives("ok")
+
+
 @case("A release or renewal moves to another server after a third of its timeout", kind="RK")
 async def moved(s, kind):
     call = await s.start_call(await s.start(2), kind)
