@@ -4,6 +4,7 @@ package loquet
 
 import (
 	"go/format"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -74,11 +75,26 @@ func TestDocumentationExamples(t *testing.T) {
 	}
 }
 
+// interruptWait interrupts a program while it waits for key.
+func (u *user) interruptWait(t *testing.T, program, key string) {
+	lock := acquire(t, u.client, key)
+	waiter := start(t, u.command("exec bin/"+program))
+	waitForCounts(t, u.client, key, 1, 1)
+	ok(t, waiter.Process.Signal(os.Interrupt))
+	for line := range waiter.lines {
+		t.Errorf("the interrupted program printed %q", line)
+	}
+	waitForCounts(t, u.client, key, 1, 0)
+	ok(t, lock.Release())
+}
+
 func (u *user) report(t *testing.T) {
+	u.interruptWait(t, "report", "nightly")
 	u.run(t, "bin/report; bin/report", `^(writing the report with token \d+\n){2}$`)
 }
 
 func (u *user) train(t *testing.T) {
+	u.interruptWait(t, "train", "gpus")
 	acquire(t, u.client, "gpus", Pool("gpu0", "gpu1", "gpu2"))
 	u.run(t, "bin/train", `^training on gpu1\nstill held: true\n$`)
 }
@@ -91,9 +107,21 @@ func (u *user) worker(t *testing.T) {
 	acquire(t, u.client, "jobs/b")
 	u.run(t, `for job in a b c; do echo 'echo $0 $1 >>log' >$job; done; bin/worker a b c a; cat log`,
 		`^skipped: loquet: 'jobs/b' is held by .*\na \d+\nc \d+\n$`)
+
+	u.run(t, `mkfifo pipe; echo '(sleep 10; echo survived) >pipe; true' >slow`, "")
+	worker := start(t, u.command("exec bin/worker slow"))
+	pipe, err := os.Open(filepath.Join(u.dir, "pipe")) // returns once the job's child runs
+	ok(t, err)
+	defer pipe.Close()
+	ok(t, worker.Process.Signal(os.Interrupt))
+	if output, _ := io.ReadAll(pipe); len(output) > 0 {
+		t.Error("a child of the job continued without the lock")
+	}
+	waitForCounts(t, u.client, "jobs/slow", 0, 0)
 }
 
 func (u *user) election(t *testing.T) {
+	u.interruptWait(t, "election web-0:8080", "leader")
 	first := start(t, u.command("exec bin/election web-1:8080"))
 	token := first.waitForLine(t, `leading in term (\d+)`)
 	second := start(t, u.command("exec bin/election web-2:8080"))

@@ -6,7 +6,8 @@ import { Client } from 'loquet';
 const stop = new AbortController();
 for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => stop.abort());
 
-const election = new Client().election('leader', { lease: 10_000 });
+const client = new Client();
+const election = client.election('leader', { lease: 10_000 });
 try {
   await election.run(`${hostname()}:8080`, { signal: stop.signal }, async ({ token, signal }) => {
     console.log(`leading with token ${token}`);
@@ -14,4 +15,6 @@ try {
   });
 } catch (error) {
   if (error !== stop.signal.reason) throw error;
+} finally {
+  await client.close();
 }

@@ -101,6 +101,29 @@ test('leader.mjs: the second leads when the first is stopped, and follower.mjs s
   assert.equal((await client.who('leader')).holder, null);
 });
 
+for (const [name, key] of Object.entries({ 'nightly.mjs': 'nightly', 'gpus.mjs': 'gpus', 'leader.mjs': 'leader' })) {
+  test(`${name} leaves the queue when it is stopped`, async (t) => {
+    const { client, endpoints } = await serve(t);
+    await client.using(key, async () => {
+      const child = run(t, name, endpoints);
+      await until(async () => (await client.who(key)).waiters === 1);
+      child.kill('SIGTERM');
+      await until(async () => (await client.who(key)).waiters === 0);
+      await child.waitForOutput(/^$/);
+    });
+  });
+}
+
+test('the documented shutdown releases the lock after the work has stopped', async (t) => {
+  const { client } = await serve(t);
+  const stop = new AbortController();
+  await client.using('nightly', { signal: stop.signal }, async () => {
+    stop.abort();
+    for (let i = 0; i < 2; i++) assert.notEqual((await client.who('nightly')).holder, null);
+  });
+  assert.equal((await client.who('nightly')).holder, null);
+});
+
 test('no example was left out', () => {
   assert.deepEqual([...unrun], []);
   assert.ok(examples.get('nightly.mjs').endsWith(blocks('client/node/README.md', 'js')[0]));

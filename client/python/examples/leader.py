@@ -12,6 +12,7 @@ def lead(leadership: loquet.Leadership) -> None:
     print("no longer leading", flush=True)
 
 
-election = loquet.Client().election("scheduler", lease=10)
-signal.signal(signal.SIGTERM, lambda *_: election.cancel())
-election.run("app-1.example:8080", lead)
+with loquet.Client() as client:
+    election = client.election("scheduler", lease=10)
+    signal.signal(signal.SIGTERM, lambda *_: election.cancel())
+    election.run("app-1.example:8080", lead)  # returns once lead() has

@@ -2,13 +2,15 @@
 
 import importlib.metadata
 import os
+import re
 import shutil
+import signal
 import subprocess
 from pathlib import Path
 
 import loquet
 from doc_examples import ROOT, blocks
-from support import Case
+from support import TIMEOUT, Case
 
 EXAMPLES = blocks("python") | {path.stem: path.read_text() for path in ROOT.glob("client/python/examples/*.py")}
 OUTPUTS = {"take_a_lock": r"working with token \d+", "exports": r"exporting orders with token \d+",
@@ -53,6 +55,27 @@ class Page(Case):
         self.other.lock("jobs/0")
         workers = [self.start(EXAMPLES["worker"]) for _ in range(3)]
         self.assertCountEqual("".join(map(self.finish, workers)).splitlines(), [f"did {number}" for number in range(1, 60)])
+
+    def test_canceling_a_wait(self):
+        for title, key in {"take_a_lock": "nightly", "asyncio": "nightly", "gpus": "gpus", "several_keys": "accounts/a",
+                           "leader": "scheduler"}.items():
+            with self.subTest(title), self.other.lock(key):
+                program = self.start(EXAMPLES[title])
+                self.await_waiters(key, 1)
+                program.send_signal(signal.SIGTERM if title == "leader" else signal.SIGINT)
+                self.assertEqual(program.communicate(timeout=TIMEOUT)[0], b"")
+                self.await_waiters(key, 0)
+
+    def test_ctrl_c_releases_after_the_work_has_stopped(self):
+        for title, sleep in {"take_a_lock": "lock.lost.wait", "asyncio": "await asyncio.sleep"}.items():
+            work = rf"\1try: print('working'); {sleep}(60)\n\1finally: print('stopping'); input()"
+            program = self.start(re.sub(r'( +)print\("work.*', work, EXAMPLES[title]))
+            self.assertEqual(self.line(program), "working")
+            program.send_signal(signal.SIGINT)
+            self.assertEqual(self.line(program), "stopping")
+            self.assertIsNone(self.other.try_lock("nightly"))
+            program.communicate(b"\n", TIMEOUT)
+            self.other.lock("nightly").release()
 
     def test_election(self):
         follower = self.start(EXAMPLES["follower"])

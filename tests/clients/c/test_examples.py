@@ -66,6 +66,7 @@ class Leader(ExamplesCase):
         first = self.launch("leader", "scheduler", "first:80")
         token = re.fullmatch(r"leads (\d+)\n", first.stdout.readline())[1]
         self.assertEqual(follower.stdout.readline(), "leader first:80\n")
+        self.assertEqual(self.finish(self.launch("leader", "scheduler", "canceled:80")), [])
         second = self.launch("leader", "scheduler", "\x1b[2J:80")
         self.assertEqual(self.finish(first), ["steps down " + token])
         self.assertRegex(second.stdout.readline(), r"leads \d+")

@@ -1,19 +1,24 @@
-"""Runs the recipes of docs/jobs.md."""
+"""Runs the recipes of docs/jobs.md, and cancels them and those of the other guides as their platforms do."""
 
 import os
 import pathlib
 import re
+import signal
 import subprocess
 import unittest
 
-from tests.clients.cli.clicase import TERM, ScriptCase, children, program
+from tests.clients.cli.clicase import KILL, TERM, ScriptCase, children, program
 from tests.clients.cli.systemd_host import SERVICE, SystemdCase
 
 PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/jobs.md"
+INT = signal.SIGINT
+# A job that survives INT and TERM, and stops once the file `stop` exists.
+SLOW_TO_STOP = """trap 'echo signal >>notes' INT TERM; echo up >>notes
+i=0; until [ -e stop ] || [ $((i += 1)) = 600 ]; do sleep 0.05; done"""
 
 
-def blocks(language):
-    return re.findall(r"^```%s\n(.*?)^```" % language, PAGE.read_text(), re.M | re.S)
+def blocks(language, page=PAGE):
+    return re.findall(r"^```%s\n(.*?)^```" % language, page.read_text(), re.M | re.S)
 
 
 class Scripts(ScriptCase):
@@ -31,6 +36,70 @@ class Scripts(ScriptCase):
             self.assertIn(old, command)
             command = command.replace(old, new)
         return self.start("-c", command, executable="/bin/sh", cwd="/", env=environment)
+
+    def step(self, text):
+        """Starts a step as GitHub Actions does. Unlike `bash -c`, this never replaces the shell with its last command."""
+        self.script("step", text)
+        return self.start("-e", "step", executable="bash", cwd=self.folder, start_new_session=True)
+
+    def cancel_waiting(self, key, start, cancel):
+        connection, token = self.take(key)
+        run = start()
+        self.until(lambda: self.ask("who", key)["waiters"] == 1, "it waits")
+        cancel(run)
+        self.assertNotEqual(run.end()[0], 0)
+        connection.release(key.encode(), token)
+        self.assertEqual((self.is_held(key), self.noted()), (False, []))
+
+    def cancel_working(self, key, start, cancel):
+        run = start()
+        self.until(self.noted, "it works")
+        cancel(run)
+        self.until(lambda: "signal" in self.noted(), "the work is told to stop")
+        self.assertTrue(self.is_held(key))
+        pathlib.Path(self.folder, "stop").touch()
+        run.end()
+        for name in ("stop", "notes"):
+            pathlib.Path(self.folder, name).unlink()
+
+    def cancel_both(self, key, job, start, cancel):
+        self.script(job, f"cd {self.folder}\n{SLOW_TO_STOP}")
+        self.cancel_waiting(key, start, cancel)
+        self.cancel_working(key, start, cancel)
+
+    def test_ctrl_c_in_the_first_example(self):
+        self.cancel_both("nightly", "backup.sh", lambda: self.step(blocks("sh")[0]), lambda run: os.killpg(run.pid, INT))
+        self.assertFalse(self.is_held("nightly"))
+
+    def test_killing_a_cron_job(self):
+        self.cancel_both("nightly", "nightly", lambda: self.cron({"5s": "50s"}), lambda run: run.terminate())
+
+    def test_canceling_one_ci_step(self):
+        """GitHub Actions signals the shell, in the end with KILL. GitLab signals its process group."""
+        for cancel in (lambda run: run.send_signal(INT), lambda run: run.send_signal(KILL), lambda run: os.killpg(run.pid, TERM)):
+            self.cancel_both("deploy/production", "deploy", lambda: self.step(blocks("sh")[1]), cancel)
+            self.assertFalse(self.is_held("deploy/production"))
+
+    def test_canceling_several_ci_steps(self):
+        _, _, acquire, renew, _ = blocks("sh")
+        self.script("deploy", SLOW_TO_STOP)
+        self.cancel_waiting("deploy/production", lambda: self.step(acquire), lambda run: run.send_signal(INT))
+        self.assertEqual(self.step(acquire).end()[0], 0)
+        self.cancel_working("deploy/production", lambda: self.step(renew + "exec ./deploy"), lambda run: run.send_signal(INT))
+        self.assertIn("only if the others succeeded:\n\n```sh\n" + blocks("sh")[4], PAGE.read_text())
+
+    def test_stopping_a_candidate(self):
+        words = re.search(r"^    loquet (run .*)", PAGE.with_name("elections.md").read_text(), re.M)[1].split()
+        self.cancel_both("scheduler", "scheduler", lambda: self.start(*words, cwd=self.folder), lambda run: run.terminate())
+        self.assertFalse(self.is_held("scheduler"))
+
+    def test_ctrl_c_in_a_fenced_write(self):
+        self.environment["PATH"] = self.folder + ":" + self.environment["PATH"]
+        self.script("write.sql", "")
+        for job, line in zip(("make-report", "psql", "sqlite3"), blocks("sh", PAGE.with_name("fencing.md"))):
+            self.script(job, SLOW_TO_STOP)
+            self.cancel_working("report", lambda line=line: self.step(line), lambda run: os.killpg(run.pid, INT))
+            self.assertFalse(self.is_held("report") or pathlib.Path(self.folder, "report.txt").exists())
 
     def test_the_first_example(self):
         self.script("backup.sh", 'test "$LOQUET_TOKEN" -gt 0 && echo "$LOQUET_KEY"; exit 3')
@@ -79,6 +148,8 @@ class Scripts(ScriptCase):
             self.assertRegex(admin, r"%s\W+value: \S*/%s" % (variable["name"], os.path.basename(variable["value"])))
         self.script("nightly", f"exec {SERVICE} 0 {self.folder}/notes")
         command = [word.replace("/srv/app", self.folder) for word in container["command"]]
+        self.cancel_waiting("billing/nightly", lambda: self.start("-rpf", "--kill-child", *command, executable="unshare"),
+                            lambda pod: os.kill(children(pod.pid)[0], TERM))
         first = self.start("-rpf", "--mount-proc", "--kill-child", *command, executable="unshare")
         self.until(self.noted, "the job runs")
         self.assertSays(self.start("-rpf", *command, executable="unshare").end(), 0, "did not become free")
@@ -102,6 +173,16 @@ class Units(SystemdCase):
         self.host.until("test -s /run/notes")
         self.assertEqual(self.host.sh("systemctl start other-host; cat /run/notes"), "ran")
         self.assertEqual(self.host.show("Result", "nightly"), "success")
+
+    def test_stopping_the_timers_job(self):
+        self.host.write("/srv/app/nightly", "#!/bin/sh\nexec /srv/app/service 0.2")
+        self.host.add_unit("other-host.service", self.units["nightly.service"].replace("5s", "50s"))
+        self.host.sh("systemctl start --no-block nightly")
+        self.host.until("grep -q up /run/notes")
+        self.host.sh("systemctl start --no-block other-host")
+        self.host.until("/usr/local/bin/loquet who nightly | grep '1 waits'")
+        self.assertNotIn("1 waits", self.host.sh("systemctl stop other-host; /usr/local/bin/loquet who nightly"))
+        self.assertEqual(self.host.sh("systemctl stop nightly; cat /run/notes").split(), ["up", "TERM", "drained"])
 
     def test_service(self):
         self.host.write("/srv/app/scheduler", "#!/bin/sh\nSERVICE_JOB=1 exec /srv/app/service 0.2")

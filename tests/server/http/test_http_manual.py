@@ -2,6 +2,7 @@
 import http.server
 import os
 import re
+import signal
 import socket
 import subprocess
 import textwrap
@@ -97,3 +98,31 @@ class Manual(HttpCase):
         self.assertWorked(self.runs(nodes, claims))
         self.http().hold("job", lease_ms=600000)
         self.assertStopped(self.runs(nodes, claims), '"error":"held"')
+
+    def begin(self, script):
+        """Starts an example whose work lasts until its standard input ends."""
+        script = re.sub(r'echo "working.*', "sh -c 'echo working; exec cat'", script.replace("127.0.0.1:7314", self.node))
+        return subprocess.Popen(["bash", "-c", script], env={"PATH": os.environ["PATH"]}, text=True, start_new_session=True,
+                                stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+
+    def test_a_script_that_is_canceled_while_it_waits_does_not_work(self):
+        """Ctrl-C signals the process group, and GitHub Actions only the shell."""
+        c = self.http()
+        for name, script in {"locks": LOCKS.replace('"wait_ms": 0', '"wait_ms": 10000'), "claims": CLAIMS}.items():
+            for kill in (os.killpg, os.kill):
+                key = name + kill.__name__
+                token = c.hold(key, lease_ms=600000)
+                with self.begin(script.replace('"job"', f'"{key}"')) as shell:
+                    self.await_waiters(1)
+                    kill(shell.pid, signal.SIGINT)
+                    self.await_waiters(0 if kill is os.killpg else 1)
+                    c.post("release", key=key, token=token)
+                    self.assertNotIn("working", shell.communicate(timeout=60)[0], key)
+
+    def test_a_script_that_is_killed_while_it_works_keeps_the_lock(self):
+        for key, script in {"job": LOCKS, "gpus": POOL, "other": CLAIMS.replace('"job"', '"other"')}.items():
+            with self.begin(script) as shell:
+                self.assertIn("working\n", shell.stdout)
+                shell.terminate()
+                shell.wait(60)
+                self.assertEqual(self.http().get("holders", key).body["holders"], 1)

@@ -1,3 +1,5 @@
+//go:build unix
+
 // Worker runs the job files named in its arguments and removes them.
 package main
 
@@ -15,7 +17,7 @@ import (
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	client, err := loquet.New(loquet.Config{})
 	if err != nil {
@@ -28,7 +30,11 @@ func main() {
 			if _, err := os.Stat(job); errors.Is(err, os.ErrNotExist) {
 				return nil // another worker has finished it
 			}
-			if err := exec.CommandContext(ctx, "sh", job, fmt.Sprint(token)).Run(); err != nil {
+			// Kill the whole group, or the shell's children would continue without the lock.
+			shell := exec.CommandContext(ctx, "sh", job, fmt.Sprint(token))
+			shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+			shell.Cancel = func() error { return syscall.Kill(-shell.Process.Pid, syscall.SIGKILL) }
+			if err := shell.Run(); err != nil {
 				return err
 			}
 			return os.Remove(job)

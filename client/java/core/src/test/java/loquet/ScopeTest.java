@@ -11,6 +11,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
@@ -18,6 +19,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiConsumer;
@@ -33,6 +36,7 @@ import loquet.testing.FakeServer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
 
 /** Tests the scoped asynchronous calls, also with Reactor and Kotlin coroutines. */
 class ScopeTest {
@@ -140,13 +144,71 @@ class ScopeTest {
         eventually("the release", () -> isFree("job"));
     }
 
-    @Test
-    void reactorStopsEndlessWorkThroughTheLoss() throws Exception {
-        var subscription = Mono.fromFuture(() -> scope(lock -> Mono.<String>never()
-                .or(Mono.create(sink -> lock.onLost(sink::error))).toFuture())).subscribe();
+    /** Ignores interrupts, like a JDBC query. */
+    private String block(LoquetLock lock) {
+        started.complete(lock);
+        return work.join();
+    }
+
+    private Mono<String> work(LoquetLock lock) {
+        return Mono.deferContextual(context -> Mono.fromCallable(() -> block(lock) + context.getOrDefault("user", "")))
+                .subscribeOn(Schedulers.boundedElastic());
+    }
+
+    private Mono<String> reactorRecipe(String key, LockOptions options) {
+        return Mono.deferContextual(context -> Mono.fromFuture(() -> client.withLockAsync(key, options,
+                lock -> work(lock).contextWrite(context).toFuture())));
+    }
+
+    /** Cancels one call while it waits, and one while its work blocks. */
+    private void assertCancelsSafely(Supplier<Future<String>> call) throws Exception {
+        FakeServer.Hold other = server.hold("job");
+        Future<String> waiting = call.get();
+        eventually("the wait", () -> server.waiters("job") == 1);
+        waiting.cancel(true);
+        eventually("the withdrawal", () -> server.waiters("job") == 0);
+        other.close();
+        assertFalse(started.isDone());
+
+        Future<String> working = call.get();
         started.get();
-        subscription.dispose();
+        working.cancel(true);
+        assertThrows(LockHeldException.class, () -> client.lock("job", Duration.ofMillis(300)));
+        work.complete("stopped");
         eventually("the release", () -> isFree("job"));
+    }
+
+    @Test
+    void theReactorRecipeIsThatOfTheManualAndPassesTheContext() throws Exception {
+        String snippet = Files.readString(Support.ROOT.resolve("docs/java.md")).split("```java\n")[2].split("\n```")[0];
+        assertContains("return " + snippet.replace("\n", "\n        ") + ";",
+                Files.readString(Support.ROOT.resolve("client/java/core/src/test/java/loquet/ScopeTest.java")));
+        work.complete("done for ");
+        assertEquals("done for ann", reactorRecipe("job", OPTIONS).contextWrite(context -> context.put("user", "ann")).block());
+    }
+
+    @Test
+    void theReactorRecipeCancelsSafely() throws Exception {
+        assertCancelsSafely(() -> reactorRecipe("job", OPTIONS).toFuture());
+    }
+
+    @Test
+    void theKotlinRecipeCancelsSafely() throws Exception {
+        assertCancelsSafely(() -> coroutine(GlobalScope.INSTANCE, inner -> client.withLockAsync("job", OPTIONS,
+                lock -> coroutine(inner, unused -> CompletableFuture.completedFuture(block(lock))))));
+    }
+
+    @Test
+    void anInterruptCancelsALockedBlockSafely() throws Exception {
+        assertCancelsSafely(() -> {
+            FutureTask<String> task = new FutureTask<>(() -> {
+                try (LoquetLock lock = client.lock("job", OPTIONS)) {
+                    return block(lock);
+                }
+            });
+            new Thread(task).start();
+            return task;
+        });
     }
 
     @Test

@@ -14,6 +14,7 @@ import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import loquet.Support;
+import loquet.testing.FakeServer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -44,10 +45,11 @@ class BootIT {
         return Pattern.compile(pattern).matcher(text).results().map(match -> match.group(1)).toList();
     }
 
-    /** Returns the application's class path. */
-    private String build() throws Exception {
+    /** Returns the application's class path. The examples call {@code printer.println}. */
+    private String build(String printer) throws Exception {
         String source = Files.readString(APPLICATION.resolve("Application.java.in"))
-                + String.join("", matches("(?s)```java\n(.*?)```", Files.readString(Support.ROOT.resolve("docs/spring-boot.md"))));
+                + String.join("", matches("(?s)```java\n(.*?)```", Files.readString(Support.ROOT.resolve("docs/spring-boot.md"))))
+                        .replace("System.out", printer);
         Path sources = Files.createDirectories(project.resolve("src/main/java/example"));
         Files.writeString(sources.resolve("Application.java"),
                 RegistryTest.IS_VERSION_7 ? source : source.replaceAll("\\bLoquetLockRegistry", "LoquetLockRegistry6"));
@@ -62,13 +64,13 @@ class BootIT {
     }
 
     /** The first instance runs its jobs on virtual threads, if a JDK that has them is installed. */
-    private void start(String classPath, Cluster cluster) throws IOException {
+    private void start(String classPath, String endpoints) throws IOException {
         Optional<String> virtual = Support.javaWithVirtualThreads().filter(java -> instances.isEmpty());
         List<String> command = List.of(virtual.orElse(Support.JAVA), "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", classPath,
                 "example.Application", "--spring.task.scheduling.pool.size=3", "--spring.main.keep-alive=" + virtual.isPresent(),
-                "--spring.threads.virtual.enabled=" + virtual.isPresent());
+                "--spring.threads.virtual.enabled=" + virtual.isPresent(), "--spring.lifecycle.timeout-per-shutdown-phase=1s");
         ProcessBuilder builder = Support.process(command, log(instances.size())).directory(project.toFile());
-        builder.environment().put("LOQUET_ENDPOINTS", cluster.endpoints());
+        builder.environment().put("LOQUET_ENDPOINTS", endpoints);
         instances.add(builder.start());
     }
 
@@ -110,11 +112,11 @@ class BootIT {
     @Test
     @Timeout(value = 5, unit = TimeUnit.MINUTES)
     void threeInstancesNeverRunAJobConcurrentlyWhileTheLeaderIsKilled() throws Exception {
-        String classPath = build();
+        String classPath = build("System.out");
         try (Cluster cluster = new Cluster(project)) {
             eventually("a leader", () -> cluster.findLeader() != null);
             while (instances.size() < 3) {
-                start(classPath, cluster);
+                start(classPath, cluster.endpoints());
             }
             awaitRuns();
             eventually("the leader's end", () -> Optional.ofNullable(cluster.findLeader())
@@ -131,5 +133,24 @@ class BootIT {
         String output = Files.readString(log(0)) + Files.readString(log(1)) + Files.readString(log(2));
         assertEquals(1, matches("(reporting with token \\d+)", output).size(), "lockAtLeastFor allows one run: " + output);
         assertEquals(3, matches("(billing with token \\d+)", output).size(), output);
+    }
+
+    @Test
+    @Timeout(value = 5, unit = TimeUnit.MINUTES)
+    void sigtermEndsAWaitAndReleasesNoLockWhoseWorkStillRuns() throws Exception {
+        String classPath = build("Endless");
+        try (FakeServer server = FakeServer.start()) {
+            start(classPath, server.endpoint());
+            eventually("both jobs", () -> matches("(ing with token)", Files.readString(log(0))).size() == 2);
+            start(classPath, server.endpoint());
+            eventually("the wait", () -> server.waiters("billing/account-1") == 1);
+            for (int i : List.of(1, 0)) {
+                instances.get(i).destroy();
+                instances.get(i).waitFor();
+                eventually("the withdrawal", () -> server.waiters("billing/account-1") == 0);
+                assertEquals(2, server.holders("billing/account-1").size() + server.holders("shedlock/report").size());
+            }
+            assertEquals(List.of(), matches("(ing with token)", Files.readString(log(1))));
+        }
     }
 }
