@@ -43,8 +43,8 @@ struct lq_best_node_query {
     /* No admin address is configured, so each item stands for one host of the endpoints. */
     bool is_guessing;
     size_t item_of[LQ_ENDPOINTS_MAX]; /* for each endpoint; all 0 unless `is_guessing` */
-    enum lq_source_state
-        loopback; /* of the default address; ANSWERED once an item has moved there */
+    /* The state of the default address: ANSWERED once an item has moved there. */
+    enum lq_source_state loopback;
     uint64_t checked_ms;
     size_t n;
     struct lq_source items[LQ_ENDPOINTS_MAX];

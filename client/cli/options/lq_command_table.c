@@ -49,7 +49,9 @@ const struct lq_cli_command lq_cli_commands[] = {
     {.name = "release",
      .usage = "KEY TOKEN",
      .summary = "Release a lock",
-     .details = "Exits with 76 if the token does not hold the lock, or no longer does.\n",
+     .details = "Exits with 76 if the token does not hold the lock, or no longer does. Exits with\n"
+                "70 if a response is missing, so that it is unknown whether this call released\n"
+                "the lock.\n",
      .examples = {"loquet release deploy \"$token\""},
      .group = LQ_CLI_LOCKING,
      .options = HOLDER,
@@ -484,7 +486,8 @@ const struct lq_cli_command lq_cli_commands[] = {
      .details = "Queries all admin addresses in parallel, with a timeout of 3 s. Exits with 0 if\n"
                 "these nodes are ready, belong to one cluster, have a leader, and find all other\n"
                 "members connected and healthy. Otherwise it lists the problems and exits with\n"
-                "77, or with 69 if no node responded (79 if one denied access).\n"
+                "77, or with 69 if no node responded (79 if one denied access). It exits with 78\n"
+                "if the admin ports do not belong to the endpoints.\n"
                 "\n"
                 "As a health check, query all members, because the others notice only after a\n"
                 "second or two that one is behind. Alert on the second failure, because elections\n"

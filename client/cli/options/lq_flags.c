@@ -402,7 +402,7 @@ const struct lq_cli_option lq_cli_options[] = {
      .brief = "servers (LOQUET_ENDPOINTS, or 127.0.0.1:7311)"},
     {"admin", "HOST:PORT[,...]",
      "admin addresses of the nodes (default: LOQUET_ADMIN, then the configuration, then "
-     "127.0.0.1:7313; commands that inspect locks try that port on the hosts of the endpoints)",
+     "127.0.0.1:7313; commands that only read try that port on the hosts of the endpoints)",
      LQ_CLI_ADMIN, ADDRESSES(admin.text),
      .brief = "admin addresses (LOQUET_ADMIN, or 127.0.0.1:7313)"},
     {"tls", NULL,

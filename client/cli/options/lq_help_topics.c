@@ -99,12 +99,15 @@ static const char configuration[] =
     "then the most up-to-date node, with a warning that the data may be stale.\n"
     "\n"
     "If only endpoints are configured, these commands try port 7313 on the same\n"
-    "hosts. That port could belong to another server, so loquet checks that each\n"
-    "server is one of the endpoints. It exits with 78 if none is, and with 69 if no\n"
-    "endpoint responds. It also checks if you pass --endpoints, or if you set\n"
-    "LOQUET_ENDPOINTS and the admin addresses come from a file. force-release,\n"
-    "reserve and unreserve always check. status, member and cluster ignore the\n"
-    "endpoints.\n";
+    "hosts, and on 127.0.0.1. That port could belong to another server, so loquet\n"
+    "checks that each server is one of the endpoints. It exits with 78 if none is,\n"
+    "and with 69 if no endpoint responds. It also checks if you pass --endpoints, or\n"
+    "if you set LOQUET_ENDPOINTS and the admin addresses come from a file. force-\n"
+    "release, reserve and unreserve always check.\n"
+    "\n"
+    "status, member list and snapshot save find their servers in the same way.\n"
+    "Commands that change the cluster use only the admin addresses, and warn if those\n"
+    "do not belong to the endpoints.\n";
 
 static const char environment[] =
     "Variables that loquet reads:\n"

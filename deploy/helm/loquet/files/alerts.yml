@@ -151,7 +151,7 @@ groups:
           summary: '{{ $labels.cluster }} has fewer than three voters'
           description: >-
             Losing any voter makes the cluster unavailable. Usually a node replacement or a recovery was left
-            unfinished. List the members with `loquet status`, then use `loquet member add` and `loquet member promote`.
+            unfinished. List the members with `loquet status`, start the missing nodes empty, and run `loquet cluster join`.
 
       - alert: LoquetUpgradeUnfinished
         expr: >-
