@@ -125,7 +125,7 @@ static void draw_holder(struct lq_rand *rand, struct lq_frame *frame)
 }
 
 struct lq_frame lq_props_random_frame(const struct lq_direction *direction, struct lq_rand *rand,
-                                      uint8_t ret_key[LQ_KEY_MAX])
+                                      uint8_t *ret_key)
 {
     uint8_t op = (uint8_t)direction->ops[lq_rand_below(rand, strlen(direction->ops))];
     bool is_request = direction == &lq_requests;

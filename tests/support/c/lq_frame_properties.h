@@ -23,9 +23,9 @@ extern const struct lq_direction lq_requests;
 extern const struct lq_direction lq_responses;
 
 /* Returns a valid frame for `direction` with random field values, biased toward boundary values and
- * line feed bytes (0x0A). The key is stored in `ret_key`. */
+ * line feed bytes (0x0A). The key is stored in `ret_key`, which needs LQ_KEY_MAX bytes. */
 struct lq_frame lq_props_random_frame(const struct lq_direction *direction, struct lq_rand *rand,
-                                      uint8_t ret_key[LQ_KEY_MAX]);
+                                      uint8_t *ret_key);
 
 bool lq_props_equal(const struct lq_frame *a, const struct lq_frame *b);
 
