@@ -1,7 +1,5 @@
 #include "lq_kernel.h"
 
-#include "lq_time.h"
-
 #include <errno.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -45,7 +43,7 @@ const char *lq_kernel_check(void)
     if (getrandom(&byte, sizeof byte, GRND_NONBLOCK) < 0 && errno != EAGAIN) {
         return lq_kernel_explain(LQ_KERNEL_GETRANDOM, errno);
     }
-    fd = lq_alarm_open();
+    fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
     if (fd < 0) {
         return lacks_descriptors(errno) ? NULL : lq_kernel_explain(LQ_KERNEL_TIMERFD_CREATE, errno);
     }
