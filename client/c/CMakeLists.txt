@@ -16,7 +16,7 @@ add_library(lq_client_driver OBJECT
 set(private_headers api os tls net held)
 list(TRANSFORM private_headers PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
 target_include_directories(lq_client_driver PUBLIC ${private_headers})
-target_link_libraries(lq_client_driver PUBLIC lq_client_core PRIVATE lq_client_openssl)
+target_link_libraries(lq_client_driver PUBLIC lq_client_core PRIVATE lq_client_openssl lq_unistring)
 add_library(lq_client_openssl INTERFACE)
 if(LOQUET_OPENSSL_FOUND)
     target_sources(lq_client_driver PRIVATE

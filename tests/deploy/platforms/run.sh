@@ -5,6 +5,7 @@
 #   bootstrap   create the bare root
 #   readme      run the quickstart, and tests/run.sh with the options, in a fresh copy of the bare root
 #   rootless    the same as a user without sudo, with micromamba but no compiler; the tests get one core
+#   mixed       run the quickstart as that user, with the system's compiler and conda-forge's libraries
 #   floors      build and run the quick tests with the oldest supported versions; RELEASE must be bullseye
 #   build       install the dependencies and build the programs, with warnings as errors
 # After "build":
@@ -78,11 +79,22 @@ fresh_root_with_micromamba() {
     serve_archives
 }
 
-rootless() {
-    local as_user=(HOME=/home/user setpriv --reuid=user --regid=user --clear-groups)
-    settings=()
-    fresh_root_with_micromamba rootless
+fresh_root_with_user() {
+    settings=() as_user=(HOME=/home/user setpriv --reuid=user --regid=user --clear-groups)
+    fresh_root_with_micromamba "$1"
     inside sh -c 'useradd --create-home user && chown -R user: /src'
+}
+
+# Unlike conda-forge's compiler, the system's sees only the headers of the libraries that a target links.
+mixed() {
+    fresh_root_with_user mixed
+    inside sh -c 'apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev make cmake pkg-config python3' >/dev/null
+    test_case quickstart inside "${as_user[@]}" ./deploy/quickstart.sh
+    rm -rf --one-file-system "$root"
+}
+
+rootless() {
+    fresh_root_with_user rootless
     test_case quickstart inside "${as_user[@]}" ./deploy/quickstart.sh
     test_case tests/run.sh inside "${as_user[@]}" taskset --cpu-list 0 ./tests/run.sh "$@"
     test_case install inside "${as_user[@]}" sh -ec '(. build/deps/env && cmake --build build/quick --target client/all &&
@@ -128,7 +140,7 @@ arm64() {
 }
 
 case $1 in
-bootstrap | readme | rootless | floors | build | smoke | build_packages | packages | build_arm64 | arm64) ;;
+bootstrap | readme | rootless | mixed | floors | build | smoke | build_packages | packages | build_arm64 | arm64) ;;
 *) echo "unknown step '$1'" >&2 && exit 2 ;;
 esac
 unshare --mount true 2>/dev/null || skip_part "needs root and mount namespaces"
