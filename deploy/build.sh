@@ -25,6 +25,18 @@ show_progress() {
     done
 }
 
+cached() {
+    sed -n "s/^CMAKE_$1:[A-Z]*=//p" "$build/CMakeCache.txt"
+}
+
+# Fails if CMake has not completed, or has cached tools that are gone, or libraries from another conda environment.
+is_configured() {
+    local environment='rpath,[^ ]*/libs/lib'
+    [[ -e $build/CMakeCache.txt && (-e $build/Makefile || -e $build/build.ninja) ]] &&
+        command -v "$(cached MAKE_PROGRAM)" >/dev/null &&
+        [ "$(cached EXE_LINKER_FLAGS | grep -o "$environment")" = "$(grep -o "$environment" <<<"${LDFLAGS:-}")" ]
+}
+
 preset=release options=() target=programs
 while [ $# -gt 0 ]; do
     case $1 in
@@ -43,8 +55,9 @@ build=$builds/$preset
 trap return_build_to_user EXIT
 require_writable "$build"
 command -v cmake >/dev/null || { echo "build: CMake is missing: run deploy/install-deps.sh build" >&2 && exit 1; }
-if [ ! -e "$build/Makefile" ] && [ ! -e "$build/build.ninja" ]; then
-    rm -f "$build/CMakeCache.txt" # A failed attempt may have cached a compiler or library that has since been replaced.
+rm -f "$build"/install_manifest*.txt # sudo cmake --install leaves them to root
+if ! is_configured; then
+    rm -f "$build"/{CMakeCache.txt,Makefile,build.ninja}
     options=(-DLOQUET_TESTS=OFF "${options[@]}") # The tests need more packages.
     [ "$preset" = release ] || ! is_present ninja || options+=(-G Ninja)
 fi

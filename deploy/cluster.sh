@@ -21,17 +21,22 @@
 #   logs [NODE]       print the log of a node (default: all)
 #   destroy           kill all nodes and delete their files, and also DIR if it is then empty
 #
-# DIR defaults to $LOQUET_CLUSTER_DIR, or build/cluster. The binaries come from the newer of build/release and
+# DIR defaults to $LOQUET_CLUSTER_DIR, or build/cluster. The binaries come from build/release or else
 # build/quick, unless LOQUETD and LOQUET are set. LOQUET_CLUSTER_OPTIONS holds loquetd options for all nodes.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
 build=${LQ_BUILD:-$root/build}/release
-[ ! "${build%/*}/quick/server/loquetd" -nt "$build/server/loquetd" ] || build=${build%/*}/quick
+[ -e "$build/server/loquetd" ] || build=${build%/*}/quick
 loquetd=${LOQUETD:-$build/server/loquetd}
 loquet=${LOQUET:-$build/client/cli/loquet}
 dir=${LOQUET_CLUSTER_DIR:-$root/build/cluster}
 node_count=3 nodes_option='' is_new='' dir_option='' first_port='' has_options='' options=()
+if [ -n "${SUDO_UID:-}" ] && [ "$dir" = "$root/build/cluster" ]; then
+    # shellcheck source=deps/environment.sh
+    . "$root/deploy/deps/environment.sh"
+    trap return_build_to_user EXIT
+fi
 
 # These timeouts allow for a slow machine with a large lock table.
 ready_seconds=30

@@ -56,7 +56,12 @@ become_root() {
     *) return 1 ;;
     esac
     ! sudo -n true 2>/dev/null || return 0
-    [ -t 0 ] && log "sudo is needed to install $*" && sudo true
+    if [ ! -t 0 ]; then
+        log "sudo needs a password. To use it, run this at a terminal: deploy/install-deps.sh ${groups[*]}"
+        return 1
+    fi
+    log "asking for sudo to install $*. Ctrl-D continues without it"
+    sudo true
 }
 
 has_apt() {
@@ -114,6 +119,7 @@ done
 mapfile -t needed < <(names_in "${groups[@]}")
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"; return_build_to_user' EXIT
+trap 'exit 130' INT
 
 find_absent
 if [ ${#debian_packages[@]} -gt 0 ]; then

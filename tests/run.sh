@@ -26,7 +26,7 @@
 #   LQ_LONG=1                  exhaustive variants, which can take hours, and 20 times the time limits
 #   CK_TIMEOUT_MULTIPLIER      scales the timeouts within unit tests
 #   LQ_TLS=1                   mTLS for the servers that Python tests start
-#   LQ_WERROR                  whether compiler warnings are errors (default: ON, except in the quick run)
+#   LQ_WERROR                  whether compiler warnings are errors (default: ON); never in the quick build
 set -euo pipefail
 # shellcheck source=../deploy/deps/environment.sh
 . "$(dirname "$0")/../deploy/deps/environment.sh"

@@ -118,20 +118,15 @@ choose_versions() {
 
 # Installs packages without starting their services, because only the binaries are needed. Services that were already
 # installed are not affected.
-install_without_services() {
-    local policy=/usr/sbin/policy-rc.d ours=no status=0
+install_without_services() (
+    policy=/usr/sbin/policy-rc.d
     if [ ! -e "$policy" ]; then
+        trap '"${root[@]}" rm -f "$policy"' EXIT
         printf '#!/bin/sh\nexit 101\n' | "${root[@]}" tee "$policy" >/dev/null
         "${root[@]}" chmod 755 "$policy"
-        ours=yes
     fi
-    logged "${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
-        -o DPkg::Lock::Timeout=600 "$@" || status=$?
-    if [ "$ours" = yes ]; then
-        "${root[@]}" rm -f "$policy"
-    fi
-    return "$status"
-}
+    logged "${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends -o DPkg::Lock::Timeout=600 "$@"
+)
 
 # Succeeds if a requested group needs files from unpack_llhttp, and they are not there.
 lacks_llhttp() {

@@ -21,7 +21,8 @@ function(loquet_missing name)
     if(LOQUET_SERVER AND group STREQUAL cli)
         set(group build)
     endif()
-    message(FATAL_ERROR "Loquet needs ${LOQUET_DESCRIPTION_${name}}. Run ./deploy/install-deps.sh ${group}."
+    message(FATAL_ERROR "Loquet needs ${LOQUET_DESCRIPTION_${name}}. Run ./deploy/install-deps.sh ${group}, and then "
+                        "./deploy/build.sh, which also finds packages from conda-forge."
                         "${without_${LOQUET_GROUP_${name}}}")
 endfunction()
 

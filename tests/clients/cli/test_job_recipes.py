@@ -148,7 +148,7 @@ class Scripts(ScriptCase):
             self.assertRegex(admin, r"%s\W+value: \S*/%s" % (variable["name"], os.path.basename(variable["value"])))
         self.script("nightly", f"exec {SERVICE} 0 {self.folder}/notes")
         command = [word.replace("/srv/app", self.folder) for word in container["command"]]
-        self.cancel_waiting("billing/nightly", lambda: self.start("-rpf", "--kill-child", *command, executable="unshare"),
+        self.cancel_waiting("billing/nightly", lambda: self.start("-rpf", "--mount-proc", "--kill-child", *command, executable="unshare"),
                             lambda pod: os.kill(children(pod.pid)[0], TERM))
         first = self.start("-rpf", "--mount-proc", "--kill-child", *command, executable="unshare")
         self.until(self.noted, "the job runs")

@@ -27,7 +27,7 @@ for name in "${wanted[@]}" openssl; do
     fi
 done
 
-deploy/build.sh quick -DLOQUET_HARDEN=ON -DLOQUET_SYSTEMD=ON -DLOQUET_URING=ON
+deploy/build.sh quick -DLOQUET_WERROR=ON -DLOQUET_HARDEN=ON -DLOQUET_SYSTEMD=ON -DLOQUET_URING=ON
 newest=$(objdump -p build/quick/{server/loquetd,client/cli/loquet} | grep -o 'GLIBC_2[0-9.]*' | sort -V | tail -n 1)
 printf '%s\n' "$newest" GLIBC_2.28 | sort -V -C || { echo "the programs need $newest" && exit 1; }
 tests/run.sh

@@ -127,3 +127,11 @@ class Machine(unittest.TestCase):
         self.script("build.sh", status=1, user=0, SUDO_UID=str(USER), SUDO_GID=str(USER))
         owners = [(self.top / "build" / path).stat().st_uid for path in (".", "release/object", "roots/etc")]
         self.assertEqual(owners, [USER, USER, 0])
+
+    def test_a_build_is_configured_anew_only_for_another_conda_environment(self):
+        (self.top / "CMakeLists.txt").write_text("cmake_minimum_required(VERSION 3.22)\nproject(p C)\nadd_custom_target(programs)\n")
+        shutil.copy(ROOT / "CMakePresets.json", self.top)
+        for options, folder, is_kept in ((["-DCHOICE=1"], "a", True), ([], "a", True), ([], "b", False)):
+            self.script("build.sh", *options, LDFLAGS=f"-Wl,-rpath,/{folder}/libs/lib")
+            cache = (self.top / "build/release/CMakeCache.txt").read_text()
+            self.assertEqual((f"/{folder}/libs/lib" in cache, "CHOICE" in cache), (True, is_kept))

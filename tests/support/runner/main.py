@@ -135,7 +135,7 @@ def main() -> int:
         parser.error(str(error))
     build = ROOT / (os.environ.get("LQ_BUILD") or "build")
     os.environ.update(LQ_BUILD=str(build), LQ_ONLY=" ".join(options.only), PYTHONDONTWRITEBYTECODE="1")
-    os.environ.setdefault("LQ_WERROR", "OFF" if is_quick else "ON")
+    os.environ.setdefault("LQ_WERROR", "ON")
     started = time.monotonic()
     settings = Settings(
         ROOT / "tests/parts.sh", build / "test-logs", is_serial=options.serial,
