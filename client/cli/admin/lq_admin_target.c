@@ -3,16 +3,44 @@
 #include "lq_check.h"
 #include "lq_output.h"
 #include "lq_server_addresses.h"
+#include "lq_status_poll.h"
 #include "lq_time.h"
+
+#include <string.h>
 
 #define PAUSE_MS 200
 
-static void add(struct lq_endpoints *admins, const char *address)
+static struct lq_endpoint endpoint_of(const char *address)
 {
     struct lq_endpoints one;
     char why[LQ_FETCH_REASON_MAX];
     LQ_CHECK(lq_endpoints_parse(&one, address, NULL, why, sizeof why));
-    admins->items[admins->n++] = one.items[0];
+    return one.items[0];
+}
+
+static void add(struct lq_endpoints *admins, const char *address)
+{
+    admins->items[admins->n++] = endpoint_of(address);
+}
+
+static bool has_missed_ping(const struct lq_source *source)
+{
+    return json_is_false(json_object_get(source->call.json, "seen"));
+}
+
+/* Returns whether an address is on the host of an endpoint with the default port. Any other port
+ * suggests that the host has several servers. */
+static bool is_plausible(const struct lq_best_node_query *selector, const struct lq_source *source)
+{
+    struct lq_endpoint admin = endpoint_of(source->address);
+    for (size_t i = 0; i < selector->endpoints.n; i++) {
+        const struct lq_endpoint *endpoint = &selector->endpoints.items[i];
+        if (strcmp(endpoint->host, admin.host) == 0 &&
+            strcmp(endpoint->port, LQ_ENDPOINTS_PORT) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Returns whether a guessed address is wrong. A node that serves clients but keeps its admin port
@@ -20,10 +48,35 @@ static void add(struct lq_endpoints *admins, const char *address)
 static bool is_wrong_guess(const struct lq_best_node_query *selector,
                            const struct lq_source *source)
 {
-    return selector->is_guessing && !source->matches_endpoints &&
-           (source->state == LQ_SOURCE_FOREIGN ||
-            (source->was_pinged &&
-             (source->state == LQ_SOURCE_FAILED || selector->loopback == LQ_SOURCE_ANSWERED)));
+    if (!selector->is_guessing || source->matches_endpoints) {
+        return false;
+    }
+    if (!source->was_pinged) {
+        return source->state == LQ_SOURCE_FOREIGN && !is_plausible(selector, source);
+    }
+    return has_missed_ping(source) || source->state == LQ_SOURCE_FAILED ||
+           selector->loopback == LQ_SOURCE_ANSWERED;
+}
+
+/* No ping passes a client port that is full or firewalled, but monitoring and backups must go on.
+ * Adds the plausible addresses to the empty `admins`, if one of them responds. */
+static void choose_unchecked(const struct lq_best_node_query *selector, struct lq_endpoints *admins)
+{
+    static struct lq_status_poll view;
+    for (size_t i = 0; i < selector->n; i++) {
+        if (is_plausible(selector, &selector->items[i])) {
+            add(admins, selector->items[i].address);
+        }
+    }
+    lq_status_poll_run(&view, admins);
+    if (view.health.n_answered == 0) {
+        admins->n = 0;
+    } else {
+        lq_out_warn("warning: no server responds at the endpoints %.300s (%s); using the admin "
+                    "ports on their hosts unchecked",
+                    selector->cli->endpoints.text, selector->probe_error);
+    }
+    lq_status_poll_done(&view);
 }
 
 /* Sets `admins` to the addresses to query, which may be none. Release 0.1.0 cannot confirm a ping,
@@ -44,6 +97,8 @@ static void choose(struct lq_best_node_query *selector, struct lq_endpoints *adm
         lq_out_warn("using %s, which cannot confirm that it belongs to the endpoints",
                     selector->cli->admin.text);
         add(admins, selector->cli->admin.text);
+    } else if (!is_found && selector->probe_error[0] != '\0') {
+        choose_unchecked(selector, admins);
     }
 }
 
@@ -85,7 +140,7 @@ static bool may_be_other_cluster(struct lq_best_node_query *selector)
         return false;
     }
     for (size_t i = 0; i < selector->n; i++) {
-        if (json_is_false(json_object_get(selector->items[i].call.json, "seen"))) {
+        if (has_missed_ping(&selector->items[i])) {
             return true;
         }
     }

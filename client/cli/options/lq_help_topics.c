@@ -105,7 +105,8 @@ static const char configuration[] =
     "if you set LOQUET_ENDPOINTS and the admin addresses come from a file. force-\n"
     "release, reserve and unreserve always check.\n"
     "\n"
-    "status, member list and snapshot save find their servers in the same way.\n"
+    "status, member list and snapshot save find their servers in the same way. If no\n"
+    "endpoint responds, they warn, and trust the hosts of those with port 7311.\n"
     "Commands that change the cluster use only the admin addresses, and warn if those\n"
     "do not belong to the endpoints.\n";
 

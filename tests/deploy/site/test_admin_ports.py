@@ -1,6 +1,7 @@
 """Tests which servers the cluster commands reach if only the endpoints are configured. They need the default ports."""
 
 import json
+import socket
 
 from tests.deploy.site.lqshell import Case, Shell, isolated
 
@@ -10,12 +11,12 @@ WARNING = "may be another cluster"
 
 
 class AdminPorts(Case):
-    def start(self, *admins):
+    def start(self, *admins, ports=(7311,) * 3):
         self.shell = Shell()
         self.shell.type("export LOQUET_CONFIG=/dev/null LOQUET_ENDPOINTS=" + ",".join(HOSTS))
         members = ",".join(f"{node}={host}:7312" for node, host in enumerate(HOSTS, 1))
-        for node, (host, admin) in enumerate(zip(HOSTS, admins), 1):
-            self.shell.type(f"loquetd --node-id {node} --data-dir data{node} --listen {host}:7311 --peer {host}:7312 --admin {admin}:7313 "
+        for node, (host, admin, port) in enumerate(zip(HOSTS, admins, ports), 1):
+            self.shell.type(f"loquetd --node-id {node} --data-dir data{node} --listen {host}:{port} --peer {host}:7312 --admin {admin}:7313 "
                             f"--initial-cluster {members} --bootstrap --create-delay-ms 0 --election-ms 2000 & node{node}=$!")
         self.shell.until("loquet status --admin " + ",".join(admins))
 
@@ -56,3 +57,24 @@ class AdminPorts(Case):
         self.assertEqual(self.queried(), [HOSTS[0], "127.0.0.1"])
         self.shell.type("LOQUET_ENDPOINTS=" + HOSTS[1])
         self.read()
+
+    @isolated
+    def test_client_ports_that_do_not_respond(self):
+        """Node 1 listens elsewhere, so its endpoint first refuses connections like a firewall, and then is silent as if full."""
+        self.start(*HOSTS, ports=(8311, 7311, 7311))
+        self.assertEqual(self.queried(), HOSTS)
+        self.shell.type("LOQUET_ENDPOINTS=" + HOSTS[0])
+        for command in READERS[:-1]:
+            self.assertIn("unchecked", self.shell.type("loquet " + command))
+        with socket.create_server((HOSTS[0], 7311)):
+            self.shell.type("loquet status")
+        self.shell.type("LOQUET_ENDPOINTS+=:9311")
+        self.read(69)
+
+    @isolated
+    def test_another_server_is_left_out_while_an_endpoint_is_silent(self):
+        self.start("127.0.0.9", *HOSTS[1:], ports=(7311, 7311, 8311))
+        self.shell.type(f"loquetd --admin {HOSTS[0]}:7313 &")
+        self.shell.until("loquet status --admin " + HOSTS[0])
+        with socket.create_server((HOSTS[2], 7311)):
+            self.assertEqual(self.queried(), HOSTS[1:])
