@@ -37,6 +37,7 @@ struct lq_report_failure lq_report_explain(const struct lq_best_node_query *sele
     struct lq_report_failure failure = {"unreachable", LQ_EXIT_UNAVAILABLE, ""};
     const struct lq_source *worst = &selector->items[0];
     const char *endpoints = selector->cli->endpoints.text;
+    bool takes_endpoints = (selector->cli->command->options & LQ_CLI_SERVER) != 0;
 
     for (size_t i = 1; i < selector->n; i++) {
         worst = selector->items[i].state > worst->state ? &selector->items[i] : worst;
@@ -49,15 +50,17 @@ struct lq_report_failure lq_report_explain(const struct lq_best_node_query *sele
     } else if (selector->probe_error[0] != '\0') {
         APPEND(&failure,
                "no server responds at the endpoints %.300s (%s), so it is unknown whether the "
-               "admin address %s belongs to them. Check --endpoints or LOQUET_ENDPOINTS",
-               endpoints, selector->probe_error, worst->address);
+               "admin address %s belongs to them. Check %s",
+               endpoints, selector->probe_error, worst->address,
+               takes_endpoints ? "--endpoints or LOQUET_ENDPOINTS"
+                               : "LOQUET_ENDPOINTS, or pass --admin to skip this check");
     } else if (worst->state == LQ_SOURCE_FOREIGN) {
         failure = (struct lq_report_failure){"other_server", LQ_EXIT_REFUSED, ""};
         APPEND(&failure,
                "the server with the admin address %s is not one of the servers responding at the "
-               "endpoints %.300s. Point --admin and --endpoints at the same server; its log shows "
+               "endpoints %.300s. Point --admin and %s at the same server; its log shows "
                "both addresses",
-               worst->address, endpoints);
+               worst->address, endpoints, takes_endpoints ? "--endpoints" : "LOQUET_ENDPOINTS");
     } else if (worst->state == LQ_SOURCE_UNSUPPORTED) {
         failure.result = "unsupported";
         APPEND(&failure, "the server at %s %s. Upgrade it", worst->address, worst->call.reason);

@@ -25,7 +25,9 @@ class AdminPorts(Case):
 
     def read(self, status=0):
         for command in READERS:
-            self.shell.type("loquet " + command, status)
+            said = self.shell.type("loquet " + command, status)
+            if command != "locks":  # the others refuse this option
+                self.assertNotIn("--endpoints", said)
 
     @isolated
     def test_beside_a_standalone_server(self):
