@@ -88,13 +88,31 @@ func (u *user) interruptWait(t *testing.T, program, key string) {
 	ok(t, lock.Release())
 }
 
+// interruptWork interrupts a program that has no signal handler while it holds key. Its work is to print, so a full pipe
+// prolongs it. The work must end, and the lock must be left to expire.
+func (u *user) interruptWork(t *testing.T, program, key string) {
+	own := &user{dir: u.dir}
+	own.endpoint, _ = serve(t)
+	client := open(t, Config{Endpoints: own.endpoint})
+	fill := "mkfifo $$; exec 1<>$$; dd if=/dev/zero of=$$ oflag=nonblock bs=4096 count=1024 2>/dev/null || true; "
+	holder := start(t, own.command(fill+"exec bin/"+program))
+	waitForCounts(t, client, key, 1, 0)
+	ok(t, holder.Process.Signal(os.Interrupt))
+	if line := receive(t, holder.lines); line != "" || holder.Wait() == nil {
+		t.Errorf("the interrupted program continued: %q", line)
+	}
+	waitForCounts(t, client, key, 1, 0)
+}
+
 func (u *user) report(t *testing.T) {
 	u.interruptWait(t, "report", "nightly")
+	u.interruptWork(t, "report", "nightly")
 	u.run(t, "bin/report; bin/report", `^(writing the report with token \d+\n){2}$`)
 }
 
 func (u *user) train(t *testing.T) {
 	u.interruptWait(t, "train", "gpus")
+	u.interruptWork(t, "train", "gpus")
 	acquire(t, u.client, "gpus", Pool("gpu0", "gpu1", "gpu2"))
 	u.run(t, "bin/train", `^training on gpu1\nstill held: true\n$`)
 }

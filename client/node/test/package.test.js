@@ -114,6 +114,22 @@ for (const [name, key] of Object.entries({ 'nightly.mjs': 'nightly', 'gpus.mjs':
   });
 }
 
+for (const [name, key] of Object.entries({ 'nightly.mjs': 'nightly', 'gpus.mjs': 'gpus', 'worker.mjs': 'jobs/a' })) {
+  test(`${name} ends its work when it is stopped, and leaves its lock to expire`, async (t) => {
+    const { client, endpoints } = await serve(t);
+    const work = "console.log('working'); await new Promise((resolve) => setTimeout(resolve, 60_000)); $&";
+    fs.writeFileSync(`${cwd}/slow.mjs`, examples.get(name).replace('console.log', work));
+    fs.mkdirSync(`${cwd}/jobs`, { recursive: true });
+    fs.writeFileSync(`${cwd}/jobs/a`, '');
+    const child = run(t, 'slow.mjs', endpoints);
+    await child.waitForOutput(/working/);
+    child.kill('SIGTERM');
+    await assert.rejects(child.waitForOutput(/\n./), { message: 'ended with: working\n' });
+    assert.notEqual((await client.who(key)).holder, null);
+    assert.ok(fs.existsSync(`${cwd}/jobs/a`));
+  });
+}
+
 test('the documented shutdown releases the lock after the work has stopped', async (t) => {
   const { client } = await serve(t);
   const stop = new AbortController();

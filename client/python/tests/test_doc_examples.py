@@ -77,6 +77,19 @@ class Page(Case):
             program.communicate(b"\n", TIMEOUT)
             self.other.lock("nightly").release()
 
+    def test_a_stopped_worker_leaves_its_job_to_another(self):
+        """Only Ctrl-C leaves the block. After SIGTERM, the lease must expire."""
+        job = self.folder / "jobs/slow.todo"
+        job.parent.mkdir()
+        job.touch()
+        for number in (signal.SIGINT, signal.SIGTERM):
+            worker = self.start(EXAMPLES["worker"].replace("result = ", "print('working'); lock.lost.wait(60); result = "))
+            self.assertEqual(self.line(worker), "working")
+            worker.send_signal(number)
+            self.assertEqual(worker.wait(TIMEOUT), -number)
+            self.assertEqual(list(job.parent.iterdir()), [job])
+            self.assertEqual(self.other.who("jobs/slow") is None, number == signal.SIGINT)
+
     def test_election(self):
         follower = self.start(EXAMPLES["follower"])
         self.assertEqual(self.line(follower), "no leader")

@@ -16,7 +16,7 @@ BUILDING = "docs/building.md"
 LIBRARY = "docs/client-library.md"
 JOB = """#include <loquet.h>
 #include <stdio.h>
-static void work(uint64_t token) { puts(token > 0 ? "worked" : "no token"); }
+static void work(uint64_t token) { puts(token > 0 ? "worked" : "no token"); fflush(stdout); getchar(); }
 static void stop_working(struct loquet_ticket *ticket, enum loquet_loss loss, void *context) {}
 int main(void) { \n%s }
 """
@@ -105,5 +105,17 @@ class Readme(Case):
                 pathlib.Path("CMakeLists.txt").write_text("\n".join(lines))
                 shell.filled[command] = "cmake -B made && cmake --build made && mv made/job a.out"
             shell.type(command)
-            self.assertEqual(run("./a.out"), "worked\n")
-            os.remove("a.out")
+            self.assertEqual(shell.type("./a.out"), "worked\n")
+            os.rename("a.out", "job")
+        self.cancel_the_program(shell)
+
+    def cancel_the_program(self, shell):
+        """It works until its input ends. It has no signal handler, so a canceled holder leaves its lock to expire."""
+        shell.type("mkfifo input; ./job <>input >first & holder=$!")
+        shell.until("test -s first")
+        shell.type("./job >second &")
+        shell.until("loquet who --json nightly | jq -e '.waiters == 1'")
+        shell.type("kill $!; wait $!", 143)
+        shell.until("loquet who --json nightly | jq -e '.waiters == 0'")
+        shell.type("kill $holder; wait $holder", 143)
+        shell.type("test ! -s second && loquet acquire -n nightly", 75)
