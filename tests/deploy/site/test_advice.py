@@ -3,12 +3,15 @@
 import json
 import pathlib
 import re
+import socket
 
+from tests.cluster.scenarios.test_peer_port import hello
 from tests.deploy.site import test_setup
 from tests.deploy.site.lqshell import PATIENCE_S, isolated, until
 from tests.deploy.site.test_setup import HOSTS, SETUP
 
 HOST = HOSTS[1]
+LOOPBACK = ["127.0.0.1", "127.0.0.2", "127.0.0.3"]
 DATA = f"hosts/{HOST}/var/lib/loquet"
 INSTALL = f"ssh {HOST} loquet-install-node <loquet-cluster/bundles/{HOST}.tar"
 CORRUPT = "for file in segment-*; do echo damage 1<>$file; done"
@@ -163,3 +166,65 @@ class Membership(AdviceCase):
             self.follow("operator's machine: (.*)", said)
             self.shell.type(self.await_advice("end the quarantine now: (.*)"))
             self.assertWhole()
+
+
+class Configuration(AdviceCase):
+    """Nodes that were configured by hand."""
+
+    def create(self):
+        self.prepare()
+        self.shell.type("export LOQUET_ADMIN=" + ",".join(LOOPBACK))
+        for node in (1, 2, 3):
+            self.launch(node, "--bootstrap")
+        self.shell.until("loquet status")
+        self.cluster = json.loads(self.shell.type("loquet status --json"))["nodes"][0]["status"]["cluster_id"]
+
+    def line(self, node, options):
+        host = f"127.0.0.{node}"
+        members = ",".join(f"{number}={member}:7312" for number, member in enumerate(LOOPBACK, 1))
+        return (f"loquetd --node-id {node} --data-dir data{node} --listen {host}:7311 --peer {host}:7312 --admin {host}:7313 "
+                f"--initial-cluster {members} --election-ms 2000 --create-delay-ms 0 {options}")
+
+    def launch(self, node, options):
+        self.shell.type(f"{self.line(node, options)} 2>{node}.log &")
+
+    def stop_latest(self):
+        self.shell.type("kill $! && wait $!")
+
+    @isolated
+    def test_a_wrong_directory(self):
+        self.create()
+        self.stop_latest()
+        said = self.shell.type(self.line(9, "--data-dir data3"), 1)
+        option = self.command(r"give (--node-id \d+)", said)
+        self.assertIn("leave --cluster-id out", self.shell.type(self.line(3, f"{option} --cluster-id {1:016x}"), 1))
+        self.launch(3, option)
+        self.shell.until("loquet status")
+
+    @isolated
+    def test_a_wrong_cluster(self):
+        self.create()
+        self.stop_latest()
+        self.shell.type("rm -r data3")
+        self.launch(3, f"--cluster-id {1:016x}")
+        option = "--" + self.await_advice(r"it needs (cluster-id \w+)", "cat *.log")
+        self.stop_latest()
+        self.assertIn("To join that cluster, empty the directory", self.shell.type(self.line(3, option), 1))
+        self.shell.type("rm -r data3")
+        self.launch(3, option)
+        self.shell.type(self.await_advice(REPLACE))
+        self.shell.until("loquet status")
+
+    @isolated
+    def test_a_peer_that_is_not_a_member(self):
+        """A node refuses such a peer only if it has no slot left for one."""
+        self.create()
+        for node in range(4, 24):
+            peer = self.enterContext(socket.create_connection((LOOPBACK[0], 7312), PATIENCE_S))
+            peer.sendall(hello(int(self.cluster, 16), node, 1, 1))
+            peer.recv(1)
+        command = self.await_advice(r"(loquet member add \d+ HOST:PORT)", "cat 1.log")
+        node = command.split()[3]
+        self.launch(node, "--cluster-id " + self.cluster)
+        self.shell.type(command.replace("HOST:PORT", f"127.0.0.{node}:7312"))
+        self.shell.type(f"loquet member promote {node}")
