@@ -214,13 +214,13 @@ class Stuck(CliCase):
 class FirstProcess(CliCase):
     """In a container, where signals have no effect by default."""
 
-    @unittest.skipIf(subprocess.run(["unshare", "-rpf", "--mount-proc", "true"], capture_output=True).returncode, "no namespaces here")
+    @unittest.skipIf(subprocess.run(["unshare", "-rpf", "true"], capture_output=True).returncode, "no namespaces here")
     def test_signals_end_it(self):
         _, token = self.take("k")
         self.server.freeze()
         for words in (("ping",), ("release", "k", token), ("run", "k", "true")):
             with self.subTest(words[0]):
-                run = self.start("-rpf", "--mount-proc", program(), *words, executable="unshare")
+                run = self.start("-rpf", program(), *words, executable="unshare")
                 self.until(lambda run=run: [name_of(pid) for pid in children(run.pid)] == ["loquet"], "it runs")
                 (first,) = children(run.pid)
                 self.until(lambda first=first: self.is_connected(first), "it has asked")

@@ -163,7 +163,7 @@ def achievements(history):
     # A grant to one protocol that was requested before the previous holder, of the other protocol, began to release.
     released = {each.token: each.sent for each in history.touches if each.outcome == "R"}
     grants = sorted((each for each in history.acquires if each.outcome == "A"), key=lambda each: (each.key, each.token))
-    for before, after in itertools.pairwise(grants):
+    for before, after in zip(grants, grants[1:]):
         is_mixed = workload_of(before.conn).startswith("http") != workload_of(after.conn).startswith("http")
         if is_mixed and before.key == after.key and after.sent < released.get(before.token, 0):
             counts[workload_of(after.conn), "handovers across protocols"] += 1

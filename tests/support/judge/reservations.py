@@ -16,7 +16,7 @@ class Reservation(NamedTuple):
     request: Change
     slot: int
     possible: Span
-    certain: Span | None
+    certain: "Span | None"
 
 
 def reservations_of(changes: Iterable[Change], done_by: Callable[[Change], int], forever: int) -> list[Reservation]:

@@ -19,7 +19,7 @@ AT_ONCE = 3
 PATIENCE_S = 8
 REFUSED = (409, 503)
 
-Target = tuple[str, int | None]  # a key, and a slot or None
+Target = tuple[str, "int | None"]  # a key, and a slot or None
 
 
 class Reserver(threading.Thread):

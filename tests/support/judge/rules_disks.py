@@ -4,8 +4,6 @@ The other rules excuse a fault for as long as it lasts. A fault that states `syn
 from that time. The test that records such a fault must have clients that keep asking for free keys.
 """
 
-import itertools
-
 from tests.support.judge.case import FOREVER
 from tests.support.judge.fault_free_time import uncovered
 from tests.support.judge.history import MS, NS
@@ -32,7 +30,7 @@ def check_disk_progress(case):
                   if other is not fault and other.event["what"] != NO_MAJORITY]
         during = [(each.answered, each.answer) for each in grants if fault.begin < each.answered < end]
         moments = [(fault.begin, None), *during, (end, None)]
-        for (begin, before), (until, after) in itertools.pairwise(moments):
+        for (begin, before), (until, after) in zip(moments, moments[1:]):
             if uncovered(begin, until, others) > pause_max_ms(fault.event["sync_ms"]) * MS:
                 text = "nothing was granted for %.3f s, although a quorum worked with syncs of %d ms" % (
                     (until - begin) / NS, fault.event["sync_ms"])  # fmt: skip

@@ -5,7 +5,6 @@ may have died. If that client is persistent, it must end the grant, whether or n
 """
 
 import bisect
-import itertools
 
 from tests.support.judge.case import FOREVER
 from tests.support.judge.fault_free_time import uncovered
@@ -47,7 +46,7 @@ def _stalls(case, key, limit):
     held += [(begin, end) for acquire, begin, end in lost_grants(case, key) if not acquire.is_persistent]
     held += [each.possible for each in key.reservations]
     edges = merged([(case.history.begin,) * 2, *held, (case.history.end,) * 2])
-    return [(before[1], after[0]) for before, after in itertools.pairwise(edges) if after[0] - before[1] > limit]
+    return [(before[1], after[0]) for before, after in zip(edges, edges[1:]) if after[0] - before[1] > limit]
 
 
 def _waited(case, acquire, stall, outages):
@@ -62,7 +61,7 @@ def _waited(case, acquire, stall, outages):
 def _report(case, key, waiter, waited, begin):
     """Shows the waiter, and the acquires without a response that were sent last before it began to wait in vain."""
     lost = sorted((each for each in key.unknown if each is not waiter), key=lambda each: each.sent)
-    at = bisect.bisect_right(lost, max(begin, waiter.sent), key=lambda each: each.sent)
+    at = bisect.bisect_right([each.sent for each in lost], max(begin, waiter.sent))
     suspects = [event for each in lost[max(0, at - 3) : at] for event in (each.event, each.conn.close_event)]
     text = "owner %d waited for %r for %.3f s, in which a quorum worked and no client knew that it held the key" % (
         waiter.owner, key.name, waited / NS)  # fmt: skip

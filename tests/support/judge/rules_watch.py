@@ -23,7 +23,7 @@ class Term(NamedTuple):
     begin: int
     end: int
     acquire: Acquire
-    token: int | None
+    token: "int | None"
 
 
 class Leader:
@@ -127,14 +127,14 @@ def _check_instance(case):
 
 
 def _check_revisions(case, watch):
-    for before, event in itertools.pairwise(watch.events):
+    for before, event in zip(watch.events, watch.events[1:]):
         case.checked["revisions"] += 1
         if event["revision"] <= before["revision"]:
             case.report("revisions", f"a watch went from revision {before['revision']} to {event['revision']}", before, event)
 
 
 def _check_equal_revisions(case, events):
-    for before, event in itertools.pairwise(events):
+    for before, event in zip(events, events[1:]):
         if before["revision"] == event["revision"]:
             case.checked["equal revisions"] += 1
             if any(before[field] != event[field] for field in ("holders", "value")) or _names_differ(before, event):

@@ -93,7 +93,8 @@ def number(field, value):
 def encode_part(frame, part):
     if part == "items":
         items = [item.encode("utf-8") for item in frame["items"]]
-        return b"".join(struct.pack(">HB", slot, len(item)) + item for slot, item in zip(frame["slots"], items, strict=True))
+        expect(len(items) == len(frame["slots"]), "each slot needs one item")
+        return b"".join(struct.pack(">HB", slot, len(item)) + item for slot, item in zip(frame["slots"], items))
     if part == "slots":
         return b"".join(struct.pack(">H", slot) for slot in frame["slots"])
     return bytes.fromhex(frame[part]) if part == "value" else frame[part].encode("utf-8")
