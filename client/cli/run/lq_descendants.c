@@ -5,6 +5,7 @@
  * the kernel would have to reuse the PID between those two calls.
  *
  * With hidepid, /proc omits even the user's own processes if they are not dumpable, like ssh-agent.
+ * In the /proc of an enclosing PID namespace, the scan finds none.
  * Our list of children still names them, and each becomes our child once its ancestors are gone. */
 #include "lq_descendants.h"
 
@@ -15,7 +16,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -45,18 +45,16 @@ static void add(struct table *table, const struct process *process)
 /* Children beyond the size of the buffer are found by a later scan, once others have been reaped. */
 static void add_hidden_children(struct table *table)
 {
-    char name[32], text[4096], *end;
-    pid_t self = getpid();
+    pid_t self = getpid(), children[LQ_PROCESS_CHILDREN_MAX];
+    size_t n = lq_process_list_children(children);
 
-    (void)snprintf(name, sizeof name, "task/%d/children", self);
-    (void)lq_process_read_file(self, name, text, sizeof text);
-    for (const char *at = text; strchr(at, ' ') != NULL; at = end + 1) {
-        pid_t pid = (pid_t)strtol(at, &end, 10);
+    for (size_t i = 0; i < n; i++) {
+        pid_t pid = children[i];
         struct process child = {
             .stat = {.pid = pid, .parent = self, .handled = UINT64_MAX, .name = "?"},
             .is_hidden_child = true};
 
-        if (pid > 0 && !lq_process_read(pid, &child.stat)) {
+        if (!lq_process_read(pid, &child.stat)) {
             child.stat.group = getpgid(pid);
             add(table, &child);
         }
@@ -166,6 +164,7 @@ static void add_to_list(struct lq_descendants_list *list, const struct lq_proces
 const char *lq_descendants_adopt(void)
 {
     struct lq_process process;
+    bool lists_children = lq_process_can_list_children();
     DIR *folder;
 
     if (prctl(PR_SET_CHILD_SUBREAPER, 1) != 0) {
@@ -175,10 +174,11 @@ const char *lq_descendants_adopt(void)
     if (folder == NULL && (errno == EMFILE || errno == ENFILE)) {
         return "out of file descriptors";
     }
-    if (folder == NULL || closedir(folder) != 0 || !lq_process_read(getpid(), &process)) {
+    if (folder == NULL || closedir(folder) != 0 ||
+        !(lists_children || lq_process_read(getpid(), &process))) {
         return "/proc is missing, unreadable or from another PID namespace. Mount it";
     }
-    if (!lq_process_read(1, &process) && access("/proc/thread-self/children", R_OK) != 0) {
+    if (!lists_children && !lq_process_read(1, &process)) {
         return "/proc hides processes, and lists no children. Mount it without hidepid";
     }
     return NULL;

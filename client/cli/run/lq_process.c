@@ -8,6 +8,9 @@
 #include <time.h>
 #include <unistd.h>
 
+#define CHILDREN       "/proc/thread-self/children"
+#define NAMESPACES_MAX 33 /* the kernel nests at most 32 in the first */
+
 /* Field positions in /proc/PID/stat, counted from the state field, which is field 3 in proc(5). */
 enum {
     PARENT = 1,
@@ -68,20 +71,85 @@ bool lq_process_has_proc(void)
     return is_confirmed;
 }
 
-size_t lq_process_read_file(pid_t pid, const char *name, char *ret_text, size_t cap)
+/* Reads and closes `fd`, which may be -1. */
+static size_t read_text(int fd, char *ret_text, size_t cap)
 {
-    char path[48];
     ssize_t len = -1;
-    int fd;
 
-    (void)snprintf(path, sizeof path, "/proc/%d/%s", pid, name);
-    fd = lq_process_has_proc() ? open(path, O_RDONLY | O_CLOEXEC) : -1;
     if (fd >= 0) {
         len = read(fd, ret_text, cap - 1);
         (void)close(fd);
     }
     ret_text[len > 0 ? len : 0] = '\0';
     return len > 0 ? (size_t)len : 0;
+}
+
+size_t lq_process_read_file(pid_t pid, const char *name, char *ret_text, size_t cap)
+{
+    char path[48];
+
+    (void)snprintf(path, sizeof path, "/proc/%d/%s", pid, name);
+    return read_text(lq_process_has_proc() ? open(path, O_RDONLY | O_CLOEXEC) : -1, ret_text, cap);
+}
+
+/* Reads the PIDs of /proc/`entry`, from the namespace of /proc down to the process's own. Returns their
+ * number, which is 0 on failure and before Linux 4.1. */
+static size_t read_pids(const char *entry, pid_t ret_pids[NAMESPACES_MAX])
+{
+    char line[512], *rest;
+    size_t n = 0;
+    FILE *file;
+
+    (void)snprintf(line, sizeof line, "/proc/%.20s/status", entry);
+    file = fopen(line, "re");
+    if (file == NULL) {
+        return 0;
+    }
+    while (n == 0 && fgets(line, sizeof line, file) != NULL) {
+        if (strncmp(line, "NSpid:", strlen("NSpid:")) == 0) {
+            for (rest = line + strlen("NSpid:"); *rest == '\t' && n < NAMESPACES_MAX; n++) {
+                ret_pids[n] = (pid_t)strtol(rest, &rest, 10);
+            }
+        }
+    }
+    (void)fclose(file);
+    return n;
+}
+
+/* Returns the PID in our namespace of the child /proc/`entry`, or 0. */
+static pid_t local_pid(const char *entry)
+{
+    pid_t pids[NAMESPACES_MAX];
+    size_t depth;
+
+    if (lq_process_has_proc()) {
+        return (pid_t)strtol(entry, NULL, 10);
+    }
+    depth = read_pids("self", pids);
+    return depth > 0 && read_pids(entry, pids) >= depth ? pids[depth - 1] : 0;
+}
+
+bool lq_process_can_list_children(void)
+{
+    pid_t pids[NAMESPACES_MAX];
+
+    /* If hidepid hides process 1, it can also keep us from translating a child's PID. */
+    return access(CHILDREN, R_OK) == 0 && (lq_process_has_proc() || read_pids("1", pids) > 0);
+}
+
+size_t lq_process_list_children(pid_t ret_pids[LQ_PROCESS_CHILDREN_MAX])
+{
+    char text[4096], *end;
+    size_t n = 0;
+
+    (void)read_text(open(CHILDREN, O_RDONLY | O_CLOEXEC), text, sizeof text);
+    for (char *at = text; n < LQ_PROCESS_CHILDREN_MAX && (end = strchr(at, ' ')) != NULL;
+         at = end + 1) {
+        *end = '\0';
+        ret_pids[n] = local_pid(at);
+        n += ret_pids[n] > 0;
+    }
+    return n;
 }
 
 bool lq_process_read(pid_t pid, struct lq_process *ret_process)

@@ -19,6 +19,13 @@ struct lq_process {
     char name[LQ_PROCESS_NAME_MAX]; /* any bytes */
 };
 
+#define LQ_PROCESS_CHILDREN_MAX 512
+
+/* Lists the calling thread's children, up to that maximum, and returns their number. This also works with
+ * hidepid, or with the /proc of an enclosing PID namespace, if lq_process_can_list_children says so. */
+size_t lq_process_list_children(pid_t ret_pids[LQ_PROCESS_CHILDREN_MAX]);
+bool lq_process_can_list_children(void);
+
 /* Returns false if /proc is missing, or belongs to another PID namespace, whose numbers mean other
  * processes. The functions below then find nothing. */
 bool lq_process_has_proc(void);

@@ -152,7 +152,7 @@ class Scripts(ScriptCase):
                             lambda pod: os.kill(children(pod.pid)[0], TERM))
         first = self.start("-rpf", "--mount-proc", "--kill-child", *command, executable="unshare")
         self.until(self.noted, "the job runs")
-        self.assertSays(self.start("-rpf", "--mount-proc", *command, executable="unshare").end(), 0, "did not become free")
+        self.assertSays(self.start("-rpf", *command, executable="unshare").end(), 0, "did not become free")
         os.kill(children(first.pid)[0], TERM)
         self.assertEqual((first.end(), self.noted()), ((0, "", ""), ["up", "TERM", "drained"]))
         self.assertFalse(self.is_held("billing/nightly"))

@@ -82,7 +82,6 @@ class Proc(SandboxCase):
     def test_unusable(self):
         cases = {
             "empty": after("mount -t tmpfs none /proc"),
-            "of the outer namespace": ["unshare", "--pid", "--fork", "--kill-child"],
             "of an inner namespace": after("unshare --pid --fork mount -t proc proc /proc"),
         }
         for name, prefix in cases.items():
@@ -90,6 +89,17 @@ class Proc(SandboxCase):
                 self.assertRefuses(prefix, "/proc", "--on-lost warn")
                 prefix = [*prefix, *without(OPTIONAL, "ENOSYS")]
                 self.assertEqual(self.loquet("run", "--on-lost", "warn", "k", "echo", "ran", prefix=prefix), (0, "ran\n", ""))
+
+    def test_of_the_outer_namespace(self):
+        """The shell keeps the namespace alive, so that its end does not kill the processes."""
+        prefix = ["unshare", "--pid", "--fork", "--kill-child", "sh", "-c", '"$@"; echo $?; exec cat', "-"]
+        run = self.start("run", "--lease", 1, "k", "--", *self.holder("away", "stubborn", count=3), prefix=prefix, stdin=subprocess.PIPE)
+        self.until(lambda: len(self.beats()) == 3, "all three work")
+        self.server.freeze()
+        began = boottime()
+        self.assertEqual(run.stdout.readline(), "76\n")
+        self.assertEqual(children(*children(run.pid)), [])
+        self.assertLess(max(self.beats().values()), began + 1.0)
 
     def test_hidepid(self):
         if subprocess.run([*after(HIDEPID % 2), "true"], capture_output=True, check=False).returncode != 0:
