@@ -82,7 +82,7 @@ class Presence:
     def within(self, begin, end):
         """(number, smallest limit) of those that are there at any moment from begin to end."""
         present = self.classes(begin, end)
-        return present.total(), min(present, default=NO_LIMIT)
+        return sum(present.values()), min(present, default=NO_LIMIT)
 
     def throughout(self, begin, end):
         """The number of those that are there all the time; may be too small."""
