@@ -86,4 +86,4 @@ class Presence:
 
     def throughout(self, begin, end):
         """The number of those that are there all the time; may be too small."""
-        return self.classes_throughout(begin, end).total()
+        return sum(self.classes_throughout(begin, end).values())
