@@ -55,12 +55,13 @@ static uint64_t raise_descriptor_limit(uint64_t wanted, uint64_t reserved)
 
 static uint64_t reserved_descriptors(const struct lq_config *config)
 {
-    uint64_t reserved = config->node_id == 0 ? RESERVED_DESCRIPTORS : NODE_RESERVED_DESCRIPTORS;
+    uint64_t reserved =
+        lq_config_is_standalone(config) ? RESERVED_DESCRIPTORS : NODE_RESERVED_DESCRIPTORS;
     /* Reserve descriptors for pending TLS handshakes on the peer and admin ports, and for
      * the admin connections. A full port thus never takes descriptors from another port. */
     if (config->cert[0] != '\0') {
         reserved += 2 * lq_server_handshakes_max() + lq_server_admin_conns_max();
-    } else if (config->node_id == 0) {
+    } else if (lq_config_is_standalone(config)) {
         reserved += lq_server_admin_conns_max();
     }
     if (config->http[0] != '\0') {
@@ -114,6 +115,8 @@ static struct lq_backend *new_local(struct lq_server *server, const struct lq_co
     if (!init_token_range(server, config, &options)) {
         return NULL;
     }
+    lq_log(LQ_LOG_INFO, "a restart loses all locks and reservations, which are only in memory",
+           LQ_TEXT("advice", "to keep them, use --durable with --data-dir"));
     read_secret(options.secret);
     options.instance = random_instance();
     if (config->quarantine_s > 0) {
@@ -144,7 +147,7 @@ static bool make_core(struct lq_server *server, const struct lq_config *config)
                                  .on_quota = lq_log_rate_limit_quota,
                                  .on_watch_quota = lq_log_rate_limit_watch_quota};
     read_secret(hub.secret);
-    if (config->node_id == 0) {
+    if (lq_config_is_standalone(config)) {
         server->backend = new_local(server, config);
         if (server->backend == NULL) {
             return false;

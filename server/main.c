@@ -58,7 +58,8 @@ static int work_offline(const struct lq_config *config)
                                          .address = config->peer,
                                          .segment_bytes = config->segment_bytes,
                                          .quarantine_s = config->quarantine_s,
-                                         .is_drill = config->drill};
+                                         .is_drill = config->drill,
+                                         .is_durable = config->durable};
     if (lq_config_is_given(config, "max_lease")) {
         options.max_lease_s = config->max_lease_s;
     }
@@ -102,7 +103,7 @@ static bool check_kernel(void)
 static bool check_libraft(const struct lq_config *config)
 {
     struct lq_libraft_ownership ownership;
-    const char *fault = config->node_id == 0 ? NULL : lq_libraft_probe(&ownership);
+    const char *fault = lq_config_is_standalone(config) ? NULL : lq_libraft_probe(&ownership);
     if (fault != NULL) {
         (void)fprintf(stderr,
                       "loquetd: the installed libraft is incompatible: it %s. Nothing was written. "

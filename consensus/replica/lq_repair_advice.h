@@ -1,4 +1,4 @@
-/* What a node that cannot continue tells its operator. Both procedures leave the node's configuration
+/* What a node that cannot continue tells its operator. The procedures leave the node's configuration
  * as it is, because loquet-install-node refuses a node whose `node_id` was changed by hand. */
 #ifndef LQ_REPAIR_ADVICE_H
 #define LQ_REPAIR_ADVICE_H
@@ -9,6 +9,11 @@
     "If the other voters have a quorum, restart the node on an empty data directory and run "      \
     "`loquet member replace ID`, with its ID from `loquet member list`; if they have lost it for " \
     "good, or it is the only voter, keep the directory and recover or restore the cluster "        \
+    "(docs/disaster-recovery.md)"
+
+/* Replaces LQ_ADVICE_REPAIR on a durable server, which would serve at once on an empty directory. */
+#define LQ_ADVICE_REPAIR_DURABLE                                                                   \
+    "Keep the directory, and recover or restore the server with --durable "                        \
     "(docs/disaster-recovery.md)"
 
 /* For a node that was removed from the cluster. */

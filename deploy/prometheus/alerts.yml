@@ -143,7 +143,9 @@ groups:
             Otherwise check the node's disk latency, its CPU, and the bandwidth from the leader.
 
       - alert: LoquetFewVoters
-        expr: max by (cluster) (loquet_members{role="voter"} unless on (cluster, instance) loquet_role{role="waiting"} == 1) < 3
+        expr: >-
+          max by (cluster) (loquet_members{role="voter"} unless on (cluster, instance) loquet_role{role="waiting"} == 1
+          unless on (cluster, instance) loquet_alone == 1) < 3
         for: 30m
         labels: {severity: warning}
         annotations:
@@ -151,6 +153,7 @@ groups:
           description: >-
             Losing any voter makes the cluster unavailable. Usually a node replacement or a recovery was left
             unfinished. List the members with `loquet status`, start the missing nodes empty, and run `loquet cluster join`.
+            A node that is meant to run alone should have `durable`, or only itself in `initial_cluster`.
 
       - alert: LoquetUpgradeUnfinished
         expr: >-

@@ -67,6 +67,8 @@ void lq_admin_set_instance(json_t *object, const struct lq_node_view *view)
     lq_admin_set_id(object, "replaced_by", view->probed_by);
     lq_json_set_bool(object, "drill", view->quarantine.is_drill);
     lq_json_set_bool(object, "bootstrap", view->has_bootstrap);
+    lq_json_set_bool(object, "durable", view->is_durable);
+    lq_json_set_bool(object, "alone", view->is_alone);
     lq_json_set_text(object, "peer", view->peer_address == NULL ? "" : view->peer_address);
     lq_json_set_bool(object, "address_mismatch", view->has_address_mismatch);
     lq_json_set_bool(object, "empty", view->is_empty);

@@ -277,6 +277,33 @@ static struct lq_admin_response explain_transfer(const struct lq_node_view *view
 
 /* ---- Handlers. */
 
+/* A durable server gets no peers, because it would create a second cluster after losing its disk. */
+static struct lq_admin_response refuse_durable(const struct lq_node_view *view)
+{
+    return LQ_ADMIN_INVALID(
+        "a durable server runs alone. To grow it, replace durable with node_id = %" PRIu32
+        "; peer = \"HOST:7312\"; restart it, and run loquet member update %" PRIu32 " HOST:7312",
+        view->node, view->node);
+}
+
+/* Parses the body of a request that adds a member, and checks that this node can have peers. */
+static struct lq_admin_response read_new_member(const struct lq_admin_request *request,
+                                                struct body *ret_body)
+{
+    const struct lq_node_view *view = request->user->view(request->user->context);
+    unsigned all = FIELD_NODE | FIELD_ADDRESS;
+    struct lq_admin_response fault = read_body(request, all, all, ret_body);
+    if (fault.status != 0) {
+        return fault;
+    }
+    if (view->is_durable) {
+        return refuse_durable(view);
+    }
+    return lq_admin_lacks_address(view)
+               ? LQ_ADMIN_INVALID(LQ_WARNING_NO_ADDRESS, view->node, view->peer_address)
+               : no_error;
+}
+
 static enum lq_change_result change(const struct lq_admin_request *request,
                                     enum lq_change_kind kind, uint32_t node, const char *address)
 {
@@ -285,9 +312,8 @@ static enum lq_change_result change(const struct lq_admin_request *request,
 
 struct lq_admin_response lq_admin_add(const struct lq_admin_request *request)
 {
-    unsigned all = FIELD_NODE | FIELD_ADDRESS;
     struct body body;
-    struct lq_admin_response fault = read_body(request, all, all, &body);
+    struct lq_admin_response fault = read_new_member(request, &body);
     enum lq_change_result result;
     if (fault.status != 0) {
         return fault;
@@ -338,9 +364,8 @@ struct lq_admin_response lq_admin_remove(const struct lq_admin_request *request)
 
 struct lq_admin_response lq_admin_replace(const struct lq_admin_request *request)
 {
-    unsigned all = FIELD_NODE | FIELD_ADDRESS;
     struct body body;
-    struct lq_admin_response fault = read_body(request, all, all, &body);
+    struct lq_admin_response fault = read_new_member(request, &body);
     enum lq_change_result result;
     if (fault.status != 0) {
         return fault;
@@ -361,11 +386,15 @@ struct lq_admin_response lq_admin_replace(const struct lq_admin_request *request
 
 struct lq_admin_response lq_admin_update(const struct lq_admin_request *request)
 {
+    const struct lq_node_view *view = request->user->view(request->user->context);
     struct body body;
     struct lq_admin_response fault = read_body(request, FIELD_ADDRESS, FIELD_ADDRESS, &body);
     enum lq_change_result result;
     if (fault.status != 0) {
         return fault;
+    }
+    if (view->is_durable) {
+        return refuse_durable(view);
     }
     if (!lq_config_is_reachable(body.address)) {
         return LQ_ADMIN_INVALID("address: other nodes cannot dial a wildcard address");

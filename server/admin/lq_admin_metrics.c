@@ -221,6 +221,8 @@ static void expose_cluster(struct lq_prometheus_text *out, const struct lq_node_
     lq_expose_gauge(out, "loquet_has_leader", view->replica.leader != 0, "1 if a leader is known.");
     lq_expose_counter(out, "loquet_leader_changes_total", view->record.leader_changes,
                       "Leader changes seen by this node, excluding the first leader.");
+    lq_expose_gauge(out, "loquet_alone", view->is_alone,
+                    "1 if this node is the only member, and was set up as such.");
     lq_expose(out, "gauge", "loquet_members", "Cluster members, by role.");
     for (size_t i = 0; i < sizeof roles; i++) {
         uint64_t n = 0;

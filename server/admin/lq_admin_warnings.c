@@ -140,7 +140,10 @@ static void check_voters(json_t *warnings, const struct lq_node_view *view)
     if (n_voters - missing.n > n_voters / 2 + 1) {
         return;
     }
-    if (missing.n > 0) {
+    if (view->is_alone) {
+        warn(warnings, "no_spare_voter",
+             "no redundancy: this server runs alone, so locks are unavailable while it is down");
+    } else if (missing.n > 0) {
         warn(warnings, "no_spare_voter",
              "no spare voter: node%s %s %s %s, and one more failure stops the cluster",
              plural(missing.n), missing.text, missing.n == 1 ? "is" : "are", state);
@@ -188,6 +191,12 @@ static void check_backup(json_t *warnings, const struct lq_node_view *view)
     }
 }
 
+bool lq_admin_lacks_address(const struct lq_node_view *view)
+{
+    const struct lq_member *self = lq_members_find(view->members, view->node);
+    return self != NULL && strcmp(self->address, LQ_NO_ADDRESS) == 0;
+}
+
 static void check_address(json_t *warnings, const struct lq_node_view *view)
 {
     const struct lq_member *self =
@@ -195,6 +204,8 @@ static void check_address(json_t *warnings, const struct lq_node_view *view)
     if (self != NULL) {
         warn(warnings, "address_mismatch", LQ_WARNING_ADDRESS, view->node, view->peer_address,
              self->address, view->node, view->peer_address);
+    } else if (!view->is_durable && lq_admin_lacks_address(view)) {
+        warn(warnings, "no_member_address", LQ_WARNING_NO_ADDRESS, view->node, view->peer_address);
     }
 }
 

@@ -707,6 +707,8 @@ components:
             boot: {type: integer, description: A number that increases with every start.}
             incarnation: {type: string, description: Identifies this run of the node in the cluster.}
             bootstrap: {type: boolean, description: The `bootstrap` option is set.}
+            durable: {type: boolean, description: The `durable` option is set.}
+            alone: {type: boolean, description: The node is the only member and was set up as such.}
             drill: {type: boolean, description: The cluster was restored with `--drill`.}
             replaced_by: {type: [string, 'null'], description: The ID of a restored cluster that probes this node as a former member.}
             peer: {type: string, description: The `peer` option.}

@@ -7,6 +7,21 @@
 #include <string.h>
 #include <xxhash.h>
 
+bool lq_config_is_standalone(const struct lq_config *config)
+{
+    return config->node_id == 0 && !config->durable;
+}
+
+/* A durable server creates a cluster on an empty disk, which one with peers must never do. */
+static bool refuse_with_durable(const char *name, struct lq_config_error *ret_error)
+{
+    return lq_config_fail(
+        ret_error,
+        "--%s: cannot be combined with --durable, which runs a server alone. To "
+        "grow it into a cluster, replace --durable with --node-id 1 --peer HOST:7312",
+        name);
+}
+
 /* Rejects cluster options in standalone mode and standalone options in cluster mode, because they
  * would be silently ignored. */
 static bool check_mode(const struct lq_config *config, struct lq_config_error *ret_error)
@@ -14,22 +29,30 @@ static bool check_mode(const struct lq_config *config, struct lq_config_error *r
     size_t n;
     const struct lq_option *options = lq_options(&n);
     bool is_offline = config->recover[0] != '\0' || config->restore[0] != '\0';
+    if (config->durable && config->node_id != 0) {
+        return refuse_with_durable("node-id", ret_error);
+    }
     for (size_t i = 0; i < n; i++) {
         bool needs_cluster =
             options[i].group == LQ_GROUP_CLUSTER || options[i].group == LQ_GROUP_TUNING;
         if (!config->given[i]) {
             continue;
         }
-        if (needs_cluster && config->node_id == 0 && !is_offline) {
+        /* loquet-restart sets cluster_name to find out whether a server keeps its locks. */
+        if (config->durable && options[i].group == LQ_GROUP_CLUSTER &&
+            strcmp(options[i].name, "cluster-name") != 0) {
+            return refuse_with_durable(options[i].name, ret_error);
+        }
+        if (needs_cluster && lq_config_is_standalone(config) && !is_offline) {
             return lq_config_fail(
                 ret_error,
                 "--%s: only valid in cluster mode; also set a node ID, for example --node-id 1",
                 options[i].name);
         }
-        if (options[i].group == LQ_GROUP_STANDALONE && config->node_id != 0) {
-            return lq_config_fail(
-                ret_error, "--%s: only valid in standalone mode; remove it when using --node-id",
-                options[i].name);
+        if (options[i].group == LQ_GROUP_STANDALONE && !lq_config_is_standalone(config)) {
+            return lq_config_fail(ret_error,
+                                  "--%s: only valid in standalone mode; remove it when using --%s",
+                                  options[i].name, config->durable ? "durable" : "node-id");
         }
     }
     return true;
@@ -186,10 +209,11 @@ static bool check_offline(const struct lq_config *config, struct lq_config_error
         return config->to[0] == '\0' ||
                lq_config_fail(ret_error, "--to requires --recover or --restore");
     }
-    if (config->to[0] == '\0' || config->node_id == 0 || !lq_config_is_reachable(config->peer)) {
+    if (config->to[0] == '\0' ||
+        (!config->durable && (config->node_id == 0 || !lq_config_is_reachable(config->peer)))) {
         return lq_config_fail(ret_error,
                               "%s requires --to DIR, and the --node-id N and --peer HOST:PORT that "
-                              "the node will have in the new cluster",
+                              "the node will have in the new cluster, or --durable",
                               config->recover[0] != '\0' ? "--recover" : "--restore");
     }
     return true;
@@ -198,7 +222,7 @@ static bool check_offline(const struct lq_config *config, struct lq_config_error
 bool lq_config_check_cluster(struct lq_config *config, struct lq_config_error *ret_error)
 {
     bool is_serving = config->inspect[0] == '\0' && config->recover[0] == '\0' &&
-                      config->restore[0] == '\0' && config->node_id != 0;
+                      config->restore[0] == '\0' && !lq_config_is_standalone(config);
     if (!check_mode(config, ret_error) || !read_members(config, ret_error) ||
         !check_offline(config, ret_error)) {
         return false;
@@ -207,9 +231,10 @@ bool lq_config_check_cluster(struct lq_config *config, struct lq_config_error *r
         return true;
     }
     if (config->data_dir[0] == '\0') {
-        return lq_config_fail(ret_error, "--data-dir is required in cluster mode");
+        return lq_config_fail(ret_error, "--data-dir is required %s",
+                              config->durable ? "with --durable" : "in cluster mode");
     }
-    if (!lq_config_is_reachable(config->peer)) {
+    if (!config->durable && !lq_config_is_reachable(config->peer)) {
         return lq_config_fail(ret_error,
                               "--peer: cluster mode requires a HOST:PORT that other nodes can "
                               "reach; to listen on 0.0.0.0, use --peer-listen");

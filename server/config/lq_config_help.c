@@ -16,7 +16,7 @@ static const char *const titles[] = {
     [LQ_GROUP_DIAGNOSTICS] = "Diagnostics",
     [LQ_GROUP_STANDALONE] = "Standalone mode",
     [LQ_GROUP_CLUSTER] = "Cluster membership (with --node-id)",
-    [LQ_GROUP_TUNING] = "Raft and storage tuning (with --node-id)",
+    [LQ_GROUP_TUNING] = "Raft and storage tuning (with --durable or --node-id)",
     [LQ_GROUP_OFFLINE] = "Maintenance commands (run instead of the server)",
 };
 
@@ -26,6 +26,7 @@ static const char introduction[] =
     "usage: loquetd [options]\n"
     "\n"
     "Without options, runs a standalone in-memory lock server on 127.0.0.1:7311.\n"
+    "With --durable and --data-dir, keeps its locks on disk across restarts.\n"
     "With --node-id, runs one node of a Raft cluster, which replicates its locks and\n"
     "stores them on disk.\n";
 

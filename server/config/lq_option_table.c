@@ -97,9 +97,14 @@ static const struct lq_option options[] = {
           "memory for the history of recent lock events that `loquet why` shows; at least 64K, or "
           "0 to disable it"),
     TEXT("data-dir", "DIR", LQ_OPTION_TEXT, LQ_GROUP_GENERAL, "", data_dir,
-         "data directory, created if missing. A cluster node stores its journal (write-ahead log) "
-         "and snapshots here. A standalone server stores only its highest fencing token, so that "
-         "tokens keep increasing even if the wall clock is set back"),
+         "data directory, created if missing. A durable server or cluster node stores its journal "
+         "(write-ahead log) and snapshots here. A standalone server stores no locks, only its "
+         "revocations and highest fencing token, so that tokens keep increasing even if the wall "
+         "clock is set back"),
+    SWITCH(
+        "durable", LQ_GROUP_GENERAL, false, durable,
+        "run a single server that keeps its locks and reservations in --data-dir across restarts "
+        "and power failures; it can later grow into a cluster"),
     TEXT("user", "NAME[:GROUP]", LQ_OPTION_TEXT, LQ_GROUP_GENERAL, "", user,
          "when started as root, bind the ports and then permanently switch to this user"),
     TEXT("log-level", "LEVEL", LQ_OPTION_LEVEL, LQ_GROUP_DIAGNOSTICS, "info", log_level,
@@ -139,8 +144,8 @@ static const struct lq_option options[] = {
     TIME("quarantine", LQ_GROUP_GENERAL, "0", 0, SECONDS_MAX, quarantine_s,
          "grant no locks for this long after a standalone server starts, because a restart loses "
          "locks that clients may still be using; set it to your clients' longest lease. A cluster "
-         "waits at least this long after it is created, restored or recovered; use the same value "
-         "on all nodes"),
+         "or durable server waits at least this long after it is created, restored or recovered; "
+         "use the same value on all nodes"),
     NUMBER("sweep-ms", "MS", LQ_GROUP_STANDALONE, TEXT_OF(LQ_SWEEP_MS_DEFAULT), 1,
            1000 * SECONDS_MAX, sweep_ms,
            "interval at which expired locks without waiters are removed"),
@@ -200,7 +205,8 @@ static const struct lq_option options[] = {
          "print a summary of a data directory without modifying it"),
     FLAG("recover", "DIR", LQ_GROUP_OFFLINE, recover,
          "disaster recovery after a permanent loss of quorum: create a new single-node cluster "
-         "from a surviving node's data directory; requires --to, --node-id and --peer"),
+         "from a surviving node's data directory; requires --to, and either --durable or --node-id "
+         "and --peer"),
     FLAG("restore", "FILE", LQ_GROUP_OFFLINE, restore,
          "like --recover, but from a backup (a saved snapshot file); - reads standard input"),
     FLAG("to", "DIR", LQ_GROUP_OFFLINE, to, "data directory that --recover or --restore creates"),

@@ -178,7 +178,9 @@ static bool fail_to_create(struct lq_datadir *dir, int error)
                : lq_datadir_fail_file(dir, "", "create the data directory", error);
 }
 
-bool lq_datadir_open(struct lq_datadir *dir, const char *path)
+/* `check` decides whether the directory is of the right kind. */
+static bool open_locked(struct lq_datadir *dir, const char *path,
+                        bool (*check)(struct lq_datadir *))
 {
     bool is_new;
     if (!set_path(dir, path)) {
@@ -190,10 +192,26 @@ bool lq_datadir_open(struct lq_datadir *dir, const char *path)
     }
     /* Read the identity again under the lock, because the previous lock holder may have written it.
      */
-    return done_opening(dir, open_directory(dir) && lq_datadir_read_identity(dir) &&
-                                 check_node_files(dir) &&
+    return done_opening(dir, open_directory(dir) && lq_datadir_read_identity(dir) && check(dir) &&
                                  (dir->has_identity || sync_parent(dir, is_new)) &&
                                  create_lock(dir) && lq_datadir_read_identity(dir));
+}
+
+bool lq_datadir_open(struct lq_datadir *dir, const char *path)
+{
+    return open_locked(dir, path, check_node_files);
+}
+
+static bool check_either_files(struct lq_datadir *dir)
+{
+    return faccessat(dir->fd, LQ_DATADIR_TOKENS, F_OK, 0) == 0 ||
+           faccessat(dir->fd, LQ_DATADIR_TOKENS LQ_DATADIR_TMP, F_OK, 0) == 0 ||
+           check_node_files(dir);
+}
+
+bool lq_datadir_open_either(struct lq_datadir *dir, const char *path)
+{
+    return open_locked(dir, path, check_either_files);
 }
 
 /* Checks that a directory without a token file contains no other data. Otherwise the path is
@@ -219,7 +237,8 @@ static bool has_no_node(struct lq_datadir *dir)
     return !dir->has_identity ||
            lq_datadir_fail(dir,
                            "%s: this is the data directory of node %u of a cluster: add --node-id "
-                           "%u to run that node, or use another --data-dir for a standalone server",
+                           "%u to run that node, or --durable if it runs alone, or use another "
+                           "--data-dir for a standalone server",
                            dir->path, (unsigned)dir->node, (unsigned)dir->node);
 }
 
@@ -236,7 +255,8 @@ bool lq_datadir_open_standalone(struct lq_datadir *dir, const char *path)
     }
     return done_opening(dir, open_directory(dir) && lq_datadir_read_identity(dir) &&
                                  has_no_node(dir) && check_standalone_files(dir) &&
-                                 sync_parent(dir, is_new) && create_lock(dir));
+                                 sync_parent(dir, is_new) && create_lock(dir) &&
+                                 lq_datadir_read_identity(dir) && has_no_node(dir));
 }
 
 bool lq_datadir_open_read_only(struct lq_datadir *dir, const char *path)

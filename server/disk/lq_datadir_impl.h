@@ -103,7 +103,15 @@ bool lq_datadir_write(struct lq_datadir *dir, const char *name, const char *text
  * unreadable, damaged or of a newer layout. */
 bool lq_datadir_read_identity(struct lq_datadir *dir);
 
+/* ---- lq_datadir_markers.c. */
+
+/* Removes a file if it exists, and syncs. On failure, sets dir->text and returns false. */
+bool lq_datadir_remove_durably(struct lq_datadir *dir, const char *name);
+
 /* ---- lq_datadir.c. */
+
+/* Like lq_datadir_open, but also accepts the directory of a standalone server. */
+bool lq_datadir_open_either(struct lq_datadir *dir, const char *path);
 
 /* Opens and locks the directory of a standalone server, as lq_datadir_open does for a node. */
 bool lq_datadir_open_standalone(struct lq_datadir *dir, const char *path);

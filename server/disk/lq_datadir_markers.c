@@ -142,7 +142,7 @@ bool lq_datadir_write_rejoin(struct lq_datadir *dir, const struct lq_datadir_rej
                              : lq_datadir_write(dir, LQ_DATADIR_REJOIN, text);
 }
 
-static bool remove_durably(struct lq_datadir *dir, const char *name)
+bool lq_datadir_remove_durably(struct lq_datadir *dir, const char *name)
 {
     int error;
     if (!remove_file(dir, name)) {
@@ -159,15 +159,15 @@ bool lq_datadir_discard_identity(struct lq_datadir *dir)
     struct lq_datadir_files files;
     bool is_good = lq_datadir_list(dir, &files);
     for (size_t i = files.n_segments; i > 0 && is_good; i--) {
-        is_good = remove_durably(dir, files.items[i - 1].name);
+        is_good = lq_datadir_remove_durably(dir, files.items[i - 1].name);
     }
     lq_datadir_files_done(&files);
-    if (!is_good || !remove_durably(dir, LQ_DATADIR_IDENTITY)) {
+    if (!is_good || !lq_datadir_remove_durably(dir, LQ_DATADIR_IDENTITY)) {
         return false;
     }
     dir->has_identity = false;
     dir->cluster = dir->node = 0;
-    return remove_durably(dir, LQ_DATADIR_CREATION);
+    return lq_datadir_remove_durably(dir, LQ_DATADIR_CREATION);
 }
 
 /* ---- Disk rollback. */

@@ -24,11 +24,12 @@
 static bool is_valid(const struct lq_offline_options *options, FILE *out)
 {
     struct lq_address address;
-    if (options->node == 0) {
+    if (!options->is_durable && options->node == 0) {
         (void)fputs("the node id must not be 0\n", out);
         return false;
     }
-    if (options->address == NULL || !lq_address_parse(options->address, &address)) {
+    if (!options->is_durable &&
+        (options->address == NULL || !lq_address_parse(options->address, &address))) {
         (void)fputs("the node needs an address of the form HOST:PORT, where the other nodes of the "
                     "new cluster will reach it\n",
                     out);
@@ -44,8 +45,8 @@ static bool is_valid(const struct lq_offline_options *options, FILE *out)
     return true;
 }
 
-static struct lq_disaster_recovery_options
-recovery_options(const struct lq_offline_options *options)
+struct lq_disaster_recovery_options
+lq_offline_cluster_options(const struct lq_offline_options *options)
 {
     struct lq_disaster_recovery_options ret = {.cluster = lq_random_id(),
                                                .node = options->node,
@@ -56,6 +57,10 @@ recovery_options(const struct lq_offline_options *options)
                                                .max_lease_ms = 1000 * options->max_lease_s,
                                                .quarantine_ms = 1000 * options->quarantine_s,
                                                .is_drill = options->is_drill};
+    if (options->is_durable) {
+        ret.node = 1;
+        ret.address = LQ_NO_ADDRESS;
+    }
     lq_random_fill(ret.secret, sizeof ret.secret);
     return ret;
 }
@@ -134,6 +139,25 @@ static void print_probes(const struct lq_offline_options *options,
     }
 }
 
+#define AWAIT_QUARANTINE                                                                           \
+    "Wait for the quarantine to end; loquet status shows the time left. If no client can "         \
+    "still hold a lock, end it early with loquet cluster end-quarantine.\n"
+
+static void print_durable_steps(const struct lq_offline_options *options, FILE *out)
+{
+    (void)fprintf(out,
+                  "What to do next:\n"
+                  "1. %s\n"
+                  "2. Start loquetd with --durable and the data directory %s, which must be owned "
+                  "by the user that loquetd runs as.\n"
+                  "3. " AWAIT_QUARANTINE,
+                  options->is_drill
+                      ? "Leave the old server as it is."
+                      : "Stop every old server, and make sure that none restarts. An old durable "
+                        "server has no peer port, so the new one cannot detect it.",
+                  options->to);
+}
+
 static void print_next_steps(const struct lq_offline_options *options,
                              const struct lq_disaster_recovery *recovered, uint64_t cluster,
                              FILE *out)
@@ -142,6 +166,10 @@ static void print_next_steps(const struct lq_offline_options *options,
     print_revocations(recovered, out);
     print_reservations(recovered, out);
     print_probes(options, recovered, out);
+    if (options->is_durable) {
+        print_durable_steps(options, out);
+        return;
+    }
     (void)fprintf(
         out,
         "What to do next:\n"
@@ -152,8 +180,7 @@ static void print_next_steps(const struct lq_offline_options *options,
         "3. Do not repeat this on the other machines: each would become a separate cluster. Start "
         "them with an empty data directory and without cluster_id and bootstrap, and add them "
         "with loquet cluster join.\n"
-        "4. Wait for the quarantine to end; loquet status shows the time left. If no client can "
-        "still hold a lock, end it early with loquet cluster end-quarantine.\n",
+        "4. " AWAIT_QUARANTINE,
         options->is_drill
             ? "Leave the old cluster as it is."
             : "Stop all nodes of the old cluster, and make sure that none of them restarts.",
@@ -186,8 +213,9 @@ static void print_restored(const struct lq_offline_options *options,
 /* ---- Recovering from a surviving node's data directory. */
 
 /* Reads the old directory under a shared lock, which ensures that no node is running on it. Sets
- * `wanted->survivor` if `loquet member replace` has given the configured node another id. */
-static struct lq_recovery *read_survivor(const char *path,
+ * `wanted->survivor` if `loquet member replace` has given the configured node another id, or if
+ * none is configured. */
+static struct lq_recovery *read_survivor(const struct lq_offline_options *options,
                                          struct lq_disaster_recovery_options *wanted, FILE *out)
 {
     struct lq_datadir_rejoin rejoin;
@@ -197,9 +225,9 @@ static struct lq_recovery *read_survivor(const char *path,
     uint8_t secret[16];
     int lock_fd = -1;
     lq_random_fill(secret, sizeof secret);
-    if (lq_datadir_open_read_only(&dir, path)) {
-        if (lq_datadir_read_rejoin(&dir, &rejoin) && rejoin.configured == wanted->node &&
-            rejoin.node == dir.node) {
+    if (lq_datadir_open_read_only(&dir, options->from)) {
+        if (options->is_durable || (lq_datadir_read_rejoin(&dir, &rejoin) &&
+                                    rejoin.configured == wanted->node && rejoin.node == dir.node)) {
             wanted->survivor = dir.node;
         }
         dir.text[0] = '\0';
@@ -217,14 +245,14 @@ static struct lq_recovery *read_survivor(const char *path,
 
 int lq_offline_recover(const struct lq_offline_options *options, FILE *out)
 {
-    struct lq_disaster_recovery_options wanted = recovery_options(options);
+    struct lq_disaster_recovery_options wanted = lq_offline_cluster_options(options);
     struct lq_disaster_recovery recovered = {0};
     struct lq_recovery *recovery;
     bool is_done;
     if (!is_valid(options, out)) {
         return 1;
     }
-    recovery = read_survivor(options->from, &wanted, out);
+    recovery = read_survivor(options, &wanted, out);
     if (recovery == NULL) {
         return 1;
     }
@@ -297,7 +325,7 @@ static bool read_backup(const char *path, struct lq_buffer *bytes, FILE *out)
 
 int lq_offline_restore(const struct lq_offline_options *options, FILE *out)
 {
-    struct lq_disaster_recovery_options wanted = recovery_options(options);
+    struct lq_disaster_recovery_options wanted = lq_offline_cluster_options(options);
     struct lq_disaster_recovery recovered = {0};
     struct lq_buffer bytes = {0};
     bool is_done = is_valid(options, out) && read_backup(options->from, &bytes, out);

@@ -2,10 +2,21 @@
 #ifndef LQ_OFFLINE_COMMANDS_IMPL_H
 #define LQ_OFFLINE_COMMANDS_IMPL_H
 
+#include "lq_datadir.h"
 #include "lq_disaster_recovery.h"
+#include "lq_offline_commands.h"
 
 #include <stdbool.h>
 #include <stdio.h>
+
+/* Returns the options of a new cluster, with a random id. */
+struct lq_disaster_recovery_options
+lq_offline_cluster_options(const struct lq_offline_options *options);
+
+/* Durably writes the files in `recovered` into a locked directory, and then its identity. On
+ * failure, sets dir->text and returns false. */
+bool lq_offline_fill(struct lq_datadir *dir, const struct lq_disaster_recovery_options *options,
+                     const struct lq_disaster_recovery *recovered);
 
 /* Creates the data directory `to`, which must be absent or empty, with the files in `recovered`.
  * The result is either complete and durable or absent. On failure, prints the reason to `out` and

@@ -9,7 +9,7 @@
 #include <xxhash.h>
 
 /* An unreadable file must not be treated as missing, or tokens could be issued twice. */
-static bool read_tokens(struct lq_datadir *dir, struct lq_tokens *ret_tokens)
+bool lq_standalone_datadir_read(struct lq_datadir *dir, struct lq_tokens *ret_tokens)
 {
     char text[LQ_TOKENS_TEXT_SIZE] = "";
     size_t len = 0;
@@ -36,7 +36,7 @@ bool lq_standalone_datadir_open(struct lq_datadir *dir, const char *path,
     if (!lq_datadir_open_standalone(dir, path)) {
         return false;
     }
-    if (!read_tokens(dir, ret_tokens)) {
+    if (!lq_standalone_datadir_read(dir, ret_tokens)) {
         lq_datadir_close(dir);
         return false;
     }

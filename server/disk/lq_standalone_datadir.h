@@ -1,6 +1,6 @@
 /* The data directory of a standalone server. It contains `lock`, which the running process holds,
  * `tokens` (lq_token_state.h) and the revocations. A standalone server refuses a cluster node's
- * directory, and vice versa. */
+ * directory, and vice versa, but a durable server converts it (lq_durable_datadir.h). */
 #ifndef LQ_STANDALONE_DATADIR_H
 #define LQ_STANDALONE_DATADIR_H
 
@@ -15,6 +15,9 @@
  * directory with lq_datadir_close. */
 bool lq_standalone_datadir_open(struct lq_datadir *dir, const char *path,
                                 struct lq_tokens *ret_tokens);
+
+/* Reads the token state of an open directory. On failure, sets dir->text and returns false. */
+bool lq_standalone_datadir_read(struct lq_datadir *dir, struct lq_tokens *ret_tokens);
 
 /* Durably writes the token state. On failure, sets dir->text and returns false; the file then has
  * either the old or the new content. May be called from any thread, but only one at a time. */

@@ -16,7 +16,7 @@
 static bool write_file(struct lq_datadir *dir, const char *name, const struct lq_buffer *bytes)
 {
     int fd = -1;
-    int error = lq_file_open(dir->fd, name, O_WRONLY | O_CREAT | O_EXCL, &fd);
+    int error = lq_file_open(dir->fd, name, O_WRONLY | O_CREAT | O_TRUNC, &fd);
     if (error == 0) {
         error = lq_file_write(fd, bytes->bytes, bytes->len, 0);
     }
@@ -27,8 +27,8 @@ static bool write_file(struct lq_datadir *dir, const char *name, const struct lq
     return error == 0 || lq_datadir_fail_file(dir, name, "write", error);
 }
 
-static bool fill(struct lq_datadir *dir, const struct lq_disaster_recovery_options *options,
-                 const struct lq_disaster_recovery *recovered)
+bool lq_offline_fill(struct lq_datadir *dir, const struct lq_disaster_recovery_options *options,
+                     const struct lq_disaster_recovery *recovered)
 {
     char snapshot[LQ_DATADIR_NAME], segment[LQ_DATADIR_NAME];
     int error;
@@ -123,7 +123,7 @@ static bool write_via_sibling(const char *to, const struct lq_disaster_recovery_
     }
     is_done = lq_datadir_open(&dir, path);
     if (is_done) {
-        is_done = fill(&dir, options, recovered) && rename_into_place(&dir, to);
+        is_done = lq_offline_fill(&dir, options, recovered) && rename_into_place(&dir, to);
         if (!is_done) {
             remove_all(&dir);
             (void)rmdir(dir.path);
@@ -144,7 +144,8 @@ static bool write_in_place(const char *to, const struct lq_disaster_recovery_opt
     struct lq_datadir dir;
     bool is_done = lq_datadir_open(&dir, to);
     if (is_done) {
-        is_done = dir.has_identity ? refuse_occupied(&dir, to) : fill(&dir, options, recovered);
+        is_done = dir.has_identity ? refuse_occupied(&dir, to)
+                                   : lq_offline_fill(&dir, options, recovered);
         if (!is_done && !dir.has_identity) {
             remove_all(&dir);
         }

@@ -42,6 +42,9 @@ static void set_text(char ret_text[LQ_ADDRESS_MAX + 1], const char *text)
 bool lq_node_has_address_mismatch(const struct lq_node *node)
 {
     const struct lq_own_address *own = &node->addresses.own;
+    if (node->config->durable || strcmp(own->listed, LQ_NO_ADDRESS) == 0) {
+        return false; /* there are no other members */
+    }
     return own->listed[0] != '\0' && !own->is_reached && strcmp(own->listed, own->configured) != 0;
 }
 

@@ -78,6 +78,23 @@ bool lq_node_identify(struct lq_node *node, const struct lq_config *config)
     return lq_datadir_read_creation(&node->dir, &node->creation) || refuse(node->dir.text, node);
 }
 
+bool lq_node_check_durable(const struct lq_node *node, const struct lq_recovery *recovery)
+{
+    const struct lq_members members = lq_recovery_summary(recovery).members;
+    const struct lq_member *self = lq_members_find(&members, node->id);
+    char text[LQ_DATADIR_TEXT];
+    if (!node->config->durable || (members.n == 1 && self != NULL)) {
+        return true;
+    }
+    (void)snprintf(text, sizeof text,
+                   "%s replace durable with node_id = %" PRIu32 "; peer = \"%s\";",
+                   members.n == 0 ? "the data directory has no log. If its files were lost, "
+                                    "restore a backup. If this node is joining a cluster,"
+                                  : "the data directory belongs to a cluster with other members:",
+                   node->id, self == NULL ? "HOST:7312" : self->address);
+    return refuse(text, node);
+}
+
 void lq_node_creation_options(const struct lq_node *node, const struct lq_config *config,
                               struct lq_replica_options *options)
 {

@@ -3,19 +3,35 @@
 #include "lq_check.h"
 #include "lq_log.h"
 #include "lq_node_impl.h"
+#include "lq_repair_advice.h"
 
 #include <stdio.h>
+#include <string.h>
 #include <sys/random.h>
 
 /* Minimum interval between log lines about fast elections, which start without waiting for the
  * election timeout. */
 #define FAST_ELECTION_LOG_MS 10000
 
+const char *lq_node_advise(const struct lq_config *config, const char *text,
+                           char buffer[LQ_DATADIR_TEXT])
+{
+    const char *advice = strstr(text, LQ_ADVICE_REPAIR);
+    if (advice == NULL || !config->durable) {
+        return text;
+    }
+    (void)snprintf(buffer, LQ_DATADIR_TEXT, "%.*s" LQ_ADVICE_REPAIR_DURABLE, (int)(advice - text),
+                   text);
+    return buffer;
+}
+
 static void fail(struct lq_node *node, const char *text)
 {
+    char buffer[LQ_DATADIR_TEXT];
     if (!node->has_failed) {
         node->has_failed = true;
-        lq_log(LQ_LOG_ERROR, text, LQ_NUMBER("node", node->id));
+        lq_log(LQ_LOG_ERROR, lq_node_advise(node->config, text, buffer),
+               LQ_NUMBER("node", node->id));
     }
 }
 

@@ -112,6 +112,9 @@ struct lq_node {
  * the node cannot start. */
 bool lq_node_identify(struct lq_node *node, const struct lq_config *config);
 
+/* Logs an error and returns false if `durable` is set, but the node is not the only member. */
+bool lq_node_check_durable(const struct lq_node *node, const struct lq_recovery *recovery);
+
 /* Fills the replica options that control cluster creation. */
 void lq_node_creation_options(const struct lq_node *node, const struct lq_config *config,
                               struct lq_replica_options *options);
@@ -168,6 +171,10 @@ void lq_node_probes_iterate(struct lq_node *node);
 void lq_node_record_probe(struct lq_node *node, uint64_t cluster);
 
 /* ---- lq_node_effects.c */
+
+/* Returns the error `text`, or a copy in `buffer` with the repair advice that suits `config`. */
+const char *lq_node_advise(const struct lq_config *config, const char *text,
+                           char buffer[LQ_DATADIR_TEXT]);
 
 /* Reports completed disk operations to the replica. */
 void lq_node_poll_disk(struct lq_node *node);

@@ -2,6 +2,7 @@
  * and then creates the replica, the disk threads and the peer links, in that order. */
 #include "lq_check.h"
 #include "lq_clock.h"
+#include "lq_durable_datadir.h"
 #include "lq_log.h"
 #include "lq_mem.h"
 #include "lq_node_impl.h"
@@ -17,7 +18,9 @@ static void fill_random(void *ret_bytes, size_t len)
 
 static bool refuse(const char *msg, const struct lq_config *config)
 {
-    lq_log(LQ_LOG_ERROR, msg, LQ_TEXT("data_dir", config->data_dir));
+    char buffer[LQ_DATADIR_TEXT];
+    lq_log(LQ_LOG_ERROR, lq_node_advise(config, msg, buffer),
+           LQ_TEXT("data_dir", config->data_dir));
     return false;
 }
 
@@ -95,7 +98,7 @@ static bool make_replica(struct lq_node *node, const struct lq_config *config)
         lq_recovery_free(recovery);
         return false;
     }
-    if (!lq_node_check_creation(node, recovery)) {
+    if (!lq_node_check_durable(node, recovery) || !lq_node_check_creation(node, recovery)) {
         lq_recovery_free(recovery);
         return false;
     }
@@ -210,7 +213,8 @@ static bool make_links(struct lq_node *node, uv_loop_t *loop, const struct lq_co
     }
     lq_node_probes_start(node, loop, security);
     lq_node_addresses_start(node, loop, security);
-    return lq_links_listen(node->links,
+    return config->durable ||
+           lq_links_listen(node->links,
                            config->peer_listen[0] == '\0' ? config->peer : config->peer_listen);
 }
 
@@ -223,10 +227,12 @@ struct lq_links *lq_node_links(const struct lq_node *node)
 
 static bool start(struct lq_node *node, uv_loop_t *loop, const struct lq_config *config)
 {
-    if (!lq_datadir_open(&node->dir, config->data_dir)) {
+    node->is_open = config->durable ? lq_durable_datadir_open(&node->dir, config)
+                                    : lq_datadir_open(&node->dir, config->data_dir);
+    if (!node->is_open) {
         return refuse(node->dir.text, config);
     }
-    node->is_open = true;
+    node->id = config->durable ? node->dir.node : (uint32_t)config->node_id;
     if (lq_datadir_is_rolled_back(&node->dir) || !lq_node_resolve_id(node)) {
         return refuse(node->dir.text, config);
     }
@@ -249,7 +255,6 @@ struct lq_node *lq_node_start(uv_loop_t *loop, const struct lq_config *config,
                               struct lq_monitor *monitor, struct lq_security *security)
 {
     struct lq_node *node = lq_calloc(1, sizeof *node);
-    node->id = (uint32_t)config->node_id;
     node->config = config;
     node->has_bootstrap = config->bootstrap;
     node->has_failed = !start(node, loop, config) || !make_links(node, loop, config, security);

@@ -159,6 +159,16 @@ static uint32_t next_node_id(const struct lq_node *node, const struct lq_members
     return highest < LQ_PROBE_NODE - 1 ? highest + 1 : 0;
 }
 
+/* The configuration says whether a sole member is meant to be one. But initial_cluster may predate
+ * the cluster's growth, so a recovery from three or more members overrules it. A single former
+ * address may be this node's own, before a restore on another machine. */
+static bool is_alone(const struct lq_node *node, const struct lq_node_view *view)
+{
+    return node->config->durable ||
+           (view->members->n == 1 && node->config->initial_members.n == 1 &&
+            view->quarantine.n_former <= 1);
+}
+
 void lq_node_fill_view(struct lq_node *node, struct lq_node_view *view)
 {
     const struct lq_members *members = lq_replica_members(node->replica);
@@ -171,6 +181,7 @@ void lq_node_fill_view(struct lq_node *node, struct lq_node_view *view)
         .creation = lq_replica_creation(node->replica),
         .members_hash = node->members_hash,
         .has_bootstrap = node->has_bootstrap,
+        .is_durable = node->config->durable,
         .peer_address = node->addresses.own.configured,
         .has_address_mismatch = lq_node_has_address_mismatch(node),
         .is_empty = lq_replica_hello(node->replica, 0).is_blank,
@@ -190,6 +201,7 @@ void lq_node_fill_view(struct lq_node *node, struct lq_node_view *view)
     for (size_t i = 0; i < members->n && view->creation.state == LQ_CREATION_FORMING; i++) {
         add_initial_member(node, view, members->items[i].node);
     }
+    view->is_alone = is_alone(node, view);
     view->not_ready = why_not_ready(node, view);
     view->is_ready = view->not_ready == NULL;
 }

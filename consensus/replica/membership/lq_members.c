@@ -84,7 +84,8 @@ void lq_members_add_addresses(struct lq_members *members, const struct lq_member
                               const char *except_address)
 {
     for (size_t i = 0; i < from->n; i++) {
-        if (strcmp(from->items[i].address, except_address) != 0) {
+        if (strcmp(from->items[i].address, except_address) != 0 &&
+            strcmp(from->items[i].address, LQ_NO_ADDRESS) != 0) {
             (void)lq_members_add(members, (uint32_t)members->n + 1, from->items[i].address,
                                  LQ_ROLE_SPARE);
         }

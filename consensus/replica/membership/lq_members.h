@@ -16,6 +16,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* The address of a member that has never had a peer port. No `peer` option can have this value. */
+#define LQ_NO_ADDRESS "0.0.0.0:0"
+
 /* The values match libraft's. */
 enum lq_role {
     LQ_ROLE_STANDBY = 0, /* receives the log, but does not count toward a quorum */
@@ -49,7 +52,7 @@ bool lq_members_add(struct lq_members *members, uint32_t node, const char *addre
                     enum lq_role role);
 
 /* Appends a member with the role LQ_ROLE_SPARE to `members` for each address in `from`. Skips
- * `except_address`, addresses that `members` already lists, and addresses for which it has no room.
+ * `except_address`, LQ_NO_ADDRESS, addresses that `members` lists, and any that do not fit.
  * Each new member's id is its position in `members`, counting from 1. The ids in `from` are not
  * used, because ids from different clusters may collide. */
 void lq_members_add_addresses(struct lq_members *members, const struct lq_members *from,

@@ -363,6 +363,40 @@ bool lq_disaster_recovery_restore(const uint8_t *bytes, size_t len,
     return is_done;
 }
 
+/* ---- Creating a durable server. */
+
+bool lq_disaster_recovery_create(uint64_t last_token, const struct lq_revocations *revocations,
+                                 const struct lq_disaster_recovery_options *options,
+                                 struct lq_disaster_recovery *ret)
+{
+    const uint64_t boot = 1;
+    struct lq_table *table;
+    *ret = (struct lq_disaster_recovery){
+        .index = 1,
+        .term = 1,
+        .last_token = lq_later(last_token, lq_level_token(options->wall_us))};
+    if (last_token > TOKEN_MAX) {
+        return refuse(ret, "the last token is too high to be advanced");
+    }
+    table = lq_table_new(options->secret, 1);
+    lq_table_raise_level(table, &(struct lq_level_entry){.level = LQ_LEVEL_MAX,
+                                                         .token = ret->last_token,
+                                                         .instance = options->cluster,
+                                                         .max_lease_ms = options->max_lease_ms,
+                                                         .quarantine_ms = options->quarantine_ms});
+    for (size_t i = 0; i < revocations->n; i++) {
+        lq_table_change_revocation(
+            table, &(struct lq_revocation_change){.action = LQ_REVOCATION_ADD,
+                                                  .revocation = revocations->items[i]});
+    }
+    lq_table_forget_origins(
+        table, (struct lq_origin_id){.node = options->node, .incarnation = boot << 32 | 1});
+    write_snapshot(ret, table, options);
+    write_segment(ret, boot, options);
+    lq_table_free(table);
+    return true;
+}
+
 void lq_disaster_recovery_done(struct lq_disaster_recovery *result)
 {
     lq_buffer_done(&result->snapshot);

@@ -35,6 +35,7 @@
 #define LQ_DISASTER_RECOVERY_H
 
 #include "lq_buffer.h"
+#include "lq_revocation.h"
 #include "lq_startup_recovery.h"
 
 #include <stdbool.h>
@@ -59,7 +60,7 @@ struct lq_disaster_recovery_options {
     uint64_t max_lease_ms;  /* the old cluster's max_lease option; 0 if the operator gave none */
     uint64_t quarantine_ms; /* minimum quarantine requested by the operator */
     bool is_drill;      /* this is a rehearsal, so the new cluster will not probe the old members */
-    uint8_t secret[16]; /* restore only: random key for the hash maps */
+    uint8_t secret[16]; /* not for recover: random key for the hash maps */
     uint32_t survivor;  /* the id of the surviving disk, if it is not `node`; otherwise 0 */
 };
 
@@ -99,6 +100,12 @@ bool lq_disaster_recovery_recover(struct lq_recovery *recovery,
 bool lq_disaster_recovery_restore(const uint8_t *bytes, size_t len,
                                   const struct lq_disaster_recovery_options *options,
                                   struct lq_disaster_recovery *ret);
+
+/* Like lq_disaster_recovery_recover, but from the state that a standalone server stores, which has
+ * no locks. The quarantine is exactly options->quarantine_ms. */
+bool lq_disaster_recovery_create(uint64_t last_token, const struct lq_revocations *revocations,
+                                 const struct lq_disaster_recovery_options *options,
+                                 struct lq_disaster_recovery *ret);
 
 void lq_disaster_recovery_done(struct lq_disaster_recovery *result);
 

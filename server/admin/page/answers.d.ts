@@ -14,7 +14,7 @@ interface Security {
 interface Disk { free_bytes: number | null; sync_ms: number; pending_ms: number }
 interface Status {
   version: string; name: string; role: string; uptime_ms: number; connections: number;
-  ready: boolean; not_ready: string; stopping: boolean; warnings: { code: string; message: string }[];
+  alone?: boolean; ready: boolean; not_ready: string; stopping: boolean; warnings: { code: string; message: string }[];
   limits: Record<"max_keys" | "max_waiters" | "max_state_bytes" | "max_connections" | "lock_quota" | "connection_quota" |
     "reservations" | "pool_lists" | "pool_list_bytes", Usage | null>;
   largest_users: { locks: Usage[]; connections: Usage[] } | null;

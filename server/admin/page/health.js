@@ -32,7 +32,7 @@ export function showHealth(status) {
   render("identity", status.name && [foreign(status.name), " · "], `${part} · version ${status.version}`);
   byId("leaders-section").hidden = single;
   render("warnings", status.warnings.map(({ code, message }) => set(el("li", foreign(message)), { "data-id": code })));
-  if (status.ready && status.warnings.some(({ code }) => code === "no_spare_voter")) {
+  if (status.ready && !status.alone && status.warnings.some(({ code }) => code === "no_spare_voter")) {
     tell("No spare voter", "warn", "");
   } else if (status.ready) {
     tell("Ready", "good", "");

@@ -1,0 +1,80 @@
+#include "lq_durable_datadir.h"
+
+#include "lq_datadir_impl.h"
+#include "lq_file.h"
+#include "lq_log.h"
+#include "lq_offline_commands_impl.h"
+#include "lq_standalone_datadir.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+static bool has_file(const struct lq_datadir *dir, const char *name)
+{
+    return faccessat(dir->fd, name, F_OK, 0) == 0 || errno != ENOENT;
+}
+
+static bool read_revocations(struct lq_datadir *dir, struct lq_revocations *set)
+{
+    int error = lq_standalone_revocations_read(dir->path, set);
+    if (error == EBADMSG) {
+        return lq_datadir_fail(dir,
+                               "%s/" LQ_STANDALONE_REVOCATIONS ": the file is damaged. Restore it, "
+                               "or remove it and repeat loquet revoke",
+                               dir->path);
+    }
+    return error == 0 || lq_datadir_fail_file(dir, LQ_STANDALONE_REVOCATIONS, "read", error);
+}
+
+static bool create(struct lq_datadir *dir, const struct lq_config *config)
+{
+    const struct lq_disaster_recovery_options options = lq_offline_cluster_options(
+        &(struct lq_offline_options){.is_durable = true,
+                                     .segment_bytes = config->segment_bytes,
+                                     .max_lease_s = config->max_lease_s,
+                                     .quarantine_s = config->quarantine_s});
+    struct lq_disaster_recovery files = {0};
+    struct lq_revocations revocations = {0};
+    struct lq_tokens tokens;
+    bool is_done;
+    if (has_file(dir, LQ_DATADIR_REJOIN)) {
+        return lq_datadir_fail(dir,
+                               "%s: this node is joining a cluster: replace durable with its "
+                               "node_id and peer",
+                               dir->path);
+    }
+    is_done = lq_standalone_datadir_read(dir, &tokens) && read_revocations(dir, &revocations) &&
+              (lq_disaster_recovery_create(tokens.last, &revocations, &options, &files) ||
+               lq_datadir_fail(dir, "%s: %s", dir->path, files.text)) &&
+              lq_standalone_datadir_write(dir, &tokens) && lq_offline_fill(dir, &options, &files);
+    if (is_done) {
+        lq_log(LQ_LOG_INFO, "created a durable server, which knows no earlier locks",
+               LQ_TEXT("data_dir", dir->path), LQ_NUMBER("last_token", files.last_token),
+               LQ_NUMBER("revocations", revocations.n),
+               LQ_NUMBER("quarantine_ms", options.quarantine_ms));
+    }
+    lq_disaster_recovery_done(&files);
+    lq_revocations_done(&revocations);
+    return is_done;
+}
+
+static bool remove_standalone_files(struct lq_datadir *dir)
+{
+    /* An earlier process may have died before it synced the identity. */
+    int error = lq_file_sync(dir->fd);
+    return (error == 0 || lq_datadir_fail_file(dir, "", "sync", error)) &&
+           lq_datadir_remove_durably(dir, LQ_STANDALONE_REVOCATIONS) &&
+           lq_datadir_remove_durably(dir, LQ_DATADIR_TOKENS);
+}
+
+bool lq_durable_datadir_open(struct lq_datadir *dir, const struct lq_config *config)
+{
+    bool is_open = lq_datadir_open_either(dir, config->data_dir) &&
+                   (dir->has_identity || create(dir, config)) &&
+                   (!has_file(dir, LQ_DATADIR_TOKENS) || remove_standalone_files(dir));
+    if (!is_open) {
+        lq_datadir_close(dir);
+    }
+    return is_open;
+}
