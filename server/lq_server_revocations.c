@@ -206,7 +206,9 @@ static enum lq_change_result change_in_cluster(struct lq_server *server,
     if (status.role != LQ_REPLICA_LEADER || lq_node_has_failed(server->node)) {
         return LQ_CHANGE_NOT_LEADER;
     }
-    member = change->action == LQ_REVOCATION_ADD ? find_member(server, &change->revocation) : 0;
+    member = change->action == LQ_REVOCATION_ADD && !server->config->durable
+                 ? find_member(server, &change->revocation)
+                 : 0;
     if (member != 0) {
         return refuse(ret_why,
                       "this would lock out node %" PRIu32

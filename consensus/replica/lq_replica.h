@@ -189,7 +189,7 @@ void lq_replica_snapshot_backlog(struct lq_replica *replica, uint64_t bytes);
 void lq_replica_waiting_for_space(struct lq_replica *replica, bool is_waiting);
 
 /* Starts a graceful shutdown: the node stops submitting commands (closes its origin) and transfers
- * leadership. lq_replica_has_left returns true once that is done or has timed out. */
+ * leadership if it has peers. lq_replica_has_left returns true once that is done or timed out. */
 void lq_replica_leave(struct lq_replica *replica);
 bool lq_replica_has_left(const struct lq_replica *replica);
 

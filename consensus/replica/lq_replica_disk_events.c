@@ -153,6 +153,7 @@ void lq_replica_leave(struct lq_replica *replica)
 
 bool lq_replica_has_left(const struct lq_replica *replica)
 {
-    bool is_finished = !replica->lead.is_leading && !replica->proposer.is_open;
+    bool needs_successor = replica->lead.is_leading && lq_engine_members(replica->engine)->n > 1;
+    bool is_finished = !needs_successor && !replica->proposer.is_open;
     return replica->is_leaving && (is_finished || replica->now_ms >= replica->leaving_until_ms);
 }

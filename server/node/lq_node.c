@@ -95,7 +95,7 @@ bool lq_node_transfer_is_done(struct lq_node *node)
     struct lq_replica_status status = lq_replica_status(node->replica);
     bool has_successor = status.leader != 0 && status.leader != node->id;
     return has_successor || status.role == LQ_REPLICA_WAITING || node->has_failed ||
-           node->now_ms >= node->transfer_until_ms;
+           lq_replica_members(node->replica)->n == 1 || node->now_ms >= node->transfer_until_ms;
 }
 
 void lq_node_leave(struct lq_node *node)

@@ -371,8 +371,9 @@ bool lq_disaster_recovery_create(uint64_t last_token, const struct lq_revocation
 {
     const uint64_t boot = 1;
     struct lq_table *table;
+    /* A snapshot at index 1 would never be sent to a new member. */
     *ret = (struct lq_disaster_recovery){
-        .index = 1,
+        .index = 2,
         .term = 1,
         .last_token = lq_later(last_token, lq_level_token(options->wall_us))};
     if (last_token > TOKEN_MAX) {
