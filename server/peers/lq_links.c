@@ -161,8 +161,19 @@ static void schedule_dial(struct lq_links_peer *peer)
     }
 }
 
+/* A joining node passes through the membership of a durable server. It can neither dial that member
+ * nor match a certificate to it, so it ignores that membership. */
+static bool is_peer_without_address(const struct lq_links *links, const struct lq_members *members)
+{
+    return members->n == 1 && members->items[0].node != links->options.node &&
+           strcmp(members->items[0].address, LQ_NO_ADDRESS) == 0;
+}
+
 void lq_links_set_members(struct lq_links *links, const struct lq_members *members)
 {
+    if (is_peer_without_address(links, members)) {
+        return;
+    }
     for (struct lq_list *at = links->peers.next; at != &links->peers; at = at->next) {
         struct lq_links_peer *peer = peer_of(at);
         peer->is_member = lq_members_find(members, peer->node) != NULL;
