@@ -49,6 +49,11 @@ class Node(lqadmin.AdminServer):
         ]
         return self
 
+    def configure_durable(self, *options):
+        self.configure("--durable", *options)
+        self.options = [option for option in self.options if not option.startswith(("--node-id=", "--peer="))]
+        return self
+
     def variables(self):
         return {**super().variables(), **self.environment}
 

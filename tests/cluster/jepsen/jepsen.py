@@ -29,7 +29,7 @@ import threading
 import time
 import traceback
 
-from tests.cluster.jepsen import clocks, elections, net as network, timeline
+from tests.cluster.jepsen import clocks, elections, growth, net as network, timeline
 from tests.cluster.jepsen.clients import KEY_PREFIX, Clients, Trouble
 from tests.cluster.jepsen.nemeses import NEMESES
 from tests.cluster.jepsen.schedule import Schedule, Strike
@@ -89,6 +89,7 @@ def parse_options(arguments=None):
     parser.add_argument("--time", type=between(1, 86400, float), default=60, metavar="S", help="of faults; start and end come on top (60)")
     parser.add_argument("--seed", type=int, default=None, help="drawn if not given")
     parser.add_argument("--nodes", type=between(1, 9), default=3, help="1 to 9 (3)")
+    parser.add_argument("--durable", action="store_true", help="begin with one durable server, which first grows to --nodes")
     parser.add_argument("--at-once", type=between(1, 20), default=2, metavar="N", help="so many nemeses at the same time (2)")
     parser.add_argument("--rate", type=between(1, 100000), default=500, help="requests a second of the raw clients (500)")
     parser.add_argument("--threads", type=between(0, 1000), default=8, help="threads with libloquet, beside the raw clients (8)")
@@ -164,7 +165,7 @@ class Run:
         self.lacks = lacking(build, is_loopback)
         self.nemeses = choose(options.nemesis, self.lacks)
         self.mix = {name: int(count) for name, _, count in (part.partition("=") for part in options.mix.split(","))}
-        self.forces_snapshot = bool(self.nemeses) and 3 <= options.nodes <= self.mix.get("resident", 0)
+        self.forces_snapshot = bool(self.nemeses) and not options.durable and 3 <= options.nodes <= self.mix.get("resident", 0)
         self.random = random.Random("world:%d" % options.seed)
         # Runs of several builds may start in the same second with the same seed.
         prefix = "%s-%d-" % (time.strftime("%m%d-%H%M%S"), options.seed)
@@ -180,6 +181,7 @@ class Run:
         self.is_over = threading.Event()
         self.troubles = []
         self.net = self.world = self.clients = self.schedule = self.reserver = None
+        self.growing = None  # the fault that lasts until a durable server has grown
         self.is_loopback = is_loopback
 
     # Events
@@ -244,7 +246,12 @@ class Run:
         self.world.on_lead, self.world.on_snapshot = self.lead, self.installed
         for place in self.world.places.values():
             place.wall = self.walls[place.number]
-        self.world.start()
+        self.schedule = Schedule(self.world, self.nemeses, self.options.seed, self.record, self.options.at_once)
+        if self.options.durable:
+            self.world.places[1].configure_durable(*log).start().wait_ready(READY_S)
+            self.growing = self.schedule.faults.begin("growing", self.world.voters(), self.world.voters()) if n > 1 else None
+        else:
+            self.world.start()
         for place in list(self.world.places.values()):
             threading.Thread(target=self.watch, args=(place,), daemon=True).start()
         places = {place.number: place.client for place in self.world.places.values()}
@@ -257,7 +264,9 @@ class Run:
         self.clients.wait_flowing()
 
     def hurt(self):
-        self.schedule = Schedule(self.world, self.nemeses, self.options.seed, self.record, self.options.at_once)
+        if self.growing:
+            growth.grow(Strike(self.schedule, 0, None))
+            self.schedule.faults.end(self.growing)
         if self.forces_snapshot:
             strike = Strike(self.schedule, 0, None)
             elections.ForcedSnapshot(self.world, strike, self.record, self.clients.processes[0].out, self.mix).run()

@@ -110,6 +110,17 @@ class PowerLossWithThread(ThreadCase):
         self.check_rounds((ROUNDS + 1) // 2)
 
 
+class PowerLossOfDurableServer(PowerCase):
+    n_nodes = 1
+    path = RING if has_ring() else THREAD
+
+    def start_cluster(self):
+        self.cluster[1].configure_durable().start().wait_ready()
+
+    def test_what_was_acknowledged_stands(self):
+        self.check_rounds((ROUNDS + 1) // 2)
+
+
 class WithoutSyncs(ThreadCase):
     def test_it_is_found_out(self):
         self.check_loss_is_found(skips=True)

@@ -2,7 +2,7 @@
 
 import os
 
-from tests.cluster.upgrade.upgradecase import RELEASES, SINCE_0_2_0, TODAY, Held, for_releases
+from tests.cluster.upgrade.upgradecase import RELEASES, SINCE_0_2_0, TODAY, V0_5_0, Held, for_releases
 from tests.support import lqserver, lqwire
 from tests.support.lqwait import wait_until
 
@@ -31,6 +31,29 @@ class DataOfTheRelease:
                 self.assertEqual(held.release(self.nodes()[2]), [])
                 for node in self.nodes():
                     self.become(node, self.release)
+
+
+@for_releases([V0_5_0])
+class DurableData:
+    n_nodes = 1
+
+    def start_cluster(self):
+        """Leaves the directory of a standalone server of the release."""
+        standalone = lqserver.Server("--admin=", "--data-dir", self.cluster[1].data_dir)
+        standalone.program = self.release.loquetd
+        standalone.start().kill()
+
+    def test_the_release_opens_it_as_a_node(self):
+        node = self.cluster[1]
+        node.program = TODAY.loquetd
+        held = [Held(node.configure_durable().start().wait_ready(), 100)]
+        self.assertEqual(self.command(self.release, "status").returncode, 0)
+        for version, configure in ((self.release, node.configure), (TODAY, node.configure_durable)):
+            self.become(configure(), version)
+            for each in held:
+                self.assertEqual(each.renew(node), [])
+            held.append(Held(node, 100))
+            self.assertGreater(min(held[-1].tokens.values()), max(held[-2].tokens.values()))
 
 
 @for_releases(SINCE_0_2_0)

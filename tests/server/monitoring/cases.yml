@@ -111,6 +111,7 @@ LoquetFewVoters:
     1 loquet_members{role="standby"}: 0+0x40
   fires:
     1 loquet_members{role="voter"}: 2x40
+    1 loquet_alone: 0+0x40
   silent:
     1 loquet_members{role="voter"}: 2x20 3x19
 

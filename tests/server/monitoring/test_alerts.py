@@ -28,6 +28,11 @@ class Rules(unittest.TestCase):
             with self.subTest(name):
                 replay(CASES[name], "fires", [name])
 
+    def test_one_voter_alerts_unless_it_was_set_up_alone(self):
+        case = {"given": {'1 loquet_members{role="voter"}': "1x40"}, "alone": {"1 loquet_alone": "1x40"}, "earlier release": {}}
+        replay(case, "alone", [])
+        replay(case, "earlier release", ["LoquetFewVoters"])
+
     def test_each_stays_silent(self):
         for name in promtool.RULES:
             with self.subTest(name):
