@@ -116,7 +116,7 @@ static struct lq_backend *new_local(struct lq_server *server, const struct lq_co
         return NULL;
     }
     lq_log(LQ_LOG_INFO, "a restart loses all locks and reservations, which are only in memory",
-           LQ_TEXT("advice", "to keep them, use --durable with --data-dir"));
+           LQ_TEXT("advice", "to keep them, use --durable"));
     read_secret(options.secret);
     options.instance = random_instance();
     if (config->quarantine_s > 0) {
