@@ -19,7 +19,8 @@ static enum lq_init_result join(struct lq_node *node, uint64_t cluster, uint32_t
         return LQ_INIT_REFUSED;
     }
     if (node->cluster == cluster || node->has_new_id) {
-        return node->cluster == cluster ? LQ_INIT_DONE : LQ_INIT_REFUSED;
+        /* Until the restart, only the directory has the cluster ID of an earlier request. */
+        return node->dir.cluster == cluster ? LQ_INIT_DONE : LQ_INIT_REFUSED;
     }
     if (!lq_datadir_write_creation(&node->dir, &(struct lq_datadir_creation){0}) ||
         !lq_datadir_write_identity(&node->dir, cluster, id)) {

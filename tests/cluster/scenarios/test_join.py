@@ -61,6 +61,13 @@ class Join(OperatorCase):
         self.loquet(nodes, "cluster", "join")
         self.assertEqual([member["role"] for member in first.status()["members"]], ["voter"] * 3)
 
+    def test_the_request_may_be_repeated_while_the_node_restarts(self):
+        node = self.cluster.add_node(4)
+        self.to(node.configure("--initial-cluster=4=" + node.peer_text).start()).ping()  # a client prolongs the restart
+        body = {"cluster_id": self.cluster[1].status()["cluster_id"]}
+        for _ in range(2):
+            self.assertLess(node.ask("POST", "/v1/cluster/join", body)[0], 400)
+
     def test_a_voter_that_lost_its_disk_is_refused(self):
         node = self.cluster.followers()[0]
         self.start_empty(node)
