@@ -1,4 +1,4 @@
-/* What a node that cannot continue tells its operator. The procedures leave the node's configuration
+/* What a node that cannot continue tells its operator. The procedures leave its configuration
  * as it is, because loquet-install-node refuses a node whose `node_id` was changed by hand. */
 #ifndef LQ_REPAIR_ADVICE_H
 #define LQ_REPAIR_ADVICE_H
@@ -11,7 +11,7 @@
     "good, or it is the only voter, keep the directory and recover or restore the cluster "        \
     "(docs/disaster-recovery.md)"
 
-/* Replaces LQ_ADVICE_REPAIR on a durable server, which would serve at once on an empty directory. */
+/* Replaces LQ_ADVICE_REPAIR on a durable server, which would serve on an empty directory. */
 #define LQ_ADVICE_REPAIR_DURABLE                                                                   \
     "Keep the directory, and recover or restore the server with --durable "                        \
     "(docs/disaster-recovery.md)"

@@ -277,7 +277,7 @@ static struct lq_admin_response explain_transfer(const struct lq_node_view *view
 
 /* ---- Handlers. */
 
-/* A durable server gets no peers, because it would create a second cluster after losing its disk. */
+/* A durable server gets no peers: it would create a second cluster after losing its disk. */
 static struct lq_admin_response refuse_durable(const struct lq_node_view *view)
 {
     return LQ_ADMIN_INVALID(

@@ -4,6 +4,7 @@
 #include "lq_log.h"
 #include "lq_node_impl.h"
 #include "lq_random.h"
+#include "lq_repair_advice.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -52,7 +53,7 @@ static bool identify_empty(struct lq_node *node, const struct lq_config *config)
  * them is an error. */
 bool lq_node_identify(struct lq_node *node, const struct lq_config *config)
 {
-    char text[320];
+    char text[LQ_DATADIR_TEXT];
     uint64_t wanted = lq_config_cluster_id(config);
     node->members_hash = config->initial_members.n == 0 ? 0 : lq_config_members_hash(config);
     if (!node->dir.has_identity) {
@@ -63,7 +64,8 @@ bool lq_node_identify(struct lq_node *node, const struct lq_config *config)
         (void)snprintf(text, sizeof text,
                        "the data directory is that of node %" PRIu32 ", not of node %" PRIu32
                        ": give --node-id %" PRIu32 ", or another --data-dir. If this node replaces "
-                       "that one, empty the directory",
+                       "that one, empty the directory. If it has lost its rejoin file, repair it "
+                       "instead. " LQ_ADVICE_REPAIR,
                        node->dir.node, node->id, node->dir.node);
         return refuse(text, node);
     }
@@ -174,12 +176,13 @@ bool lq_node_on_hello(void *context, const struct lq_hello *hello)
         lq_log(LQ_LOG_ERROR,
                "an existing cluster is contacting this node, but its data directory is empty",
                LQ_TEXT("its_cluster", id),
-               LQ_TEXT("advice",
-                       lq_hello_is_probe(hello)
-                           ? "the cluster was restored from a backup: start this node without "
-                             "bootstrap, then run loquet cluster join"
-                           : "if this node's disk was lost or emptied, give the node a new ID with "
-                             "loquet member replace"));
+               LQ_TEXT(
+                   "advice",
+                   lq_hello_is_probe(hello)
+                       ? "the cluster was restored from a backup: start this node without "
+                         "bootstrap, then run loquet cluster join"
+                       : "if this node's disk was lost or emptied, give the node a new ID with "
+                         "loquet member replace. If loquet cluster join is adding it, do nothing"));
     }
     return may_handshake;
 }

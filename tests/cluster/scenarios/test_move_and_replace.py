@@ -295,6 +295,7 @@ class Replace(MemberCase):
         status, said = self.run_offline("--node-id=4", "--cluster-id=" + cluster_id, "--data-dir=" + node.data_dir,
                                         "--peer=" + node.peer_text)
         self.assertEqual((status, "is that of node 2" in said), (1, True))
+        self.assertIn("loquet member replace", said)
         node.start()
         self.assertReplaced(node, 2)
 
