@@ -468,6 +468,14 @@ jepsen_quick() {
         --nemesis 'kill-*,freeze-leader' --rate 150 --threads 2 --mix hot=6,churn=4,cancel=2,dying=1,reader=4,worker=4,pooler=3
 }
 
+# Crashes a durable server while it is alone, and while it grows to three nodes.
+jepsen_durable() {
+    local status=0 options=(--durable --rate 150 --threads 2)
+    options+=(--mix 'hot=6,churn=4,long=4,hoarder=1,cancel=2,dying=1,reader=4,worker=4,grower=3')
+    test_case alone jepsen_run release "${LQ_JEPSEN_SECONDS:-15}" "${options[@]}" --nodes 1 --nemesis kill-all,power-all,term-all || status=1
+    test_case growing jepsen_run release "${LQ_JEPSEN_SECONDS:-15}" "${options[@]}" --nemesis 'kill-*,power-*' && return $status
+}
+
 # Runs the mutants that real clusters can expose.
 jepsen_planted() {
     python cluster.jepsen.planted --out "$out/jepsen"

@@ -19,7 +19,7 @@ bool lq_admin_lacks_address(const struct lq_node_view *view);
 
 /* Takes the node ID and its `peer` option. */
 #define LQ_WARNING_NO_ADDRESS                                                                      \
-    "no node can join until this one has a member address: run loquet member update %" PRIu32 " %" \
-    "s"
+    "no node can join until this one has a member address: "                                       \
+    "run loquet member update %" PRIu32 " %s"
 
 #endif
