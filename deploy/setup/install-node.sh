@@ -1,8 +1,8 @@
 #!/bin/bash
 # Installs a bundle from loquet-setup on this machine and starts the node. Run it as root. It checks everything first,
 # and changes nothing if the bundle is damaged, expired, outdated or meant for another host, if it would undo changes
-# from another copy of the setup directory, or if the machine has the data of another cluster or node. Installing the same
-# bundle again changes nothing.
+# from another copy of the setup directory, or if the machine has a durable server or the data of another cluster or node.
+# Installing the same bundle again changes nothing.
 #
 # usage: loquet-install-node [--listen ADDRESS] [--prefix DIR] [BUNDLE]
 #   BUNDLE            the file from loquet-setup (default: standard input); delete it afterward, because it has private keys
@@ -15,7 +15,7 @@
 #
 # A running node picks up renewed certificates by itself. It is reloaded if the ACL, the CA, the bearer tokens or the
 # revocations have changed, restarted if it has moved, and restarted with loquet-restart(8) if other settings have changed.
-# A node that you have stopped stays stopped.
+# It is also restarted when it begins or ceases to be the only node. A node that you have stopped stays stopped.
 #
 # Exit status: 0 on success, 64 for a usage error, 1 for any other failure.
 set -euo pipefail
@@ -143,6 +143,13 @@ check_history() {
     echo "revisions $revisions" >>"$new/manifest"
 }
 
+check_durable() {
+    [ -z "$(settings_in "$etc/loquetd.conf" durable)" ] ||
+        refuse "$etc/loquetd.conf sets durable, and the bundle's cluster would not have that server's locks. To keep them, add" \
+            "certificates and nodes by hand: see docs/growing.md. To give them up, stop loquetd, move its data away, remove durable" \
+            "and data_dir, and give loquet cluster init a --quarantine as long as the longest lease"
+}
+
 # Refuses data that belongs to another cluster or node. Sets $has_data. An update of the installed bundle
 # may name another cluster, because a restored node needs valid certificates to report its new ID.
 check_data() {
@@ -192,15 +199,21 @@ compose() {
     { printf '%s\n' "$begin" "$block" "$end" && own_lines_of "$file"; } >"$work/$1"
 }
 
+# Succeeds if one of the files has an initial_cluster of one node.
+lists_one_node() {
+    grep -q '^initial_cluster [^,]*$' "$@"
+}
+
 # Prints the settings for loquetd. initial_cluster and cluster_id matter only to an empty node, so a member keeps the
-# ones that it has and needs no restart when other members change.
+# ones that it has and needs no restart when other members change. The exception is a list of one, which must be current:
+# it says that the node is meant to run alone, and lets loquet cluster init accept it alone if it loses its disk.
 server_settings() {
     local address=$listen source=$new/loquetd.conf
     [[ $address != *:* ]] || address=[$address]
     sed -E -e '/^(initial_cluster|cluster_id) /d' -e "s/^((listen|peer_listen|admin|http) = \").*(:[0-9]+\";)/\\1$address\\3/" "$source"
     if [ -n "$is_new_node" ]; then
         grep -E '^(initial_cluster|cluster_id) ' "$source"
-    elif [[ -z $has_data && -z $(settings_in "$etc/loquetd.conf" initial_cluster) ]]; then
+    elif [ -z "$(settings_in "$etc/loquetd.conf" initial_cluster)" ] && { [ -z "$has_data" ] || lists_one_node {"$new","$etc"}/loquetd.conf; }; then
         grep '^initial_cluster ' "$source"
         block_of "$etc/loquetd.conf" | sed -n '/^cluster_id /p'
     else
@@ -278,6 +291,8 @@ print_next_step() {
     next=$(field "$new" next)
     if [[ -z $voter && -n $next && (-n $has_data || $next != *' update '*) ]]; then
         log "next, on the operator's machine: $next"
+    elif [[ -z $has_data && -n $(field "$new" cluster) ]] && lists_one_node "$new/loquetd.conf"; then
+        log "the only node has no data. If it has lost its disk, run here: loquet-reset-node --restore BACKUP"
     elif [[ -z $has_data && -n $voter$(field "$new" cluster) ]]; then
         log "this node has no data. If it has lost its disk, run on the operator's machine: loquet member replace ${voter:-$node}"
     elif [ -z "$has_data" ]; then
@@ -337,6 +352,7 @@ exec </dev/null
 [ ! -d "$etc" ] || { exec 9<"$etc" && flock 9; }
 check_host
 check_history
+check_durable
 check_data
 check_certificates
 build_configuration

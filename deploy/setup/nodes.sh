@@ -12,10 +12,11 @@ level=0    # the cluster's feature level
 answers='' # the output of loquet status --json
 
 readonly members_max=15
+readonly two_hosts="two nodes stop serving if either fails: use one host, or at least three"
 
 check_hosts() {
     local host n_loopback=0
-    [ $# -ge 3 ] || die 64 "a cluster needs at least three hosts to survive a failure, but would have $#"
+    [ $# -gt 0 ] || die 64 "the last node cannot be removed"
     [ $# -le $members_max ] || die 64 "a cluster has at most $members_max nodes"
     for host; do
         ! is_loopback "$host" || n_loopback=$((n_loopback + 1))
@@ -26,6 +27,7 @@ check_hosts() {
 check_first_run() {
     [[ ${#given_hosts[@]} -gt 0 && ${#changes[@]} -eq 0 ]] ||
         die 64 "there is no cluster in $dir: pass its directory with --dir, or give only hosts to set up a new one"
+    [ ${#given_hosts[@]} -ne 2 ] || die 64 "$two_hosts"
     check_hosts "${given_hosts[@]}"
     [[ ! -e $dir || -d $dir && -z $(ls -A "$dir") ]] || die 1 "$dir exists and was not created by loquet-setup: choose another --dir"
 }
@@ -40,6 +42,7 @@ create_state() {
     settings[setup]=$(openssl rand -hex 8) settings[last_id]=${#hosts[@]}
     chmod 700 "$dir"
     save_state
+    [ ${#hosts[@]} -gt 1 ] || echo "${hosts[1]} is the only node, so there is no redundancy; you can --add two more later"
     ((${#hosts[@]} % 2)) || warn "${#hosts[@]} nodes survive no more failures than $((${#hosts[@]} - 1))"
 }
 
@@ -58,7 +61,7 @@ load_state() {
         *) settings["$name"]=$value ;;
         esac
     done <"$dir/cluster"
-    [[ -n ${settings[setup]:-} && ${settings[last_id]:-}${settings[serial]}${settings[port]} =~ ^[0-9]+$ && ${#hosts[@]} -ge 3 ]] ||
+    [[ -n ${settings[setup]:-} && ${settings[last_id]:-}${settings[serial]}${settings[port]} =~ ^[0-9]+$ && ${#hosts[@]} -gt 0 ]] ||
         die 1 "$dir/cluster is damaged: restore it from a backup"
     [ "${given[port]:-${settings[port]}}" = "${settings[port]}" ] || die 64 "the ports of the cluster in $dir cannot change"
     [[ ${#given_hosts[@]} -eq 0 || ${#changes[@]} -gt 0 ]] ||
@@ -168,6 +171,8 @@ move_node() {
 # replace_node ID NEW
 replace_node() {
     local kind member
+    [ ${#hosts[@]} -gt 1 ] || die 1 "the only node cannot be replaced with an empty one: use --move, and then restore a backup" \
+        "with loquet-reset-node --restore. If the node still runs, use --add, loquet member replace and --remove"
     require_leader replace
     ! grep -qxF "$(address_of "${hosts[$1]}" $((settings[port] + 2)))" <(jq -r '.nodes[] | select(.status).admin' <<<"$answers") ||
         die 1 "the node on ${hosts[$1]} is still running: first run systemctl disable --now loquetd there, or use --add and --remove"
@@ -190,7 +195,7 @@ change_host() {
         echo "no node is on $old, and node $other is already on $new"
     elif [[ -n $other && $other != "$id" ]]; then
         die 64 "node $other is already on $new"
-    elif [ "$old" != "$new" ]; then
+    elif [[ $old != "$new" || $1:${#hosts[@]} == replace:1 ]]; then
         "$1_node" "$id" "$new"
     elif [ "$1" = replace ]; then
         member=$(member_on "$old")
@@ -215,9 +220,10 @@ remove_host() {
     retire "$id"
 }
 
-# A removal is advised only after the remaining hosts have been accepted.
+# A removal is advised only after the remaining hosts have been accepted. A single node may get a second one, as a step
+# toward three or toward its replacement.
 change_nodes() {
-    local host obstacle=''
+    local host obstacle='' n_before=${#hosts[@]}
     set -- "${changes[@]}"
     while [ $# -gt 0 ]; do
         case $1 in
@@ -229,6 +235,10 @@ change_nodes() {
         esac
         shift 2
     done
+    if [ ${#hosts[@]} -eq 2 ]; then
+        [ "$n_before" -le 2 ] || die 64 "$two_hosts"
+        warn "$two_hosts"
+    fi
     check_hosts "${hosts[@]}"
     [ -z "$obstacle" ] || die 1 "$obstacle"
 }
@@ -245,7 +255,7 @@ next_step_of() {
     peer=$(peer_of "${hosts[$1]}")
     [[ $peer != '['* ]] || peer="'$peer'"
     case $kind in
-    add) echo "loquet member add $1 $peer && loquet member promote $1" ;;
+    add) echo "loquet cluster join" ;;
     replace) echo "loquet member replace $member $1 $peer" ;;
     move) echo "loquet member update $member $peer" ;;
     esac

@@ -109,7 +109,7 @@ write_files() {
     done
     write_prometheus
     sync --file-system "$dir"
-    echo "wrote ${#hosts[@]} bundles and the files for clients and Prometheus to $dir"
+    echo "wrote ${#hosts[@]} bundle$([ ${#hosts[@]} -eq 1 ] || echo s) and the files for clients and Prometheus to $dir"
 }
 
 # Makes the operator's configuration the default of loquet, unless the user's or the system's file already selects
@@ -152,7 +152,7 @@ print_next_steps() {
     done
     for name in "${tokens[@]}"; do
         [ -e "$pki/$name/token" ] || { echo "$name keeps its bearer token; for a new one, add --revoke-token $name" && continue; }
-        echo "the bearer token of $name is in $pki/$name/token, for https://$(address_of "${hosts[*]:0:1}" $((settings[port] + 3))) and the other nodes"
+        echo "the bearer token of $name is in $pki/$name/token, for https://$(address_of "${hosts[*]:0:1}" $((settings[port] + 3))) and any other node"
     done
     if [ -z "$ssh_user" ]; then
         printf '\nInstall each bundle on its node:\n'
@@ -160,7 +160,8 @@ print_next_steps() {
             printf '    ssh root@%s loquet-install-node <%q\n' "$host" "$(realpath --relative-base=. "$dir/bundles/$host.tar")"
         done
     fi
-    steps=$(for id in "${!hosts[@]}"; do next_step_of "$id"; done)
+    # One join adds all new nodes. It comes last, because it would also add those that are to replace a member.
+    steps=$(for id in "${!hosts[@]}"; do next_step_of "$id"; done | sort -s -r -k2,2 | uniq)
     if [ -z "${settings[cluster]:-}" ]; then
         printf '\nThen create the cluster, unless it already exists:\n'
         print_environment

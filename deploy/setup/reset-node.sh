@@ -1,7 +1,8 @@
 #!/bin/bash
 # Takes this machine's node out of a cluster that is lost: stops it, moves its data aside, and starts it again. Run it as
 # root on every node, and with --restore or --recover on exactly one, the last. Then run loquet cluster join. To repair
-# a single damaged node, run it only there, without options, and then run loquet member replace.
+# one damaged node among several, run it only there, without options, and then run loquet member replace. A durable
+# server, or a cluster's only node, needs only --restore or --recover.
 #
 # usage: loquet-reset-node [--restore BACKUP | --recover] [--force] [--prefix DIR]
 #   --restore BACKUP  create a new cluster from a backup: a file, a directory for its newest one, or - for standard input
@@ -44,8 +45,13 @@ done
 
 conf=$prefix/etc/loquet/loquetd.conf data=$prefix/var/lib/loquet
 settings=$(sed 's/#.*//' "$conf")
-[[ $settings =~ initial_cluster && $settings =~ data_dir\ *[=:]\ *\""$data"/?\" ]] ||
-    die 1 "$conf must have initial_cluster, and the data_dir $data: install the node's bundle, or see docs/disaster-recovery.md"
+is_durable='' is_alone=''
+[[ ! ${settings,,} =~ durable[[:space:]]*[=:][[:space:]]*\"?(true|yes|on|1) ]] || is_durable=yes
+[[ ! $settings =~ initial_cluster\ *[=:]\ *\"[^=\"]*=[^=\"]*\"\; ]] || is_alone=yes
+[[ (-n $is_durable || $settings =~ initial_cluster) && $settings =~ data_dir\ *[=:]\ *\""$data"/?\" ]] ||
+    die 1 "$conf must have initial_cluster or durable, and the data_dir $data: install the node's bundle, or see docs/disaster-recovery.md"
+[[ -z $is_durable || -n $action || $settings =~ quarantine ]] ||
+    die 1 "an empty durable server would grant locks that are still held: use --recover or --restore, or set quarantine in $conf"
 if [ -d "$backup" ]; then
     backups=("$backup"/*.snapshot) && backup=${backups[-1]}
 fi
@@ -82,8 +88,12 @@ if [ -z "$prefix" ]; then
     chown -R loquet: "$data"
     systemctl enable --quiet --now loquetd || die 1 "loquetd did not start: see journalctl -u loquetd"
 fi
-if [ -n "$action" ]; then
+if [[ -n $is_durable || -n $is_alone && -n $action ]]; then
+    echo "the server grants locks after its quarantine: see loquet status"
+elif [ -n "$action" ]; then
     echo "next, once all other nodes are reset, on the operator's machine: loquet cluster join"
+elif [ -n "$is_alone" ]; then
+    echo "the node is empty, and waits for loquet-reset-node --restore or loquet cluster init --quarantine"
 else
     echo "the node is empty, and waits for loquet member replace or, if its cluster is lost, loquet cluster join or loquet cluster init"
 fi

@@ -5,7 +5,7 @@
 # lifetime, rewrites the bundles, and prints what to do next.
 #
 # usage: loquet-setup [OPTION]... [HOST]...
-#   HOST                     a node's host name or IP address; the first run needs at least three
+#   HOST                     a node's host name or IP address; the first run needs one, or at least three
 #   --ssh USER               also install each bundle through ssh USER@HOST, with passwordless sudo unless USER is root
 #   --client NAME[=KEY]      add a client that may lock KEY (a key, or a prefix ending in *; default: all keys)
 #   --viewer NAME[=KEY]      add a read-only user
@@ -25,7 +25,7 @@
 #   --drop-old-ca            stop trusting the old CA, after --renew
 #   --move OLD=NEW           give the node on host OLD a new host name or address; it keeps its data
 #   --replace OLD=NEW        replace the node on host OLD with an empty node on host NEW, and revoke its certificates
-#   --add HOST               add a node to the running cluster
+#   --add HOST               add a node to the running cluster; then run loquet cluster join
 #   --remove HOST            forget a node after loquet member remove, and revoke its certificates
 #   --lock-quota LIST        holders plus waiters per client, such as 1000,batch=unlimited (default 100000).
 #                            A list without a default changes only the quotas that it names

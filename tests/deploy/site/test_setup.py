@@ -141,13 +141,13 @@ class Cluster(SetupCase):
             self.start(host)
         self.shell.type("loquet cluster init --wait 60")
         setup, join = doc_blocks.block(OPERATIONS, "loquet-setup --add").commands
-        self.assertIn("loquet member add 5 10.0.0.5:7312 && loquet member promote 5", self.shell.type(setup))
+        self.assertIn(join, self.shell.type(setup))
         self.reload()
         for host in ("10.0.0.4", "10.0.0.5"):
             self.start(host)
         self.shell.type(join)
         self.shell.type("""loquet member list --json | jq -e '[.members[] | select(.role == "voter").node] | sort == [1, 2, 3, 4, 5]'""")
-        self.assertNotIn("member add", self.shell.type("loquet-setup --ssh root"))
+        self.assertNotIn(join, self.shell.type("loquet-setup --ssh root"))
         self.assertIn("revoked", self.shell.type("loquet member remove 4 && loquet-setup --remove 10.0.0.4 --ssh root"))
         self.replace_a_running_node()
 
