@@ -1,21 +1,24 @@
 #!/bin/bash
 # Restarts this host's nodes without losing quorum, even if all hosts run it at the same time. Each node is restarted
 # while holding the lock loquet/restart in its own cluster, and only when all members are ready. A node that fails to
-# come back therefore blocks the remaining restarts.
+# come back therefore blocks the remaining restarts. A sole voter, such as a durable server, is restarted at once. It keeps
+# its locks, but serves no requests until it is back.
 #
-# usage: loquet-restart [--outdated] [--patience SECONDS] [UNIT]...
+# usage: loquet-restart [--outdated] [--no-downtime] [--patience SECONDS] [UNIT]...
 #   UNIT                loquetd or loquetd@NAME (default: all running units)
 #   --outdated          restart only units whose binary has been replaced since they started
+#   --no-downtime       skip a sole voter
 #   --patience SECONDS  how long to wait for members to become ready (default 60)
 #
 # The script uses loquet(1), which must be configured with the endpoints and admin addresses of all members, and with a
 # certificate that may acquire that lock; see loquet.conf(5). It skips a standalone server, which would lose its locks,
-# and nodes whose cluster has fewer than three voters or is in quarantine. It also skips a node whose configuration is
-# invalid or lacks node_id, or that does not get the lock within four minutes. A node that is waiting for loquet cluster
-# init is restarted immediately. For the nodes of a second cluster on this host, name their units and set LOQUET_CONFIG.
+# and, except for a sole voter, nodes whose cluster has fewer than three voters or is in quarantine. It also skips a node
+# whose configuration is invalid or has neither node_id nor durable, or that does not get the lock within four minutes. A
+# node that is waiting for loquet cluster init is restarted immediately. For the nodes of a second cluster on this host,
+# name their units and set LOQUET_CONFIG.
 #
-# A package upgrade runs this command unless policy-rc.d forbids it, and leaves a stopped server stopped. The packages
-# exclude Loquet from needrestart.
+# A package upgrade runs this command with --outdated --no-downtime unless policy-rc.d forbids it, and leaves a stopped
+# server stopped. The packages exclude Loquet from needrestart.
 #
 # Exit status: 0 if all units were restarted, 1 if any was skipped or did not come back, 64 for a usage error.
 set -euo pipefail
@@ -69,9 +72,9 @@ run_check() {
 check_configuration() {
     local output
     output=$(run_check) || skip "it would fail to start: $output"
-    # Only a cluster node accepts this option, so the check fails for a standalone configuration.
+    # Only a cluster node or a durable server accepts this option, so the check fails for a standalone configuration.
     run_check LOQUETD_CLUSTER_NAME=any >/dev/null ||
-        skip "its configuration has no node_id, so it would start as a standalone server"
+        skip "its configuration has neither node_id nor durable, so it would start as a standalone server"
 }
 
 # ---- Querying the cluster.
@@ -104,6 +107,7 @@ readonly is_known='$self != null' \
     is_ready='$self.ready' \
     is_quarantined='$self.quarantine.active' \
     covers_all_members='(.nodes | length) >= ($self.members | length)' \
+    is_sole_voter='[$self.members[] | select(.role == "voter").node] == [$node]' \
     can_spare_one='[$self.members[] | select(.role == "voter")] | length >= 3' \
     all_ready='.exit == 0 and $self != null and [$self.members[].node] - [.nodes[].status.node] == []'
 
@@ -125,6 +129,17 @@ with_the_lock() {
     log "$unit was restarted, and all members are ready"
 }
 
+# A sole voter has no other restart to wait for, so it needs no lock.
+restart_sole_voter() {
+    [ -z "$no_downtime" ] ||
+        skip "it is the only voter, so its clients would have to wait. It keeps its locks when you run: loquet-restart $unit"
+    if ! systemctl restart "$unit" || ! await "$is_ready or $is_quarantined" "$patience"; then
+        log "$unit was restarted, but is not ready: see journalctl -u $unit and loquet status" >&2
+        exit 1
+    fi
+    log "$unit was restarted, and has kept its locks"
+}
+
 restart() (
     unit=$1
     pid=$(systemctl show --property=MainPID --value "$unit")
@@ -141,6 +156,10 @@ restart() (
     command -v loquet >/dev/null || skip "the loquet CLI is not installed"
     await "$is_known" 3 ||
         skip "loquet status cannot reach it. Set admin and endpoints in /etc/loquet/loquet.conf. $(problems)"
+    if [ "$(query "$is_sole_voter")" = true ]; then
+        restart_sole_voter
+        exit 0
+    fi
     [ "$(query "$covers_all_members")" = true ] || skip "admin in /etc/loquet/loquet.conf must name all members: $(problems)"
     [ "$(query "$is_quarantined")" != true ] ||
         skip "its cluster is in quarantine, and cannot grant the lock $key. Try again when loquet status exits with 0"
@@ -152,12 +171,13 @@ restart() (
     exit 1
 )
 
-outdated='' patience=60 units=() failed=0
+outdated='' no_downtime='' patience=60 units=() failed=0
 while [ $# -gt 0 ]; do
     case $1 in
     --with-the-lock) with_the_lock "${@:2}" && exit 0 ;;
     -h | --help) usage && exit 0 ;;
     --outdated) outdated=yes ;;
+    --no-downtime) no_downtime=yes ;;
     --patience=*) patience=${1#*=} ;;
     --patience) patience=${2:-} && shift $(($# > 1)) ;;
     loquetd | loquetd.service | loquetd@?*) units+=("$1") ;;
