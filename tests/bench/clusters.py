@@ -1,5 +1,5 @@
 """Starts and stops the systems that the benchmarks compare, on loopback: Loquet, etcd, ZooKeeper, NATS and the durable floor with
-three nodes each, and the single servers Loquet and Redis.
+three nodes each, and the single servers Loquet, etcd and Redis.
 
 Each is a context manager with `pids` and with the client `addresses`, the leader's first. It writes only below `folder/<name>`.
 """
@@ -151,15 +151,14 @@ class Etcd(Cluster):
 
     name = "etcd"
 
-    def __init__(self, folder, program="etcd"):
+    def __init__(self, folder, program="etcd", size=NODES):
         super().__init__(folder)
-        self.program = program
+        self.program, self.size = program, size
 
     def start(self, folder):
-        ports = [free_port() for _ in range(2 * NODES)]
-        clients = self.clients = ["127.0.0.1:%d" % port for port in ports[:NODES]]
-        peers = ["http://127.0.0.1:%d" % port for port in ports[NODES:]]
-        for i in range(NODES):
+        clients = self.clients = ["127.0.0.1:%d" % free_port() for _ in range(self.size)]
+        peers = ["http://127.0.0.1:%d" % free_port() for _ in range(self.size)]
+        for i in range(self.size):
             self.spawn(os.path.join(folder, "n%d.log" % i), [
                 self.program, "--name", "n%d" % i, "--data-dir", os.path.join(folder, "n%d" % i),
                 "--listen-client-urls", "http://" + clients[i], "--advertise-client-urls", "http://" + clients[i],
@@ -401,7 +400,7 @@ class LoquetHttp(Loquet):
 
 
 class Standalone(Loquet):
-    """One loquetd in standalone mode."""
+    """One loquetd, which is standalone unless it has the option --durable."""
 
     def start(self, folder):
         node = lqcluster.Node(1, None)
@@ -418,10 +417,17 @@ class Redis(Cluster):
     """One Redis server without persistence."""
 
     name = "redis"
+    persistence = ["--appendonly", "no"]
 
     def start(self, folder):
         port = free_port()
         self.addresses = ["127.0.0.1:%d" % port]
         self.spawn(os.path.join(folder, "log"),
-                   ["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", folder])
+                   ["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--save", "", *self.persistence, "--dir", folder])
         self.wait_for_line("Ready to accept connections")
+
+
+class DurableRedis(Redis):
+    """One Redis server that syncs every write before it responds."""
+
+    persistence = ["--appendonly", "yes", "--appendfsync", "always"]

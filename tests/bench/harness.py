@@ -106,6 +106,8 @@ class Harness:
             "baseline": lambda folder: clusters.Loquet(folder, program=self.options.baseline),
             "http": clusters.LoquetHttp, "etcd-http": lambda folder: clusters.EtcdGateway(folder, self.options.etcd),
             "nats": lambda folder: clusters.Nats(folder, self.options.nats),
+            "loquet-durable": lambda folder: clusters.Standalone(folder, "--durable", "--data-dir=%s/loquet/data" % folder),
+            "etcd-durable": lambda folder: clusters.Etcd(folder, self.options.etcd, size=1), "redis-durable": clusters.DurableRedis,
         }[system]  # fmt: skip
         with self.folder() as folder, create(folder, *options) as cluster:
             yield cluster

@@ -35,7 +35,8 @@ BENCHMARKS, SIZING, RESULTS = "docs/benchmarks.md", "docs/sizing.md", "tests/ben
 PAGES = {
     "machine": BENCHMARKS, "throughput": BENCHMARKS, "latency": BENCHMARKS, "connections": RESULTS, "failover": BENCHMARKS,
     "progress": BENCHMARKS, "holding": RESULTS, "disks": BENCHMARKS, "isolation": RESULTS, "release": None, "standalone": RESULTS,
-    "tls": RESULTS, "http": RESULTS, "waiters": RESULTS, "watchers": RESULTS, "notice": RESULTS, "capacity": SIZING, "values": SIZING,
+    "durable": RESULTS, "tls": RESULTS, "http": RESULTS, "waiters": RESULTS, "watchers": RESULTS, "notice": RESULTS,
+    "capacity": SIZING, "values": SIZING,
 }  # fmt: skip
 SECTIONS = {name: importlib.import_module("tests.bench.sections." + name) for name in (*PAGES, "background")}
 
