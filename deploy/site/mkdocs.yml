@@ -30,6 +30,7 @@ nav:
       - tutorial.md
   - How-to guides:
       - install.md
+      - growing.md
       - building.md
       - containers.md
       - helm.md

@@ -40,7 +40,7 @@ class Engine(lqshell.Shell):
         self.network = Network(lambda name: [found.host.address] if (found := self.containers.get(name)) else [])
 
     def attempt(self, command, seconds=lqshell.PATIENCE_S):
-        if not (parts := re.fullmatch(r"(?:(\w+)=(\w+) )?docker (.*?)( <\S+)?", command)):
+        if not (parts := re.fullmatch(r"(?:(\w+)=(\w+) )?docker (.*?)( <\S+)?", command.replace("\\\n", ""))):
             return super().attempt(command, seconds)
         lqshell.typed[command] += 1
         variable, value, line, redirection = parts.groups("")
@@ -88,10 +88,14 @@ class Engine(lqshell.Shell):
         parser = argparse.ArgumentParser()
         parser.add_argument("--name")
         parser.add_argument("-p", action="append")
+        parser.add_argument("-v", action="append", default=[])
+        parser.add_argument("-e", action="append", default=[])
         parser.add_argument("image")
         given = parser.parse_args(words)
         image = self.images[given.image]
-        self.start(image, Spec(given.name, image.command, image.user), [port.split(":") for port in given.p])
+        spec = Spec(given.name, image.command, image.user, environment=dict(pair.split("=", 1) for pair in given.e),
+                    mounts=[mount(image, *volume.split(":")) for volume in given.v])
+        self.start(image, spec, [port.split(":") for port in given.p])
         self.wait_until_healthy(given.name, image.health)
 
     def services(self):

@@ -36,6 +36,20 @@ class Image(Case):
         self.assertRegex(status, r"(?s)Name:\tloquetd\n.*Uid:\t65532\t.*CapEff:\t0{16}\n")
         engine.type(stop)
 
+    @covers(PAGE, "Keep locks in a volume")
+    @isolated
+    def test_a_durable_server_outlives_its_container(self):
+        engine = built(self)
+        engine.section("Keep locks in a volume")
+        engine.type("loquet run --wait 60 --lease 10m job -- timeout 500 sh -c 'until [ -e done ]; do sleep 0.1; done' &")
+        engine.until("loquet who job")
+        engine.type("loquet reserve frozen --reason audit")
+        engine.type("docker stop loquet-durable")
+        engine.section("Keep locks in a volume")
+        engine.until("loquet status")
+        self.assertIn("audit", engine.type("loquet acquire frozen", status=75))
+        engine.type("loquet who job && touch done && wait $!")
+
     def test_content(self):
         root = pathlib.Path(lqprograms.find("LQ_IMAGE"))
         files = [path for path in root.rglob("*") if path.is_file() and not path.is_symlink()]

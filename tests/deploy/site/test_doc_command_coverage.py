@@ -33,6 +33,7 @@ INSTALL_SECTIONS = {("docs/client-library.md", "Install"), ("docs/building.md", 
 # Sections whose commands tests/deploy/packages runs.
 DEBIAN_SECTIONS = {("docs/disaster-recovery.md", name) for name in ("Restore a backup", "Recover from a surviving disk", "Start over")}
 DEBIAN_SECTIONS |= {("docs/CHANGELOG.md", "Remove bootstrap"), ("docs/operations.md", "Rolling upgrade")}
+DEBIAN_SECTIONS |= {("docs/disaster-recovery.md", "A single node")}
 # The commands on these pages take hours, and some of them run this test.
 NOT_RUN = ("docs/benchmarks.md", "tests/bench/RESULTS.md", "docs/testing.md", "tests/support/judge/README.md", "tests/sim/README.md")
 OPTION = re.compile(r"(?<![\w-])--[a-z][\w-]*")

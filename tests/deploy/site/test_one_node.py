@@ -1,0 +1,148 @@
+"""Follows the manual for one node without systemd: its growth to three under load, and its repair."""
+
+import pathlib
+import subprocess
+
+from tests.deploy.site import doc_blocks, test_advice
+from tests.deploy.site.doc_blocks import covers
+from tests.deploy.site.lqshell import PATIENCE_S, isolated, until
+from tests.deploy.site.test_setup import HOSTS, PAGE
+
+GROWING = "docs/growing.md"
+FIRST = HOSTS[0]
+ALL = "--endpoints " + ",".join(HOSTS)
+RESET = f"ssh {FIRST} loquet-reset-node "
+# mkdir fails if two workers hold the lock at once.
+WORKER = f"""(for turn in $(seq 100000); do [ ! -e done ] || exit 0
+    loquet run {ALL} --wait 100 counter -- sh -ec 'mkdir inside; echo $LOQUET_TOKEN >>tokens; rmdir inside' || exit
+done) 2>>jobs.log & jobs+=" $!" """
+
+
+def tokens():
+    return [int(line) for line in pathlib.Path("tokens").read_text().split()]
+
+
+class OneNode(test_advice.AdviceCase):
+    def configure(self, host, settings):
+        """The machines share a file system and a network stack, so each gets its own directory and no wildcard address."""
+        root = pathlib.Path("hosts", host).resolve()
+        for folder in ("etc/loquet", "var/lib"):
+            (root / folder).mkdir(parents=True, exist_ok=True)
+        (root / "etc/loquet/loquetd.conf").write_text(settings.replace('"/', f'"{root}/').replace('"0.0.0.0', f'"{host}'))
+
+    def start_durable(self):
+        self.servers[FIRST] = subprocess.Popen(["loquetd", "--config", f"hosts/{FIRST}/etc/loquet/loquetd.conf"])
+
+    def create_durable(self):
+        self.prepare()
+        line = doc_blocks.commands_under(PAGE, "Make the server durable")[0].split("'")[1]
+        self.configure(FIRST, line + ' listen = "0.0.0.0:7311"; admin = "0.0.0.0:7313";\n')
+        self.start_durable()
+        self.shell.type(f"export LOQUET_ENDPOINTS={FIRST} LOQUET_ADMIN={FIRST}")
+        self.hold()
+
+    def create_secure(self):
+        self.prepare()
+        setup, init = doc_blocks.commands_under(PAGE, "Set up one secure node")
+        self.assertIn(init, self.shell.type(setup))
+        self.start(FIRST)
+        self.shell.type(init)
+        self.hold()
+
+    def hold(self):
+        self.shell.type("kept=$(loquet acquire --wait 60 --lease 1h kept) && loquet reserve frozen --reason audit")
+        self.assertIn("no redundancy", self.shell.type("loquet status"))
+
+    def assertKept(self):
+        self.shell.type("loquet renew --lease 1h kept $kept")
+        self.assertIn("audit", self.shell.type("loquet acquire frozen", 75))
+
+    def start_load(self):
+        self.shell.type(f"loquet run {ALL} job -- timeout 500 sh -c 'until [ -e done ]; do sleep 0.1; done' 2>>jobs.log & jobs=$!")
+        self.shell.until("loquet who job")
+        self.shell.type(f'touch tokens; loquet run {ALL} --wait 500 job -- test -e done 2>>jobs.log & jobs+=" $!"')
+        for _ in range(3):
+            self.shell.type(WORKER)
+        self.await_progress()
+
+    def await_progress(self):
+        before = len(tokens())
+        until("more grants", lambda: len(tokens()) > before + 5)
+
+    def start_all(self):
+        self.servers[FIRST].terminate()
+        self.assertEqual(self.servers[FIRST].wait(PATIENCE_S), 0)
+        for host in HOSTS:
+            self.start(host)
+        self.await_progress()
+
+    def lose_the_first(self):
+        self.assertNotIn("redundancy", self.shell.type("loquet status"))
+        self.stop(FIRST)
+        self.await_progress()
+        self.assertKept()
+        self.start_empty(FIRST)
+        self.shell.type(f"! loquet cluster init --admin {FIRST} && loquet member replace 1")
+        self.assertEqual([member["role"] for member in self.members().values()], ["voter"] * 3)
+        self.shell.type("touch done; failed=; for job in $jobs; do wait $job || failed=yes; done; cat jobs.log; [ -z $failed ]")
+        self.assertEqual(tokens(), sorted(set(tokens())))
+
+    @covers(GROWING, "From a node of loquet-setup")
+    @isolated
+    def test_a_secure_node_grows(self):
+        self.create_secure()
+        self.start_load()
+        setup, join = doc_blocks.commands_under(GROWING, "From a node of loquet-setup")
+        self.assertTrue(self.shell.type(setup).endswith(f":\n    {join}\n"))
+        self.start_all()
+        self.shell.type(join)
+        self.lose_the_first()
+
+    @covers(GROWING, "From a durable server")
+    @isolated
+    def test_a_durable_server_grows(self):
+        self.create_durable()
+        self.start_load()
+        for number, host in enumerate(HOSTS, 1):
+            self.configure(host, doc_blocks.block(GROWING, "node_id").text.replace("1", str(number), 1).replace(FIRST, host, 1))
+        self.start_all()
+        self.shell.type("unset LOQUET_ENDPOINTS LOQUET_ADMIN && mkdir -p .config/loquet")
+        self.shell.page, self.shell.filled = GROWING, {"/etc/": ".config/", "systemctl": ":"}
+        self.shell.section("From a durable server")
+        self.lose_the_first()
+
+    def end_quarantine(self):
+        self.shell.type(self.await_advice("end the quarantine now: (.*)"))
+        self.shell.until("loquet status")
+        self.assertKept()
+
+    @isolated
+    def test_a_durable_server_refuses_a_bundle_and_is_repaired(self):
+        self.create_durable()
+        self.assertIn("sets durable", self.shell.type(f"XDG_CONFIG_HOME=elsewhere loquet-setup {FIRST} --ssh root", 1))
+        self.assertIn("use --recover or --restore", self.shell.type(RESET, 1))
+        self.shell.type("loquet snapshot save backup")
+        for option in ("--recover", "--restore backup"):
+            self.stop(FIRST)
+            self.assertNotIn("cluster join", self.shell.type(RESET + option))
+            self.start_durable()
+            self.end_quarantine()
+
+    @isolated
+    def test_a_secure_node_is_restored_and_replaced(self):
+        self.create_secure()
+        self.shell.type("loquet snapshot save backup && loquet-setup")
+        self.assertIn("the last node", self.shell.type(f"loquet-setup --remove {FIRST}", 64))
+        self.stop(FIRST)
+        self.assertIn("use --move", self.shell.type(f"loquet-setup --replace {FIRST}=10.0.0.2", 1))
+        self.assertIn("loquet-reset-node --restore", self.shell.type(f"loquet-setup --move {FIRST}=10.0.0.2 --ssh root"))
+        self.assertNotIn("cluster join", self.shell.type("ssh 10.0.0.2 loquet-reset-node --restore - <backup"))
+        self.start("10.0.0.2")
+        self.end_quarantine()
+        self.assertIn("two nodes stop serving", self.shell.type("loquet-setup --add 10.0.0.3 --ssh root"))
+        self.start("10.0.0.3")
+        self.shell.type("loquet member replace 1 2 10.0.0.3:7312 && loquet-setup --remove 10.0.0.2 --ssh root")
+        self.stop("10.0.0.3")
+        self.start("10.0.0.3")
+        self.shell.until("loquet status | grep 'no redundancy'")
+        self.assertKept()
