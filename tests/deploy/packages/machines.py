@@ -147,7 +147,8 @@ class Machine:
         # Copy again if the kernel wrote to the disk image during the copy.
         while written != (written := self.disk.stat().st_mtime_ns):
             call("cp", self.disk, self.folder / "left")
-        os.kill(self.init, signal.SIGKILL)
+        # A process that ran again, however briefly, could acknowledge a write that the copy lacks.
+        (self.cgroup / "payload/cgroup.kill").write_text("1")
         (self.cgroup / "cgroup.freeze").write_text("0")
         self.end()
         os.replace(self.folder / "left", self.disk)
