@@ -42,8 +42,18 @@ static void report_unresponsive(json_t *problems, const struct lq_health_node *n
     }
 }
 
-static void report_not_ready(json_t *problems, const struct lq_health_node *nodes, size_t n)
+/* Returns whether the node is empty and has heard of no cluster, so that it advises creating one. */
+static bool advises_init(const struct lq_health_node *node)
 {
+    const json_t *creation = json_object_get(node->json, "creation");
+    return lq_json_is_text(creation, "state", "awaits_init") &&
+           lq_json_text(creation, "existing_cluster") == NULL;
+}
+
+static void report_not_ready(const struct lq_health *health, const struct lq_health_node *nodes,
+                             size_t n)
+{
+    json_t *problems = health->problems;
     for (size_t i = 0; i < n; i++) {
         const struct lq_reply_status *status = &nodes[i].status;
         if (nodes[i].json == NULL || status->is_ready) {
@@ -52,6 +62,11 @@ static void report_not_ready(json_t *problems, const struct lq_health_node *node
         if (status->is_standalone) {
             lq_health_add(problems, "the server at %s is not ready%s%s", nodes[i].admin,
                           status->not_ready[0] == '\0' ? "" : ": ", status->not_ready);
+        } else if (health->leader != 0 && advises_init(&nodes[i])) {
+            lq_health_add(problems,
+                          "node %" PRIu32 " is not ready: its data directory is empty, and a "
+                          "cluster already exists: if the node is new, run loquet cluster join",
+                          status->node);
         } else {
             lq_health_add(problems, "node %" PRIu32 " is not ready%s%s", status->node,
                           status->not_ready[0] == '\0' ? "" : ": ", status->not_ready);
@@ -405,7 +420,7 @@ struct lq_health lq_health_of(const struct lq_health_node *nodes, size_t n)
         }
     }
     report_unresponsive(health.problems, nodes, n);
-    report_not_ready(health.problems, nodes, n);
+    report_not_ready(&health, nodes, n);
     if (health.n_standalone > 0) {
         if (health.n_answered > 1) {
             report_standalone_servers(health.problems, nodes, n);

@@ -50,7 +50,8 @@ static bool check_empty(const struct lq_health_node *node, struct lq_init_plan *
     }
     if (strcmp(status->role, "waiting") != 0) {
         return set_verdict(plan, LQ_INIT_REFUSE,
-                           "node %" PRIu32 " at %s already belongs to cluster %s. " REPAIR,
+                           "node %" PRIu32 " at %s already belongs to cluster %s. Add new nodes "
+                           "with loquet cluster join. " REPAIR,
                            status->node, node->admin, status->cluster_id);
     }
     if (existing != NULL) {

@@ -327,6 +327,9 @@ class Growth(DurableCase):
         self.assertIn(" ".join(update), str(self.loquet([self.restart()], "status")["notes"]))
         assert_no_additions(" ".join(update))
         self.loquet(nodes, *update)
+        problems = str(self.loquet(nodes, "status", code=77)["problems"])
+        self.assertEqual((problems.count("cluster join"), problems.count("cluster init")), (2, 0), problems)
+        self.assertIn("cluster join", self.loquet(nodes, "cluster", "init", code=78)["message"])
 
         first.configure_durable()  # it may turn back until it has peers
         self.restart()
