@@ -16,6 +16,13 @@
     "Keep the directory, and recover or restore the server with --durable "                        \
     "(docs/disaster-recovery.md)"
 
+/* Replaces LQ_ADVICE_REPAIR on a node that has only itself in `initial_cluster`. That list may
+ * predate the cluster's growth, and a recovery would then create a second cluster. */
+#define LQ_ADVICE_REPAIR_ALONE                                                                     \
+    "Keep the directory. If this node is still the only voter, recover or restore the cluster "    \
+    "(docs/disaster-recovery.md); if the cluster has grown, see "                                  \
+    "docs/operations.md#replace-a-dead-node"
+
 /* For a node that was removed from the cluster. */
 #define LQ_ADVICE_REJOIN                                                                           \
     "to bring it back, restart it on an empty data directory and run `loquet cluster join`"

@@ -17,11 +17,13 @@ const char *lq_node_advise(const struct lq_config *config, const char *text,
                            char buffer[LQ_DATADIR_TEXT])
 {
     const char *advice = strstr(text, LQ_ADVICE_REPAIR);
-    if (advice == NULL || !config->durable) {
+    const struct lq_members *initial = &config->initial_members;
+    bool began_alone = initial->n == 1 && initial->items[0].node == config->node_id;
+    if (advice == NULL || (!config->durable && !began_alone)) {
         return text;
     }
-    (void)snprintf(buffer, LQ_DATADIR_TEXT, "%.*s" LQ_ADVICE_REPAIR_DURABLE, (int)(advice - text),
-                   text);
+    (void)snprintf(buffer, LQ_DATADIR_TEXT, "%.*s%s", (int)(advice - text), text,
+                   config->durable ? LQ_ADVICE_REPAIR_DURABLE : LQ_ADVICE_REPAIR_ALONE);
     return buffer;
 }
 

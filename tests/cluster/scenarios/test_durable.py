@@ -279,6 +279,16 @@ class Repair(DurableCase):
         self.loquet([self.node.configure(initial_cluster(self.node), NO_CREATE_DELAY).start()], "cluster", "init")
         self.node.wait_ready()
 
+    def test_a_damaged_ordinary_node_is_not_told_to_empty_its_directory(self):
+        self.init()
+        self.node.stop()
+        os.unlink(self.data / "identity")
+        said = self.refusal(self.node, 3)
+        self.assertRegex(said, "If this node is still the only voter, recover or restore.* has grown")
+        self.assertNotIn("empty", said)
+        self.node.configure(initial_cluster(self.node, self.cluster.add_node(2)))
+        self.assertIn("loquet member replace", self.refusal(self.node, 3))
+
     def test_an_ordinary_node_is_restored_and_recovered_at_another_address(self):
         self.init()
         self.node.peer = self.cluster.add_node(2).peer
