@@ -50,7 +50,7 @@ is_durable='' is_alone=''
 [[ ! $settings =~ initial_cluster\ *[=:]\ *\"[^=\"]*=[^=\"]*\"\; ]] || is_alone=yes
 [[ (-n $is_durable || $settings =~ initial_cluster) && $settings =~ data_dir\ *[=:]\ *\""$data"/?\" ]] ||
     die 1 "$conf must have initial_cluster or durable, and the data_dir $data: install the node's bundle, or see docs/disaster-recovery.md"
-[[ -z $is_durable || -n $action || $settings =~ quarantine ]] ||
+[[ -z $is_durable || -n $action || $settings =~ quarantine[[:space:]]*[=:][[:space:]]*\"?[0.]*[1-9] ]] ||
     die 1 "an empty durable server would grant locks that are still held: use --recover or --restore, or set quarantine in $conf"
 if [ -d "$backup" ]; then
     backups=("$backup"/*.snapshot) && backup=${backups[-1]}

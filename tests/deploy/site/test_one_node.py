@@ -121,6 +121,8 @@ class OneNode(test_advice.AdviceCase):
         self.create_durable()
         self.assertIn("sets durable", self.shell.type(f"XDG_CONFIG_HOME=elsewhere loquet-setup {FIRST} --ssh root", 1))
         self.assertIn("use --recover or --restore", self.shell.type(RESET, 1))
+        self.shell.type(f"echo 'quarantine = 0;' >>hosts/{FIRST}/etc/loquet/loquetd.conf")
+        self.assertIn("use --recover or --restore", self.shell.type(RESET, 1))
         self.shell.type("loquet snapshot save backup")
         for option in ("--recover", "--restore backup"):
             self.stop(FIRST)
