@@ -74,15 +74,23 @@ if [ -n "$action" ]; then
     sed "/^What to do next/,\$d; s|$work/data|$data|g" "$work/output"
 fi
 
+# If this script is interrupted, a durable server must not start on the empty directory. An unknown name stops it.
+marker=unfinished-loquet-reset-node
+if [ -n "$is_durable" ]; then
+    mkdir -p "$data/$marker"
+    sync "$data"
+fi
+
 # The files are moved, and not the directory, because it may be a mount point.
-if [ -n "$(find "$data" -mindepth 1 -maxdepth 1 ! -name lost+found)" ]; then
+if [ -n "$(find "$data" -mindepth 1 -maxdepth 1 ! -name lost+found ! -name "$marker")" ]; then
     old=$(mktemp -d "$data.old.$(date -u +%Y%m%dT%H%M%SZ).XXX")
-    find "$data" -mindepth 1 -maxdepth 1 ! -name lost+found -exec mv -t "$old" {} +
+    find "$data" -mindepth 1 -maxdepth 1 ! -name lost+found ! -name "$marker" -exec mv -t "$old" {} +
     echo "moved the old data to $old"
 fi
 find "$work/data" -mindepth 1 -maxdepth 1 -exec mv -t "$data" {} +
 cmp -s "$work/conf" "$conf" || cat "$work/conf" >"$conf"
 sync --file-system "$data" "$conf"
+rm -df "$data/$marker"
 
 if [ -z "$prefix" ]; then
     chown -R loquet: "$data"

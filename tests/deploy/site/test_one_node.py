@@ -131,6 +131,20 @@ class OneNode(test_advice.AdviceCase):
             self.end_quarantine()
 
     @isolated
+    def test_an_interrupted_repair_leaves_no_empty_durable_server(self):
+        self.create_durable()
+        self.shell.type("loquet snapshot save backup && mkdir failing")
+        self.stop(FIRST)
+        move = pathlib.Path("failing/mv")
+        move.write_text('#!/bin/sh\n/bin/mv "$@"\nexit 1\n')
+        move.chmod(0o755)
+        self.shell.type(f"PATH=$PWD/failing:$PATH loquet-reset-node --prefix hosts/{FIRST} --restore backup", 1)
+        self.assertIn("unfinished", self.shell.type(f"timeout 10 loquetd --config hosts/{FIRST}/etc/loquet/loquetd.conf", 1))
+        self.shell.type(RESET + "--restore backup")
+        self.start_durable()
+        self.end_quarantine()
+
+    @isolated
     def test_a_secure_node_is_restored_and_replaced(self):
         self.create_secure()
         self.shell.type("loquet snapshot save backup && loquet-setup")
