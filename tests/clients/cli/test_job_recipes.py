@@ -7,6 +7,8 @@ import signal
 import subprocess
 import unittest
 
+import yaml
+
 from tests.clients.cli.clicase import KILL, TERM, ScriptCase, children, program
 from tests.clients.cli.systemd_host import SERVICE, SystemdCase
 
@@ -139,8 +141,6 @@ class Scripts(ScriptCase):
 
     @unittest.skipIf(subprocess.run(["unshare", "-rpf", "true"], capture_output=True).returncode, "no namespaces here")
     def test_cron_job_as_the_first_process_of_a_pod(self):
-        import yaml  # the quick run loads this file without having installed it
-
         (manifest,) = map(yaml.safe_load, blocks("yaml"))
         (container,) = manifest["spec"]["jobTemplate"]["spec"]["template"]["spec"]["containers"]
         admin = (PAGE.parents[1] / "deploy/kubernetes/cert-manager/files.yaml").read_text()

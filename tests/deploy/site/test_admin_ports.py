@@ -16,8 +16,9 @@ class AdminPorts(Case):
         self.shell.type("export LOQUET_CONFIG=/dev/null LOQUET_ENDPOINTS=" + ",".join(HOSTS))
         members = ",".join(f"{node}={host}:7312" for node, host in enumerate(HOSTS, 1))
         for node, (host, admin, port) in enumerate(zip(HOSTS, admins, ports), 1):
-            self.shell.type(f"loquetd --node-id {node} --data-dir data{node} --listen {host}:{port} --peer {host}:7312 --admin {admin}:7313 "
-                            f"--initial-cluster {members} --bootstrap --create-delay-ms 0 --election-ms 2000 & node{node}=$!")
+            self.shell.type(f"loquetd --node-id {node} --data-dir data{node} --listen {host}:{port} --peer {host}:7312 "
+                            f"--admin {admin}:7313 --initial-cluster {members} --bootstrap --create-delay-ms 0 --election-ms 2000 "
+                            f"& node{node}=$!")
         self.shell.until("loquet status --admin " + ",".join(admins))
 
     def queried(self, status=0):
