@@ -9,17 +9,18 @@
 #include <openssl/err.h>
 #include <pthread.h>
 
-static pthread_rwlock_t fork_lock = PTHREAD_RWLOCK_INITIALIZER;
-
-/* Held while taking `fork_lock`, so that new readers cannot starve a fork. Only glibc has locks that
- * prefer writers. */
-static pthread_mutex_t fork_gate = PTHREAD_MUTEX_INITIALIZER;
+static struct {
+    pthread_rwlock_t rwlock;
+    /* Held while taking `rwlock`, so that new readers cannot starve a fork. Only glibc has locks that
+     * prefer writers. */
+    pthread_mutex_t gate;
+} fork_lock = {PTHREAD_RWLOCK_INITIALIZER, PTHREAD_MUTEX_INITIALIZER};
 
 static void lock(int (*take)(pthread_rwlock_t *))
 {
-    LQ_CHECK(pthread_mutex_lock(&fork_gate) == 0);
-    LQ_CHECK(take(&fork_lock) == 0);
-    LQ_CHECK(pthread_mutex_unlock(&fork_gate) == 0);
+    LQ_CHECK(pthread_mutex_lock(&fork_lock.gate) == 0);
+    LQ_CHECK(take(&fork_lock.rwlock) == 0);
+    LQ_CHECK(pthread_mutex_unlock(&fork_lock.gate) == 0);
 }
 
 static void before_fork(void)
@@ -29,7 +30,7 @@ static void before_fork(void)
 
 static void unlock(void)
 {
-    LQ_CHECK(pthread_rwlock_unlock(&fork_lock) == 0);
+    LQ_CHECK(pthread_rwlock_unlock(&fork_lock.rwlock) == 0);
 }
 
 /* Runs in the child after a fork. Reinitializes `fork_lock` instead of unlocking it, because the
@@ -37,8 +38,8 @@ static void unlock(void)
  * there. */
 static void in_child(void)
 {
-    fork_lock = (pthread_rwlock_t)PTHREAD_RWLOCK_INITIALIZER;
-    fork_gate = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
+    fork_lock.rwlock = (pthread_rwlock_t)PTHREAD_RWLOCK_INITIALIZER;
+    fork_lock.gate = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
 }
 
 static void watch_forks(void)

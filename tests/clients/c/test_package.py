@@ -234,7 +234,7 @@ class Libraries(unittest.TestCase):
 
     def test_no_state(self):
         """But for how long the machine slept, whether the process was forked or may be, and what a child left alone."""
-        known = {"steady", "generation", "once", "last", "fork_lock", "fork_gate"}
+        known = {"steady", "generation", "once", "last", "fork_lock"}
         for name in ("libloquet.a", "libloquet_uv.a"):
             lines = run("nm", "--defined-only", "--format=sysv", self.lib(name)).splitlines()
             found = [line for line in lines if re.search(r"\|\s*OBJECT\|.*\|\.(bss|data|tbss|tdata)\b(?!\.rel\.ro)", line)]
