@@ -1,5 +1,6 @@
 /* Loads the client's certificate, key and CA files into an OpenSSL context. */
 #include "lq_client_tls_impl.h"
+#include "lq_kernel.h"
 #include "lq_libc.h"
 #include "lq_printable.h"
 
@@ -206,8 +207,10 @@ SSL_CTX *lq_client_tls_context_new(struct lq_client_tls_client *client)
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
 
     if (context == NULL || !configure(context, client)) {
+        const char *reason = last_error(); /* "malloc failure" if getrandom is denied */
+        const char *denied = lq_kernel_check();
         (void)snprintf(client->problem, sizeof client->problem, "cannot set up TLS: %s",
-                       last_error());
+                       denied != NULL ? denied : reason);
         goto fail;
     }
     for (enum lq_client_tls_file file = LQ_CLIENT_TLS_CERT; file <= LQ_CLIENT_TLS_CA; file++) {
