@@ -26,7 +26,7 @@ function(loquet_add_test area name)
     endif()
     add_dependencies(check-${area} test_${name})
     add_dependencies(quick-tests test_${name})
-    add_test(NAME unit.${name} COMMAND ${ARGN} ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_${name}>)
+    add_test(NAME unit.${name} COMMAND ${PROJECT_SOURCE_DIR}/tests/support/seed.sh ${ARGN} ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_${name}>)
     set_tests_properties(unit.${name} PROPERTIES LABELS "unit;${area}")
 endfunction()
 

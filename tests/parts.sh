@@ -11,7 +11,8 @@ cd "$root"
 . deploy/deps/environment.sh
 out=${LQ_BUILD:-$root/build}
 jobs=${LQ_JOBS:-2}
-export GOCACHE=${GOCACHE:-$out/go-cache}
+LQ_SEED=$(tests/support/seed.sh)
+export LQ_SEED GOCACHE=${GOCACHE:-$out/go-cache}
 valgrind='valgrind --quiet --error-exitcode=99 --leak-check=full --errors-for-leak-kinds=definite --num-callers=25'
 
 # default_to NAME VALUE: exports NAME unless it is already set.
@@ -57,6 +58,11 @@ at_once() {
 # with_long COMMAND...: runs the exhaustive variants of the command's tests.
 with_long() {
     LQ_LONG=1 "$@"
+}
+
+# past_seeds NUMBER COMMAND...: runs the command with a later seed, so that it does not repeat the seeds of another.
+past_seeds() {
+    LQ_SEED=$((LQ_SEED + $1)) "${@:2}"
 }
 
 # The unit tests that parse untrusted input or generate random histories.
@@ -184,10 +190,10 @@ model() {
 
 # ---- The simulator.
 
-# simulate PRESET OPTION...: runs SIM_SEEDS seeds, starting at LQ_SEED if it is set and at a random seed otherwise.
+# simulate PRESET OPTION...: runs SIM_SEEDS seeds, starting at LQ_SEED.
 simulate() {
     environment
-    "$out/$1/tests/sim/loquet_sim" --seeds "$SIM_SEEDS" ${LQ_SEED:+--first "$LQ_SEED"} --jobs "$jobs" "${@:2}" 2>&1
+    "$out/$1/tests/sim/loquet_sim" --seeds "$SIM_SEEDS" --first "$LQ_SEED" --jobs "$jobs" "${@:2}" 2>&1
 }
 
 # Like `simulate`, but ends with the first failed check and the command that replays it, which the timelines would bury.
@@ -225,22 +231,22 @@ same_timeline() {
 
 # Checks that gcc's and clang's builds play a seed identically, so that any failure can be replayed under the sanitizers.
 sim_compilers() {
-    local first=${LQ_SEED:-$((RANDOM << 30 | RANDOM << 15 | RANDOM))} seed status=0
+    local seed status=0
     environment
     default_to SIM_SEEDS 10
-    echo "first seed: $first"
-    for ((seed = first; seed < first + SIM_SEEDS; seed++)); do
+    for ((seed = LQ_SEED; seed < LQ_SEED + SIM_SEEDS; seed++)); do
         test_case "seed $seed" same_timeline $seed || status=1
     done
     return $status
 }
 
 sim_sample() {
-    each "sim release 300" "sim release 30 --repeat-check" sim_compilers "sim dev 40"
+    each "sim dev 40" "past_seeds 40 sim release 30 --repeat-check" "past_seeds 70 sim_compilers" "past_seeds 80 sim release 1420"
 }
 
 sim_long() {
-    each "sim release 1600" "with_assertions sim release 150" "sim release 200 --failover closed" "sim release 200 --failover silent"
+    each "past_seeds 1500 sim release 500" "past_seeds 2000 with_assertions sim release 150" \
+        "sim release 200 --failover closed" "sim release 200 --failover silent"
 }
 
 # each_mutant HEADER PREFIX CHECK: runs CHECK NUMBER as one test for each mutant that the header defines.
@@ -437,8 +443,7 @@ api() {
 # jepsen_run PRESET SECONDS [OPTION]...: runs tests/cluster/jepsen once, and prints the end of the log if the run fails.
 jepsen_run() {
     local log=$out/jepsen-$1.log kind why
-    if ! python cluster.jepsen.jepsen --out "$out/jepsen" --with "$1" --time "$2" --rate 300 ${LQ_SEED:+--seed "$LQ_SEED"} \
-        "${@:3}" >"$log" 2>&1; then
+    if ! python cluster.jepsen.jepsen --out "$out/jepsen" --with "$1" --time "$2" --rate 300 "${@:3}" >"$log" 2>&1; then
         tail -50 "$log"
         head -1 "$log"
         return 1
@@ -453,13 +458,13 @@ jepsen_run() {
 # jepsen_runs SECONDS: runs the release build and the one with clock drift in parallel, each in its own namespaces.
 jepsen_runs() {
     environment
-    at_once "test_case release jepsen_run release $1" "test_case planted jepsen_run planted $1"
+    at_once "test_case release jepsen_run release $1" "past_seeds 1 test_case planted jepsen_run planted $1"
 }
 
 # Runs with sanitizers and TLS. Beside other runs, this one would starve its clients on two slow cores.
 jepsen_dev() {
     environment
-    with_tls test_case dev jepsen_run dev "${LQ_JEPSEN_SECONDS:-60}"
+    past_seeds 2 with_tls test_case dev jepsen_run dev "${LQ_JEPSEN_SECONDS:-60}"
 }
 
 # Kills and freezes nodes under a light load. That needs neither root nor Go, and fits on one core.

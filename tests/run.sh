@@ -17,7 +17,7 @@
 # Variables:
 #   LQ_BUILD                   the directory for builds and logs (default: build/)
 #   LQ_JOBS, LOQUET_TEST_JOBS  parallelism of builds (default: 2, or all cores in the quick run), and of pytest within a part
-#   LQ_SEED                    the seed of randomized tests
+#   LQ_SEED                    the seed of randomized tests (default: derived from the commit); a soak ignores it
 #   LQ_SEEDS, LQ_OPS           rounds and operations of randomized unit tests
 #   SIM_SEEDS, LQ_JUDGE_SEEDS  seeds for the simulator, and for the tests of the history checkers
 #   LQ_FAULTS_ROUNDS, LQ_POWER_ROUNDS   power failures of one process, and of a whole cluster
@@ -43,4 +43,4 @@ deploy/install-deps.sh quick # here, where sudo can ask for a password
 activate_deps
 LQ_TEST_PYTHON=$(test_python)
 export LQ_TEST_PYTHON
-PYTHONPATH=$top exec "$LQ_TEST_PYTHON" -B -m tests.support.runner.main "$@"
+PYTHONPATH=$top exec tests/support/seed.sh "$LQ_TEST_PYTHON" -B -m tests.support.runner.main "$@"

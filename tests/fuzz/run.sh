@@ -4,9 +4,9 @@
 #
 # usage: run.sh BUILD_FOLDER [NAME...]     (BUILD_FOLDER: a build of the fuzz preset)
 #   FUZZ_SECONDS  fuzzing time per target (default: 5)
-#   LQ_SEED       random seed of the fuzzer (default: random)
+#   LQ_SEED       random seed of the fuzzer (default: see tests/support/seed.sh)
 #   LQ_JOBS       number of targets to run in parallel (default: 2)
-# A failing input is saved in BUILD_FOLDER/found/NAME/. After fixing the bug, move the input to corpus/NAME/.
+# A failing input is saved in BUILD_FOLDER/found/NAME/, and replayed by every later run. After fixing the bug, move it to corpus/NAME/.
 # Inputs that increase coverage are saved in BUILD_FOLDER/corpus/NAME/ and reused by the next run.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -14,12 +14,12 @@ build=$(cd "$1" && pwd)
 shift
 # shellcheck source=../support/reports.sh
 . "$here/../support/reports.sh"
+seed=$("$here/../support/seed.sh")
 
 run_one() {
     local name=$1
     local program=$build/tests/fuzz/fuzz_$name found=$build/found/$name grown=$build/corpus/$name
     local kept=$here/corpus/$name seeds=$build/seeds/$name log=$build/fuzz_$name.log options
-    local seed=${LQ_SEED:-$((RANDOM * 32768 + RANDOM + 1))}
     mkdir -p "$found" "$grown" "$seeds"
     if [ ! -d "$kept" ]; then
         echo "fuzz_$name: missing corpus directory: $kept"
@@ -32,7 +32,7 @@ run_one() {
     fi
     read -r -a options <"$program.options" || true
     options+=("-artifact_prefix=$found/" -timeout=20 -rss_limit_mb=2048 -print_final_stats=1 "-seed=$seed")
-    if "$program" "${options[@]}" -runs=0 "$kept" "$seeds" >"$log" 2>&1 &&
+    if "$program" "${options[@]}" -runs=0 "$kept" "$seeds" "$found" >"$log" 2>&1 &&
         "$program" "${options[@]}" "-max_total_time=${FUZZ_SECONDS:-5}" "$grown" "$kept" "$seeds" >"$log" 2>&1; then
         echo "fuzz_$name: $(sed -n 's/^stat::number_of_executed_units: *//p' "$log") inputs, seed $seed"
     else

@@ -1,6 +1,7 @@
-"""The seed of the tests' random choices: LQ_SEED, or else a new one in each process. The report of a failed test shows it."""
+"""The seed of the tests' random choices: see seed.sh. The report of a failed test shows it."""
 
 import os
-import random
+import pathlib
+import subprocess
 
-SEED = int(os.environ.get("LQ_SEED") or random.SystemRandom().randrange(1 << 32))
+SEED = int(os.environ.get("LQ_SEED") or subprocess.check_output([pathlib.Path(__file__).with_name("seed.sh")]))

@@ -30,6 +30,7 @@ from tests.support.judge.history import ANY_NODE
 from tests.support.judge.judge import judge, tell
 from tests.support.lqcluster import Cluster
 from tests.support.lqproxy import Proxy
+from tests.support.lqseed import SEED
 from tests.support.stall_monitor import StallMonitor
 
 SECONDS = float(os.environ.get("LQ_HURT_SECONDS") or (600 if os.environ.get("LQ_LONG") else 30))
@@ -204,7 +205,7 @@ def check_history(events, schedule, done, report):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("names", nargs="*", metavar="DRIVER")
-    parser.add_argument("--seed", type=int, default=random.getrandbits(32))
+    parser.add_argument("--seed", type=int, default=SEED)
     options = parser.parse_args()
     chosen = drivers(options.names)
     print(f"seed {options.seed}", flush=True)

@@ -34,7 +34,7 @@ from tests.cluster.jepsen.clients import KEY_PREFIX, Clients, Trouble
 from tests.cluster.jepsen.nemeses import NEMESES
 from tests.cluster.jepsen.schedule import Schedule, Strike
 from tests.cluster.jepsen.world import READY_S, World
-from tests.support import lqnamespaces, lqtls
+from tests.support import lqnamespaces, lqseed, lqtls
 from tests.support.judge import all_workloads, case as judge_case, history, judge, porcupine, reserver
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -87,7 +87,7 @@ def parse_options(arguments=None):
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--nemesis", type=names_of, default="mix", metavar="NAMES", help="see --list; none: nothing is hurt (mix)")
     parser.add_argument("--time", type=between(1, 86400, float), default=60, metavar="S", help="of faults; start and end come on top (60)")
-    parser.add_argument("--seed", type=int, default=None, help="drawn if not given")
+    parser.add_argument("--seed", type=int, default=None, help="default: see tests/support/seed.sh")
     parser.add_argument("--nodes", type=between(1, 9), default=3, help="1 to 9 (3)")
     parser.add_argument("--durable", action="store_true", help="begin with one durable server, which first grows to --nodes")
     parser.add_argument("--at-once", type=between(1, 20), default=2, metavar="N", help="so many nemeses at the same time (2)")
@@ -400,7 +400,7 @@ def main():
         return 0
     words = sys.argv[1:]
     if options.seed is None:
-        options.seed = random.SystemRandom().randrange(1 << 32)
+        options.seed = lqseed.SEED
         words += ["--seed", str(options.seed)]
     if not options.loopback and not lqnamespaces.is_inside():
         lqnamespaces.enter(words, before_exec=lqtls.discard)

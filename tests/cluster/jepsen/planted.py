@@ -1,4 +1,4 @@
-"""Plants faults in the nodes of real clusters, a few at a time, and lets the judge find them on fresh seeds.
+"""Plants faults in the nodes of real clusters, a few at a time, and lets the judge find them.
 
     python3 -m tests.cluster.jepsen.planted [--with planted | --build FOLDER] [--out FOLDER] [--limit S] [NUMBER...]
 
@@ -8,6 +8,7 @@ and ends. Prints how long that took, and by which rule. The numbers are those of
 
 import argparse
 import concurrent.futures
+import itertools
 import os
 import re
 import subprocess
@@ -15,6 +16,7 @@ import sys
 import time
 
 from tests.support import junit
+from tests.support.lqseed import SEED
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 LIMIT_S = 600
@@ -58,10 +60,10 @@ FAULTS = {
 
 def hunt(number, nemeses, options):
     """(seconds, by what), or None."""
-    began = time.monotonic()
+    began, seeds = time.monotonic(), itertools.count(SEED + 1000 * number)
     while time.monotonic() < began + options.limit:
         command = [sys.executable, "-B", os.path.join(HERE, "jepsen.py"), "--plant", str(number), "--quiet", "--time", str(RUN_S)]
-        command += ["--nemesis", nemeses, "--at-once", "2"]
+        command += ["--nemesis", nemeses, "--at-once", "2", "--seed", str(next(seeds))]
         command += ["--out", options.out] if options.out else []
         command += ["--build", options.build] if options.build else ["--with", options.preset]
         done = subprocess.run(command, capture_output=True, text=True, check=False)

@@ -40,7 +40,7 @@ class Wire:
     def __init__(self, interface, tap, delay_s, jitter_s, reorder, duplicate):
         self.interface, self.tap = interface, tap
         self.delay_s, self.jitter_s, self.reorder, self.duplicate = delay_s, jitter_s, reorder, duplicate
-        self.random = random.Random()
+        self.random = random.Random(os.environ.get("LQ_SEED", "1"))
         self.under_way = []  # (due, count, whether it goes to the TAP, frame)
         self.last_due = {True: 0.0, False: 0.0}
         self.count = 0

@@ -9,7 +9,7 @@ from tests.server.http.httpcase import APPS, HTTP, ROOT, Clients, SecureCase, St
 SCHEMATHESIS = APPS / "schemathesis/bin/schemathesis"
 # The seed is fixed because JSON Schema measures strings in characters, and the server in bytes. A rare long string is thus
 # valid only for schemathesis.
-SEED = os.environ.get("LQ_SEED") or "1"
+SEED = os.environ.get("LQ_HTTP_SEED") or "1"
 EXAMPLES = os.environ.get("LQ_HTTP_EXAMPLES") or "20"
 HOOKS = {"SCHEMATHESIS_HOOKS": "fresh_claims", "PYTHONPATH": str(ROOT / "tests/server/http"), "PYTHONDONTWRITEBYTECODE": "1"}
 CONFIG = """

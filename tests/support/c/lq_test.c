@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 uint64_t lq_test_number(const char *name, uint64_t otherwise)
 {
@@ -29,12 +28,9 @@ uint64_t lq_test_seed(void)
 {
     static uint64_t seed;
     static int known;
-    struct timespec now;
 
     if (!known) {
-        (void)clock_gettime(CLOCK_REALTIME, &now);
-        seed =
-            lq_test_number("LQ_SEED", (uint64_t)now.tv_sec * 1000000000U + (uint64_t)now.tv_nsec);
+        seed = lq_test_number("LQ_SEED", 1);
         known = 1;
         (void)printf("seed %llu (again: LQ_SEED=%llu)\n", (unsigned long long)seed,
                      (unsigned long long)seed);

@@ -47,7 +47,7 @@ struct lq_rand {
     uint64_t state;
 };
 
-/* Returns this run's seed: LQ_SEED if set, otherwise a value from the clock. The first call prints
+/* Returns this run's seed: LQ_SEED, which ctest sets with seed.sh, or else 1. The first call prints
  * the seed. The same seed reproduces the run. */
 uint64_t lq_test_seed(void);
 

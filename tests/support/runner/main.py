@@ -16,6 +16,7 @@ import time
 from collections.abc import Container
 from typing import NoReturn
 
+from tests.support.lqseed import SEED
 from tests.support.runner import plan, results
 from tests.support.runner.job import Job
 from tests.support.runner.plan import Part
@@ -145,7 +146,8 @@ def main() -> int:
         soak_until=started + 60 * (options.soak or 0))
     settings.logs.mkdir(parents=True, exist_ok=True)
     done = run(parts, settings)
-    print(f"Finished in {time.monotonic() - started:.0f} s." + (" This was the quick run; CI runs --all." if is_quick else ""))
+    seeds = "fresh seeds" if options.soak else f"LQ_SEED={SEED}"
+    print(f"Finished in {time.monotonic() - started:.0f} s, with {seeds}." + (" This was the quick run; CI runs --all." if is_quick else ""))
     print("\n".join(results.summary(done)))
     return 1 if any(result.failed for result in done.values()) else 0
 
