@@ -573,7 +573,7 @@ conformance_cases() {
         names+=" ${drivers[$name]:-${drivers[*]}}"
     done
     # shellcheck disable=SC2046 # split into names
-    conformance run $(xargs -n 1 <<<"$names" | sort -u)
+    conformance run $(xargs -n 1 <<<"$names" | sort -u) "$@"
 }
 
 clients_hurt() {

@@ -117,6 +117,7 @@ def main():
     parser.add_argument("-k", dest="words", metavar="WORD", action="append",
                         help="run only cases whose name contains WORD; may be repeated")
     parser.add_argument("--list", action="store_true", help="print the cases and their rules")
+    parser.add_argument("--build", action="store_true", help="only build the drivers")
     options = parser.parse_args()
     chosen = [case for case in CASES.values() if any(word in case.name for word in options.words or [""])]
     if not chosen:
@@ -130,6 +131,8 @@ def main():
     # Shuffle deterministically, so that CPU-heavy cases do not run back to back.
     chosen.sort(key=lambda case: zlib.crc32(case.name.encode()))
     chosen_drivers = drivers(options.names)
+    if options.build:
+        return 0
     report = junit.Report("conformance")
     with StallMonitor(STALL) as monitor:
         asyncio.run(run_drivers(chosen_drivers, chosen, monitor, report))
