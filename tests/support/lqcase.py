@@ -45,6 +45,12 @@ def sleep_until(moment):
         time.sleep(left)
 
 
+def skip_if_past(moment, what):
+    """Skips a test that can make its point only before that moment. Until then, a wrong response remains a failure."""
+    if time.monotonic() >= moment:
+        raise unittest.SkipTest(f"{what}: the machine is too slow")
+
+
 def together(*jobs):
     """Runs functions in threads at the same time; the first failure is raised after all have ended."""
     failures = []

@@ -1,9 +1,14 @@
 """Watches in a cluster. tests/server/integration/test_watch.py has what also holds for a standalone server."""
 
+import time
+
 from tests.support import lqwire
 from tests.support.clustercase import ClusterCase
+from tests.support.lqcase import skip_if_past
 from tests.support.lqwait import wait_until
 from tests.support.lqwatch import WatchSteps
+
+GRACE_S = 1.5  # how long a node without a leader keeps its clients
 
 
 class WatchCase(WatchSteps, ClusterCase):
@@ -26,12 +31,14 @@ class Nodes(WatchCase):
         leader, key = self.cluster.wait_for_leader(), self.key()
         follower = self.cluster.followers()[0]
         c = self.observer(follower)
+        began = time.monotonic()
         first = self.start_watch(c, key)
         leader.kill()
         self.grant(self.to(follower), key, wait=20)
         answer = c.event(key, first.owner)
-        if answer.op == "F":  # the election was slow
-            answer = self.start_watch(self.observer(follower), key)
+        if answer.op == "F":
+            skip_if_past(began + GRACE_S, "the election outlasted the grace period")
+            self.fail(f"the watch ended within the grace period: {answer}")
         self.assertEqual((answer.holders, answer.instance), (1, first.instance))
         self.assertGreater(answer.revision, first.revision)
 

@@ -6,7 +6,7 @@ The rows about caps are in test_caps.py, those about expiry in simple mode in te
 import time
 
 from tests.support import lqwire
-from tests.support.lqcase import SLACK, LoquetCase, sleep_until, together
+from tests.support.lqcase import SLACK, LoquetCase, skip_if_past, sleep_until, together
 
 NEVER_SWEPT = ("--sweep-ms", "3600000")
 
@@ -274,8 +274,8 @@ class Expired(LoquetCase):
         before = time.monotonic()
         self.grant(second, key, lease=1)
         sleep_until(before + 0.7)
-        if time.monotonic() < before + 0.95:  # else this machine was away for too long to tell
-            self.assertHeld(first, key)
+        skip_if_past(before + 0.95, "the lease ended before it was tested")
+        self.assertHeld(first, key)
         self.grant(first, key, wait=10)
         self.assertNotEarly(first.when - before, 1)
         self.assertLess(first.when - before, 1 + SLACK)

@@ -1,7 +1,9 @@
 """O and U: watches of a key."""
 
+import time
+
 from tests.support import lqadmin, lqmemory, lqwire
-from tests.support.lqcase import LoquetCase
+from tests.support.lqcase import CLOCKS, LoquetCase, skip_if_past
 from tests.support.lqprocess import allow_all_files
 from tests.support.lqwatch import WatchSteps
 
@@ -41,12 +43,13 @@ class Events(WatchSteps, LoquetCase):
         self.assertQuiet(self.observer)
 
     def test_expiry_of_each_shared_holder(self):
-        key = self.key()
+        key, began = self.key(), time.monotonic()
         for lease_ms in (1000, 30000):
             self.assertEqual(self.holder.share(key, self.owner(), 0, lease_ms, 2).op, "A")
         first = self.start_watch(self.observer, key)
-        if first.holders == 2:  # unless this machine is very slow
-            self.assertEqual(self.next_event(self.observer, first).holders, 1)
+        skip_if_past(began + 1 - CLOCKS, "the lease ended before the watch began")
+        self.assertEqual(first.holders, 2)
+        self.assertEqual(self.next_event(self.observer, first).holders, 1)
         self.assertEqual(self.observer.look(key).holders, 1)
 
     def test_unwatch(self):
