@@ -1,23 +1,43 @@
 """Tests a reconnection storm. Clients are connected to the leader, which is killed just before they renew. They all
 reconnect to the other nodes at once, and no lock may be lost.
 
-Handshakes are limited by the CPU, so the lease leaves the clients as much time as they needed to connect in the first place.
-It is at least 10 s.
+Handshakes are limited by the CPU, so the lease follows the time that OpenSSL needs for one on this machine. No code of Loquet
+takes part in that measurement, so a slower server or client loses locks. The lease is at least 10 s.
 
 Intended for LQ_TLS=1. LQ_STORM_CLIENTS sets the number of clients.
 """
 
+import contextlib
 import math
 import os
+import ssl
 import subprocess
 import time
 
 from tests.clients.c.librarycase import ClusterCase
-from tests.support import lqprograms
+from tests.support import lqpki, lqprograms
 
 CLIENTS = int(os.environ.get("LQ_STORM_CLIENTS") or 100)
 IN_A_PROCESS = min(250, 1 + CLIENTS // 8)
 KILL_AFTER = 0.32  # of the lease; just before the renewals, which are due after a third
+HANDSHAKES_PER_CLIENT = 3  # the time allowed: one with each remaining node, and as much as one for sockets and requests
+
+
+def reference_handshake_seconds(folder, rounds=500):
+    """Times both ends of a mutual TLS handshake, in memory and on one thread."""
+    ca = lqpki.Authority(folder)
+    client, server = ca.client("reference").context(), ca.node().context(ssl.PROTOCOL_TLS_SERVER)
+    server.num_tickets = 0
+    began = time.monotonic()
+    for _ in range(rounds):
+        up, down = ssl.MemoryBIO(), ssl.MemoryBIO()
+        ends = client.wrap_bio(down, up, server_hostname="localhost"), server.wrap_bio(up, down, server_side=True)
+        for end in ends:
+            with contextlib.suppress(ssl.SSLWantReadError):
+                end.do_handshake()
+        for end in ends:
+            end.do_handshake()
+    return (time.monotonic() - began) / rounds
 
 
 def lease_for(seconds):
@@ -36,12 +56,12 @@ class Storm(ClusterCase):
         return crowd
 
     def test_no_lock_is_lost(self):
+        handshake_s = reference_handshake_seconds(self.cluster.folder)
+        lease = lease_for(CLIENTS * HANDSHAKES_PER_CLIENT * handshake_s)
         leader, others = self.cluster.wait_for_leader(), self.cluster.followers()
-        gathering = time.monotonic()
         crowds = [self.gather([leader, *others], min(IN_A_PROCESS, CLIENTS - first)) for first in range(0, CLIENTS, IN_A_PROCESS)]
         self.assertEqual({crowd.stdout.readline() for crowd in crowds}, {"ready\n"})
         began = time.monotonic()
-        lease = lease_for(began - gathering)
         for crowd in crowds:
             crowd.stdin.write("%d\n" % lease)
         self.assertEqual({crowd.stdout.readline() for crowd in crowds}, {"kept\n"})
@@ -49,7 +69,7 @@ class Storm(ClusterCase):
         time.sleep(max(0, began + KILL_AFTER * lease - time.monotonic()))
         leader.kill()
         released, lost, least_ms = zip(*(map(int, crowd.stdout.readline().split()) for crowd in crowds), strict=True)
-        self.note("%d clients, %s TLS: at least %d ms were left of each %d s lease; CPU of the other nodes: %s" % (
-            CLIENTS, "with" if "LOQUET_TLS_CA" in os.environ else "without", min(least_ms), lease,
+        self.note("%d clients, %s TLS: at least %d ms were left of each %d s lease; reference handshake: %.2f ms; CPU of the other nodes: %s" % (
+            CLIENTS, "with" if "LOQUET_TLS_CA" in os.environ else "without", min(least_ms), lease, 1000 * handshake_s,
             ", ".join("%.1f s" % node.cpu_seconds() for node in others)))
         self.assertEqual({"released": sum(released), "lost": sum(lost)}, {"released": CLIENTS, "lost": 0})
