@@ -1,5 +1,5 @@
-# Runs the same scripts as a developer does: .ci/run for each change, and the release check for each tag.
-# A tag that passes gets a draft release with all packages.
+# Runs the same scripts as a developer does: .ci/run for each change, the release check for each tag, and the release check
+# and a soak every night. A tag that passes gets a draft release with all packages.
 name: Tests
 
 on:
@@ -7,17 +7,23 @@ on:
     branches: [main]
     tags: ["*"]
   pull_request:
+  schedule:
+    - cron: "17 1 * * *"
   workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }} # A push must not cancel the nightly run.
   cancel-in-progress: true
 
 jobs:
   tests:
+    strategy:
+      fail-fast: false
+      matrix:
+        run: ${{ fromJSON(github.event_name == 'schedule' && '["release", "soak"]' || github.ref_type == 'tag' && '["release"]' || '["ci"]') }}
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     container:
@@ -40,15 +46,20 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - if: github.ref_type != 'tag'
+      - if: matrix.run == 'ci'
         run: .ci/run
-      - if: github.ref_type == 'tag'
+      - if: matrix.run == 'release'
         run: tests/run.sh --release --strict
+      - if: matrix.run == 'soak'
+        run: tests/run.sh --soak 120 --strict
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: test-logs
-          path: build/test-logs
+          name: test-logs-${{ matrix.run }}
+          path: |
+            build/test-logs
+            build/jepsen
+            build/fuzz/found
           overwrite: true
 
   build:
