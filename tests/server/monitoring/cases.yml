@@ -1,7 +1,9 @@
 # For each alert: series on which it fires, and series just short of that. They are laid over those of two healthy nodes.
 # A name begins with its node. Values are in promtool's notation, one a minute for 40 minutes: 0+5x2 is 0 5 10.
+# fires_at is the first step at which the alert fires, counted from 0.
 
 LoquetUnavailable:
+  fires_at: 2
   fires:
     1 loquet_ready: 1 0+0x39
     2 loquet_ready: 1 0+0x39
@@ -15,6 +17,7 @@ LoquetUnavailable:
     2 loquet_ready: 1 0 1x38
 
 LoquetNoCluster:
+  fires_at: 1
   step_s: 21600
   fires:
     1 loquet_role{role="waiting"}: 1x40
@@ -31,6 +34,7 @@ LoquetNoCluster:
     2 loquet_role{role="waiting"}: 0+0x40
 
 LoquetQuarantine:
+  fires_at: 1
   given:
     1 loquet_has_leader: 1x40
   fires:
@@ -42,12 +46,14 @@ LoquetQuarantine:
     1 loquet_quarantine_seconds: 0 30 0+0x38
 
 LoquetOtherInstance:
+  fires_at: 1
   fires:
     1 loquet_other_instance: 0 1 0+0x38
   silent:
     1 loquet_other_instance: 0+0x40
 
 LoquetInstancesDiffer:
+  fires_at: 1
   given:
     1 loquet_instance_info{instance_id="a"}: 1x40
   fires:
@@ -57,6 +63,7 @@ LoquetInstancesDiffer:
     2 loquet_instance_info{instance_id="a"}: _ 1x39
 
 LoquetNotScraped:
+  fires_at: 4
   fires:
     1 up: 1 stale
     2 up: 1 stale
@@ -67,46 +74,53 @@ LoquetNotScraped:
     2 up: 1 stale _ _ 1x36
 
 LoquetNodeDown:
+  fires_at: 6
   fires:
     1 up: 1 0+0x5 1x33
   silent:
     1 up: 1 0+0x4 1x34
 
 LoquetNodeNotReady:
+  fires_at: 6
   fires:
     1 loquet_ready: 1 0+0x5 1x33
   silent:
     1 loquet_ready: 1 0+0x4 1x34
 
 LoquetNodeRestarting:
+  fires_at: 4
   fires:
     1 process_start_time_seconds: 0+60x4 240x35
   silent:
     1 process_start_time_seconds: 0+60x3 180x36
 
 LoquetLinkDown:
+  fires_at: 10
   fires:
     1 loquet_peer_up{peer="2"}: 0+0x40
   silent:
     1 loquet_peer_up{peer="2"}: 0+0x9 1x30
 
 LoquetLeaderUnstable:
+  fires_at: 23
   fires:
     1 loquet_leader_changes_total: 0+0x15 1+1x7 8x16
     2 loquet_leader_changes_total: 0+0x15 1+1x7 8x16
   silent:
-    1 loquet_leader_changes_total: 0+0x15 1+1x4 5x19
-    2 loquet_leader_changes_total: 0+0x15 1+1x4 5x19
+    1 loquet_leader_changes_total: 0+0x15 1+1x6 7x17
+    2 loquet_leader_changes_total: 0+0x15 1+1x6 7x17
 
 LoquetPeerBehind:
+  fires_at: 10
   given:
     1 loquet_peer_up{peer="2"}: 1x40
   fires:
-    1 loquet_peer_lag_entries{peer="2"}: 6000x40
+    1 loquet_peer_lag_entries{peer="2"}: 5001x40
   silent:
-    1 loquet_peer_lag_entries{peer="2"}: 90000-10000x8 10x31
+    1 loquet_peer_lag_entries{peer="2"}: 90000-10000x8 5000x31
 
 LoquetFewVoters:
+  fires_at: 30
   given:
     1 loquet_members{role="standby"}: 0+0x40
   fires:
@@ -116,6 +130,7 @@ LoquetFewVoters:
     1 loquet_members{role="voter"}: 2x20 3x19
 
 LoquetUpgradeUnfinished:
+  fires_at: 28
   step_s: 21600
   given:
     1 loquet_level_highest: 2x40
@@ -125,48 +140,55 @@ LoquetUpgradeUnfinished:
     1 loquet_level: 1x24 2x15
 
 LoquetDiskFull:
+  fires_at: 2
   fires:
     1 loquet_disk_full: 0 1x39
   silent:
     1 loquet_disk_full: 0 1 0+0x38
 
 LoquetDiskHung:
+  fires_at: 2
   fires:
     1 loquet_disk_hung: 0 1x39
   silent:
     1 loquet_disk_hung: 0 1 0+0x38
 
 LoquetDiskLow:
+  fires_at: 10
   fires:
-    1 loquet_disk_free_bytes: 1000000000x40
+    1 loquet_disk_free_bytes: 1073741823x40
   silent:
-    1 loquet_disk_free_bytes: 1100000000x40
+    1 loquet_disk_free_bytes: 1073741824x40
 
 LoquetDiskSlow:
+  fires_at: 11
   given:
     1 loquet_journal_write_seconds_bucket{le="0.25"}: 0+1000x40
     1 loquet_journal_write_seconds_bucket{le="+Inf"}: 0+1000x40
   fires:
-    1 loquet_journal_write_seconds_bucket{le="0.1"}: 0+980x40
+    1 loquet_journal_write_seconds_bucket{le="0.1"}: 0+989x40
   silent:
-    1 loquet_journal_write_seconds_bucket{le="0.1"}: 0+995x40
+    1 loquet_journal_write_seconds_bucket{le="0.1"}: 0+991x40
 
 LoquetCommitsSlow:
+  fires_at: 11
   given:
     1 loquet_commit_seconds_bucket{le="1"}: 0+1000x40
     1 loquet_commit_seconds_bucket{le="+Inf"}: 0+1000x40
   fires:
-    1 loquet_commit_seconds_bucket{le="0.5"}: 0+980x40
+    1 loquet_commit_seconds_bucket{le="0.5"}: 0+989x40
   silent:
-    1 loquet_commit_seconds_bucket{le="0.5"}: 0+995x40
+    1 loquet_commit_seconds_bucket{le="0.5"}: 0+991x40
 
 LoquetProcessorBusy:
+  fires_at: 20
   fires:
-    1 process_cpu_seconds_total: 0+57x40
+    1 process_cpu_seconds_total: 0+54.5x40
   silent:
-    1 process_cpu_seconds_total: 0+50x40
+    1 process_cpu_seconds_total: 0+53.5x40
 
 LoquetManyLocks:
+  fires_at: 5
   given:
     1 loquet_locks_limit: 100x40
   fires:
@@ -175,6 +197,7 @@ LoquetManyLocks:
     1 loquet_locks: 100x3 80x36
 
 LoquetManyWaiters:
+  fires_at: 5
   given:
     1 loquet_waiters_limit: 100x40
   fires:
@@ -183,6 +206,7 @@ LoquetManyWaiters:
     1 loquet_waiters: 100x3 80x36
 
 LoquetLargeState:
+  fires_at: 5
   given:
     1 loquet_state_limit_bytes: 100x40
   fires:
@@ -191,6 +215,7 @@ LoquetLargeState:
     1 loquet_state_bytes: 100x3 80x36
 
 LoquetManyConnections:
+  fires_at: 5
   given:
     1 loquet_connections_limit: 100x40
   fires:
@@ -199,6 +224,7 @@ LoquetManyConnections:
     1 loquet_connections: 100x3 80x36
 
 LoquetManyReservations:
+  fires_at: 5
   given:
     1 loquet_reservations_limit: 100x40
   fires:
@@ -207,6 +233,7 @@ LoquetManyReservations:
     1 loquet_reservations: 100x3 80x36
 
 LoquetManyPoolLists:
+  fires_at: 5
   given:
     1 loquet_pool_lists_limit: 100x40
     1 loquet_pool_list_limit_bytes: 1000x40
@@ -218,12 +245,14 @@ LoquetManyPoolLists:
     1 loquet_pool_list_bytes: 1000x3 800x36
 
 LoquetRefusingAcquires:
+  fires_at: 11
   fires:
     1 loquet_busy_total: 0+1x40
   silent:
     1 loquet_busy_total: 0+100x5 500x34
 
 LoquetRefusingConnections:
+  fires_at: 11
   fires:
     1 loquet_quota_refusals_total{quota="connections"}: 0+1x40
   silent:
@@ -231,24 +260,28 @@ LoquetRefusingConnections:
     1 loquet_quota_refusals_total{quota="locks"}: 0+1x40
 
 LoquetUnknownOutcomes:
+  fires_at: 11
   fires:
     1 loquet_unknown_outcomes_total{reason="lost"}: 0+1x40
   silent:
     1 loquet_unknown_outcomes_total{reason="lost"}: 0+100x5 500x34
 
 LoquetLocksLost:
+  fires_at: 16
   fires:
     1 loquet_late_renewals_total: 0+1x40
   silent:
     1 loquet_late_renewals_total: 0+100x5 500x34
 
 LoquetBadFrames:
+  fires_at: 31
   fires:
     1 loquet_bad_frames_total: 0+1x40
   silent:
     1 loquet_bad_frames_total: 0+100x5 500x34
 
 LoquetCertificateEnds:
+  fires_at: 1
   fires:
     1 loquet_certificate_end_time_seconds{which="cert"}: 1200000x40
     1 loquet_certificate_warning_time_seconds{which="cert"}: 0+0x40
@@ -262,6 +295,7 @@ LoquetCertificateEnds:
     2 loquet_certificate_warning_time_seconds{which="client_connection"}: 0+0x40
 
 LoquetSettingsDiffer:
+  fires_at: 31
   fires:
     1 loquet_setting_differs{setting="max_lease"}: 0 1x39
   silent:
@@ -270,6 +304,7 @@ LoquetSettingsDiffer:
     1 loquet_setting_differs{setting="rights"}: 0x19 1x20
 
 LoquetBackupFailed:
+  fires_at: 20
   step_s: 600
   fires:
     # One of three hourly jobs always fails, and another succeeds soon afterward.
@@ -280,6 +315,7 @@ LoquetBackupFailed:
     1 loquet_backup_failures_total: 0x5 1x34
 
 LoquetNoBackup:
+  fires_at: 30
   step_s: 3600
   fires:
     1 loquet_backup_time_seconds: 3600x40
@@ -288,12 +324,14 @@ LoquetNoBackup:
     1 loquet_backup_time_seconds: 0x23 86400x5 0x10
 
 LoquetReloadFailed:
+  fires_at: 10
   fires:
     1 loquet_reload_failed: 1x40
   silent:
     1 loquet_reload_failed: 1x5 0x34
 
 LoquetReloadPending:
+  fires_at: 30
   fires:
     1 loquet_pending_reload{file="rights"}: 1x40
   silent:
@@ -301,24 +339,28 @@ LoquetReloadPending:
     1 loquet_pending_reload{file="revoked"}: 1x40
 
 LoquetRestartPending:
+  fires_at: 30
   fires:
     1 loquet_pending_restart: 2x40
   silent:
     1 loquet_pending_restart: 2x20 0x19
 
 LoquetPlainAllowed:
+  fires_at: 30
   fires:
     1 loquet_plain_allowed: 1x40
   silent:
     1 loquet_plain_allowed: 1x20 0x19
 
 LoquetConnectionsRefused:
+  fires_at: 16
   fires:
     1 loquet_refused_connections_total{port="client"}: 0+1x40
   silent:
     1 loquet_refused_connections_total{port="client"}: 0+100x5 500x34
 
 LoquetRightsLacking:
+  fires_at: 16
   fires:
     1 loquet_denied_requests_total{right="lock"}: 0+1x40
   silent:

@@ -39,6 +39,12 @@ def alerts(names, state="firing", among=".+", within="1y"):
     }
 
 
+def first_fires(name, step_s, step):
+    """A check: the alert fired first at that step."""
+    times = f'timestamp(ALERTS{{alertstate="firing",alertname="{name}"}})[{100 * step_s}s:{step_s}s]'
+    return {"expr": f"min(min_over_time({times})) / {step_s}", "exp_samples": [{"labels": "{}", "value": step}]}
+
+
 def has_data(expression):
     """A check: the expression has a result."""
     return {"expr": f"group({expression})", "exp_samples": [{"labels": "{}", "value": 1}]}

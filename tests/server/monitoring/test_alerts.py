@@ -17,7 +17,9 @@ def replay(case, kind, expected):
     for name, values in {**HEALTHY, **case.get("given", {}), **case[kind]}.items():
         node, _, metric = name.partition(" ")
         series[promtool.scraped(metric, node)] = values
-    promtool.replay(series, case.get("step_s", 60), STEPS, [promtool.alerts(expected)])
+    step_s = case.get("step_s", 60)
+    onsets = [promtool.first_fires(name, step_s, case["fires_at"]) for name in expected]
+    promtool.replay(series, step_s, STEPS, [promtool.alerts(expected), *onsets])
 
 
 class Rules(unittest.TestCase):
@@ -31,7 +33,7 @@ class Rules(unittest.TestCase):
     def test_one_voter_alerts_unless_it_was_set_up_alone(self):
         case = {"given": {'1 loquet_members{role="voter"}': "1x40"}, "alone": {"1 loquet_alone": "1x40"}, "earlier release": {}}
         replay(case, "alone", [])
-        replay(case, "earlier release", ["LoquetFewVoters"])
+        replay({**case, "fires_at": 30}, "earlier release", ["LoquetFewVoters"])
 
     def test_each_stays_silent(self):
         for name in promtool.RULES:
