@@ -107,6 +107,8 @@ build() {
     planted) targets=(--target loquetd lq_users lqfaults) ;;
     *mutants) targets=(--target loquet_sim test_table_model test_client_random) ;;
     esac
+    # A new directory gets Ninja and lld, which are cheaper for hundreds of small programs. The release build stays as users make it.
+    [ "$1" = release ] || export CMAKE_GENERATOR=Ninja LDFLAGS="${LDFLAGS:-} -fuse-ld=lld"
     cmake --log-level=WARNING --preset "$1" -S "$root" -B "$out/$1" "${options[@]}"
     compiling cmake --build "$out/$1" -j "$jobs" "${targets[@]}"
 }
@@ -631,6 +633,10 @@ slow_test_tools() {
 }
 
 # ---- Other distributions and architectures.
+
+reduced_builds() {
+    compiling suite deploy/platforms 0 test_reduced_builds.py --timeout=0
+}
 
 platform() {
     LQ_BUILD=$out tests/deploy/platforms/run.sh "$@"

@@ -2,7 +2,7 @@
 # The Debian packages of the groups that table.txt does not cover. Part of install-deps.sh.
 
 pytest=(python3-pytest python3-pytest-timeout python3-pytest-xdist)
-test=(libsqlite3-dev g++ valgrind libc6-dbg clang clang-tidy clang-format libclang-rt-dev python3
+test=(libsqlite3-dev g++ valgrind libc6-dbg clang clang-tidy clang-format libclang-rt-dev lld ninja-build python3
     netcat-openbsd shellcheck git procps iproute2 nftables ethtool libfaketime zsh mandoc
     strace socat curl xxd spin musl-tools python3-yaml python3-jsonschema "${pytest[@]}")
 bench=(libhiredis-dev redis-server libnghttp2-dev etcd-server python3)
@@ -30,7 +30,7 @@ tarball=(patchelf)
 # The subset of "test" that the black-box tests of the admin port and TLS need.
 smoke=(python3-cryptography python3-jsonschema python3-yaml strace "${pytest[@]}")
 # For building releases 0.1.0 to 0.3.0, which the upgrade tests, package tests and benchmarks run.
-past=(libmicrohttpd-dev)
+past=(libmicrohttpd-dev ninja-build)
 api=(abigail-tools)
 arm64=(gcc-aarch64-linux-gnu qemu-user {pkgconf,check,libsubunit-dev,libsqlite3-dev}:arm64)
 # shellcheck disable=SC2046 # a list of names

@@ -51,6 +51,14 @@ build_test_programs() {
     fi
 }
 
+# Sets $flags for the cheapest build. Without optimization, much of the time goes into warnings and system headers.
+prepare_quick_flags() {
+    local options=(-O0 -DNDEBUG -D_GNU_SOURCE -fPIC -fno-strict-overflow -pipe -w)
+    printf '#include <%s.h>\n' errno inttypes stdio stdlib string unistd uv >"$work/system.h"
+    cc -std=gnu11 "${options[@]}" "$work/system.h"
+    flags=(-GNinja -DCMAKE_BUILD_TYPE=Release "-DCMAKE_C_FLAGS_RELEASE=${options[*]} -include '$work/system.h'")
+}
+
 build_release() {
     git cat-file -e "$commit^{commit}" 2>/dev/null ||
         die "release commit $commit is not in this clone: fetch it (git fetch --unshallow)"
@@ -67,7 +75,6 @@ build_release() {
 }
 
 mode=quick
-flags=(-DCMAKE_BUILD_TYPE=Release '-DCMAKE_C_FLAGS_RELEASE=-O0 -DNDEBUG')
 if [ "${1:-}" = --optimised ]; then
     mode=optimised
     flags=(--preset release)
@@ -89,6 +96,7 @@ cd "$(dirname "$0")/../../.."
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 log=$work/log
+[ "$mode" = optimised ] || prepare_quick_flags
 for release in "${releases[@]}"; do
     version=${release%=*}
     commit=${release#*=}
