@@ -4,7 +4,7 @@ import pathlib
 import re
 from collections.abc import Collection
 
-from tests.bench.reports import NAMES, cell, number, ratio, runs_of, table
+from tests.bench.reports import NAMES, cell, figure, rate, runs_of, table
 
 
 def merge_rows(old: str, new: str) -> str:
@@ -29,12 +29,19 @@ def replace_blocks(page: pathlib.Path, blocks: dict[str, str], keeping_rows: Col
     page.write_text(text, encoding="utf-8")
 
 
+def quotient(ours: list[dict], theirs: list[dict]) -> str:
+    """Divides the rates as they are printed, and keeps two digits."""
+    dividend, divisor = (float(figure(runs, rate).replace(",", "")) for runs in (ours, theirs))
+    rounded = float("%.2g" % (dividend / divisor))
+    return format(rounded, ".0f" if rounded >= 10 else "#.2g") + "×"
+
+
 def summary(throughput: dict) -> str:
-    """Returns the README's table. It has ratios, because the figures themselves are on the benchmarks page."""
+    """Returns the README's table: the quotients of the figures in the throughput table, so that a reader can check them."""
 
     def times(rival: str, load: str) -> str:
         ours = runs_of(throughput, "loquet/" + load)
-        return cell(throughput, "%s/%s" % (rival, load), lambda theirs: number(ratio(ours, theirs)) + "×" if ours else "failed")
+        return cell(throughput, "%s/%s" % (rival, load), lambda theirs: quotient(ours, theirs) if ours else "failed")
 
     rivals = ("etcd", "zookeeper", "nats")
     return table(["Loquet's throughput relative to", *(NAMES[rival] for rival in rivals)], [

@@ -175,9 +175,10 @@ class Docs(unittest.TestCase):
                 docs_writer.replace_blocks(self.page, {name: "REPLACED"})
                 self.assertEqual(self.page.read_text().count("REPLACED"), 1)
 
-    def test_the_summary_has_ratios(self):
-        data = {"loquet/64": series(run(900)), "etcd/64": series(run(120)), "nats/64": series(failures=["broken"])}
-        self.assertIn("| 64 clients | 7.50× |  | failed |", docs_writer.summary(data))
+    def test_the_summary_divides_the_medians(self):
+        data = {"loquet/64": series(run(900), run(1000), run(500)), "etcd/64": series(run(100), run(120), run(130)),
+                "nats/64": series(failures=["broken"])}
+        self.assertIn("| 64 clients | 7.5× |  | failed |", docs_writer.summary(data))
 
     def test_a_page_without_marks_is_left_alone(self):
         for text in ("mine", "<!-- measured: x -->\nmine\n<!-- measured: y -->\n<!-- end -->"):

@@ -10,13 +10,13 @@ LIMITS = "tests/static/word_limits.txt"
 MANUAL = re.compile(r"(README|docs/[^/]*)\.md")
 MOST_WORDS = 45_000
 MOST_WORDS_PER_PAGE = 2200
-SPECIFICATION = "docs/protocol.md"  # may exceed MOST_WORDS_PER_PAGE
+SPECIFICATIONS = ("docs/guarantees.md", "docs/protocol.md")  # must be complete, so they may exceed MOST_WORDS_PER_PAGE
 
 
 def page_faults(page: str, words: int, limit: int | None) -> list[str]:
     if limit is None:
         return [f"has no limit in {LIMITS}"]
-    if limit > MOST_WORDS_PER_PAGE and page != SPECIFICATION:
+    if limit > MOST_WORDS_PER_PAGE and page not in SPECIFICATIONS:
         return [f"its limit in {LIMITS} is above {MOST_WORDS_PER_PAGE}"]
     return [f"has {words} words, but its limit in {LIMITS} is {limit}"] if words > limit else []
 

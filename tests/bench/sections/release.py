@@ -5,7 +5,7 @@ from tests.bench.harness import PIPELINED, Harness, Shape
 from tests.bench.reports import cell, figure, rate, ratio, runs_of, server_cpu, table
 
 LOADS = {"64 clients": Shape(64), "Pipelined": PIPELINED}
-GOAL_RATIO = 0.95  # two runs of one build differ by about 5%
+GOAL_RATIO = 0.97  # two runs of one build differ by about 5%, so confirm a result near this with more --rounds
 
 
 def measure(harness: Harness) -> dict:
