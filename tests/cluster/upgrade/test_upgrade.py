@@ -7,8 +7,7 @@ MIX = "hot=12,churn=12,poll=4,long=4,burst=4,cancel=4,stranger=4"
 HELD = 3000
 
 
-@for_releases(RELEASES)
-class Rolling:
+class RollingSteps:
     spread = True
 
     def order(self, leader_first):
@@ -32,17 +31,30 @@ class Rolling:
         clients = {conn.client for conn in case.history.connections.values()}
         self.assertGreater(case.checked["connections"], len(clients), "nobody went elsewhere")
 
-    def there_and_back(self, leader_first):
+    def there_and_back(self, leader_first, *versions):
         held = Held(self.nodes()[0], HELD)
-        for version in (TODAY, self.release):
+        for version in versions:
             self.roll(version, leader_first)
             self.assertEqual(held.renew(self.nodes()[1]), [])
         self.assertEqual(held.release(self.nodes()[2]), [])
         for node in self.nodes():
             node.check_log()
 
+
+@for_releases(RELEASES)
+class Rolling(RollingSteps):
     def test_leader_first(self):
-        self.there_and_back(True)
+        self.there_and_back(True, TODAY, self.release)
 
     def test_leader_last(self):
-        self.there_and_back(False)
+        self.there_and_back(False, TODAY, self.release)
+
+
+@for_releases([release for release in RELEASES if release.level == TODAY.level])
+class Return(RollingSteps):
+    def prepare(self, node):
+        node.program = TODAY.loquetd
+
+    def test_a_cluster_that_todays_version_created(self):
+        self.raise_level()
+        self.there_and_back(False, self.release, TODAY)
