@@ -25,11 +25,11 @@ usage() {
 stage() {
     local version maintainer seconds release
     mkdir "$work/loquet"
-    tar -C "$top" -c --exclude=node_modules --exclude=__pycache__ CMakeLists.txt README.md client consensus deploy docs protocol server \
-        tests/bench/RESULTS.md |
+    tar -C "$top" -c --exclude=node_modules --exclude=__pycache__ CMakeLists.txt README.md client consensus deploy docs protocol server |
         tar -C "$work/loquet" -x --no-same-owner
     cd "$work/loquet"
     mv deploy/debian debian
+    "$top/deploy/debian/copy_manual.py" manual
     version=$(sed -n 's/^project(loquet VERSION \([0-9.]*\) .*/\1/p' CMakeLists.txt)
     release=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
     seconds=${SOURCE_DATE_EPOCH:-$(git -C "$top" log -1 --format=%ct 2>/dev/null || date +%s)}

@@ -1,11 +1,13 @@
 """Checks the packages and unit files without installing them."""
 
+import pathlib
 import re
 import tempfile
 import unittest
 
 from tests.deploy.packages.machines import ENVIRONMENT, NEW, TOP, call
 from tests.deploy.packages.packagecase import field
+from tests.static.check_docs import LINK, link_fault, prose
 
 
 def settings(unit):
@@ -26,6 +28,13 @@ class Contents(unittest.TestCase):
         contents = call("dpkg-deb", "--contents", *NEW.glob("loquetd_*.deb")).split()
         for path in ("docs/reference/options.md", "deploy/proxies/nginx.conf", "server/admin/openapi.yaml", "tests/bench/RESULTS.md"):
             self.assertIn(f"./usr/share/doc/loquetd/{path}", contents)
+
+    def test_every_link_of_the_installed_manual_resolves(self):
+        root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        call("dpkg-deb", "--extract", *NEW.glob("loquetd_*.deb"), root)
+        links = [(page, link) for page in root.rglob("*.md") for _, line in prose(page.read_text()) for link in LINK.findall(line)]
+        self.assertIn((root / "usr/share/doc/loquetd/README.md", "docs/install.md"), links)
+        self.assertEqual([f"{page.relative_to(root)}: {fault}" for page, link in links if (fault := link_fault(page, link))], [])
 
     def test_instances_differ_by_their_name_alone(self):
         self.assertEqual([re.sub("[@ ]%i", "", line) for line in settings("loquetd@.service")], settings("loquetd.service"))
