@@ -35,19 +35,31 @@ nav:
       - containers.md
       - helm.md
       - source/deploy/kubernetes/index.md
-      - operations.md
-      - sizing.md
-      - troubleshooting.md
-      - security.md
-      - backup.md
-      - disaster-recovery.md
-      - inspecting-locks.md
-      - source/deploy/prometheus/index.md
       - jobs.md
       - pools.md
       - elections.md
       - fencing.md
       - writing-a-client.md
+  - Operations:
+      - operations.md
+      - sizing.md
+      - quotas.md
+      - health.md
+      - source/deploy/prometheus/index.md
+      - maintenance.md
+      - membership.md
+      - data-directory.md
+      - inspecting-locks.md
+      - troubleshooting.md
+      - backup.md
+      - disaster-recovery.md
+  - Security:
+      - security.md
+      - access.md
+      - revocation.md
+      - certificates.md
+      - tls.md
+      - threat-model.md
   - Reference:
       - guarantees.md
       - command-line.md

@@ -13,13 +13,13 @@ tags:
   - name: Locks
     description: The [web UI and commands](../../docs/inspecting-locks.md) are built on these routes.
   - name: Revocations
-    description: These routes [revoke access](../../docs/security.md#revoke-access). A change needs a server with `ca`, which may be standalone.
+    description: These routes [revoke access](../../docs/revocation.md). A change needs a server with `ca`, which may be standalone.
   - name: Backups
     description: These routes need a cluster. See [Backup](../../docs/backup.md).
   - name: Cluster
     description: >-
       These routes need a cluster. Send a change to the leader, except for `init`, `join` and `rejoin`, which go to the node
-      that they change. See [Operations](../../docs/operations.md).
+      that they change. See [Membership](../../docs/membership.md).
 
 paths:
   /v1/status:

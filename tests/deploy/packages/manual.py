@@ -8,8 +8,11 @@ from tests.deploy.packages.machines import TOP
 
 PAGES = {"docs/CHANGELOG.md": r"^### (Remove bootstrap)\n",
          "docs/install.md": r"^## (.*)\n", "docs/growing.md": r"^## (.*)\n", "deploy/prometheus/README.md": r"^## (.*)\n",
-         "docs/operations.md": r"^#+ (Rolling upgrade|Replace a dead node|Move a node)\n",
-         "docs/security.md": r"^## (Add a client|Use bearer tokens over HTTP|Offboard a client|Renew certificates)\n",
+         "docs/maintenance.md": r"^## (Rolling upgrade)\n",
+         "docs/membership.md": r"^## (Replace a dead node|Move a node)\n",
+         "docs/access.md": r"^## (Add a client|Use bearer tokens over HTTP)\n",
+         "docs/revocation.md": r"^## (Offboard a client)\n",
+         "docs/certificates.md": r"^## (Renew certificates)\n",
          "docs/backup.md": r"^## (Schedule backups)\n",
          "docs/disaster-recovery.md": r"^## (Restore a backup|Recover from a surviving disk|Start over|A single node)\n"}
 

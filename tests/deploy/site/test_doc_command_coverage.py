@@ -15,6 +15,7 @@ from tests.deploy.site.lqshell import LOQUET, LOQUETD, run
 # Pages whose commands are extracted and run by another test suite.
 ELSEWHERE = {
     "deploy/prometheus/README.md": "tests/deploy/packages/manual.py",
+    "docs/access.md": "tests/server/security/test_manual_examples.py",
     "docs/backup.md": "tests/clients/cli/test_snapshot.py",
     "docs/fencing.md": "tests/clients/fencing/test_fencing.py",
     "docs/go.md": "client/go/doc_examples_test.go",
@@ -26,14 +27,15 @@ ELSEWHERE = {
     "docs/pools.md": "tests/clients/cli/test_pool_recipes.py",
     "docs/python.md": "client/python/tests/test_doc_examples.py",
     "docs/reference/commands.md": "tests/clients/cli/test_help.py",
-    "docs/security.md": "tests/server/security/test_manual_examples.py",
+    "docs/tls.md": "tests/server/security/test_manual_examples.py",
 }
 # Sections whose commands tests/clients/apps/test_install.py and tests/deploy/platforms/test_reduced_builds.py run.
 INSTALL_SECTIONS = {("docs/client-library.md", "Install"), ("docs/building.md", "Build only the command line")}
 # Sections whose commands tests/deploy/packages runs.
 DEBIAN_SECTIONS = {("docs/disaster-recovery.md", name) for name in ("Restore a backup", "Recover from a surviving disk", "Start over")}
-DEBIAN_SECTIONS |= {("docs/CHANGELOG.md", "Remove bootstrap"), ("docs/operations.md", "Rolling upgrade")}
+DEBIAN_SECTIONS |= {("docs/CHANGELOG.md", "Remove bootstrap"), ("docs/maintenance.md", "Rolling upgrade")}
 DEBIAN_SECTIONS |= {("docs/disaster-recovery.md", "A single node")}
+DEBIAN_SECTIONS |= {("docs/certificates.md", "Renew certificates"), ("docs/revocation.md", "Offboard a client")}
 # The commands on these pages take hours, and some of them run this test.
 NOT_RUN = ("docs/benchmarks.md", "tests/bench/RESULTS.md", "docs/testing.md", "tests/support/judge/README.md", "tests/sim/README.md")
 OPTION = re.compile(r"(?<![\w-])--[a-z][\w-]*")

@@ -1,4 +1,4 @@
-"""Runs the commands in docs/operations.md, including those within sentences, on a cluster that is configured by hand."""
+"""Runs the commands of the operations guides, including those within sentences, on a cluster that is configured by hand."""
 
 import json
 import pathlib
@@ -8,29 +8,32 @@ from tests.deploy.site.doc_blocks import covers
 from tests.deploy.site.hosts import PAGE, Machines
 from tests.deploy.site.lqshell import Case, Shell, isolated, until
 
+HEALTH, MAINTENANCE, MEMBERSHIP = "docs/health.md", "docs/maintenance.md", "docs/membership.md"
 
-def step(beginning):
-    in_blocks = [command for block in doc_blocks.blocks(PAGE) for command in block.commands]
-    found = [command for command in (*doc_blocks.spans(PAGE), *in_blocks) if command.startswith(beginning)]
-    assert found, f"{PAGE} has no `{beginning}...`"
+
+def step(beginning, page=MEMBERSHIP):
+    in_blocks = [command for block in doc_blocks.blocks(page) for command in block.commands]
+    found = [command for command in (*doc_blocks.spans(page), *in_blocks) if command.startswith(beginning)]
+    assert found, f"{page} has no `{beginning}...`"
     return found[0]
 
 
 class Operations(Case):
     def begin(self):
-        self.machines, self.shell = Machines(), Shell(PAGE)
-        self.shell.type(step("export LOQUET_ADMIN"))
+        self.machines, self.shell = Machines(), Shell(MAINTENANCE)
+        self.shell.type(step("export LOQUET_ADMIN", PAGE))
 
     def voters(self):
         members = json.loads(self.shell.type("loquet member list --json"))["members"]
         return sorted(member["node"] for member in members if member["role"] == "voter")
 
-    @covers(PAGE, "Start a cluster", "Planned maintenance")
+    @covers(PAGE, "Start a cluster")
+    @covers(MAINTENANCE, "Planned maintenance")
     @isolated
     def test_start_and_maintenance(self):
         self.begin()
         self.assertIn("reported", self.shell.type("loquet run --endpoints 10.0.0.1,10.0.0.2,10.0.0.3 nightly-report -- echo reported"))
-        self.shell.type(step("loquet cluster raise"))
+        self.shell.type(step("loquet cluster raise", MAINTENANCE))
         self.shell.section("Planned maintenance")
         self.shell.until("loquet status | grep 'node 3 leads'")
 
@@ -85,10 +88,10 @@ class Operations(Case):
         self.shell.type("loquet member promote 4")
         self.assertEqual(self.voters(), [1, 2, 3, 4])
 
-    @covers(PAGE, "Health checks")
+    @covers(HEALTH, "Health checks")
     @isolated
     def test_health(self):
-        shell = Shell(PAGE)
+        shell = Shell(HEALTH)
         shell.type("loquetd &")
         shell.until("loquet ping")
         self.assertIn("ok", shell.section("Health checks"))

@@ -14,8 +14,8 @@ from tests.deploy.site.doc_blocks import ROOT, covers
 from tests.deploy.site.lqshell import Case, Shell, isolated, run, until
 
 PAGE = "docs/install.md"
-OPERATIONS = "docs/operations.md"
-SECURITY = "docs/security.md"
+MEMBERSHIP = "docs/membership.md"
+ACCESS = "docs/access.md"
 GUIDE = "deploy/prometheus/README.md"
 HOSTS = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
 SETUP = "loquet-setup " + " ".join(HOSTS)
@@ -65,7 +65,7 @@ class SetupCase(Case):
 
 
 class Cluster(SetupCase):
-    @covers(OPERATIONS, "Move a node", "Replace a dead node")
+    @covers(MEMBERSHIP, "Move a node", "Replace a dead node")
     @isolated
     def test_a_job_keeps_its_lock(self):
         self.prepare()
@@ -85,7 +85,7 @@ class Cluster(SetupCase):
         self.assertEqual(set(watcher.communicate(timeout=120)[0].splitlines()), {f"{port} protected" for port in (7311, 7312, 7313)})
 
     def start_job(self):
-        add, use = doc_blocks.commands_under(SECURITY, "Add a client")
+        add, use = doc_blocks.commands_under(ACCESS, "Add a client")
         self.shell.type(add)
         self.reload()
         self.shell.until("loquet status")
@@ -104,13 +104,13 @@ class Cluster(SetupCase):
             self.assertFalse([path for path, text in contents(folder).items() if ca_key in text])
 
     def rotate(self):
-        self.shell.type(doc_blocks.commands_under(SECURITY, "Renew certificates")[0])
+        self.shell.type(doc_blocks.commands_under("docs/certificates.md", "Renew certificates")[0])
         for host in HOSTS:
             self.shell.until(f"loquet status --json --admin {host} | jq -e '.nodes[0].status.security.certificate_days == 0'; "
                              "[ ${PIPESTATUS[1]} = 0 ]")
 
     def change(self, beginning, host):
-        setup, finish = doc_blocks.block(OPERATIONS, beginning).commands
+        setup, finish = doc_blocks.block(MEMBERSHIP, beginning).commands
         self.assertIn(finish, self.shell.type(setup))
         self.reload()
         self.start(host)
@@ -132,7 +132,7 @@ class Cluster(SetupCase):
         old = "LOQUET_CONFIG=hosts/10.0.0.2/etc/loquet/loquet.conf loquet ping --endpoints 10.0.0.1"
         self.assertIn("revoked", self.shell.type(old, 79))
 
-    @covers(OPERATIONS, "Grow from three to five")
+    @covers(MEMBERSHIP, "Grow from three to five")
     @isolated
     def test_grow_and_shrink(self):
         self.prepare()
@@ -140,7 +140,7 @@ class Cluster(SetupCase):
         for host in HOSTS:
             self.start(host)
         self.shell.type("loquet cluster init --wait 60")
-        setup, join = doc_blocks.block(OPERATIONS, "loquet-setup --add").commands
+        setup, join = doc_blocks.block(MEMBERSHIP, "loquet-setup --add").commands
         self.assertIn(join, self.shell.type(setup))
         self.reload()
         for host in ("10.0.0.4", "10.0.0.5"):

@@ -10,7 +10,7 @@ import ssl
 
 from tests.deploy.site import doc_blocks, test_setup
 from tests.deploy.site.lqshell import isolated, run, until
-from tests.deploy.site.test_setup import HOSTS, SECURITY, SETUP, contents
+from tests.deploy.site.test_setup import ACCESS, HOSTS, SETUP, contents
 
 PKI = "loquet-cluster/certificates"
 INSTALL = f"ssh {HOSTS[0]} loquet-install-node <loquet-cluster/bundles/{HOSTS[0]}.tar"
@@ -35,7 +35,7 @@ class Access(test_setup.SetupCase):
     @isolated
     def test_offboarding_binds_a_node_with_old_files_and_a_restored_cluster(self):
         self.create("--token 'billing=billing/*' --client 'search=search/*'")
-        self.shell.type(doc_blocks.commands_under(SECURITY, "Use bearer tokens over HTTP")[1])
+        self.shell.type(doc_blocks.commands_under(ACCESS, "Use bearer tokens over HTTP")[1])
         self.shell.type(f"cp -r {PKI}/billing {PKI}/search . && mkdir backups && loquet snapshot save backups/1.snapshot")
         self.shell.type("loquet member transfer 1")
         self.stop(HOSTS[2])

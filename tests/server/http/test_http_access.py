@@ -190,7 +190,7 @@ class Access(Clients, SecureCase):
         self.as_bearer("ops").hold("b")
 
     def test_the_commands_in_the_manual(self):
-        section = (ROOT / "docs/security.md").read_text().partition("## Use bearer tokens over HTTP")[2].partition("\n## ")[0]
+        section = (ROOT / "docs/access.md").read_text().partition("## Use bearer tokens over HTTP")[2].partition("\n## ")[0]
         use = re.search(r"^    curl .*?\n\n", section, re.S | re.M)[0].replace("loquet-cluster/certificates/billing/", "")
         create = re.search("`(loquet token) NAME`", section)[1] + " billing >printed; head -1 printed >token; tail -1 printed >>tokens"
         self.write(**{"ca.pem": text_of(self.ca.path)}, rights="lock billing billing/*\n",

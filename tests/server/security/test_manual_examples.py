@@ -1,5 +1,5 @@
-"""Tests the tasks in the help of deploy/certificates.sh, and the code blocks in docs/security.md, changing only addresses and
-directories. tests/deploy/site and tests/deploy/packages run the blocks that use loquet-setup."""
+"""Tests the tasks in the help of deploy/certificates.sh, and the code blocks in docs/access.md and docs/tls.md, changing only
+addresses and directories. tests/deploy/site and tests/deploy/packages run the blocks that use loquet-setup."""
 import json
 import os
 import re
@@ -14,8 +14,8 @@ from tests.support.lqprocess import run
 from tests.support.lqprograms import ROOT
 from tests.support.lqwait import wait_until
 
-PAGE = (ROOT / "docs/security.md").read_text()
-RIGHTS, IMPORT, CONF = map(textwrap.dedent, re.findall(r"\n\n(?!    loquet-setup)((?:    .*\n)+)", PAGE))
+PAGES = (ROOT / "docs/access.md").read_text() + (ROOT / "docs/tls.md").read_text()
+RIGHTS, IMPORT, CONF = map(textwrap.dedent, re.findall(r"\n\n(?!    loquet-setup)((?:    .*\n)+)", PAGES))
 TASKS = re.findall(r"^#   \w.*?  +(--.*\n)", (ROOT / "deploy/certificates.sh").read_text(), re.M)
 MAKE, RENEW, REVOKE, *NEW_CA = ("deploy/certificates.sh " + arguments for arguments in TASKS)
 PROXY = (ROOT / "deploy/proxies/nginx-web-ui.conf").read_text()

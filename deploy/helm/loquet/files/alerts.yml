@@ -85,7 +85,7 @@ groups:
           summary: '{{ $labels.instance }} is not responding'
           description: >-
             A three-node cluster cannot tolerate another failure. Check the end of the node's log and start it again. If
-            its disk is lost or it exited with status 3, see "Replace a dead node" in docs/operations.md. If it is
+            its disk is lost or it exited with status 3, see "Replace a dead node" in docs/membership.md. If it is
             running, check the target's error in Prometheus: 403 means that the node does not recognize the host name
             used to scrape it.
 
@@ -177,7 +177,7 @@ groups:
           description: >-
             Limits or access depend on which node leads or which one a client reaches. `loquet status` names the node that
             differs. Usually it was down during a change, or was added later. See "Keep settings the same" in
-            docs/operations.md.
+            docs/health.md.
 
       - alert: LoquetBackupFailed
         # The second part notices one failing job among several that succeed.
@@ -358,7 +358,7 @@ groups:
           summary: '{{ $labels.instance }} keeps closing connections that exceed a quota'
           description: >-
             The node's log names the identity. Its clients may be unable to renew their locks. Fix the client if it leaks
-            connections, or raise its `connection_quota`. See "Set quotas" in docs/operations.md.
+            connections, or raise its `connection_quota`. See "Set quotas" in docs/quotas.md.
 
       - alert: LoquetUnknownOutcomes
         expr: rate(loquet_unknown_outcomes_total[2m]) > 0
@@ -406,7 +406,7 @@ groups:
           summary: 'A certificate ({{ $labels.which }}) at {{ $labels.instance }} expires soon and has no successor'
           description: >-
             After it expires, the connections that depend on it fail. The node's log names the certificate, and
-            `loquet status` names the clients. See "Expiry warnings" in docs/security.md.
+            `loquet status` names the clients. See "Expiry warnings" in docs/certificates.md.
 
       - alert: LoquetReloadFailed
         expr: loquet_reload_failed == 1
@@ -443,7 +443,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has a certificate but still accepts unauthenticated plaintext connections'
           description: >-
-            Finish the steps of "Enable TLS without downtime" in docs/security.md.
+            Finish the steps of "Enable TLS without downtime" in docs/tls.md.
 
       - alert: LoquetConnectionsRefused
         expr: rate(loquet_refused_connections_total[5m]) > 0
