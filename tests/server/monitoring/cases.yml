@@ -166,9 +166,9 @@ LoquetDiskSlow:
     1 loquet_journal_write_seconds_bucket{le="0.25"}: 0+1000x40
     1 loquet_journal_write_seconds_bucket{le="+Inf"}: 0+1000x40
   fires:
-    1 loquet_journal_write_seconds_bucket{le="0.1"}: 0+989x40
+    1 loquet_journal_write_seconds_bucket{le="0.1"}: 0+989.9x40
   silent:
-    1 loquet_journal_write_seconds_bucket{le="0.1"}: 0+991x40
+    1 loquet_journal_write_seconds_bucket{le="0.1"}: 0+990.1x40
 
 LoquetCommitsSlow:
   fires_at: 11
@@ -176,9 +176,9 @@ LoquetCommitsSlow:
     1 loquet_commit_seconds_bucket{le="1"}: 0+1000x40
     1 loquet_commit_seconds_bucket{le="+Inf"}: 0+1000x40
   fires:
-    1 loquet_commit_seconds_bucket{le="0.5"}: 0+989x40
+    1 loquet_commit_seconds_bucket{le="0.5"}: 0+989.9x40
   silent:
-    1 loquet_commit_seconds_bucket{le="0.5"}: 0+991x40
+    1 loquet_commit_seconds_bucket{le="0.5"}: 0+990.1x40
 
 LoquetProcessorBusy:
   fires_at: 20
@@ -291,7 +291,7 @@ LoquetCertificateEnds:
     2 loquet_certificate_end_time_seconds{which="cert"}: 3600x40
     2 loquet_certificate_warning_time_seconds{which="cert"}: 2880x40
     # A connection that outlasts the warning period of a short-lived certificate.
-    2 loquet_certificate_end_time_seconds{which="client_connection"}: 3600x40
+    2 loquet_certificate_end_time_seconds{which="client_connection"}: 86399x40
     2 loquet_certificate_warning_time_seconds{which="client_connection"}: 0+0x40
 
 LoquetSettingsDiffer:
@@ -341,7 +341,7 @@ LoquetReloadPending:
 LoquetRestartPending:
   fires_at: 30
   fires:
-    1 loquet_pending_restart: 2x40
+    1 loquet_pending_restart: 1x40
   silent:
     1 loquet_pending_restart: 2x20 0x19
 

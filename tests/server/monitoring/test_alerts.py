@@ -35,6 +35,11 @@ class Rules(unittest.TestCase):
         replay(case, "alone", [])
         replay({**case, "fires_at": 30}, "earlier release", ["LoquetFewVoters"])
 
+    def test_a_connection_alerts_if_its_warning_period_is_a_day(self):
+        series = {f'1 loquet_certificate_{time}_time_seconds{{which="client_connection"}}': values
+                  for time, values in (("end", "86400x40"), ("warning", "0x40"))}
+        replay({"fires": series, "fires_at": 1}, "fires", ["LoquetCertificateEnds"])
+
     def test_each_stays_silent(self):
         for name in promtool.RULES:
             with self.subTest(name):
