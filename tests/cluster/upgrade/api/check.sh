@@ -1,6 +1,7 @@
 #!/bin/bash
-# Compares the public API of each library with every release that has that library. accepted.txt lists the reports
-# that break no program.
+# Compares the public API of each library with every release that has that library. For Go, Java and TypeScript, it also
+# generates programs that construct or implement the release's types. They must compile with the release, and today.
+# A new version number excuses nothing: only the reports in accepted.txt pass. sample.txt tests the check itself.
 #
 # usage: tests/cluster/upgrade/api/check.sh [c|go|java|node|python]...     (default: all)
 #
@@ -15,127 +16,148 @@ released=${LQ_RELEASED:-$out/released}
 # shellcheck source=../../../support/reports.sh
 . "$root/tests/support/reports.sh"
 
-apidiff=golang.org/x/exp/cmd/apidiff@v0.0.0-20261009195045-ca0d7ba23607
 griffe=griffelib==2.4.1
-maven=(mvn --batch-mode --quiet "-Dmaven.repo.local=$out/maven")
 dependency_plugin=org.apache.maven.plugins:maven-dependency-plugin:3.8.1
 
-# Each language has two functions, which run in a scratch directory of that language. prepare_X installs the tool and
-# describes the current API. breaks_X RELEASE prints the breaking changes since the release in that directory.
+# breaks_LANGUAGE OLD:NEW... runs in a scratch directory. For each pair, it writes the breaking changes from ../OLD to
+# ../NEW into the file OLD:NEW, one per line. Both directories are laid out like a release.
 
 # ---- C. The releases have no debug information, so their libraries show abidiff only the symbols. The types come
 # from a second library, which has a pointer to each exported function, and every type of the headers.
 
-# describe_c INCLUDE LIB NAME
+# describe_c VERSION
 describe_c() {
-    {
-        printf '#include "%s"\n' "$1"/*.h
-        nm --dynamic --defined-only "$2"/libloquet*.so | sed -n 's/.* T \([a-z0-9_]*\).*/__typeof__(\1) *api_\1;/p'
-    } | gcc -x c - -I "$1" -g -fno-eliminate-unused-debug-types -shared -o "$3.so"
+    [ -f "$1.so" ] || {
+        printf '#include "%s"\n' "../$1"/include/*.h
+        nm --dynamic --defined-only "../$1"/lib/libloquet*.so | sed -n 's/.* T \([a-z0-9_]*\).*/__typeof__(\1) *api_\1;/p'
+    } | gcc -x c - -I "../$1/include" -g -fno-eliminate-unused-debug-types -shared -o "$1.so"
 }
 
-prepare_c() {
-    describe_c "$root/client/c/include" "$out/release/client" today
-}
-
-breaks_c() {
+# compare_c OLD NEW
+compare_c() {
     local library
-    for library in "$1"/lib/libloquet*.so; do
-        abidiff --no-added-syms "$library" "$out/release/client/${library##*/}" >report || cat report
+    for library in "../$1"/lib/libloquet*.so; do
+        abidiff --no-added-syms "$library" "../$2/lib/${library##*/}" >report 2>&1 || echo "${library##*/}: $(tr -s '\n ' ' ' <report)"
     done
-    describe_c "$1/include" "$1/lib" old || return
-    abidiff --no-added-syms --leaf-changes-only old.so today.so >report
+    describe_c "$1" && describe_c "$2" || return
+    abidiff --no-added-syms --leaf-changes-only "$1.so" "$2.so" >report
     # The two low bits of the status mean an error. Each paragraph after the summary becomes one line.
     (($? & 3)) && return 1
     awk -v RS= 'NR > 1 { $1 = $1; print }' report
 }
 
-# ---- Go.
-
-prepare_go() {
-    GOBIN=$PWD go install "$apidiff" && env -C "$root/client/go" "$PWD/apidiff" -m -w "$PWD/today" loquet
-}
-
-breaks_go() {
-    env -C "$1/source/client/go" "$PWD/apidiff" -m -w "$PWD/old" loquet && ./apidiff -m -incompatible old today
-}
-
-# ---- Java.
-
-# build_jars SOURCE NAME: builds a copy of the modules, without their tests, into NAME/MODULE.jar, and lists their dependencies.
-build_jars() {
-    local jar
-    rm -rf "$2" && mkdir "$2" && tar -C "$1/client/java" --exclude=target --exclude=src/test -c . | tar -C "$2" -x || return
-    "${maven[@]}" -f "$2" package "$dependency_plugin:build-classpath" -Dmdep.outputFile=classpath -DskipTests \
-        -Dmaven.javadoc.skip -Drevision=0 >&2 || return
-    for jar in "$2"/*/target/*-0.jar; do
-        cp "$jar" "${jar%/target/*}.jar" || return
+breaks_c() {
+    local pair
+    for pair; do
+        compare_c "${pair%:*}" "${pair#*:}" >"$pair" || return
     done
 }
 
-prepare_java() {
-    "${maven[@]}" -f "$here" "$dependency_plugin:copy-dependencies" "-DoutputDirectory=$PWD/japicmp" && build_jars "$root" today
+# ---- Go.
+
+breaks_go() {
+    go build -C "$here/go" -buildvcs=false -o "$PWD/breaks" && GOROOT=$(go env GOROOT) ./breaks "$@"
+}
+
+# ---- Java. All versions are compiled with today's frameworks.
+
+# Lists the jars of japicmp in tool/classpath, and those that the modules need in MODULE/classpath. Maven does not lock its
+# local repository, so this one is not shared with other tests.
+resolve_jars() {
+    (cd "$root/client/java" && cp -r --parents .mvn pom.xml ./*/pom.xml "$OLDPWD") && cp -r "$here/java" tool || return
+    perl -0pi -e 's{<dependency>.*?</dependency>}{my $text = $&; $text =~ />(loquet|test)</ ? "" : $text}gse;
+        s{<modules>}{$&<module>tool</module>}' pom.xml ./*/pom.xml || return
+    mvn --batch-mode --quiet "-Dmaven.repo.local=$out/maven-api" "$dependency_plugin:build-classpath" -Dmdep.outputFile=classpath
 }
 
 breaks_java() {
-    local jar module
-    build_jars "$1/source" old || return
-    for jar in old/*.jar; do
-        module=$(basename "$jar" .jar)
-        java -cp 'japicmp/*' japicmp.JApiCmp --old "$jar" --new "today/$module.jar" --exclude loquet.internal \
-            --old-classpath "$(<"old/$module/classpath")" --new-classpath "$(<"today/$module/classpath")" \
-            --only-incompatible --error-on-binary-incompatibility --error-on-source-incompatibility >report || cat report
-    done
+    local jvm=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Duser.language=en) frameworks
+    resolve_jars && javac "${jvm[@]/#/-J}" -cp "$(<tool/classpath)" tool/*.java || return
+    frameworks=$(awk -v RS=: 'FILENAME !~ /tool/ && !seen[$0]++' ./*/classpath | paste -sd:)
+    java "${jvm[@]}" -cp "tool:$(<tool/classpath)" Breaks "$frameworks" "$@" >/dev/null
 }
 
 # ---- Node.js, with the compiler that the client pins.
 
-prepare_node() {
+breaks_node() {
     cp "$root"/client/node/package{,-lock}.json . &&
         npm ci --include=dev --ignore-scripts --prefer-offline --no-audit --no-fund --no-update-notifier --loglevel=error &&
-        cp "$root"/client/node/*.d.ts .
-}
-
-breaks_node() {
-    local package=$1/source/client/node modules
-    mapfile -t modules < <(basename -s .d.ts "$package"/*.d.ts)
-    NODE_PATH=node_modules node "$here/typescript_uses.js" "$package" "${modules[@]}" >uses.mts || return
-    cp "$package/test/consumer.mts" . || return
-    node_modules/.bin/tsc --strict --noEmit --skipLibCheck --module node16 --target es2022 --lib es2022,esnext.disposable \
-        --types node consumer.mts uses.mts
+        NODE_PATH=node_modules node "$here/node/breaks.js" "$@"
 }
 
 # ---- Python.
 
-prepare_python() {
-    /usr/bin/python3 -m venv . && bin/pip --quiet --disable-pip-version-check install --no-deps "$griffe"
-}
-
 breaks_python() {
-    bin/python "$here/python_breaks.py" "$1/source/client/python/src" "$root/client/python/src"
+    local pair
+    /usr/bin/python3 -m pip --quiet --disable-pip-version-check install --root-user-action=ignore --no-deps --target . "$griffe" || return
+    for pair; do
+        PYTHONPATH=. /usr/bin/python3 "$here/python_breaks.py" ../{"${pair%:*}","${pair#*:}"}/source/client/python/src >"$pair" || return
+    done
 }
 
-# ---- Main.
+# ---- The tests.
 
-# compare LANGUAGE RELEASE
-compare() {
-    local version=${2##*/} status=0
-    "breaks_$1" "$2" >breaks || status=$?
-    sed "s/^/$version /" breaks | grep -vxEf <(grep '^[^#]' "$here/accepted.txt")
-    [[ ${PIPESTATUS[1]} -eq 1 && $status -eq 0 ]] && return
-    echo "$1: the API is not compatible with $version, or the tool failed"
+# is_compatible OLD:NEW
+is_compatible() {
+    sed "s/^/${1%:*} /" "$1" | grep -vxEf <(grep '^[^#]' "$here/accepted.txt")
+    [ "${PIPESTATUS[*]}" = "0 1" ] && return
+    echo "the API is not compatible with ${1%:*}"
     return 1
 }
 
-work=$(mktemp -d) && trap 'rm -rf "$work"' EXIT
+# finds_sample_breaks LANGUAGE
+finds_sample_breaks() {
+    local pattern
+    awk -F/ -v language="$1" '/^=/ { current = $2 } current == language && sub(/^!/, "")' "$here/sample.txt" >expected
+    is_compatible old:new >found && echo "the sample's breaks pass the check" && return 1
+    while read -r pattern; do
+        grep -qE "$pattern" found || { cat found && echo "no report matches $pattern" && return 1; }
+    done <expected
+    ! grep '^old ' found | grep -vEf expected
+}
+
+finds_released_break() {
+    grep -q '^constructing Lock: .*slots, items' 0.4.0:0.5.0 && grep -q '^constructing Holder: .*slots, items' 0.4.0:0.5.0 && return
+    echo "the members that 0.5.0 added to Lock and Holder were not reported"
+    return 1
+}
+
+# check LANGUAGE
+check() {
+    local release pair pairs=() self_tests=(old:new) status=0
+    for release in "$released"/*; do
+        [[ $1 != c && ! -d $release/source/client/$1 ]] || pairs+=("${release##*/}:today")
+    done
+    [ ${#pairs[@]} -gt 0 ] || { echo "$1: no release in $released has this library" && return 1; }
+    [ "$1" != node ] || self_tests+=(0.4.0:0.5.0)
+    "breaks_$1" "${pairs[@]}" "${self_tests[@]}" || { echo "$1: the comparison failed" && return 1; }
+    for pair in "${pairs[@]}"; do
+        echo "$1 ${pair%:*}"
+        test_case "$1 ${pair%:*}" is_compatible "$pair" || status=1
+    done
+    test_case "$1 sample" finds_sample_breaks "$1" || status=1
+    [ "$1" != node ] || test_case "node 0.4.0 against 0.5.0" finds_released_break || status=1
+    return $status
+}
+
+# write_sample NAME SIGN
+write_sample() {
+    local line file
+    while IFS= read -r line; do
+        case $line in
+        =*) file=$1/source/${line:1} && mkdir -p "${file%/*}" ;;
+        " "* | "$2"*) echo "${line:1}" >>"$file" ;;
+        esac
+    done <"$here/sample.txt"
+    mkdir "$1/lib" && ln -s source/client/c "$1/include" && gcc "$1/include/loquet.c" -shared -o "$1/lib/libloquet.so"
+}
+
+work=$(mktemp -d) && trap 'rm -rf "$work"' EXIT && cd "$work" || exit 1
+mkdir today && ln -s "$root" today/source && ln -s "$root/client/c/include" today && ln -s "$out/release/client" today/lib || exit 1
+ln -s "$released"/* . && write_sample old - && write_sample new + || exit 1
 [ $# -gt 0 ] || set -- c go java node python
 failed=0
 for language; do
-    mkdir "$work/$language" && cd "$work/$language" && "prepare_$language" || exit 1
-    for release in "$released"/*; do
-        [[ $language == c || -d $release/source/client/$language ]] || continue
-        echo "$language ${release##*/}"
-        test_case "$language ${release##*/}" compare "$language" "$release" || failed=1
-    done
+    mkdir "$work/$language" && cd "$work/$language" && check "$language" || failed=1
 done
 [ "$failed" -eq 0 ]
