@@ -234,7 +234,7 @@ func (a *acquisition) abandon(ctx context.Context, r *request) *Error {
 	return a.unknown(&why)
 }
 
-// explain returns the error for a request that was not granted. A timeout (T) or busy (B) response is trusted however
+// explain returns the error for a request that was not granted. A TIMEOUT or BUSY response is trusted however
 // late it arrives (the "timeout and busy are definite" rule).
 func (a *acquisition) explain(ctx context.Context, r *request) *Error {
 	switch {

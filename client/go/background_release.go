@@ -18,7 +18,9 @@ type origin struct {
 	isKnown  bool   // servers of releases before 0.3.0 do not report their instance
 }
 
-func (c *connection) origin() origin { return origin{c.instance, c.instance != 0 || c.level >= 3} }
+func (c *connection) origin() origin {
+	return origin{c.instance, c.instance != 0 || c.level >= levelInstance}
+}
 
 // admits reports whether the server of c may belong to the instance.
 func (o origin) admits(c *connection) bool {

@@ -39,8 +39,8 @@ func (k *claim) draw() *Error {
 func (k *claim) nextAttempt(q *requestFrame, level byte) {
 	k.attempts++
 	q.op, q.claimID, q.attempt = opClaim, &k.id, k.attempts
-	if q.digest != 0 && level >= 5 {
-		q.op = opSlots
+	if q.digest != 0 && level >= levelLists {
+		q.op = opPool
 	}
 }
 
@@ -51,7 +51,7 @@ func (k *claim) checkServer(c *connection) *Error {
 		return nil
 	case c.instance != k.instance:
 		return c.otherInstanceError()
-	case c.level < 4:
+	case c.level < levelClaims:
 		return fail(ErrUnavailable, "%s is below feature level 4", c.server)
 	}
 	return nil

@@ -216,13 +216,13 @@ func (c *connection) prepare(r *request) *Error {
 		return c.otherInstanceError()
 	case (r.acquires() || r.op == opCheck) && c.router.hasConflict():
 		return errInstanceConflict
-	case r.digest != 0 && c.level < 4, r.count > 1 && c.level < 5: // Any other frame would acquire something else.
+	case r.digest != 0 && c.level < levelPools, r.count > 1 && c.level < levelCounts: // Any other frame would acquire something else.
 		return c.belowLevel(&r.requestFrame)
-	case r.acquires() && c.level >= 4:
+	case r.acquires() && c.level >= levelClaims:
 		r.claim.nextAttempt(&r.requestFrame, c.level)
-	case r.op == opWho && c.level >= 5:
+	case r.op == opWho && c.level >= levelDetails:
 		r.op = opDetails
-	case r.extend > 0 && c.level >= 3:
+	case r.extend > 0 && c.level >= levelExtendOnly:
 		r.op, r.lease = opExtendOnly, r.extend
 	case r.op == opWatch || r.op == opCheck: // A fresh ID keeps late responses from matching another request.
 		c.router.lastID++

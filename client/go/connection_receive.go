@@ -68,7 +68,7 @@ func (c *connection) handle(a *response) {
 	case a.op == opPing && a.number == watchNonce:
 	case a.op == opError:
 		c.handleError(a)
-	case a.op == opInfo && a.code == 0:
+	case a.op == opInfo && a.code == notReady:
 		c.suspend(c.noLeader())
 	case a.op == opInfo && a.code == readyExpired:
 		c.drain(nil)
@@ -206,7 +206,7 @@ func (c *connection) refusal(q *requestFrame, reason byte) *Error {
 		return fail(ErrUnavailable, "%s is stopping", c.server)
 	case reasonQuarantine:
 		return c.quarantine()
-	case reasonWatches:
+	case reasonMaxWatches:
 		return fail(ErrBusy, "%s has reached its limit on watches", c.server)
 	case reasonSuperseded:
 		return fail(ErrUnavailable, "%s reported that the attempt was superseded", c.server)

@@ -122,7 +122,7 @@ func (c *connection) connect(timeout time.Duration) (reason byte, err error) {
 // little: the kernel of a frozen server still accepts data, and a TLS server may still reject the client certificate.
 // In both cases an acquire would have an unknown outcome.
 //
-// If a server at feature level 3 is not ready, handshake also finds out why, because a cluster in quarantine still
+// If a server with levelQuarantine is not ready, handshake also finds out why, because a cluster in quarantine still
 // accepts releases. It sends a renewal for token 0, which holds no lock, and returns the reason from the FAILED
 // response.
 func (c *connection) handshake() (reason byte, err error) {
@@ -135,14 +135,14 @@ func (c *connection) handshake() (reason byte, err error) {
 		case err != nil:
 			return 0, err
 		case a.op == opInfo:
-			c.hasInfo, c.level, c.ready = true, a.level, a.code != 0
+			c.hasInfo, c.level, c.ready = true, a.level, a.code != notReady
 		case a.op == opInstance:
 			c.instance = a.number
 		case a.op == opPing && a.number == probe3Nonce:
 		case a.op == opPing && a.number == probeNonce:
 			c.probeTrip = time.Since(sentAt)
 			c.roundTrip = c.probeTrip
-			if !c.ready && c.level >= 3 {
+			if !c.ready && c.level >= levelQuarantine {
 				reasonQuery.key = c.router.queuedKey()
 			}
 			if reasonQuery.key == "" {

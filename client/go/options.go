@@ -128,7 +128,7 @@ func (o *acquireParams) acquireFrame(owner uint64) requestFrame {
 	if o.value != "" {
 		q.op, q.value = opValue, o.value
 	}
-	if o.pool != nil { // Only opClaim and opSlots have room for it, so the request is never sent below feature level 4.
+	if o.pool != nil { // Only opClaim and opPool have room for it, so the request is never sent below levelPools.
 		q.digest, q.count, q.hasList = o.pool.digest, byte(o.count), o.pool.list != ""
 	}
 	if o.sendsList {

@@ -62,7 +62,7 @@ type router struct {
 	contact       firstContact
 
 	watches map[*watch]struct{} // all watches that have not ended
-	parked  map[*watch]struct{} // those that wait for feature level 3
+	parked  map[*watch]struct{} // those that wait for levelWatch
 	level   byte                // the feature level that a ready server reported last
 	lastID  uint64              // of a watch or token check
 	notice  earlyNotices

@@ -16,7 +16,8 @@ type watch struct {
 	router *router
 	key    string
 	mode   byte
-	// An early notice only serves to notice a loss early, so it must not affect any call. Below feature level 3 it is parked.
+	// An early notice only serves to notice a loss early, so it must not affect any call. Below levelWatch it is parked:
+	// it stays unsent until the level is raised.
 	isEarlyNotice bool
 	onEvent       func(event *response, isFirst bool) // isFirst is set for the first event after each start
 	onError       func(*Error)                        // called at most once, when the watch ends without being stopped
@@ -64,7 +65,7 @@ func (w *watch) start() {
 	rt := w.router
 	switch {
 	case w.stopped:
-	case w.isEarlyNotice && rt.level < 3:
+	case w.isEarlyNotice && rt.level < levelWatch:
 		rt.parked[w] = struct{}{}
 	default:
 		deadline := time.Now().Add(century)
@@ -114,7 +115,7 @@ func (w *watch) stop() {
 
 // setLevel records the feature level of a ready server, and starts the parked watches if it supports them.
 func (rt *router) setLevel(level byte) {
-	if rt.level = level; level < 3 {
+	if rt.level = level; level < levelWatch {
 		return
 	}
 	for w := range rt.parked {

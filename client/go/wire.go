@@ -19,7 +19,7 @@ const (
 	opSlot       = 'G'
 	opCheck      = 'H'
 	opInfo       = 'I'
-	opSlots      = 'J'
+	opPool       = 'J'
 	opRenew      = 'K'
 	opExtend     = 'L'
 	opMismatch   = 'M'
@@ -38,6 +38,21 @@ const (
 	opAbandon    = 'Z'
 )
 
+// The feature level that each feature needs.
+const (
+	levelInstance   = 3
+	levelQuarantine = 3
+	levelExtendOnly = 3
+	levelValues     = 3
+	levelWatch      = 3
+	levelClaims     = 4
+	levelPools      = 4
+	levelCheck      = 4
+	levelLists      = 5
+	levelCounts     = 5
+	levelDetails    = 5
+)
+
 // Modes of a watch.
 const (
 	watchChanges = 0
@@ -45,35 +60,44 @@ const (
 	watchOnce    = 2
 )
 
-// The readiness in an INFO frame once the connection's certificate has expired.
-const readyExpired = 2
+// The readiness in an INFO frame. Any other value means ready.
+const (
+	notReady     = 0
+	readyExpired = 2 // ready, but the connection's certificate has expired
+)
 
 // The slot in the response to a check if the holder has none.
 const noSlot = 65535
 
 // Reasons in a FAILED frame.
 const (
-	reasonNoRight    = 1
-	reasonRange      = 2
-	reasonLevel      = 3
-	reasonNoLeader   = 4
-	reasonStopping   = 5
-	reasonQuarantine = 6
-	reasonWatches    = 13
-	reasonSuperseded = 14
-	reasonSilent     = 15
-	reasonOtherPool  = 16
-	reasonNeedsList  = 17
+	reasonNoRight          = 1
+	reasonRange            = 2
+	reasonLevel            = 3
+	reasonNoLeader         = 4
+	reasonStopping         = 5
+	reasonQuarantine       = 6
+	reasonLockQuota        = 7
+	reasonMaxKeys          = 8
+	reasonMaxWaitersPerKey = 9
+	reasonMaxWaiters       = 10
+	reasonMaxStateBytes    = 11
+	reasonMaxRequests      = 12
+	reasonMaxWatches       = 13
+	reasonSuperseded       = 14
+	reasonSilent           = 15
+	reasonOtherPool        = 16
+	reasonNeedsList        = 17
 )
 
-// A FAILED response to an acquire with one of these reasons means busy (B), and names the limit.
+// A FAILED response to an acquire with one of these reasons means the same as BUSY, and names the limit.
 var limitReasons = map[byte]string{
-	7:  "this client's identity has reached its lock quota (lock_quota)",
-	8:  "the server has reached its limit on keys (max_keys)",
-	9:  "the key has reached its limit on waiters (max_waiters_per_key)",
-	10: "the server has reached its limit on waiters (max_waiters)",
-	11: "the server has reached its limit on memory (max_state_bytes)",
-	12: "the connection has reached its limit on pending requests (max_requests)",
+	reasonLockQuota:        "this client's identity has reached its lock quota (lock_quota)",
+	reasonMaxKeys:          "the server has reached its limit on keys (max_keys)",
+	reasonMaxWaitersPerKey: "the key has reached its limit on waiters (max_waiters_per_key)",
+	reasonMaxWaiters:       "the server has reached its limit on waiters (max_waiters)",
+	reasonMaxStateBytes:    "the server has reached its limit on memory (max_state_bytes)",
+	reasonMaxRequests:      "the connection has reached its limit on pending requests (max_requests)",
 }
 
 // Codes in an ERROR frame, other than those for malformed frames.
@@ -107,15 +131,15 @@ type requestFrame struct {
 	wait, lease time.Duration
 	limit       uint16
 	mode        byte      // opWatch; for opDetails, the kind
-	value       string    // opValue, opClaim and opSlots
-	claimID     *[16]byte // opClaim, opSlots and opAbandon
+	value       string    // opValue, opClaim and opPool
+	claimID     *[16]byte // opClaim, opPool and opAbandon
 	attempt     uint32    // likewise
 	digest      uint64    // the pool of an acquire, or 0
 	count       byte      // the number of slots that it asks for
 	hasList     bool      // the server may ask for the pool's list
 	list        string    // that list, once a server has asked for it
 	token       uint64    // opCheck
-	// extend applies only to renewals. If it is nonzero and the server is at feature level 3, the renewal is sent as
+	// extend applies only to renewals. If it is nonzero and the server has levelExtendOnly, the renewal is sent as
 	// opExtendOnly, with extend as its lease.
 	extend time.Duration
 }
@@ -127,7 +151,7 @@ type response struct {
 	key    string         // the key; for opError and opInfo, the text
 	token  uint64         // a grant: the fencing token
 	slot   uint16         // opCheck
-	slots  []int          // opSlot and opSlots
+	slots  []int          // opSlot and opPool
 	text   string         // opMismatch
 	left   time.Duration  // opCheck: the remaining lease
 	failed byte           // opFailed: the opcode of the request that failed
@@ -137,10 +161,10 @@ type response struct {
 	state  *State         // opWatch: the event
 }
 
-func (a *response) isGrant() bool { return a.op == opAcquire || a.op == opSlot || a.op == opSlots }
+func (a *response) isGrant() bool { return a.op == opAcquire || a.op == opSlot || a.op == opPool }
 
 func (a *response) asksForList() bool {
-	return a.op == opFailed && a.failed == opSlots && a.code == reasonNeedsList
+	return a.op == opFailed && a.failed == opPool && a.code == reasonNeedsList
 }
 
 // units returns d as a whole number of units, rounded up.
@@ -159,7 +183,7 @@ func (q *requestFrame) appendTo(b []byte) []byte {
 		b = append(b, q.mode)
 	case opCheck:
 		b = wire.AppendUint64(b, q.token)
-	case opShare, opValue, opClaim, opSlots:
+	case opShare, opValue, opClaim, opPool:
 		b = wire.AppendUint32(b, units(q.wait, time.Millisecond))
 		b = wire.AppendUint32(b, units(q.lease, time.Millisecond))
 		b = wire.AppendUint16(b, q.limit)
@@ -177,7 +201,7 @@ func (q *requestFrame) appendTo(b []byte) []byte {
 	if q.isAttempt() {
 		b = wire.AppendUint64(b, q.digest)
 	}
-	if q.op == opSlots {
+	if q.op == opPool {
 		var hasList byte
 		if q.hasList {
 			hasList = 1
@@ -195,21 +219,21 @@ func (q *requestFrame) acquires() bool {
 }
 
 // isAttempt reports whether the request is an acquire with a claim.
-func (q *requestFrame) isAttempt() bool { return q.op == opClaim || q.op == opSlots }
+func (q *requestFrame) isAttempt() bool { return q.op == opClaim || q.op == opPool }
 
 // reads reports whether the request asks for the state of a key, which needs the permission 'see'.
 func (q *requestFrame) reads() bool { return q.op == opWho || q.op == opDetails || q.op == opWatch }
 
-// needs returns the feature level that the request needs and, for messages, the features of that level. The level is 0 if
-// it is below 3; see isBasic.
+// needs returns the feature level that the request needs and, for messages, the features of that level. The level is 0 for
+// a request that 0.2.0 supports; see isBasic.
 func (q *requestFrame) needs() (level byte, features string) {
 	switch {
 	case q.count > 1:
-		return 5, "counts above 1"
+		return levelCounts, "counts above 1"
 	case q.digest != 0 || q.op == opCheck:
-		return 4, "pools and token checks"
+		return levelPools, "pools and token checks"
 	case q.op == opValue || q.op == opWatch:
-		return 3, "values and watches"
+		return levelWatch, "values and watches"
 	}
 	return 0, ""
 }
@@ -235,15 +259,15 @@ func (q *requestFrame) isBasic() bool {
 func (q *requestFrame) matches(a *response) bool {
 	switch {
 	case a.asksForList():
-		return q.op == opSlots && q.hasList && q.list == ""
+		return q.op == opPool && q.hasList && q.list == ""
 	case a.op == opFailed:
 		return a.failed == q.op
 	case a.op == opSlot:
 		return q.op == opClaim && q.digest != 0 && a.slots[0] < int(q.limit)
-	case a.op == opSlots:
-		return q.op == opSlots && len(a.slots) == int(q.count) && ascendBelow(a.slots, int(q.limit))
+	case a.op == opPool:
+		return q.op == opPool && len(a.slots) == int(q.count) && ascendBelow(a.slots, int(q.limit))
 	case a.op == opMismatch:
-		return q.op == opSlots
+		return q.op == opPool
 	case q.acquires():
 		return a.op == opAcquire && q.digest == 0 || a.op == opTimeout || a.op == opBusy
 	case q.op == opRenew || q.op == opExtend:

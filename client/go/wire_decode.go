@@ -13,7 +13,7 @@ import (
 var headerSize = [256]int{
 	opAcquire: 17, opTimeout: 9, opBusy: 9, opRelease: 9, opNotHeld: 9, opRenew: 9,
 	opPing: 9, opError: 2, opInfo: 3, opFailed: 11, opWho: 24, opExtendOnly: 9, opInstance: 9, opWatch: 30,
-	opAbandon: 9, opSlot: 19, opCheck: 16, opSlots: 19, opMismatch: 11, opDetails: 29,
+	opAbandon: 9, opSlot: 19, opCheck: 16, opPool: 19, opMismatch: 11, opDetails: 29,
 }
 
 // keyOffset returns the offset of the key in the response at the start of b, or a lower bound if the header is
@@ -31,9 +31,9 @@ func keyOffset(b []byte) int {
 		return size + int(b[size-3]) + last
 	case op == opDetails && last <= maxCount*(3+maxItem):
 		return size + int(b[size-4]) + int(b[size-3]) + last
-	case op == opSlots && last <= 2*maxCount && last%2 == 0, op == opMismatch && last <= maxText:
+	case op == opPool && last <= 2*maxCount && last%2 == 0, op == opMismatch && last <= maxText:
 		return size + last
-	case op == opWatch || op == opDetails || op == opSlots || op == opMismatch:
+	case op == opWatch || op == opDetails || op == opPool || op == opMismatch:
 		return 0
 	}
 	return size
@@ -75,7 +75,7 @@ func parseResponse(b []byte) response {
 		a.token, a.number = wire.Uint64(b[1:]), wire.Uint64(b[9:])
 	case opSlot:
 		a.token, a.number, a.slots = wire.Uint64(b[1:]), wire.Uint64(b[9:]), parseSlots(b[17:offset])
-	case opSlots:
+	case opPool:
 		a.token, a.number, a.slots = wire.Uint64(b[1:]), wire.Uint64(b[9:]), parseSlots(b[19:offset])
 	case opMismatch:
 		a.number, a.text = wire.Uint64(b[1:]), string(b[11:offset])

@@ -31,6 +31,30 @@ const (
 	reasonNeedsList  = 17
 )
 
+// The opcodes that a client uses at featureLevel, and those of their responses.
+const (
+	opAcquire    = 'A'
+	opBusy       = 'B'
+	opCancel     = 'C'
+	opFailed     = 'F'
+	opCheck      = 'H'
+	opInfo       = 'I'
+	opPool       = 'J'
+	opRenew      = 'K'
+	opExtend     = 'L'
+	opMismatch   = 'M'
+	opNotHeld    = 'N'
+	opWatch      = 'O'
+	opPing       = 'P'
+	opClaim      = 'Q'
+	opRelease    = 'R'
+	opTimeout    = 'T'
+	opUnwatch    = 'U'
+	opExtendOnly = 'X'
+	opDetails    = 'Y'
+	opAbandon    = 'Z'
+)
+
 // A request is a decoded frame from a client.
 type request struct {
 	op          byte
@@ -63,31 +87,31 @@ func parseRequest(b []byte) (q request, rest []byte) {
 		q.attempt.number = uint32(take(4))
 	}
 	switch q.op {
-	case 'Q', 'J': // At this feature level, a Q has no pool.
+	case opClaim, opPool: // At this feature level, opClaim has no pool.
 		q.wait, q.lease, q.limit, q.number = milliseconds(), milliseconds(), int(take(2)), take(8)
 		takeAttempt()
 		var listSize uint64
-		if q.pool.digest = take(8); q.op == 'J' {
+		if q.pool.digest = take(8); q.op == opPool {
 			q.pool.size, q.pool.count, q.hasList, listSize = q.limit, int(take(1)), take(1) == 1, take(2)
 		}
 		end := listSize + take(2)
 		q.pool.list, q.value, rest = string(rest[:listSize]), string(rest[listSize:end]), rest[end:]
-	case 'Z':
+	case opAbandon:
 		q.number = take(8)
 		takeAttempt()
-	case 'H':
+	case opCheck:
 		q.token, q.number = take(8), take(8)
-	case 'O':
+	case opWatch:
 		q.mode, q.number = byte(take(1)), take(8)
-	case 'K':
+	case opRenew:
 		q.lease, q.number = seconds(), take(8)
-	case 'L', 'X':
+	case opExtend, opExtendOnly:
 		q.lease, q.number = milliseconds(), take(8)
-	case 'R', 'C', 'P', 'U':
+	case opRelease, opCancel, opPing, opUnwatch:
 		q.number = take(8)
-	case 'Y':
+	case opDetails:
 		q.mode, q.number = byte(take(1)), take(2)
-	case 'I':
+	case opInfo:
 	default:
 		panic(fmt.Sprintf("loquettest: unknown opcode %q", q.op))
 	}
@@ -109,58 +133,58 @@ func (c *conn) send(op byte, key string, header ...any) {
 	c.readable.Broadcast()
 }
 
-func (c *conn) fail(q request, reason byte) { c.send('F', q.key, q.op, reason, q.number) }
+func (c *conn) fail(q request, reason byte) { c.send(opFailed, q.key, q.op, reason, q.number) }
 
 // sendInfo reports whether the server is ready, if the client has sent the probe.
 func (c *conn) sendInfo() {
 	if c.isProbed {
 		c.hasUnhandledInfo = true
-		c.send('I', address, byte(featureLevel), !c.server.unavailable)
+		c.send(opInfo, address, byte(featureLevel), !c.server.unavailable)
 	}
 }
 
 func (c *conn) execute(q request) {
 	t := &c.server.table
 	switch {
-	case q.op == 'I':
+	case q.op == opInfo:
 		c.name = strings.ToValidUTF8(q.key[:min(len(q.key), maxName-len(address)-1)], "")
-	case q.op == 'P':
+	case q.op == opPing:
 		if q.number == probeNonce {
 			c.isProbed = true
 			c.sendInfo()
 		}
-		c.send('P', "", q.number)
-	case q.op == 'C':
+		c.send(opPing, "", q.number)
+	case q.op == opCancel:
 		t.cancel(q.key, func(w *waiter) bool { return w.conn == c && w.owner == q.number })
-	case q.op == 'U':
+	case q.op == opUnwatch:
 		delete(c.watches, q.number)
 	case c.server.unavailable:
 		c.fail(q, reasonNoLeader)
 	case q.lease > maxLease:
 		c.fail(q, reasonRange)
-	case q.op == 'Q' || q.op == 'J':
+	case q.op == opClaim || q.op == opPool:
 		c.acquire(q)
-	case q.op == 'Z':
+	case q.op == opAbandon:
 		t.abandon(q.key, q.attempt)
-		c.send('Z', q.key, q.number)
-	case q.op == 'O':
+		c.send(opAbandon, q.key, q.number)
+	case q.op == opWatch:
 		c.watch(q)
-	case q.op == 'Y':
+	case q.op == opDetails:
 		c.describe(q)
-	case q.op == 'H':
+	case q.op == opCheck:
 		c.check(q)
-	case q.op != 'R':
+	case q.op != opRelease:
 		c.send(c.renew(q), q.key, q.number)
 	case t.release(q.key, q.number):
-		c.send('R', q.key, q.number)
+		c.send(opRelease, q.key, q.number)
 	default:
-		c.send('N', q.key, q.number)
+		c.send(opNotHeld, q.key, q.number)
 	}
 }
 
 func (c *conn) acquire(q request) {
 	if c.server.takeFailure(loquet.ErrBusy) {
-		c.send('B', q.key, q.number)
+		c.send(opBusy, q.key, q.number)
 		return
 	}
 	lists := c.server.table.lists
@@ -180,7 +204,7 @@ func (c *conn) acquire(q request) {
 	}
 	w.refuse = func(reason byte) {
 		if reason == reasonOtherPool {
-			c.send('M', q.key, q.number, uint16(0))
+			c.send(opMismatch, q.key, q.number, uint16(0))
 		} else {
 			c.fail(q, reason)
 		}
@@ -191,11 +215,11 @@ func (c *conn) acquire(q request) {
 			c.broken = true
 			c.readable.Broadcast()
 		case h == nil:
-			c.send('T', q.key, q.number)
-		case q.op == 'J':
-			c.send('J', q.key, h.token, q.number, uint16(2*len(h.slots)), h.slots)
+			c.send(opTimeout, q.key, q.number)
+		case q.op == opPool:
+			c.send(opPool, q.key, h.token, q.number, uint16(2*len(h.slots)), h.slots)
 		default:
-			c.send('A', q.key, h.token, q.number)
+			c.send(opAcquire, q.key, h.token, q.number)
 		}
 	}
 	c.server.table.acquire(q.key, w, q.wait)
@@ -205,23 +229,23 @@ func (c *conn) acquire(q request) {
 func (c *conn) renew(q request) byte {
 	h := c.server.table.find(q.key, q.number)
 	if h == nil {
-		return 'N'
+		return opNotHeld
 	}
 	if h.isRenewed = true; q.lease == 0 {
 		q.lease = h.lease
 	}
-	if q.op == 'X' && h.left() > q.lease {
-		return 'X'
+	if q.op == opExtendOnly && h.left() > q.lease {
+		return opExtendOnly
 	}
 	c.server.table.startLease(q.key, h, q.lease)
-	return 'K'
+	return opRenew
 }
 
 func (c *conn) check(q request) {
 	if h := c.server.table.find(q.key, q.token); h != nil {
-		c.send('H', q.key, q.number, true, uint32(max(h.left().Milliseconds(), 1)), h.lowestSlot())
+		c.send(opCheck, q.key, q.number, true, uint32(max(h.left().Milliseconds(), 1)), h.lowestSlot())
 	} else {
-		c.send('H', q.key, q.number, false, uint32(0), uint16(noSlot))
+		c.send(opCheck, q.key, q.number, false, uint32(0), uint16(noSlot))
 	}
 }
 
@@ -237,7 +261,7 @@ func (c *conn) sendEvent(watch request, e *entry) {
 	if len(e.holders) > 0 {
 		name, value = []byte(address+" "+e.holders[0].name), []byte(e.holders[0].value)
 	}
-	c.send('O', watch.key, watch.number, c.server.instance, c.server.table.revision, uint16(len(e.holders)),
+	c.send(opWatch, watch.key, watch.number, c.server.instance, c.server.table.revision, uint16(len(e.holders)),
 		byte(len(name)), uint16(len(value)), name, value)
 }
 
@@ -258,6 +282,6 @@ func (c *conn) describe(q request) {
 	if len(e.holders) > 0 {
 		limit = e.limit()
 	}
-	c.send('Y', q.key, uint16(q.number), uint16(len(e.holders)), uint16(limit), uint32(len(e.waiters)),
+	c.send(opDetails, q.key, uint16(q.number), uint16(len(e.holders)), uint16(limit), uint32(len(e.waiters)),
 		uint64(held), uint32(max(left, 0)), uint16(0), byte(len(name)), byte(0), uint16(len(items)), name, items)
 }

@@ -170,7 +170,7 @@ public final class ClientBuilder {
         };
     }
 
-    /** Returns a valid text for the I frame. The server sanitizes and shortens it further. */
+    /** Returns a valid text for the INFO frame. The server sanitizes and shortens it further. */
     private String clientName() {
         String text = name != null ? name : variable("LOQUET_NAME").orElseGet(this::defaultName);
         byte[] bytes = text.strip().replaceAll("\\s+", " ").getBytes(UTF_8);

@@ -10,13 +10,15 @@ import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import loquet.internal.wire.Frame;
+import loquet.internal.wire.Op;
 import loquet.internal.wire.Protocol;
+import loquet.internal.wire.Reason;
 
 /** The fake server's side of one connection. It applies requests to the table and produces responses, without any I/O. */
 final class Session {
     private static final String IDENTITY = "127.0.0.1";
     private static final int LEVEL = Protocol.LEVEL_LISTS;
-    /** The shortest silence, in seconds, after which a waiting Q leaves the queue. */
+    /** The shortest silence, in seconds, after which a waiting CLAIM leaves the queue. */
     private static final double SILENCE_MIN = 3;
 
     /** Identifies a wait by its owner, or a watch by its ID. */
@@ -48,12 +50,12 @@ final class Session {
 
     void handle(Frame request) {
         heardAt = table.now();
-        Id id = request.op() == 'I' ? null : idOf(request);
+        Id id = request.op() == Op.INFO ? null : idOf(request);
         switch (request.op()) {
-            case 'I' -> name = request.key();
-            case 'P' -> pong(request.field(0));
-            case 'C' -> endWaits(wait -> wait == waits.get(id), wait -> respond('T', wait.request));
-            case 'U' -> watches.remove(id);
+            case Op.INFO -> name = request.key();
+            case Op.PING -> pong(request.field(0));
+            case Op.CANCEL -> endWaits(wait -> wait == waits.get(id), wait -> respond(Op.TIMEOUT, wait.request));
+            case Op.UNWATCH -> watches.remove(id);
             default -> execute(request, id);
         }
     }
@@ -66,20 +68,20 @@ final class Session {
     }
 
     void expireWaits() {
-        endWaits(wait -> wait.deadline <= table.now(), wait -> respond('T', wait.request));
+        endWaits(wait -> wait.deadline <= table.now(), wait -> respond(Op.TIMEOUT, wait.request));
         endWaits(wait -> wait.attempt.claim != null && table.now() - heardAt >= Math.max(wait.attempt.lease / 2, SILENCE_MIN),
-                wait -> evict(wait, Protocol.F_SILENT));
+                wait -> evict(wait, Reason.SILENT));
     }
 
     /** Reports the server's readiness. An outage ends all waits and watches. */
     void reportReadiness() {
         if (probed) {
-            output.accept(Frame.of('I', "fake", LEVEL, service.available ? 1 : 0));
+            output.accept(Frame.of(Op.INFO, "fake", LEVEL, service.available ? Protocol.READY : Protocol.NOT_READY));
         }
         if (!service.available) {
-            watches.keySet().forEach(id -> output.accept(Frame.of('F', id.key, 'O', Protocol.F_NO_LEADER, id.number)));
+            watches.keySet().forEach(id -> output.accept(Frame.of(Op.FAILED, id.key, Op.WATCH, Reason.NO_LEADER, id.number)));
             watches.clear();
-            endWaits(wait -> true, wait -> evict(wait, Protocol.F_NO_LEADER));
+            endWaits(wait -> true, wait -> evict(wait, Reason.NO_LEADER));
         }
     }
 
@@ -96,49 +98,49 @@ final class Session {
             probed = true;
             reportReadiness();
         }
-        output.accept(Frame.of('P', "", nonce));
+        output.accept(Frame.of(Op.PING, "", nonce));
     }
 
     private void execute(Frame request, Id id) {
         if (!service.available) {
-            refuse(request, Protocol.F_NO_LEADER);
+            refuse(request, Reason.NO_LEADER);
             return;
         }
         switch (request.op()) {
-            case 'A' -> acquire(request, id, request.field(0) * 1000, request.field(1) * 1000, 1);
-            case 'S', 'V', 'Q', 'J' -> acquire(request, id, request.field(0), request.field(1), (int) request.field(2));
-            case 'Z' -> {
+            case Op.ACQUIRE -> acquire(request, id, request.field(0) * 1000, request.field(1) * 1000, 1);
+            case Op.SHARE, Op.VALUE, Op.CLAIM, Op.POOL -> acquire(request, id, request.field(0), request.field(1), (int) request.field(2));
+            case Op.ABANDON -> {
                 service.failing.remove(claimOf(request));
                 service.claims.abandon(claimOf(request), request.field(3));
-                respond('Z', request);
+                respond(Op.ABANDON, request);
             }
-            case 'R' -> release(request);
-            case 'W', 'Y' -> describe(request.op(), id.key, (int) id.number);
-            case 'H' -> check(id, table.holder(id.key, request.field(0)));
-            case 'O' -> {
+            case Op.RELEASE -> release(request);
+            case Op.WHO, Op.DETAILS -> describe(request.op(), id.key, (int) id.number);
+            case Op.CHECK -> check(id, table.holder(id.key, request.field(0)));
+            case Op.WATCH -> {
                 watches.put(id, (int) request.field(0));
                 watches.remove(id, Protocol.WATCH_ONCE);
                 sendEvent(id);
             }
-            default -> renew(request, request.op() == 'K' ? request.field(0) * 1000 : request.field(0));
+            default -> renew(request, request.op() == Op.RENEW ? request.field(0) * 1000 : request.field(0));
         }
     }
 
     private void acquire(Frame request, Id id, long waitMs, long leaseMs, int limit) {
         if (leaseMs > service.maxLeaseMs) {
-            refuse(request, Protocol.F_RANGE);
+            refuse(request, Reason.RANGE);
             return;
         }
-        if (request.op() == 'J' && !request.text().isEmpty()) {
+        if (request.op() == Op.POOL && !request.text().isEmpty()) {
             service.lists.put(request.field(7), request.text());
-        } else if (request.op() == 'J' && request.field(9) == 1 && !service.lists.containsKey(request.field(7))) {
-            refuse(request, Protocol.F_NEEDS_LIST); // This comes first, so that a fault applies to the attempt that follows.
+        } else if (request.op() == Op.POOL && request.field(9) == 1 && !service.lists.containsKey(request.field(7))) {
+            refuse(request, Reason.NEEDS_LIST); // This comes first, so that a fault applies to the attempt that follows.
             return;
         }
         Claims.Id claim = claimOf(request);
         FakeServer.Fault fault = service.failing.contains(claim) ? FakeServer.Fault.BUSY : service.faults.poll();
         if (fault == FakeServer.Fault.BUSY) {
-            respond('B', request);
+            respond(Op.BUSY, request);
         } else if (fault == FakeServer.Fault.UNKNOWN) {
             if (claim != null) {
                 service.failing.add(claim);
@@ -156,40 +158,40 @@ final class Session {
     }
 
     private static Frame grantOf(char op, Id id, Attempt granted) {
-        if (op == 'J') {
-            return Frame.of('J', id.key, granted.token, id.number).with("", granted.pool.assign(granted.slots).encode('J'));
+        if (op == Op.POOL) {
+            return Frame.of(Op.POOL, id.key, granted.token, id.number).with("", granted.pool.assign(granted.slots).encode(Op.POOL));
         }
-        return granted.slots.isEmpty() ? Frame.of('A', id.key, granted.token, id.number)
-                : Frame.of('G', id.key, granted.token, id.number, granted.slots.get(0));
+        return granted.slots.isEmpty() ? Frame.of(Op.ACQUIRE, id.key, granted.token, id.number)
+                : Frame.of(Op.SLOT, id.key, granted.token, id.number, granted.slots.get(0));
     }
 
     private void enter(Frame request, Attempt attempt, long waitMs) {
         Id id = idOf(request);
-        if (request.op() == 'Q' || request.op() == 'J') {
+        if (request.op() == Op.CLAIM || request.op() == Op.POOL) {
             attempt.claim = claimOf(request);
             attempt.number = request.field(6);
             long digest = request.field(7);
-            int count = request.op() == 'J' ? (int) request.field(8) : 1;
+            int count = request.op() == Op.POOL ? (int) request.field(8) : 1;
             attempt.pool = digest == 0 ? FakePool.NONE
                     : new FakePool(digest, attempt.limit, count, service.lists.getOrDefault(digest, ""));
             attempt.onSuperseded = () -> {
                 waits.remove(id);
-                refuse(request, Protocol.F_SUPERSEDED);
+                refuse(request, Reason.SUPERSEDED);
             };
             if (service.claims.hasHad(attempt.claim, attempt.number)) {
-                refuse(request, Protocol.F_SUPERSEDED);
+                refuse(request, Reason.SUPERSEDED);
                 return;
             }
             if (table.entry(id.key).hasOtherPool(attempt.pool)) {
-                conclude(id, request.op() == 'J' ? Frame.of('M', id.key, id.number)
-                        : Frame.of('F', id.key, 'Q', Protocol.F_OTHER_POOL, id.number));
+                conclude(id, request.op() == Op.POOL ? Frame.of(Op.MISMATCH, id.key, id.number)
+                        : Frame.of(Op.FAILED, id.key, Op.CLAIM, Reason.OTHER_POOL, id.number));
                 return;
             }
         }
         waits.put(id, new Wait(request, attempt, table.now() + waitMs / 1000.0));
         if (!(attempt.claim == null ? table.acquire(id.key, attempt, waitMs > 0) : service.claims.acquire(attempt, waitMs > 0))) {
             waits.remove(id);
-            respond('T', request);
+            respond(Op.TIMEOUT, request);
         }
     }
 
@@ -209,7 +211,7 @@ final class Session {
 
     private void release(Frame request) {
         Attempt attempt = table.holder(request.key(), request.lastField());
-        respond(attempt == null ? 'N' : 'R', request);
+        respond(attempt == null ? Op.NOT_HELD : Op.RELEASE, request);
         if (attempt != null) {
             table.remove(request.key(), List.of(attempt));
         }
@@ -219,21 +221,21 @@ final class Session {
         Attempt attempt = table.holder(request.key(), request.lastField());
         double lease = leaseMs == 0 && attempt != null ? attempt.lease : leaseMs / 1000.0;
         if (leaseMs > service.maxLeaseMs) {
-            refuse(request, Protocol.F_RANGE);
+            refuse(request, Reason.RANGE);
         } else if (attempt == null) {
-            respond('N', request);
-        } else if (request.op() == 'X' && attempt.expiresAt > table.now() + lease) {
+            respond(Op.NOT_HELD, request);
+        } else if (request.op() == Op.EXTEND_ONLY && attempt.expiresAt > table.now() + lease) {
             attempt.renewed = true;
-            respond('X', request);
+            respond(Op.EXTEND_ONLY, request);
         } else {
             attempt.renewed = true;
             attempt.lease = lease;
             attempt.expiresAt = table.now() + lease;
-            respond('K', request);
+            respond(Op.RENEW, request);
         }
     }
 
-    /** Responds to W or Y. The codec ignores the last field in W. */
+    /** Responds to WHO or DETAILS. The codec ignores the last field in WHO. */
     private void describe(char op, String key, int index) {
         Table.Entry entry = table.entry(key);
         int holders = entry.holders().size();
@@ -244,12 +246,12 @@ final class Session {
         Attempt attempt = entry.holders().get(index);
         long heldMs = (long) ((table.now() - attempt.grantedAt) * 1000);
         Frame response = Frame.of(op, key, index, holders, entry.limit(), entry.waiters().size(), heldMs, leftMs(attempt), 0);
-        output.accept(response.with(nameOf(attempt), op == 'Y' ? attempt.pool.assign(attempt.slots).encode(op) : new byte[0]));
+        output.accept(response.with(nameOf(attempt), op == Op.DETAILS ? attempt.pool.assign(attempt.slots).encode(op) : new byte[0]));
     }
 
     private void check(Id id, Attempt holder) {
-        output.accept(holder == null ? Frame.of('H', id.key, id.number, 0, 0, Protocol.NO_SLOT)
-                : Frame.of('H', id.key, id.number, 1, leftMs(holder), holder.slots.isEmpty() ? Protocol.NO_SLOT : holder.slots.get(0)));
+        output.accept(holder == null ? Frame.of(Op.CHECK, id.key, id.number, 0, 0, Protocol.NO_SLOT)
+                : Frame.of(Op.CHECK, id.key, id.number, 1, leftMs(holder), holder.slots.isEmpty() ? Protocol.NO_SLOT : holder.slots.get(0)));
     }
 
     private long leftMs(Attempt holder) {
@@ -258,7 +260,7 @@ final class Session {
 
     private void sendEvent(Id id) {
         List<Attempt> holders = table.entry(id.key).holders();
-        Frame event = Frame.of('O', id.key, id.number, service.instance, service.revision, holders.size());
+        Frame event = Frame.of(Op.WATCH, id.key, id.number, service.instance, service.revision, holders.size());
         output.accept(holders.isEmpty() ? event : event.with(nameOf(holders.get(0)), holders.get(0).value));
     }
 
@@ -272,8 +274,8 @@ final class Session {
 
     private static Id idOf(Frame request) {
         return new Id(switch (request.op()) {
-            case 'Q', 'J' -> request.field(3);
-            case 'Z' -> request.field(0);
+            case Op.CLAIM, Op.POOL -> request.field(3);
+            case Op.ABANDON -> request.field(0);
             default -> request.lastField();
         }, request.key());
     }
@@ -281,8 +283,8 @@ final class Session {
     /** Returns null if the request has no claim. */
     private static Claims.Id claimOf(Frame request) {
         return switch (request.op()) {
-            case 'Q', 'J' -> new Claims.Id(request.key(), request.field(4), request.field(5));
-            case 'Z' -> new Claims.Id(request.key(), request.field(1), request.field(2));
+            case Op.CLAIM, Op.POOL -> new Claims.Id(request.key(), request.field(4), request.field(5));
+            case Op.ABANDON -> new Claims.Id(request.key(), request.field(1), request.field(2));
             default -> null;
         };
     }
@@ -294,7 +296,7 @@ final class Session {
 
     private void refuse(Frame request, int reason) {
         Id id = idOf(request);
-        conclude(id, Frame.of('F', id.key, request.op(), reason, id.number));
+        conclude(id, Frame.of(Op.FAILED, id.key, request.op(), reason, id.number));
     }
 
     private void conclude(Id id, Frame response) {

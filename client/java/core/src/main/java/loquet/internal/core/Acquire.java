@@ -4,6 +4,7 @@ import java.util.function.Consumer;
 import loquet.HolderDetails;
 import loquet.internal.core.Failure.Kind;
 import loquet.internal.wire.Frame;
+import loquet.internal.wire.Op;
 import loquet.internal.wire.Protocol;
 import loquet.internal.wire.Text;
 
@@ -11,8 +12,8 @@ import loquet.internal.wire.Text;
  * Acquires one key. The result is a monitored lease.
  *
  * <pre>
- * [check a long lease] --&gt; attempt --&gt; [cancel at the deadline] --A--&gt; [confirm] --&gt; deliver
- *                             ^                 |      +--T--&gt; [query the holder] --&gt; fail
+ * [check a long lease] --&gt; attempt --&gt; [cancel at the deadline] --grant--&gt; [confirm] --&gt; deliver
+ *                             ^                 |      +--TIMEOUT--&gt; [query the holder] --&gt; fail
  *                             +-----------------+ no effect, or an unknown attempt that the next one can supersede
  * </pre>
  *
@@ -24,7 +25,7 @@ public final class Acquire extends Operation<Lease> {
     /** The longest wait of one request, in seconds. */
     private static final double DAY = Protocol.DAY_MS / 1000.0;
 
-    /** Whether the wait may end early on servers that know only the A frame. The creator may set it before the start. */
+    /** Whether the wait may end early on servers that know only ACQUIRE. The creator may set it before the start. */
     boolean mayShortenWait;
 
     private final Terms terms;
@@ -65,7 +66,7 @@ public final class Acquire extends Operation<Lease> {
         }
         // The lease will be acquired in two steps (the "start with a short lease" rule). Renewing token 0 shows whether it is allowed.
         lease.leaseMs = Limits.FIRST_LEASE_MS;
-        IdempotentRequest check = new IdempotentRequest(core, 'L', 0, key, deadline - scheduler.now);
+        IdempotentRequest check = new IdempotentRequest(core, Op.EXTEND, 0, key, deadline - scheduler.now);
         check.leaseMs = terms.leaseMs();
         check.retry = retry;
         check.deadline = deadline;
@@ -88,7 +89,7 @@ public final class Acquire extends Operation<Lease> {
             return;
         }
         boolean isBasic = terms.limit() == 1 && terms.value().length == 0 && Lease.fitsBasicFrame(terms.leaseMs());
-        char op = isBasic && terms.waitMs() <= Protocol.BASIC_MAX_MS ? 'A' : terms.value().length > 0 ? 'V' : 'S';
+        char op = isBasic && terms.waitMs() <= Protocol.BASIC_MAX_MS ? Op.ACQUIRE : terms.value().length > 0 ? Op.VALUE : Op.SHARE;
         request = new Request(this, op, core.nextId(), deadline);
         request.claim = claim;
         request.mayShortenWait = mayShortenWait && isBasic;
@@ -104,7 +105,7 @@ public final class Acquire extends Operation<Lease> {
     }
 
     private void awaitResponse() {
-        double ends = Math.min(deadline, request.sentAt + DAY); // Below level 4, an unlimited wait ends with its request.
+        double ends = Math.min(deadline, request.sentAt + DAY); // Below LEVEL_CLAIMS, an unlimited wait ends with its request.
         if (!request.isOpen()) {
             conclude();
         } else if (scheduler.now >= continuesAt()) {
@@ -117,7 +118,7 @@ public final class Acquire extends Operation<Lease> {
             core.router.withdraw(request);
             conclude();
         } else if (waits) { // the "cancel at the deadline" rule
-            request.connection.write(Frame.of('C', key, request.number));
+            request.connection.write(Frame.of(Op.CANCEL, key, request.number));
             awaitLateResponse(scheduler.running + Limits.DEADLINE_MARGIN);
         } else { // A stall may have used up the deadline. The server still gets its time, so that it is not blamed.
             awaitLateResponse(request.sentRunning + Limits.RESPONSE_TIMEOUT_MIN);
@@ -148,12 +149,12 @@ public final class Acquire extends Operation<Lease> {
             retryOrFail(request.failure);
         } else if (request.isGranted()) {
             confirm();
-        } else if (request.response.op() == 'T' && claim.isUnknown()) {
+        } else if (request.response.op() == Op.TIMEOUT && claim.isUnknown()) {
             giveUp(Failure.of(Kind.HELD, "the wait ended"));
-        } else if (request.response.op() == 'T') {
+        } else if (request.response.op() == Op.TIMEOUT) {
             queryHolder();
         } else {
-            String limit = request.response.op() == 'F' ? ": " + Refusals.limit((int) request.response.field(1)) : "";
+            String limit = request.response.op() == Op.FAILED ? ": " + Refusals.limit((int) request.response.field(1)) : "";
             giveUp(Failure.of(Kind.BUSY,
                     request.connection.describe("is at a resource limit and cannot accept " + Text.quoted(key) + limit)));
         }
@@ -209,7 +210,7 @@ public final class Acquire extends Operation<Lease> {
             failAsHeld(null, isOwn);
             return;
         }
-        holderQuery = new Request(this, 'W', 0, scheduler.now + Limits.HOLDER_QUERY_TIMEOUT);
+        holderQuery = new Request(this, Op.WHO, 0, scheduler.now + Limits.HOLDER_QUERY_TIMEOUT);
         holderQuery.retry = Request.Retry.ONE_ROUND;
         connection.send(holderQuery);
         awaitHolder(isOwn);

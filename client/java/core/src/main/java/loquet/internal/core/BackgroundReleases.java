@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.PriorityQueue;
 import java.util.Set;
+import loquet.internal.wire.Op;
 
 /**
  * The releases that no caller waits for, and the abandons (the "finish a release" and "abandon what stays unknown" rules).
@@ -136,7 +137,7 @@ final class BackgroundReleases {
                 if (scheduler.now >= grant.goneAt()) {
                     abandons.remove(grant);
                 } else if (sending.add(grant)) {
-                    char op = route.isAbandon() ? 'Z' : 'R';
+                    char op = route.isAbandon() ? Op.ABANDON : Op.RELEASE;
                     IdempotentRequest call = new IdempotentRequest(core, op, grant.token(), grant.key(), Limits.REQUEST_TIMEOUT);
                     call.retry = Request.Retry.ENDLESS;
                     call.instance = route.instance();

@@ -6,8 +6,11 @@ import java.nio.ByteBuffer;
 import java.util.Objects;
 import loquet.internal.core.Failure.Kind;
 import loquet.internal.wire.Codec;
+import loquet.internal.wire.ErrorCode;
 import loquet.internal.wire.Frame;
+import loquet.internal.wire.Op;
 import loquet.internal.wire.Protocol;
+import loquet.internal.wire.Reason;
 import loquet.internal.wire.Text;
 
 /**
@@ -25,12 +28,12 @@ public final class Connection {
     int level;
     /** The number of sent requests that somebody is still waiting for, including watches. */
     int load;
-    /** The part of the load that consists of waiting Q frames. */
+    /** The part of the load that consists of waiting claims. */
     int waitingClaims;
     /** The part of the load that consists of releases. */
     int releases;
     boolean established;
-    /** Whether the server responded to the probe with I, which means that it is 0.2.0 or later. */
+    /** Whether the server responded to the probe with INFO, which means that it is 0.2.0 or later. */
     boolean hasInfo;
     /** Whether the server reports that it can commit requests. */
     boolean ready = true;
@@ -92,8 +95,8 @@ public final class Connection {
         identity = Objects.requireNonNullElse(certificateName, "this client");
         core.claims.discard(); // Copies of a process that is restored from a snapshot must connect anew, and must not share claims.
         liveness.probed();
-        write(Frame.of('P', "", Protocol.PROBE_3));
-        write(Frame.of('P', "", Protocol.PROBE));
+        write(Frame.of(Op.PING, "", Protocol.PROBE_3));
+        write(Frame.of(Op.PING, "", Protocol.PROBE));
     }
 
     /** Reports a TLS failure that a retry with the same files cannot fix. */
@@ -239,7 +242,7 @@ public final class Connection {
     private void endWatch(Request request) {
         forget(request);
         if (!expired) {
-            write(Frame.of('U', request.key, request.number));
+            write(Frame.of(Op.UNWATCH, request.key, request.number));
         }
     }
 
@@ -259,7 +262,7 @@ public final class Connection {
             liveness.silentSince = scheduler.running;
             router.sweepSoon();
         }
-        if (request.op == 'R' || request.isAttempt() && request.waits) {
+        if (request.op == Op.RELEASE || request.isAttempt() && request.waits) {
             liveness.planEarlyPing();
         }
         count(request, 1);
@@ -297,7 +300,7 @@ public final class Connection {
         Failure failure = Failure.of(Kind.UNKNOWN, describe("did not respond in time"));
         blame(failure);
         for (Request request : pending.snapshot()) {
-            if (request.op == 'R' && !request.abandoned) {
+            if (request.op == Op.RELEASE && !request.abandoned) {
                 abandon(request);
                 request.fail(failure);
             }
@@ -315,7 +318,7 @@ public final class Connection {
         load += change;
         watches += request.isWatch() ? change : 0;
         waitingClaims += request.isAttempt() && request.waits ? change : 0;
-        releases += request.op == 'R' ? change : 0;
+        releases += request.op == Op.RELEASE ? change : 0;
         earlyNotices += request.isEarlyNotice ? change : 0;
     }
 
@@ -323,16 +326,16 @@ public final class Connection {
 
     private void handle(Frame frame) throws ProtocolException {
         switch (frame.op()) {
-            case 'P' -> handlePong(frame.field(0));
-            case 'I' -> handleInfo((int) frame.field(0), (int) frame.field(1));
-            case 'E' -> handleError((int) frame.field(0), frame.key());
-            case 'D' -> {
+            case Op.PING -> handlePong(frame.field(0));
+            case Op.INFO -> handleInfo((int) frame.field(0), (int) frame.field(1));
+            case Op.ERROR -> handleError((int) frame.field(0), frame.key());
+            case Op.INSTANCE -> {
                 instance = frame.field(0);
                 router.compareInstances();
             }
             default -> {
-                if (queryingReason && (frame.op() == 'F' || frame.op() == 'N')) {
-                    handleNotReadyReason(frame.op() == 'F' ? (int) frame.field(1) : 0);
+                if (queryingReason && (frame.op() == Op.FAILED || frame.op() == Op.NOT_HELD)) {
+                    handleNotReadyReason(frame.op() == Op.FAILED ? (int) frame.field(1) : Reason.NONE);
                 } else {
                     handleResponse(frame);
                 }
@@ -343,7 +346,7 @@ public final class Connection {
     private void handleInfo(int newLevel, int readiness) {
         hasInfo = true;
         level = newLevel;
-        ready = readiness != 0;
+        ready = readiness != Protocol.NOT_READY;
         liveness.unreadySince = ready ? Limits.NEVER : Math.min(liveness.unreadySince, scheduler.running);
         if (established && readiness == Protocol.READY_EXPIRED) {
             expired = true;
@@ -359,10 +362,10 @@ public final class Connection {
         if (nonce != Protocol.PROBE) {
             throw new ProtocolException("an unexpected pong");
         }
-        if (!ready && level >= 3 && !router.queue.isEmpty()) {
-            // Ask why the server is not ready. Renewing token 0 changes nothing, and the F has the reason.
+        if (!ready && level >= Protocol.LEVEL_QUARANTINE && !router.queue.isEmpty()) {
+            // Ask why the server is not ready. Renewing token 0 changes nothing, and the response has the reason.
             queryingReason = true;
-            write(Frame.of('X', router.queue.oldest().key, 0, 0));
+            write(Frame.of(Op.EXTEND_ONLY, router.queue.oldest().key, 0, 0));
         } else {
             finishHandshake();
             reportState(Refusals.NOT_READY);
@@ -372,15 +375,15 @@ public final class Connection {
     /** Completes the handshake with a server that was not ready. A cluster in quarantine is not ready, but accepts releases. */
     private void handleNotReadyReason(int reason) {
         finishHandshake();
-        if (!ready && reason != Protocol.F_NO_LEADER && reason != Protocol.F_STOPPING) {
+        if (!ready && reason != Reason.NO_LEADER && reason != Reason.STOPPING) {
             router.sendReleases(this);
         }
-        reportState(reason == Protocol.F_QUARANTINE ? Refusals.outage(reason) : Refusals.NOT_READY);
+        reportState(reason == Reason.QUARANTINE ? Refusals.outage(reason) : Refusals.NOT_READY);
     }
 
     private void finishHandshake() {
         if (hasInfo && !core.config.name().isEmpty()) {
-            write(Frame.of('I', core.config.name()));
+            write(Frame.of(Op.INFO, core.config.name()));
         }
         established = true;
         queryingReason = false;
@@ -397,15 +400,15 @@ public final class Connection {
 
     private void handleError(int code, String text) {
         String reason = Refusals.closing(code);
-        if (code == Protocol.E_NEEDS_TLS && !established) {
+        if (code == ErrorCode.NEEDS_TLS && !established) {
             refused("requires TLS: call tls(true) or caFile, and for mTLS also certFile and keyFile");
         } else if (reason == null) {
             fail("closed the connection with error " + code + ": " + Text.printable(text));
         } else {
-            if (code == Protocol.E_CONNECTION_QUOTA) {
+            if (code == ErrorCode.CONNECTION_QUOTA) {
                 router.shareConnections();
             }
-            // A server that sends I responds to every request that it has executed before it sends E.
+            // A server that sends INFO responds to every request that it has executed before it sends ERROR.
             end(Failure.reported(hasInfo ? Kind.UNAVAILABLE : Kind.UNKNOWN, describe(reason)));
         }
     }
@@ -414,20 +417,20 @@ public final class Connection {
 
     private void handleResponse(Frame frame) throws ProtocolException {
         Request request = pending.match(frame);
-        boolean failed = frame.op() == 'F';
+        boolean failed = frame.op() == Op.FAILED;
         if (request == null) {
-            if ((failed ? frame.field(0) : frame.op()) == 'O') {
+            if ((failed ? frame.field(0) : frame.op()) == Op.WATCH) {
                 return; // The watch was ended while this frame was on its way.
             }
             throw new ProtocolException("a response that matches no request");
         }
-        if (failed && request.isAttempt() && frame.field(1) == Protocol.F_SILENT && scheduler.now >= request.deadline) {
+        if (failed && request.isAttempt() && frame.field(1) == Reason.SILENT && scheduler.now >= request.deadline) {
             // No time is left for another attempt, and the key was held for as long as this one waited.
             forget(request);
-            request.complete(Frame.of('T', request.key, request.number));
+            request.complete(Frame.of(Op.TIMEOUT, request.key, request.number));
             return;
         }
-        if (frame.op() == 'M') {
+        if (frame.op() == Op.MISMATCH) {
             forget(request);
             request.fail(Refusals.otherPool(request.key, frame.text()));
             return;
@@ -452,7 +455,7 @@ public final class Connection {
     private void handleFailed(Request request, int reason) {
         Failure failure = Refusals.failure(request, reason, identity);
         request.fail(failure);
-        boolean isOutage = failure.kind() == Kind.UNAVAILABLE && reason != Protocol.F_SILENT && failure != Failure.NEEDS_LIST;
+        boolean isOutage = failure.kind() == Kind.UNAVAILABLE && reason != Reason.SILENT && failure != Failure.NEEDS_LIST;
         if (isOutage && request.retry != Request.Retry.ONE_ROUND && !request.isEarlyNotice && isUsable()) {
             ready = false; // Stop using this connection until the server reports that it is ready. The operation retries the request.
             router.reportFailure(this, failure);

@@ -23,7 +23,7 @@ public final class Core {
     /**
      * The settings of a client.
      *
-     * @param name the text of the I frame, or empty to send none
+     * @param name the text of the INFO frame, or empty to send none
      * @param reports receives events during an iteration, and must neither block nor call the core
      * @param warnings likewise receives the constant start and the rest of each warning that is no event
      */
@@ -139,7 +139,7 @@ public final class Core {
         operations.stream().filter(Close.class::isInstance).toList().forEach(close -> close.succeed(null));
     }
 
-    /** For the test double: loses the locks with these tokens, as if a renewal had received N. */
+    /** For the test double: loses the locks with these tokens, as if a renewal had received NOT_HELD. */
     public void revoke(String key, Set<Long> tokens) {
         for (Lease lease : List.copyOf(leases.getOrDefault(key, Set.of()))) {
             if (tokens.contains(lease.token)) {

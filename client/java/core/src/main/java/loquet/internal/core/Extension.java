@@ -1,5 +1,7 @@
 package loquet.internal.core;
 
+import loquet.internal.wire.Op;
+
 /**
  * Sends a renewal and applies its outcome to the lease (the "renew with extend-only" and "allow for delayed renewals" rules).
  *
@@ -19,7 +21,7 @@ final class Extension extends Operation<Void> {
         this.lease = lease;
         this.leaseMs = leaseMs;
         long requestedMs = lease.capped && leaseMs == lease.leaseMs ? 0 : leaseMs;
-        call = new IdempotentRequest(core, Lease.fitsBasicFrame(requestedMs) ? 'K' : 'L', lease.token, key, seconds);
+        call = new IdempotentRequest(core, Lease.fitsBasicFrame(requestedMs) ? Op.RENEW : Op.EXTEND, lease.token, key, seconds);
         call.leaseMs = requestedMs;
         call.extendMs = leaseMs;
     }
@@ -37,7 +39,7 @@ final class Extension extends Operation<Void> {
     private void conclude() {
         if (call.failure() != null) {
             fail(call.failure());
-        } else if (call.result().response.op() == 'N') {
+        } else if (call.result().response.op() == Op.NOT_HELD) {
             if (!lease.released) {
                 lease.loseCertainly();
             }

@@ -30,7 +30,7 @@ public record Failure(Kind kind, String text, boolean reached, String key, Holde
     static final Failure ABANDONED = of(Kind.CLOSED, "the call was canceled");
     /** The failure of a request that was not sent because the connections report different instance IDs. */
     static final Failure INSTANCE_CONFLICT = of(Kind.UNAVAILABLE, "connected to two different cluster instances");
-    /** The failure of a J that received F 17. */
+    /** The failure of a POOL request whose server does not know the list. */
     static final Failure NEEDS_LIST = reported(Kind.UNAVAILABLE,
             "the server asked for the items of the pool, and the call ended before they were sent");
 

@@ -1,6 +1,7 @@
 package loquet.internal.core;
 
 import loquet.internal.core.Failure.Kind;
+import loquet.internal.wire.Op;
 import loquet.internal.wire.Protocol;
 import loquet.internal.wire.Text;
 
@@ -15,7 +16,7 @@ final class IdempotentRequest extends Operation<Request> {
     long extendMs;
     /** See {@link Request#leaseEnds}. */
     double leaseEnds = Limits.NEVER;
-    /** If X leaves a longer lease than requested, whether to follow it with one L, which is not retried. */
+    /** If EXTEND_ONLY leaves a longer lease than requested, whether to follow it with one EXTEND, which is not retried. */
     boolean mustShorten;
     Claim claim;
     /** See {@link Request#token}. */
@@ -25,7 +26,7 @@ final class IdempotentRequest extends Operation<Request> {
 
     /** Whether an attempt got no response, so that it may have been executed or may be executed later. */
     boolean unanswered;
-    /** Whether that attempt was a K or L, which may shorten the lease if it arrives late. */
+    /** Whether that attempt was a RENEW or EXTEND, which may shorten the lease if it arrives late. */
     boolean mayShorten;
     /** The latest attempt. */
     Request request;
@@ -48,7 +49,7 @@ final class IdempotentRequest extends Operation<Request> {
 
     @Override
     boolean delaysClose() {
-        return op == 'R' || op == 'Z' || leaseEnds < Limits.NEVER;
+        return op == Op.RELEASE || op == Op.ABANDON || leaseEnds < Limits.NEVER;
     }
 
     @Override
@@ -71,7 +72,7 @@ final class IdempotentRequest extends Operation<Request> {
     }
 
     private void attempt() {
-        request = new Request(this, op, op == 'O' || op == 'Z' || op == 'H' ? core.nextId() : number, realDeadline());
+        request = new Request(this, op, op == Op.WATCH || op == Op.ABANDON || op == Op.CHECK ? core.nextId() : number, realDeadline());
         request.retry = retry;
         request.leaseMs = leaseMs;
         request.extendMs = extendMs;
@@ -111,8 +112,8 @@ final class IdempotentRequest extends Operation<Request> {
             boolean timedOut = request.isOpen() && request.connection != null;
             settle();
             retryOrFail(timedOut ? blameServer() : request.failure);
-        } else if (mustShorten && request.response.op() == 'X') {
-            op = 'L';
+        } else if (mustShorten && request.response.op() == Op.EXTEND_ONLY) {
+            op = Op.EXTEND;
             leaseMs = request.leaseMs;
             extendMs = 0;
             shortening = true;
@@ -139,7 +140,7 @@ final class IdempotentRequest extends Operation<Request> {
             core.router.withdraw(request);
             if (request.failure == null || request.failure.kind() == Kind.UNKNOWN) {
                 unanswered = true;
-                mayShorten |= (request.op == 'K' || request.op == 'L') && request.leaseMs > 0;
+                mayShorten |= (request.op == Op.RENEW || request.op == Op.EXTEND) && request.leaseMs > 0;
             }
         }
     }
@@ -158,8 +159,8 @@ final class IdempotentRequest extends Operation<Request> {
         boolean again = isUnknown ? !shortening : failure.kind() == Kind.UNAVAILABLE && retry != Request.Retry.ONE_ROUND;
         if (again && scheduler.now < realDeadline()) {
             attempt();
-        } else if (unanswered && op != 'W' && op != 'O' && number != 0) {
-            String verb = op == 'R' ? "released" : "renewed";
+        } else if (unanswered && op != Op.WHO && op != Op.WATCH && number != 0) {
+            String verb = op == Op.RELEASE ? "released" : "renewed";
             fail(Failure.of(Kind.UNKNOWN, "it is unknown whether " + Text.quoted(key) + " was " + verb + ": " + failure.text()));
         } else {
             fail(isUnknown ? Failure.of(Kind.UNAVAILABLE, failure.text()) : failure);

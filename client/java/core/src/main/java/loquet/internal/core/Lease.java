@@ -15,7 +15,7 @@ import loquet.internal.wire.Text;
  *
  * <pre>
  * granted --monitor()--&gt; monitored --release--&gt; released
- *                            +--N response, expiry, maximum hold time, closing the client--&gt; lost
+ *                            +--NOT_HELD response, expiry, maximum hold time, closing the client--&gt; lost
  * </pre>
  *
  * <p>A lease is counted from the time at which its request was sent. The lock is declared lost shortly before the lease expires, so that
@@ -94,7 +94,7 @@ public final class Lease implements Holding {
         this.onLoss = onLoss;
     }
 
-    /** Returns whether a lease fits the A and K frames, which every server supports. */
+    /** Returns whether a lease fits ACQUIRE and RENEW, which every server supports. */
     static boolean fitsBasicFrame(long ms) {
         return ms % 1000 == 0 && ms > 0 && ms <= Protocol.BASIC_MAX_MS;
     }
@@ -220,7 +220,7 @@ public final class Lease implements Holding {
         return Failure.of(kind, "lock " + Text.quoted(key) + " is no longer held: " + why).about(key);
     }
 
-    /** Returns the failure for an N response. */
+    /** Returns the failure for a NOT_HELD response. */
     Failure notHeld() {
         return describeLoss(Failure.Kind.LOST, "its lease expired, or another client released it");
     }

@@ -95,7 +95,7 @@ public final class Limits {
     /** The polling interval for rare conditions that have no notification. */
     static final double RECHECK = 0.005;
 
-    /** The initial lease of an acquire that wants more than the A frame can express. */
+    /** The initial lease of an acquire that wants more than the ACQUIRE frame can express. */
     static final long FIRST_LEASE_MS = 60_000;
     /** The longest interval between renewals, and the longest delay after a failed one. */
     static final double RENEW_INTERVAL_MAX = 60;

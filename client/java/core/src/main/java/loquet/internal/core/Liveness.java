@@ -1,6 +1,7 @@
 package loquet.internal.core;
 
 import loquet.internal.wire.Frame;
+import loquet.internal.wire.Op;
 
 /** Pings the server of one connection, and tracks how long it has been silent. Times are by the running clock unless noted. */
 final class Liveness {
@@ -118,7 +119,7 @@ final class Liveness {
 
     private void writePing() {
         pingedAt = Math.min(pingedAt, scheduler.running);
-        connection.write(Frame.of('P', "", 1));
+        connection.write(Frame.of(Op.PING, "", 1));
         router.sweepSoon();
     }
 }

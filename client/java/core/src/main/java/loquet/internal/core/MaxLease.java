@@ -1,6 +1,7 @@
 package loquet.internal.core;
 
 import java.time.Duration;
+import loquet.internal.wire.Op;
 import loquet.internal.wire.Protocol;
 
 /**
@@ -26,7 +27,7 @@ public final class MaxLease extends Operation<Duration> {
 
     private void probe(long seconds) {
         double left = Math.max(deadline - scheduler.running, Limits.RESPONSE_TIMEOUT_MIN);
-        IdempotentRequest call = new IdempotentRequest(core, Lease.fitsBasicFrame(seconds * 1000) ? 'K' : 'L', 0, key, left);
+        IdempotentRequest call = new IdempotentRequest(core, Lease.fitsBasicFrame(seconds * 1000) ? Op.RENEW : Op.EXTEND, 0, key, left);
         call.leaseMs = seconds * 1000;
         call(call, () -> conclude(seconds, call.failure()));
     }

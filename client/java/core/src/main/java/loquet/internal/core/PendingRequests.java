@@ -5,6 +5,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import loquet.internal.wire.Frame;
+import loquet.internal.wire.Op;
 
 /** The requests that a connection has sent, indexed by the number and key that a response repeats. */
 final class PendingRequests {
@@ -38,8 +39,8 @@ final class PendingRequests {
     Request match(Frame response) {
         char op = response.op();
         long number = switch (op) {
-            case 'W', 'Y', 'O', 'H' -> response.field(0);
-            case 'G', 'J' -> response.field(1);
+            case Op.WHO, Op.DETAILS, Op.WATCH, Op.CHECK -> response.field(0);
+            case Op.SLOT, Op.POOL -> response.field(1);
             default -> response.lastField();
         };
         for (Request request : slots.getOrDefault(new Slot(number, response.key()), List.of())) {

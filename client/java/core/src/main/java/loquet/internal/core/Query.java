@@ -12,6 +12,7 @@ import loquet.Leader;
 import loquet.TokenCheck;
 import loquet.internal.wire.Assignment;
 import loquet.internal.wire.Frame;
+import loquet.internal.wire.Op;
 import loquet.internal.wire.Protocol;
 
 /**
@@ -39,20 +40,20 @@ public final class Query<T> extends Operation<T> {
     }
 
     public static Query<KeyStatus> status(Core core, String key, int index) {
-        return new Query<>(core, 'W', index, key, request -> parseStatus(request.response));
+        return new Query<>(core, Op.WHO, index, key, request -> parseStatus(request.response));
     }
 
     public static Query<HolderDetails> details(Core core, String key, int index) {
-        return new Query<>(core, 'W', index, key, request -> parseDetails(request.response));
+        return new Query<>(core, Op.WHO, index, key, request -> parseDetails(request.response));
     }
 
     public static Query<KeyState> state(Core core, String key) {
-        return new Query<>(core, 'O', 0, key, request -> parseState(request.response, false));
+        return new Query<>(core, Op.WATCH, 0, key, request -> parseState(request.response, false));
     }
 
     /** Follows the "never guess a check" rule. */
     public static Query<TokenCheck> check(Core core, String key, long token) {
-        Query<TokenCheck> query = new Query<>(core, 'H', 0, key, each -> parseCheck(each.response, core.scheduler.now - each.sentAt));
+        Query<TokenCheck> query = new Query<>(core, Op.CHECK, 0, key, each -> parseCheck(each.response, core.scheduler.now - each.sentAt));
         query.call.token = token;
         return query;
     }
@@ -66,7 +67,7 @@ public final class Query<T> extends Operation<T> {
         return new TokenCheck(true, Duration.ofMillis((long) Math.max(leftMs, 0)), slot);
     }
 
-    /** The response is W or Y. */
+    /** The response is WHO or DETAILS. */
     static HolderDetails parseDetails(Frame response) {
         Assignment assignment = Assignment.of(response);
         Optional<String> reservation = response.text().isEmpty() ? Optional.empty() : Optional.of(response.text());

@@ -1,6 +1,7 @@
 package loquet.internal.core;
 
 import loquet.Event;
+import loquet.internal.wire.Op;
 
 /** Releases a lease for the application. It fails if the lock was lost, since the work may then have been unprotected. */
 final class Release extends Operation<Void> {
@@ -41,7 +42,7 @@ final class Release extends Operation<Void> {
         } else {
             lease.released = true;
             lease.stop();
-            call = new IdempotentRequest(core, 'R', lease.token, key, Limits.REQUEST_TIMEOUT);
+            call = new IdempotentRequest(core, Op.RELEASE, lease.token, key, Limits.REQUEST_TIMEOUT);
             call(call, this::conclude);
         }
     }
@@ -53,8 +54,8 @@ final class Release extends Operation<Void> {
             fail(core.closing ? failure : failure.withText(failure.text() + "; the release continues in the background"));
         } else if (failure != null) {
             fail(failure);
-        } else if (call.result().response.op() == 'N' && !repeated && !call.unanswered) {
-            // After a retry, N may only mean that an earlier attempt succeeded. Here it means that the lock was lost.
+        } else if (call.result().response.op() == Op.NOT_HELD && !repeated && !call.unanswered) {
+            // After a retry, NOT_HELD may only mean that an earlier attempt succeeded. Here it means that the lock was lost.
             lease.loss = lease.notHeld();
             lease.report(Event.Kind.LOST, Double.NaN, lease.loss);
             fail(lease.loss);

@@ -4,7 +4,9 @@ import java.util.function.Consumer;
 import loquet.internal.core.Failure.Kind;
 import loquet.internal.wire.Assignment;
 import loquet.internal.wire.Frame;
+import loquet.internal.wire.Op;
 import loquet.internal.wire.Protocol;
+import loquet.internal.wire.Reason;
 
 /**
  * A single request frame and its outcome. A request is sent at most once, so a retry uses a new one.
@@ -37,7 +39,7 @@ final class Request {
     // Parameters. The creator sets those that apply to the opcode.
     Retry retry = Retry.UNLESS_DENIED;
     long leaseMs;
-    /** If not 0, a renewal is sent as X with this lease to a server that supports it. */
+    /** If not 0, a renewal is sent as EXTEND_ONLY with this lease to a server that supports it. */
     long extendMs;
     /** If finite, the lease of a renewal is cut to end at this time, however late it is sent. */
     double leaseEnds = Limits.NEVER;
@@ -49,7 +51,7 @@ final class Request {
     long token;
     byte[] value;
     boolean waits;
-    /** Whether an S is sent as A, with a shorter wait, to a server that does not support it. */
+    /** Whether a SHARE is sent as ACQUIRE, with a shorter wait, to a server that does not support it. */
     boolean mayShortenWait;
     /** The claim of an acquire or abandon. */
     Claim claim;
@@ -86,16 +88,16 @@ final class Request {
     }
 
     boolean isAcquire() {
-        return op == 'A' || op == 'S' || op == 'V' || isAttempt();
+        return op == Op.ACQUIRE || op == Op.SHARE || op == Op.VALUE || isAttempt();
     }
 
     /** Returns whether this is an acquire that is sent with its claim. */
     boolean isAttempt() {
-        return op == 'Q' || op == 'J';
+        return op == Op.CLAIM || op == Op.POOL;
     }
 
     boolean isGranted() {
-        return response != null && (response.op() == 'A' || response.op() == 'G' || response.op() == 'J');
+        return response != null && (response.op() == Op.ACQUIRE || response.op() == Op.SLOT || response.op() == Op.POOL);
     }
 
     boolean isWatch() {
@@ -105,14 +107,14 @@ final class Request {
     /** Returns whether a response can belong to this request. */
     boolean accepts(Frame frame) {
         return switch (frame.op()) {
-            case 'A' -> isAcquire() && !pool.isPresent();
-            case 'G' -> op == 'Q' && pool.admits(Assignment.of(frame));
-            case 'J' -> op == 'J' && pool.admits(Assignment.of(frame));
-            case 'M' -> op == 'J';
-            case 'F' -> op == frame.field(0) && (op != 'J' || frame.field(1) != Protocol.F_NEEDS_LIST || pool.hasList() && !sendsList);
-            case 'T', 'B' -> isAcquire();
-            case 'K' -> op == 'K' || op == 'L' || op == 'X';
-            case 'N' -> op == 'K' || op == 'L' || op == 'X' || op == 'R';
+            case Op.ACQUIRE -> isAcquire() && !pool.isPresent();
+            case Op.SLOT -> op == Op.CLAIM && pool.admits(Assignment.of(frame));
+            case Op.POOL -> op == Op.POOL && pool.admits(Assignment.of(frame));
+            case Op.MISMATCH -> op == Op.POOL;
+            case Op.FAILED -> op == frame.field(0) && (op != Op.POOL || frame.field(1) != Reason.NEEDS_LIST || pool.hasList() && !sendsList);
+            case Op.TIMEOUT, Op.BUSY -> isAcquire();
+            case Op.RENEW -> op == Op.RENEW || op == Op.EXTEND || op == Op.EXTEND_ONLY;
+            case Op.NOT_HELD -> op == Op.RENEW || op == Op.EXTEND || op == Op.EXTEND_ONLY || op == Op.RELEASE;
             default -> op == frame.op();
         };
     }
@@ -121,22 +123,22 @@ final class Request {
     void adaptTo(int level, double now) {
         if (leaseEnds < Limits.NEVER) {
             leaseMs = Math.min(leaseMs, Shortening.leaseMsFor(leaseEnds - now));
-            op = Lease.fitsBasicFrame(leaseMs) ? 'K' : 'L';
+            op = Lease.fitsBasicFrame(leaseMs) ? Op.RENEW : Op.EXTEND;
         } else if (level >= Protocol.LEVEL_CLAIMS && isAcquire()) {
-            op = level >= Protocol.LEVEL_LISTS && pool.isPresent() ? 'J' : 'Q';
-        } else if (level >= Protocol.LEVEL_LISTS && op == 'W') {
-            op = 'Y';
-        } else if (level >= 3 && extendMs > 0) {
-            op = 'X';
+            op = level >= Protocol.LEVEL_LISTS && pool.isPresent() ? Op.POOL : Op.CLAIM;
+        } else if (level >= Protocol.LEVEL_DETAILS && op == Op.WHO) {
+            op = Op.DETAILS;
+        } else if (level >= Protocol.LEVEL_EXTEND_ONLY && extendMs > 0) {
+            op = Op.EXTEND_ONLY;
             leaseMs = extendMs;
-        } else if (level < 2 && mayShortenWait) {
-            op = 'A';
+        } else if (level < Protocol.LEVEL_SHARED && mayShortenWait) {
+            op = Op.ACQUIRE;
         }
     }
 
     /** Returns whether a connection leads to the cluster instance that the request is meant for. */
     boolean mayUse(Connection target) {
-        boolean mayNotReport = target.instance == 0 && target.level < 3;
+        boolean mayNotReport = target.instance == 0 && target.level < Protocol.LEVEL_INSTANCE;
         return (claim == null || claim.mayUse(target)) && (instance == 0 || mayNotReport || target.instance == instance);
     }
 
@@ -145,23 +147,23 @@ final class Request {
         if (!mayUse(target)) {
             return claim != null ? Claim.OUT_OF_REACH : Failure.OTHER_INSTANCE;
         }
-        if (target.level < Protocol.LEVEL_LISTS && pool.count() > 1) {
+        if (target.level < Protocol.LEVEL_COUNTS && pool.count() > 1) {
             return Failure.of(Kind.INVALID, target.describe("does not support counts above 1, which require feature level 5: "
                     + "upgrade all servers, then raise the level"));
         }
-        if (target.level < Protocol.LEVEL_CLAIMS && (pool.isPresent() || op == 'H')) {
+        if (target.level < Protocol.LEVEL_POOLS && (pool.isPresent() || op == Op.CHECK)) {
             return Failure.of(Kind.INVALID, target.describe("does not support pools and token checks, which require feature level 4: "
                     + "upgrade all servers, then raise the level"));
         }
-        if (target.level < 3 && (op == 'V' || op == 'O')) {
+        if (target.level < Protocol.LEVEL_WATCH && (op == Op.VALUE || op == Op.WATCH)) {
             return Failure.of(Kind.INVALID, target.describe("does not support values and watches, which require feature level 3: "
                     + "upgrade all servers, then raise the level"));
         }
-        if (!target.hasInfo && (op == 'S' || op == 'L' || op == 'W')) {
+        if (!target.hasInfo && (op == Op.SHARE || op == Op.EXTEND || op == Op.WHO)) {
             return Failure.of(Kind.INVALID, target.describe("is too old: shared locks, holder queries, fractional leases "
                     + "and times above 255 s require Loquet 0.2.0"));
         }
-        return (isAcquire() || op == 'H') && router.hasInstanceConflict() ? Failure.INSTANCE_CONFLICT : null;
+        return (isAcquire() || op == Op.CHECK) && router.hasInstanceConflict() ? Failure.INSTANCE_CONFLICT : null;
     }
 
     Frame frame() {
@@ -169,18 +171,18 @@ final class Request {
         long leftMs = (long) Math.ceil((deadline - sentAt) * 1000 - 0.001);
         long waitMs = waits ? Math.max(1, Math.min(leftMs, Protocol.DAY_MS)) : 0;
         return switch (op) {
-            case 'A' -> Frame.of(op, key, (Math.min(waitMs, Protocol.BASIC_MAX_MS) + 999) / 1000, leaseMs / 1000, number);
-            case 'S', 'V' -> Frame.of(op, key, waitMs, leaseMs, limit, number).with("", value);
-            case 'Q' -> Frame.of(op, key, waitMs, leaseMs, limit, number, claim.high, claim.low, claim.attempt, pool.digest())
+            case Op.ACQUIRE -> Frame.of(op, key, (Math.min(waitMs, Protocol.BASIC_MAX_MS) + 999) / 1000, leaseMs / 1000, number);
+            case Op.SHARE, Op.VALUE -> Frame.of(op, key, waitMs, leaseMs, limit, number).with("", value);
+            case Op.CLAIM -> Frame.of(op, key, waitMs, leaseMs, limit, number, claim.high, claim.low, claim.attempt, pool.digest())
                     .with("", value);
-            case 'J' -> Frame.of(op, key, waitMs, leaseMs, limit, number, claim.high, claim.low, claim.attempt, pool.digest(),
+            case Op.POOL -> Frame.of(op, key, waitMs, leaseMs, limit, number, claim.high, claim.low, claim.attempt, pool.digest(),
                     pool.wanted(), pool.hasList() ? 1 : 0).with("", value).withText(sendsList ? pool.list() : "");
-            case 'Y' -> Frame.of(op, key, 0, number);
-            case 'Z' -> Frame.of(op, key, number, claim.high, claim.low, claim.attempt);
-            case 'H' -> Frame.of(op, key, token, number);
-            case 'K' -> Frame.of(op, key, leaseMs / 1000, number);
-            case 'L', 'X' -> Frame.of(op, key, leaseMs, number);
-            case 'O' -> Frame.of(op, key, mode, number);
+            case Op.DETAILS -> Frame.of(op, key, Protocol.DETAILS_HOLDER, number);
+            case Op.ABANDON -> Frame.of(op, key, number, claim.high, claim.low, claim.attempt);
+            case Op.CHECK -> Frame.of(op, key, token, number);
+            case Op.RENEW -> Frame.of(op, key, leaseMs / 1000, number);
+            case Op.EXTEND, Op.EXTEND_ONLY -> Frame.of(op, key, leaseMs, number);
+            case Op.WATCH -> Frame.of(op, key, mode, number);
             default -> Frame.of(op, key, number);
         };
     }

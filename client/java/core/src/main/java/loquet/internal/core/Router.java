@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
 import loquet.Event;
+import loquet.internal.wire.Op;
 import loquet.internal.wire.Protocol;
 
 /**
@@ -25,7 +26,7 @@ final class Router {
 
     private final Core core;
     private final Scheduler scheduler;
-    /** The watches for early notice that are waiting for a connection at level 3. */
+    /** The watches for early notice that are waiting for a connection that supports watches. */
     private final Set<Request> earlyNotices = new LinkedHashSet<>();
     private final WaitMonitor monitor;
     private final Timer redial = new Timer(this::dispatch);
@@ -133,9 +134,9 @@ final class Router {
         }
         Connection connection = findShared(isSharing());
         if (connection == null) {
-            return connections.stream().anyMatch(each -> each.isUsable() && each.level >= 3);
+            return connections.stream().anyMatch(each -> each.isUsable() && each.level >= Protocol.LEVEL_WATCH);
         }
-        if (connection.level >= 3) {
+        if (connection.level >= Protocol.LEVEL_WATCH) {
             earlyNotices.forEach(connection::send);
             earlyNotices.clear();
         }
@@ -144,7 +145,7 @@ final class Router {
 
     void sendReleases(Connection connection) {
         for (Request request : List.copyOf(queue.idempotent)) {
-            if (request.op == 'R' && request.mayUse(connection)) {
+            if (request.op == Op.RELEASE && request.mayUse(connection)) {
                 connection.send(request);
                 queue.remove(request);
             }

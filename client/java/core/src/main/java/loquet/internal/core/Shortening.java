@@ -1,5 +1,6 @@
 package loquet.internal.core;
 
+import loquet.internal.wire.Op;
 import loquet.internal.wire.Protocol;
 
 /**
@@ -23,7 +24,7 @@ final class Shortening {
         if (lease.confirmedAt + grantedMs / 1000.0 <= lease.lingersUntil + SLACK) {
             return null;
         }
-        IdempotentRequest call = new IdempotentRequest(lease.core, 'L', lease.token, lease.key, seconds);
+        IdempotentRequest call = new IdempotentRequest(lease.core, Op.EXTEND, lease.token, lease.key, seconds);
         call.retry = Request.Retry.ENDLESS;
         call.instance = lease.instance;
         call.leaseMs = lease.leaseMs;

@@ -1,6 +1,7 @@
 package loquet.internal.core;
 
 import loquet.internal.wire.Frame;
+import loquet.internal.wire.Op;
 
 /** A watch that is started again after every outage (the "resume watches" rule). It ends only with a failure. */
 abstract class Watch extends Operation<Void> {
@@ -33,7 +34,7 @@ abstract class Watch extends Operation<Void> {
             fail(core.closure);
             return;
         }
-        Request next = new Request(this, 'O', core.nextId(), Limits.NEVER);
+        Request next = new Request(this, Op.WATCH, core.nextId(), Limits.NEVER);
         next.mode = mode;
         next.onEvent = event -> {
             if (request == next) {

@@ -1,6 +1,7 @@
 package loquet.internal.core;
 
 import loquet.internal.wire.Frame;
+import loquet.internal.wire.Op;
 
 /**
  * Cancels a sent acquire whose caller has gone. The connection releases the lock if a grant arrives. A claim is abandoned if any of its
@@ -24,7 +25,7 @@ final class Withdrawal extends Operation<Void> {
     @Override
     void begin() {
         request.operation = this;
-        request.connection.write(Frame.of('C', key, request.number));
+        request.connection.write(Frame.of(Op.CANCEL, key, request.number));
         // A claim need not wait long for a grant, and closing the client must leave time to abandon it.
         ends = scheduler.running + (request.isAttempt() ? Limits.DEADLINE_MARGIN : Limits.REQUEST_TIMEOUT);
         poll();

@@ -9,7 +9,7 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * The slots of one grant or reservation, as the responses G, J and Y carry them.
+ * The slots of one grant or reservation, as the responses SLOT, POOL and DETAILS carry them.
  *
  * @param items the items of the slots, or empty unless all are known
  */
@@ -22,7 +22,7 @@ public record Assignment(List<Integer> slots, List<String> items) {
         items = items.contains("") ? List.of() : List.copyOf(items);
     }
 
-    /** Returns what a decoded response has, which may be nothing. Only Y has items. */
+    /** Returns what a decoded response has, which may be nothing. Only DETAILS has items. */
     public static Assignment of(Frame response) {
         try {
             return parse(response);
@@ -32,13 +32,13 @@ public record Assignment(List<Integer> slots, List<String> items) {
     }
 
     static Assignment parse(Frame response) throws ProtocolException {
-        if (response.op() != 'J' && response.op() != 'Y') {
-            return response.op() == 'G' ? new Assignment(List.of((int) response.field(2)), List.of()) : NONE;
+        if (response.op() != Op.POOL && response.op() != Op.DETAILS) {
+            return response.op() == Op.SLOT ? new Assignment(List.of((int) response.field(2)), List.of()) : NONE;
         }
         List<Integer> slots = new ArrayList<>();
         List<String> items = new ArrayList<>();
         byte[] data = response.value();
-        int lengthWidth = response.op() == 'Y' ? 1 : 0;
+        int lengthWidth = response.op() == Op.DETAILS ? 1 : 0;
         for (int at = 0, end; at < data.length; at = end) {
             int itemAt = at + 2 + lengthWidth;
             end = itemAt > data.length ? itemAt : itemAt + (int) Codec.get(data, at + 2, lengthWidth);
@@ -51,12 +51,12 @@ public record Assignment(List<Integer> slots, List<String> items) {
         return new Assignment(slots, items);
     }
 
-    /** Returns the variable part of a response with this opcode, which is J or Y. */
+    /** Returns the variable part of a response with this opcode, which is POOL or DETAILS. */
     public byte[] encode(char op) {
         ByteBuffer output = ByteBuffer.allocate(slots.size() * (3 + Protocol.ITEM_MAX));
         for (int i = 0; i < slots.size(); i++) {
             output.putShort(slots.get(i).shortValue());
-            if (op == 'Y') {
+            if (op == Op.DETAILS) {
                 byte[] item = (items.isEmpty() ? "" : items.get(i)).getBytes(UTF_8);
                 output.put((byte) item.length).put(item);
             }

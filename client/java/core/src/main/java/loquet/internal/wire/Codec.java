@@ -10,45 +10,45 @@ import java.util.Arrays;
 /** Encodes and decodes the frames of one direction. Performs no I/O. */
 public enum Codec {
     REQUESTS(
-            new Layout('A', Body.KEY, 1, 1, 8),
-            new Layout('R', Body.KEY, 8),
-            new Layout('K', Body.KEY, 1, 8),
-            new Layout('C', Body.KEY, 8),
-            new Layout('P', Body.NONE, 8),
-            new Layout('I', Body.TEXT),
-            new Layout('S', Body.KEY, 4, 4, 2, 8),
-            new Layout('L', Body.KEY, 4, 8),
-            new Layout('X', Body.KEY, 4, 8),
-            new Layout('W', Body.KEY, 2),
-            new Layout('V', Body.VALUE_KEY, 4, 4, 2, 8),
-            new Layout('O', Body.KEY, 1, 8),
-            new Layout('U', Body.KEY, 8),
-            new Layout('Q', Body.VALUE_KEY, 4, 4, 2, 8, 8, 8, 4, 8), // A claim is two fields.
-            new Layout('Z', Body.KEY, 8, 8, 8, 4),
-            new Layout('H', Body.KEY, 8, 8),
-            new Layout('J', Body.LIST_VALUE_KEY, 4, 4, 2, 8, 8, 8, 4, 8, 1, 1),
-            new Layout('Y', Body.KEY, 1, 2)),
+            new Layout(Op.ACQUIRE, Body.KEY, 1, 1, 8),
+            new Layout(Op.RELEASE, Body.KEY, 8),
+            new Layout(Op.RENEW, Body.KEY, 1, 8),
+            new Layout(Op.CANCEL, Body.KEY, 8),
+            new Layout(Op.PING, Body.NONE, 8),
+            new Layout(Op.INFO, Body.TEXT),
+            new Layout(Op.SHARE, Body.KEY, 4, 4, 2, 8),
+            new Layout(Op.EXTEND, Body.KEY, 4, 8),
+            new Layout(Op.EXTEND_ONLY, Body.KEY, 4, 8),
+            new Layout(Op.WHO, Body.KEY, 2),
+            new Layout(Op.VALUE, Body.VALUE_KEY, 4, 4, 2, 8),
+            new Layout(Op.WATCH, Body.KEY, 1, 8),
+            new Layout(Op.UNWATCH, Body.KEY, 8),
+            new Layout(Op.CLAIM, Body.VALUE_KEY, 4, 4, 2, 8, 8, 8, 4, 8), // A claim is two fields.
+            new Layout(Op.ABANDON, Body.KEY, 8, 8, 8, 4),
+            new Layout(Op.CHECK, Body.KEY, 8, 8),
+            new Layout(Op.POOL, Body.LIST_VALUE_KEY, 4, 4, 2, 8, 8, 8, 4, 8, 1, 1),
+            new Layout(Op.DETAILS, Body.KEY, 1, 2)),
     RESPONSES(
-            new Layout('A', Body.KEY, 8, 8),
-            new Layout('T', Body.KEY, 8),
-            new Layout('B', Body.KEY, 8),
-            new Layout('R', Body.KEY, 8),
-            new Layout('N', Body.KEY, 8),
-            new Layout('K', Body.KEY, 8),
-            new Layout('X', Body.KEY, 8),
-            new Layout('P', Body.NONE, 8),
-            new Layout('E', Body.TEXT, 1),
-            new Layout('I', Body.TEXT, 1, 1),
-            new Layout('D', Body.NONE, 8),
-            new Layout('F', Body.KEY, 1, 1, 8),
-            new Layout('W', Body.NAME_KEY, 2, 2, 2, 4, 8, 4),
-            new Layout('O', Body.NAME_VALUE_KEY, 8, 8, 8, 2),
-            new Layout('Z', Body.KEY, 8),
-            new Layout('G', Body.KEY, 8, 8, 2),
-            new Layout('H', Body.KEY, 8, 1, 4, 2),
-            new Layout('J', Body.SLOTS_KEY, 8, 8),
-            new Layout('M', Body.TEXT_KEY, 8),
-            new Layout('Y', Body.DETAILS_KEY, 2, 2, 2, 4, 8, 4, 2));
+            new Layout(Op.ACQUIRE, Body.KEY, 8, 8),
+            new Layout(Op.TIMEOUT, Body.KEY, 8),
+            new Layout(Op.BUSY, Body.KEY, 8),
+            new Layout(Op.RELEASE, Body.KEY, 8),
+            new Layout(Op.NOT_HELD, Body.KEY, 8),
+            new Layout(Op.RENEW, Body.KEY, 8),
+            new Layout(Op.EXTEND_ONLY, Body.KEY, 8),
+            new Layout(Op.PING, Body.NONE, 8),
+            new Layout(Op.ERROR, Body.TEXT, 1),
+            new Layout(Op.INFO, Body.TEXT, 1, 1),
+            new Layout(Op.INSTANCE, Body.NONE, 8),
+            new Layout(Op.FAILED, Body.KEY, 1, 1, 8),
+            new Layout(Op.WHO, Body.NAME_KEY, 2, 2, 2, 4, 8, 4),
+            new Layout(Op.WATCH, Body.NAME_VALUE_KEY, 8, 8, 8, 2),
+            new Layout(Op.ABANDON, Body.KEY, 8),
+            new Layout(Op.SLOT, Body.KEY, 8, 8, 2),
+            new Layout(Op.CHECK, Body.KEY, 8, 1, 4, 2),
+            new Layout(Op.POOL, Body.SLOTS_KEY, 8, 8),
+            new Layout(Op.MISMATCH, Body.TEXT_KEY, 8),
+            new Layout(Op.DETAILS, Body.DETAILS_KEY, 2, 2, 2, 4, 8, 4, 2));
 
     /** An upper bound on the size of a frame. */
     public static final int FRAME_MAX = 64 + Protocol.LIST_BYTES_MAX + Protocol.VALUE_MAX + Protocol.KEY_MAX;
@@ -129,7 +129,7 @@ public enum Codec {
         int at = input.position();
         Layout layout = layouts[data[at] & 0xff];
         // "HTTP/1.1 400" starts like the result of a check, except for its field "held". It may be too short for a whole one.
-        if (layout == null || this == RESPONSES && layout.op == 'H' && input.remaining() > 9 && get(data, at + 9, 1) > 1) {
+        if (layout == null || this == RESPONSES && layout.op == Op.CHECK && input.remaining() > 9 && get(data, at + 9, 1) > 1) {
             throw new ProtocolException("an unknown opcode");
         }
         int nameAt = at + layout.headerSize();

@@ -5,10 +5,10 @@ package loquet.internal.wire;
  *
  * @param op the opcode
  * @param fields the integers of the header in wire order, without the lengths of the variable parts
- * @param key the key, or the text of an E or I frame
- * @param name the holder's name in the response to W, Y or O, and otherwise empty
- * @param text the list of a J request, the text of M or the reason in Y, and otherwise empty
- * @param value the value of an acquire or event, the slots of a J response or the items of Y, and otherwise empty
+ * @param key the key, or the text of an ERROR or INFO frame
+ * @param name the holder's name in the response to WHO, DETAILS or WATCH, and otherwise empty
+ * @param text the list of a POOL request, the text of MISMATCH or the reason in DETAILS, and otherwise empty
+ * @param value the value of an acquire or event, the slots of a POOL response or the items of DETAILS, and otherwise empty
  */
 public record Frame(char op, long[] fields, String key, String name, String text, byte[] value) {
     private static final byte[] NO_VALUE = {};

@@ -8,7 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.util.ArrayList;
 import java.util.List;
 import loquet.internal.core.Failure.Kind;
-import loquet.internal.wire.Protocol;
+import loquet.internal.wire.Reason;
 import org.junit.jupiter.api.Test;
 
 /** Tests the releases that continue in the background. */
@@ -112,7 +112,7 @@ class BackgroundReleasesTest {
     @Test
     void aDeniedReleaseIsNotRepeated() {
         Operation<Void> release = scene.start(scene.hold(30_000, false).release());
-        scene.refuse(scene.take('R'), Protocol.F_DENIED);
+        scene.refuse(scene.take('R'), Reason.NO_RIGHT);
         assertEquals(Kind.DENIED, release.failure().kind());
         assertEquals(List.of(), core.pendingReleases());
     }

@@ -14,6 +14,7 @@ import loquet.internal.core.Failure.Kind;
 import loquet.internal.core.Scene.Sent;
 import loquet.internal.wire.Frame;
 import loquet.internal.wire.Protocol;
+import loquet.internal.wire.Reason;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -91,10 +92,10 @@ class ClaimTest {
     void aServerThatKeepsRefusingIsRetriedAtOnceOnlyTheFirstTime() {
         acquire(60_000);
         Sent first = scene.take('Q');
-        scene.refuse(first, Protocol.F_SILENT);
+        scene.refuse(first, Reason.SILENT);
         Sent second = takeSuccessor(first);
         assertEquals(first.connection(), second.connection());
-        scene.refuse(second, Protocol.F_SUPERSEDED);
+        scene.refuse(second, Reason.SUPERSEDED);
         assertEquals("", scene.ops());
         scene.pass(Limits.BACKOFF_MIN);
         takeSuccessor(second);
@@ -254,7 +255,7 @@ class ClaimTest {
         Sent attempt = scene.take('Q');
         for (int i = 0; i < 5; i++) {
             Sent next = takeContinuation(attempt);
-            scene.refuse(attempt, Protocol.F_SUPERSEDED);
+            scene.refuse(attempt, Reason.SUPERSEDED);
             attempt = next;
         }
         Sent last = takeContinuation(attempt);

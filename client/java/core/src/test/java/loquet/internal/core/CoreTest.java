@@ -14,6 +14,7 @@ import loquet.internal.core.Failure.Kind;
 import loquet.internal.core.Scene.Sent;
 import loquet.internal.wire.Frame;
 import loquet.internal.wire.Protocol;
+import loquet.internal.wire.Reason;
 import org.junit.jupiter.api.Test;
 
 /** Tests with a fake clock what the conformance suite cannot see or would take too long for. */
@@ -246,7 +247,7 @@ class CoreTest {
         Sent watch = scene.take('O');
         scene.event(watch, 7, 10, 1);
         scene.event(watch, 7, 10, 0);
-        scene.refuse(watch, Protocol.F_STOPPING);
+        scene.refuse(watch, Reason.STOPPING);
         scene.pass(1);
         watch = scene.take('O');
         scene.event(watch, 7, 20, 1);

@@ -7,7 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import java.util.List;
 import java.util.stream.IntStream;
 import loquet.internal.core.Scene.Sent;
-import loquet.internal.wire.Protocol;
+import loquet.internal.wire.Reason;
 import org.junit.jupiter.api.Test;
 
 /** Tests the bounds on renewals and watches. */
@@ -73,7 +73,7 @@ class ManyLocksTest {
         Observer first = scene.start(new Observer(core, "a", state -> { }));
         Observer second = scene.start(new Observer(core, "b", state -> { }));
         List<Sent> watches = List.of(scene.take('O'), scene.take('O'));
-        watches.forEach(watch -> scene.refuse(watch, Protocol.F_MAX_WATCHES));
+        watches.forEach(watch -> scene.refuse(watch, Reason.MAX_WATCHES));
         scene.pass(57);
         assertEquals("UUOO", scene.ops());
         assertFalse(first.isDone() || second.isDone());
@@ -88,10 +88,10 @@ class ManyLocksTest {
         scene.pass(2);
         scene.take('O');
         Observer observe = scene.start(new Observer(core, "a", state -> { }));
-        scene.refuse(scene.take('O'), Protocol.F_MAX_WATCHES);
+        scene.refuse(scene.take('O'), Reason.MAX_WATCHES);
         scene.take('U');
         scene.pass(1);
-        scene.refuse(scene.take('O'), Protocol.F_MAX_WATCHES);
+        scene.refuse(scene.take('O'), Reason.MAX_WATCHES);
         assertEquals(Failure.Kind.BUSY, observe.failure().kind());
     }
 }
