@@ -53,7 +53,7 @@ final class Session {
         Id id = request.op() == Op.INFO ? null : idOf(request);
         switch (request.op()) {
             case Op.INFO -> name = request.key();
-            case Op.PING -> pong(request.field(0));
+            case Op.PING -> pong(id.number);
             case Op.CANCEL -> endWaits(wait -> wait == waits.get(id), wait -> respond(Op.TIMEOUT, wait.request));
             case Op.UNWATCH -> watches.remove(id);
             default -> execute(request, id);
@@ -107,33 +107,33 @@ final class Session {
             return;
         }
         switch (request.op()) {
-            case Op.ACQUIRE -> acquire(request, id, request.field(0) * 1000, request.field(1) * 1000, 1);
-            case Op.SHARE, Op.VALUE, Op.CLAIM, Op.POOL -> acquire(request, id, request.field(0), request.field(1), (int) request.field(2));
+            case Op.ACQUIRE -> acquire(request, id, 1);
+            case Op.SHARE, Op.VALUE, Op.CLAIM, Op.POOL -> acquire(request, id, request.limit());
             case Op.ABANDON -> {
                 service.failing.remove(claimOf(request));
-                service.claims.abandon(claimOf(request), request.field(3));
+                service.claims.abandon(claimOf(request), request.attempt());
                 respond(Op.ABANDON, request);
             }
             case Op.RELEASE -> release(request);
             case Op.WHO, Op.DETAILS -> describe(request.op(), id.key, (int) id.number);
-            case Op.CHECK -> check(id, table.holder(id.key, request.field(0)));
+            case Op.CHECK -> check(id, table.holder(id.key, request.token()));
             case Op.WATCH -> {
-                watches.put(id, (int) request.field(0));
+                watches.put(id, request.watchMode());
                 watches.remove(id, Protocol.WATCH_ONCE);
                 sendEvent(id);
             }
-            default -> renew(request, request.op() == Op.RENEW ? request.field(0) * 1000 : request.field(0));
+            default -> renew(request, request.leaseMs());
         }
     }
 
-    private void acquire(Frame request, Id id, long waitMs, long leaseMs, int limit) {
-        if (leaseMs > service.maxLeaseMs) {
+    private void acquire(Frame request, Id id, int limit) {
+        if (request.leaseMs() > service.maxLeaseMs) {
             refuse(request, Reason.RANGE);
             return;
         }
         if (request.op() == Op.POOL && !request.text().isEmpty()) {
-            service.lists.put(request.field(7), request.text());
-        } else if (request.op() == Op.POOL && request.field(9) == 1 && !service.lists.containsKey(request.field(7))) {
+            service.lists.put(request.poolDigest(), request.text());
+        } else if (request.op() == Op.POOL && request.hasList() && !service.lists.containsKey(request.poolDigest())) {
             refuse(request, Reason.NEEDS_LIST); // This comes first, so that a fault applies to the attempt that follows.
             return;
         }
@@ -150,10 +150,10 @@ final class Session {
             if (fault == FakeServer.Fault.LOST_RESPONSE) {
                 doomed.add(id);
             }
-            enter(request, new Attempt(name, limit, leaseMs / 1000.0, request.value(), granted -> {
+            enter(request, new Attempt(name, limit, request.leaseMs() / 1000.0, request.value(), granted -> {
                 waits.remove(id);
                 conclude(id, grantOf(request.op(), id, granted));
-            }), waitMs);
+            }), request.waitMs());
         }
     }
 
@@ -169,9 +169,9 @@ final class Session {
         Id id = idOf(request);
         if (request.op() == Op.CLAIM || request.op() == Op.POOL) {
             attempt.claim = claimOf(request);
-            attempt.number = request.field(6);
-            long digest = request.field(7);
-            int count = request.op() == Op.POOL ? (int) request.field(8) : 1;
+            attempt.number = request.attempt();
+            long digest = request.poolDigest();
+            int count = request.op() == Op.POOL ? request.count() : 1;
             attempt.pool = digest == 0 ? FakePool.NONE
                     : new FakePool(digest, attempt.limit, count, service.lists.getOrDefault(digest, ""));
             attempt.onSuperseded = () -> {
@@ -210,7 +210,7 @@ final class Session {
     }
 
     private void release(Frame request) {
-        Attempt attempt = table.holder(request.key(), request.lastField());
+        Attempt attempt = table.holder(request.key(), request.token());
         respond(attempt == null ? Op.NOT_HELD : Op.RELEASE, request);
         if (attempt != null) {
             table.remove(request.key(), List.of(attempt));
@@ -218,7 +218,7 @@ final class Session {
     }
 
     private void renew(Frame request, long leaseMs) {
-        Attempt attempt = table.holder(request.key(), request.lastField());
+        Attempt attempt = table.holder(request.key(), request.token());
         double lease = leaseMs == 0 && attempt != null ? attempt.lease : leaseMs / 1000.0;
         if (leaseMs > service.maxLeaseMs) {
             refuse(request, Reason.RANGE);
@@ -273,18 +273,13 @@ final class Session {
     }
 
     private static Id idOf(Frame request) {
-        return new Id(switch (request.op()) {
-            case Op.CLAIM, Op.POOL -> request.field(3);
-            case Op.ABANDON -> request.field(0);
-            default -> request.lastField();
-        }, request.key());
+        return new Id(request.requestNumber(), request.key());
     }
 
     /** Returns null if the request has no claim. */
     private static Claims.Id claimOf(Frame request) {
         return switch (request.op()) {
-            case Op.CLAIM, Op.POOL -> new Claims.Id(request.key(), request.field(4), request.field(5));
-            case Op.ABANDON -> new Claims.Id(request.key(), request.field(1), request.field(2));
+            case Op.CLAIM, Op.POOL, Op.ABANDON -> new Claims.Id(request.key(), request.claimHigh(), request.claimLow());
             default -> null;
         };
     }

@@ -154,7 +154,7 @@ public final class Acquire extends Operation<Lease> {
         } else if (request.response.op() == Op.TIMEOUT) {
             queryHolder();
         } else {
-            String limit = request.response.op() == Op.FAILED ? ": " + Refusals.limit((int) request.response.field(1)) : "";
+            String limit = request.response.op() == Op.FAILED ? ": " + Refusals.limit(request.response.reason()) : "";
             giveUp(Failure.of(Kind.BUSY,
                     request.connection.describe("is at a resource limit and cannot accept " + Text.quoted(key) + limit)));
         }

@@ -326,16 +326,16 @@ public final class Connection {
 
     private void handle(Frame frame) throws ProtocolException {
         switch (frame.op()) {
-            case Op.PING -> handlePong(frame.field(0));
-            case Op.INFO -> handleInfo((int) frame.field(0), (int) frame.field(1));
-            case Op.ERROR -> handleError((int) frame.field(0), frame.key());
+            case Op.PING -> handlePong(frame.number());
+            case Op.INFO -> handleInfo(frame.level(), frame.readiness());
+            case Op.ERROR -> handleError(frame.errorCode(), frame.key());
             case Op.INSTANCE -> {
-                instance = frame.field(0);
+                instance = frame.instance();
                 router.compareInstances();
             }
             default -> {
                 if (queryingReason && (frame.op() == Op.FAILED || frame.op() == Op.NOT_HELD)) {
-                    handleNotReadyReason(frame.op() == Op.FAILED ? (int) frame.field(1) : Reason.NONE);
+                    handleNotReadyReason(frame.op() == Op.FAILED ? frame.reason() : Reason.NONE);
                 } else {
                     handleResponse(frame);
                 }
@@ -419,12 +419,12 @@ public final class Connection {
         Request request = pending.match(frame);
         boolean failed = frame.op() == Op.FAILED;
         if (request == null) {
-            if ((failed ? frame.field(0) : frame.op()) == Op.WATCH) {
+            if ((failed ? frame.failedOp() : frame.op()) == Op.WATCH) {
                 return; // The watch was ended while this frame was on its way.
             }
             throw new ProtocolException("a response that matches no request");
         }
-        if (failed && request.isAttempt() && frame.field(1) == Reason.SILENT && scheduler.now >= request.deadline) {
+        if (failed && request.isAttempt() && frame.reason() == Reason.SILENT && scheduler.now >= request.deadline) {
             // No time is left for another attempt, and the key was held for as long as this one waited.
             forget(request);
             request.complete(Frame.of(Op.TIMEOUT, request.key, request.number));
@@ -435,9 +435,9 @@ public final class Connection {
             request.fail(Refusals.otherPool(request.key, frame.text()));
             return;
         }
-        if (failed && !(request.isAcquire() && Refusals.limit((int) frame.field(1)) != null)) {
+        if (failed && !(request.isAcquire() && Refusals.limit(frame.reason()) != null)) {
             forget(request);
-            handleFailed(request, (int) frame.field(1));
+            handleFailed(request, frame.reason());
             return;
         }
         server.backoff.reset();
@@ -448,7 +448,7 @@ public final class Connection {
         forget(request);
         request.complete(frame);
         if (request.unwanted && request.isGranted()) {
-            core.releases.add(Grant.of(request.key, frame.field(0), instance, request.leaseMs, scheduler.now));
+            core.releases.add(Grant.of(request.key, frame.token(), instance, request.leaseMs, scheduler.now));
         }
     }
 

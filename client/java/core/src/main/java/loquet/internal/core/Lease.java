@@ -226,7 +226,7 @@ public final class Lease implements Holding {
     }
 
     void grantedBy(Request acquire) {
-        token = acquire.response.field(0);
+        token = acquire.response.token();
         instance = acquire.connection.instance;
         assignment = acquire.pool.assign(Assignment.of(acquire.response).slots());
     }

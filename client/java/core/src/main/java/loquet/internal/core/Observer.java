@@ -44,8 +44,8 @@ public final class Observer extends Watch {
             call(new InstanceConflict(core, key, Limits.NEVER), this::resumeLater);
             return;
         }
-        boolean isSameInstance = last != null && last.instance() == event.field(1);
-        boolean advances = isSameInstance && Long.compareUnsigned(event.field(2), last.revision()) > 0;
+        boolean isSameInstance = last != null && last.instance() == event.instance();
+        boolean advances = isSameInstance && Long.compareUnsigned(event.revision(), last.revision()) > 0;
         if (isSameInstance && !advances && !isFirst) {
             return;
         }

@@ -5,7 +5,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import loquet.internal.wire.Frame;
-import loquet.internal.wire.Op;
 
 /** The requests that a connection has sent, indexed by the number and key that a response repeats. */
 final class PendingRequests {
@@ -37,13 +36,7 @@ final class PendingRequests {
 
     /** Returns the oldest request that the response can belong to, or null. */
     Request match(Frame response) {
-        char op = response.op();
-        long number = switch (op) {
-            case Op.WHO, Op.DETAILS, Op.WATCH, Op.CHECK -> response.field(0);
-            case Op.SLOT, Op.POOL -> response.field(1);
-            default -> response.lastField();
-        };
-        for (Request request : slots.getOrDefault(new Slot(number, response.key()), List.of())) {
+        for (Request request : slots.getOrDefault(new Slot(response.number(), response.key()), List.of())) {
             if (request.accepts(response)) {
                 return request;
             }

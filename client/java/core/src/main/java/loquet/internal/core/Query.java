@@ -58,12 +58,12 @@ public final class Query<T> extends Operation<T> {
         return query;
     }
 
-    private static TokenCheck parseCheck(Frame response, double secondsSinceSent) {
-        if (response.field(1) == 0) {
+    private static TokenCheck parseCheck(Frame check, double secondsSinceSent) {
+        if (!check.isHeld()) {
             return new TokenCheck(false, Duration.ZERO, OptionalInt.empty());
         }
-        double leftMs = response.field(2) * Limits.TRUSTED_FRACTION - secondsSinceSent * 1000;
-        OptionalInt slot = response.field(3) == Protocol.NO_SLOT ? OptionalInt.empty() : OptionalInt.of((int) response.field(3));
+        double leftMs = check.leftMs() * Limits.TRUSTED_FRACTION - secondsSinceSent * 1000;
+        OptionalInt slot = check.slot() == Protocol.NO_SLOT ? OptionalInt.empty() : OptionalInt.of(check.slot());
         return new TokenCheck(true, Duration.ofMillis((long) Math.max(leftMs, 0)), slot);
     }
 
@@ -75,23 +75,23 @@ public final class Query<T> extends Operation<T> {
     }
 
     private static KeyStatus parseStatus(Frame response) {
-        int holders = (int) response.field(1);
-        long waiters = response.field(3);
-        if (response.field(0) >= holders) {
+        int holders = response.holders();
+        long waiters = response.waiters();
+        if (response.holderIndex() >= holders) {
             return new KeyStatus(holders, waiters, Optional.empty());
         }
         Name name = Name.parse(response.name());
-        Optional<Duration> heldFor = response.field(4) < 0 ? Optional.empty() : Optional.of(Duration.ofMillis(response.field(4)));
+        Optional<Duration> heldFor = response.heldMs() < 0 ? Optional.empty() : Optional.of(Duration.ofMillis(response.heldMs()));
         return new KeyStatus(holders, waiters, Optional.of(new Holder(name.text, name.identity, name.address, heldFor,
-                Duration.ofMillis(response.field(5)), holders, (int) response.field(2), waiters)));
+                Duration.ofMillis(response.leftMs()), holders, response.limit(), waiters)));
     }
 
     static KeyState parseState(Frame event, boolean reset) {
-        int holders = (int) event.field(3);
+        int holders = event.holders();
         Name name = Name.parse(event.name());
         Optional<Leader> leader = holders == 0 ? Optional.empty()
                 : Optional.of(new Leader(name.text, name.identity, name.address, event.value()));
-        return new KeyState(holders, leader, event.field(1), event.field(2), reset);
+        return new KeyState(holders, leader, event.instance(), event.revision(), reset);
     }
 
     @Override

@@ -111,7 +111,7 @@ final class Request {
             case Op.SLOT -> op == Op.CLAIM && pool.admits(Assignment.of(frame));
             case Op.POOL -> op == Op.POOL && pool.admits(Assignment.of(frame));
             case Op.MISMATCH -> op == Op.POOL;
-            case Op.FAILED -> op == frame.field(0) && (op != Op.POOL || frame.field(1) != Reason.NEEDS_LIST || pool.hasList() && !sendsList);
+            case Op.FAILED -> op == frame.failedOp() && (op != Op.POOL || frame.reason() != Reason.NEEDS_LIST || pool.hasList() && !sendsList);
             case Op.TIMEOUT, Op.BUSY -> isAcquire();
             case Op.RENEW -> op == Op.RENEW || op == Op.EXTEND || op == Op.EXTEND_ONLY;
             case Op.NOT_HELD -> op == Op.RENEW || op == Op.EXTEND || op == Op.EXTEND_ONLY || op == Op.RELEASE;

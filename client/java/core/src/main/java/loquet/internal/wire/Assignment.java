@@ -33,7 +33,7 @@ public record Assignment(List<Integer> slots, List<String> items) {
 
     static Assignment parse(Frame response) throws ProtocolException {
         if (response.op() != Op.POOL && response.op() != Op.DETAILS) {
-            return response.op() == Op.SLOT ? new Assignment(List.of((int) response.field(2)), List.of()) : NONE;
+            return response.op() == Op.SLOT ? new Assignment(List.of(response.slot()), List.of()) : NONE;
         }
         List<Integer> slots = new ArrayList<>();
         List<String> items = new ArrayList<>();

@@ -3,6 +3,8 @@ package loquet.internal.wire;
 /**
  * A request or response of docs/protocol.md. The arrays are shared, so nobody may change them.
  *
+ * <p>The named accessors do not check the opcode, and the frame does not know its direction. The caller must know that the field exists.
+ *
  * @param op the opcode
  * @param fields the integers of the header in wire order, without the lengths of the variable parts
  * @param key the key, or the text of an ERROR or INFO frame
@@ -31,5 +33,135 @@ public record Frame(char op, long[] fields, String key, String name, String text
 
     public long lastField() {
         return fields[fields.length - 1];
+    }
+
+    // The fields of both directions.
+
+    public long token() {
+        return op == Op.RENEW || op == Op.EXTEND || op == Op.EXTEND_ONLY ? lastField() : fields[0];
+    }
+
+    public int limit() {
+        return (int) fields[2];
+    }
+
+    // The fields of responses.
+
+    /** Returns the {@link #requestNumber} of the request that this responds to. */
+    public long number() {
+        return switch (op) {
+            case Op.WHO, Op.DETAILS, Op.WATCH, Op.CHECK -> fields[0];
+            case Op.SLOT, Op.POOL -> fields[1];
+            default -> lastField();
+        };
+    }
+
+    public int slot() {
+        return (int) fields[op == Op.CHECK ? 3 : 2];
+    }
+
+    public char failedOp() {
+        return (char) fields[0];
+    }
+
+    public int reason() {
+        return (int) fields[1];
+    }
+
+    public int errorCode() {
+        return (int) fields[0];
+    }
+
+    public int level() {
+        return (int) fields[0];
+    }
+
+    public int readiness() {
+        return (int) fields[1];
+    }
+
+    public long instance() {
+        return fields[op == Op.WATCH ? 1 : 0];
+    }
+
+    public long revision() {
+        return fields[2];
+    }
+
+    public int holderIndex() {
+        return (int) fields[0];
+    }
+
+    public int holders() {
+        return (int) fields[op == Op.WATCH ? 3 : 1];
+    }
+
+    public long waiters() {
+        return fields[3];
+    }
+
+    /** Returns a negative number if the server does not know how long the lock has been held. */
+    public long heldMs() {
+        return fields[4];
+    }
+
+    public long leftMs() {
+        return fields[op == Op.CHECK ? 2 : 5];
+    }
+
+    public boolean isHeld() {
+        return fields[1] != 0;
+    }
+
+    // The fields of requests, which only the test double reads.
+
+    /** Returns the owner, token, nonce, holder index or watch ID, depending on the opcode. */
+    public long requestNumber() {
+        return switch (op) {
+            case Op.CLAIM, Op.POOL -> fields[3];
+            case Op.ABANDON -> fields[0];
+            default -> lastField();
+        };
+    }
+
+    public long waitMs() {
+        return op == Op.ACQUIRE ? fields[0] * 1000 : fields[0];
+    }
+
+    public long leaseMs() {
+        return switch (op) {
+            case Op.ACQUIRE -> fields[1] * 1000;
+            case Op.RENEW -> fields[0] * 1000;
+            case Op.EXTEND, Op.EXTEND_ONLY -> fields[0];
+            default -> fields[1];
+        };
+    }
+
+    public long claimHigh() {
+        return fields[op == Op.ABANDON ? 1 : 4];
+    }
+
+    public long claimLow() {
+        return fields[op == Op.ABANDON ? 2 : 5];
+    }
+
+    public long attempt() {
+        return fields[op == Op.ABANDON ? 3 : 6];
+    }
+
+    public long poolDigest() {
+        return fields[7];
+    }
+
+    public int count() {
+        return (int) fields[8];
+    }
+
+    public boolean hasList() {
+        return fields[9] == 1;
+    }
+
+    public int watchMode() {
+        return (int) fields[0];
     }
 }

@@ -75,6 +75,58 @@ class CodecTest {
         return HEX.formatHex(output.array(), 0, output.position());
     }
 
+    /** Returns what the accessors give for a field of a vector, or null if the field has none. */
+    private static LongStream access(Codec codec, Frame frame, String name) {
+        return switch (name) {
+            case "kind", "reservations" -> null;
+            case "claim" -> LongStream.of(frame.claimHigh(), frame.claimLow());
+            default -> LongStream.of(switch (name) {
+                case "owner", "id", "nonce", "number" -> numberOf(codec, frame);
+                case "index" -> codec == Codec.REQUESTS ? frame.requestNumber() : frame.holderIndex();
+                case "token" -> frame.token();
+                case "limit" -> frame.limit();
+                case "slot" -> frame.slot();
+                case "failed" -> frame.failedOp();
+                case "reason" -> frame.reason();
+                case "code" -> frame.errorCode();
+                case "level" -> frame.level();
+                case "ready" -> frame.readiness();
+                case "instance" -> frame.instance();
+                case "revision" -> frame.revision();
+                case "holders" -> frame.holders();
+                case "waiters" -> frame.waiters();
+                case "held" -> frame.heldMs();
+                case "left" -> frame.leftMs();
+                case "is_held" -> frame.isHeld() ? 1 : 0;
+                case "wait" -> frame.waitMs() / 1000;
+                case "wait_ms" -> frame.waitMs();
+                case "lease" -> frame.leaseMs() / 1000;
+                case "lease_ms" -> frame.leaseMs();
+                case "attempt" -> frame.attempt();
+                case "pool" -> frame.poolDigest();
+                case "count" -> frame.count();
+                case "has_list" -> frame.hasList() ? 1 : 0;
+                case "mode" -> frame.watchMode();
+                default -> throw new AssertionError(name);
+            });
+        };
+    }
+
+    private static long numberOf(Codec codec, Frame frame) {
+        return codec == Codec.REQUESTS ? frame.requestNumber() : frame.number();
+    }
+
+    private static void checkAccessors(Codec codec, Frame frame, JSONObject json) {
+        for (String name : WIRE_ORDER) {
+            LongStream actual = json.has(name) ? access(codec, frame, name) : null;
+            if (actual != null) {
+                assertEquals(numbers(json, name).boxed().toList(), actual.boxed().toList(), name + " of " + json);
+            }
+        }
+        Stream.of("owner", "token", "index").filter(json::has).findFirst()
+                .ifPresent(name -> assertEquals(numbers(json, name).sum(), numberOf(codec, frame), "the number of " + json));
+    }
+
     /** Checks a stream of vectors, whole and cut at every byte. */
     private static void check(Codec codec, List<JSONObject> stream) throws ProtocolException {
         ByteBuffer input = ByteBuffer.wrap(HEX.parseHex(stream.stream().map(each -> each.getString("hex")).collect(Collectors.joining())));
@@ -93,7 +145,9 @@ class CodecTest {
                 assertNull(codec.decode(input.duplicate().limit(cut)), name);
             }
             Frame expected = frameOf(vector.getJSONObject("frame"));
-            assertEquals(describe(expected), describe(codec.decode(input)), name);
+            Frame decoded = codec.decode(input);
+            assertEquals(describe(expected), describe(decoded), name);
+            checkAccessors(codec, decoded, vector.getJSONObject("frame"));
             if (vector.getJSONObject("frame").has("slots")) {
                 assertEquals(assignmentOf(vector.getJSONObject("frame")), Assignment.of(expected), name);
             }
