@@ -202,15 +202,22 @@ func (a *acquisition) shouldRetry(r *request) bool {
 	case a.claim.attempts == math.MaxUint32:
 		return false
 	case r.err == nil:
-		return r.isContinued || a.endless && !a.isCampaign && r.response.op == opTimeout
+		waitsAgain := a.endless && !a.isCampaign && r.response.op == opTimeout
+		return r.isContinued || waitsAgain
 	case r.response.asksForList():
 		a.sendsList = true
 		return true
-	case a.endless && a.wait > maxBasic && a.value == "" && a.pool == nil && errors.Is(r.err, errors.ErrUnsupported):
+	case a.mayShortenWait() && errors.Is(r.err, errors.ErrUnsupported):
 		a.wait = maxBasic
 		return true
 	}
-	return r.retry && !r.once && (!r.sent || r.isAttempt())
+	isSafeToRepeat := !r.sent || r.isAttempt()
+	return r.retry && !r.once && isSafeToRepeat
+}
+
+// mayShortenWait reports whether the call may fall back to repeated waits of a length that every server supports.
+func (a *acquisition) mayShortenWait() bool {
+	return a.endless && a.wait > maxBasic && a.value == "" && a.pool == nil
 }
 
 // abandon ends a call that has had an unknown attempt, and whose last request r was not granted. It returns the error of
@@ -242,7 +249,7 @@ func (a *acquisition) explain(ctx context.Context, r *request) *Error {
 		return a.unknown(r.err)
 	case a.router.isClosing():
 		return closedError()
-	case r.err != nil && r.err.Kind == ErrUnavailable && r.conn == nil && time.Since(a.deadline) > maxTimerDelay:
+	case r.foundNoConnection() && time.Since(a.deadline) > maxTimerDelay:
 		return fail(ErrUnavailable, "%s was not requested in time: %s", quote(a.key), blockedText(time.Since(a.deadline)))
 	case r.err != nil:
 		return r.err
@@ -254,6 +261,10 @@ func (a *acquisition) explain(ctx context.Context, r *request) *Error {
 		return a.heldError(a.key, a.router.firstHolder(r.conn, a.key))
 	}
 	return a.heldError(a.key, nil)
+}
+
+func (r *request) foundNoConnection() bool {
+	return r.err != nil && r.err.Kind == ErrUnavailable && r.conn == nil
 }
 
 func (a *acquisition) unknown(why *Error) *Error {
@@ -287,7 +298,7 @@ func (a *acquisition) accept(ctx context.Context, r *request) (*Lock, *Error) {
 //   - The wait took more than half of the lease.
 func (a *acquisition) confirm(ctx context.Context, r *request) (leaseValidity, *Error) {
 	t, maximum := newLeaseValidity(r.lease, r.sentAt), requestTimeout
-	if a.isOver(ctx) || !a.isLong() && a.router.leaseClock()-r.sentAt <= a.lease/2 {
+	if a.isOver(ctx) || !a.needsConfirmation(r) {
 		return t, nil
 	}
 	if !a.isLong() {
@@ -304,4 +315,8 @@ func (a *acquisition) confirm(ctx context.Context, r *request) (leaseValidity, *
 	}
 	t.recordRenewal(a.lease, &got)
 	return t, nil
+}
+
+func (a *acquisition) needsConfirmation(r *request) bool {
+	return a.isLong() || a.router.leaseClock()-r.sentAt > a.lease/2
 }

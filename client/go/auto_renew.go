@@ -27,7 +27,7 @@ func (l *lockState) schedule(now time.Duration) time.Duration {
 	switch {
 	case l.autoRenewing && l.overdueAt != 0:
 		due = min(due, l.overdueAt)
-	case !l.manual && !l.autoRenewing && l.inDoubt:
+	case !l.manual && !l.autoRenewing && l.hasNewEvent:
 		due = now
 	case !l.manual && !l.autoRenewing:
 		due = min(due, l.validity.renewAt)
@@ -44,7 +44,8 @@ func (l *lockState) tick(t *tickContext) {
 	l.mu.Lock()
 	isHeld := l.remaining(t.now) > 0
 	isRenewed := isHeld && !l.manual
-	if isRenewed && !l.autoRenewing && (t.now >= l.validity.renewAt || l.inDoubt || isLongStall(t.stall, l.validity.lease)) {
+	isDue := t.now >= l.validity.renewAt || l.hasNewEvent || isLongStall(t.stall, l.validity.lease)
+	if isRenewed && !l.autoRenewing && isDue {
 		l.autoRenewing, l.renewalBegan = true, t.now
 		l.expectRenewal(t)
 		l.client.renewals.push(l)
@@ -101,7 +102,7 @@ func (l *lockState) reportOverdue(t *tickContext) {
 func (l *lockState) renewSoon() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.inDoubt = true
+	l.hasNewEvent = true
 	l.schedule(l.client.router.leaseClock())
 }
 
@@ -113,7 +114,7 @@ func (l *lockState) autoRenew() {
 	defer l.mu.Unlock()
 	var err *Error
 	if lease := l.validity.lease; !l.manual && l.ctx.Err() == nil {
-		l.inDoubt = false
+		l.hasNewEvent = false
 		err = l.renew(l.ctx, &request{requestFrame: extension(l.key, l.token, lease)})
 		// ErrInvalid means that the server's max_lease was lowered below this lease. Retry with a renewal that names no
 		// length and so reuses the current one. Servers below feature level 3 accept that even above max_lease.

@@ -148,7 +148,8 @@ func (rt *router) persist(release *pendingRelease) *Error {
 // shouldResend reports whether another attempt should follow r, which runs in the background. Close does not wait for a
 // failure that is likely to last, such as a server of another cluster instance. The caller must not hold rt.mu.
 func (rt *router) shouldResend(r *request) bool {
-	if r.err == nil || r.err.Kind == ErrDenied || r.err.Kind == ErrInvalid || rt.lifetime.Err() != nil {
+	isSettled := r.err == nil || r.err.Kind == ErrDenied || r.err.Kind == ErrInvalid
+	if isSettled || rt.lifetime.Err() != nil {
 		return false
 	}
 	return (r.retry || !rt.isClosing()) && rt.hasTimeLeft(r)

@@ -18,6 +18,9 @@ import (
 // A connection accepts requests while its server is ready. Otherwise the connection is suspended until the server reports that
 // it is ready again. A connection can also be draining: it then accepts no new requests, and is closed once no caller is
 // waiting on it.
+//
+// A connection is in doubt while it has waiting claims or releases, and its server is late with a pong or stays unready. The
+// router then looks for another connection for them; see wait_monitor.go.
 type connection struct {
 	router    *router
 	server    *server
@@ -121,7 +124,8 @@ func (c *connection) pongOverdue(now time.Time, timeout time.Duration) bool {
 // hasBacklog reports whether this process is behind with reading or writing, as happens when thousands of goroutines
 // compete for little CPU time. A missing response is then not the server's fault.
 func (c *connection) hasBacklog() bool {
-	return !c.closed && (hasUnread(c.socket) || c.handling.Load() || len(c.control) > 0 && !c.writing)
+	hasUnwritten := len(c.control) > 0 && !c.writing
+	return !c.closed && (hasUnread(c.socket) || c.handling.Load() || hasUnwritten)
 }
 
 func (c *connection) wakeWriter() {
@@ -340,7 +344,8 @@ func (c *connection) closeFailed(why *Error) {
 	}
 	inUse := c.isUsable()
 	c.close(why)
-	if !c.answered && c.ready && c.pinged.IsZero() && time.Since(c.openedAt) < probeAfter {
+	isUnproven := !c.answered && c.ready && c.pinged.IsZero()
+	if isUnproven && time.Since(c.openedAt) < probeAfter {
 		c.router.failed(c.server, why)
 	} else if inUse {
 		c.router.skipServer(c.server)

@@ -75,7 +75,7 @@ func (c *connection) handle(a *response) {
 		c.resume()
 	case a.op == opInfo:
 		c.resume()
-	case a.op == opWatch || a.op == opFailed && a.failed == opWatch:
+	case a.isForWatch():
 		c.handleWatch(a)
 	default:
 		c.handleResponse(a)
@@ -116,7 +116,7 @@ func (c *connection) handleResponse(a *response) {
 		}
 		c.router.ended()
 	case r.givenUp:
-	case a.op == opFailed && a.code == reasonSilent && r.isAttempt() && !time.Now().Before(r.deadline):
+	case a.failsWith(reasonSilent) && r.isAttempt() && !time.Now().Before(r.deadline):
 		// No time is left for another attempt, and the key was held for as long as this one waited.
 		c.complete(r, &response{op: opTimeout, number: a.number, key: a.key})
 	case a.op == opMismatch:
@@ -145,12 +145,14 @@ func (c *connection) complete(r *request, a *response) {
 // election.
 func (c *connection) handleFailed(r *request, a *response) {
 	why := c.refusal(&r.requestFrame, a.code)
+	needsNextAttempt := a.code == reasonSuperseded || a.code == reasonSilent || a.asksForList()
+	isOutage := a.code == reasonNoLeader || a.code == reasonStopping || a.code == reasonQuarantine && !r.reads()
 	switch r.sent = false; {
-	case r.isAttempt() && (a.code == reasonSuperseded || a.code == reasonSilent || a.asksForList()):
+	case r.isAttempt() && needsNextAttempt:
 		// The server is healthy. After reasonSuperseded, another attempt of the claim may hold the key.
 		r.response, r.retry, r.sent = *a, true, a.code == reasonSuperseded
 	case r.once || why.Kind != ErrUnavailable:
-	case a.code == reasonNoLeader || a.code == reasonStopping || a.code == reasonQuarantine && !r.reads():
+	case isOutage:
 		r.retry = true
 		if c.ready {
 			c.suspend(why)

@@ -80,10 +80,11 @@ func newCredentials(config Config) (*credentials, *Error) {
 	if c.key == "" {
 		c.key = c.cert
 	}
+	wantsTLS := c.cert != "" || c.ca != "" || config.UseTLS || useTLS
 	switch {
 	case c.cert == "" && c.key != "":
 		return nil, fail(ErrInvalid, "a TLS key is set without its certificate: set CertFile or LOQUET_TLS_CERT")
-	case c.base == nil && c.cert == "" && c.ca == "" && !config.UseTLS && !useTLS:
+	case c.base == nil && !wantsTLS:
 		return nil, nil
 	case c.base == nil:
 		c.base = &tls.Config{MinVersion: tls.VersionTLS12, CipherSuites: proxyCipherSuites}

@@ -1,5 +1,5 @@
-// Dials further servers while the attempts so far have no result (the "race connections" rule). All
-// methods in this file require router.mu to be held.
+// Dials further servers while the attempts so far have no result (the "race connections" rule). The stagger is how long
+// one server gets to respond before the next is dialed too. All methods in this file require router.mu to be held.
 
 package loquet
 

@@ -73,7 +73,8 @@ func parseEndpoint(text string) (endpoint, error) {
 	}
 	host, port, err := net.SplitHostPort(text)
 	odd := func(r rune) bool { return !unicode.IsPrint(r) || strings.ContainsRune(`/@\`, r) }
-	if err != nil || host == "" || len(host) > 255 || strings.ContainsFunc(host, odd) {
+	isInvalidHost := host == "" || len(host) > 255 || strings.ContainsFunc(host, odd)
+	if err != nil || isInvalidHost {
 		return endpoint{}, errors.New("missing or invalid host; expected HOST:PORT")
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {

@@ -101,7 +101,9 @@ func (c *Client) warnOfSelfWait(ctx context.Context, o *acquireParams) {
 	if !c.events.hasLogger() || o.wait == 0 {
 		return
 	}
-	if l, _ := ctx.Value(holderMark{c, o.key}).(*lockState); l != nil && (l.exclusive || o.limit == 1) && l.err() == nil {
+	l, _ := ctx.Value(holderMark{c, o.key}).(*lockState)
+	conflicts := l != nil && (l.exclusive || o.limit == 1)
+	if conflicts && l.err() == nil {
 		c.events.log.write(ctx, slog.LevelWarn, "loquet: waiting for a lock that the caller holds; locks are not reentrant",
 			slog.String("key", printable(o.key)))
 	}

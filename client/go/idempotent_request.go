@@ -70,7 +70,8 @@ func (rt *router) retryIdempotent(ctx context.Context, q *request) outcome {
 		}
 		got.unanswered = got.unanswered || r.sent && q.changes()
 		got.mayShorten = got.mayShorten || r.sent && r.canShorten()
-		if !r.retry || r.noResend && r.sent || ctx.Err() != nil || !rt.hasTimeLeft(&r) {
+		isFinal := !r.retry || r.noResend && r.sent
+		if isFinal || ctx.Err() != nil || !rt.hasTimeLeft(&r) {
 			break
 		}
 	}

@@ -50,7 +50,7 @@ type lockState struct {
 
 	mu               sync.Mutex // comes after router.mu
 	manual           bool
-	inDoubt          bool // an event has arrived since the last automatic renewal began
+	hasNewEvent      bool // an event of its early notice has arrived since the last automatic renewal began
 	autoRenewing     bool // an automatic renewal is queued or in flight
 	validity         leaseValidity
 	maxHold          time.Duration // 0 if there is no limit

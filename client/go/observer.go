@@ -125,7 +125,8 @@ func (o *Observer) resolveConflict() {
 func (o *Observer) accept(state *State, isFirst bool) {
 	last := o.last
 	continues := last != nil && last.Instance == state.Instance
-	if continues && isFirst && state.Revision >= last.Revision && state.looksLike(*last) {
+	resumes := continues && isFirst && state.Revision >= last.Revision
+	if resumes && state.looksLike(*last) {
 		o.last = state
 		return
 	}

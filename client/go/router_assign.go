@@ -137,7 +137,9 @@ func (rt *router) idempotentConn(now time.Time, isFirstTry bool) *connection {
 	}
 	var best *connection
 	for _, c := range rt.conns[waitClass] {
-		if c.isResponsive() && (best == nil || c.callers < best.callers) && (isFirstTry || rt.isScarce(now) || c.isFresh(now)) {
+		hasLeastLoad := best == nil || c.callers < best.callers
+		mayBorrow := isFirstTry || rt.isScarce(now) || c.isFresh(now)
+		if c.isResponsive() && hasLeastLoad && mayBorrow {
 			best = c
 		}
 	}
@@ -164,7 +166,8 @@ func (rt *router) candidates(kind requestKind, now time.Time) (conns []*connecti
 
 // accepts reports whether the connection can take another acquire once it is fresh.
 func (c *connection) accepts(shared bool) bool {
-	return c.isResponsive() && (shared || c.class == immediateClass || c.callers < waitsPerConnection)
+	hasRoom := shared || c.class == immediateClass || c.callers < waitsPerConnection
+	return c.isResponsive() && hasRoom
 }
 
 // isScarce reports whether a new connection was recently refused for lack of descriptors or because of a quota.
@@ -202,7 +205,8 @@ func (rt *router) probe(kind requestKind, now time.Time, stagger time.Duration) 
 // Nothing is closed yet, so a pong that was merely slow costs only a dial.
 func (rt *router) suspectSilent(now time.Time, stagger time.Duration) {
 	rt.eachConn(func(c *connection) {
-		if !c.isResponsive() || c.pinged.IsZero() || now.Sub(c.pinged) < stagger || c.isFresh(now) {
+		isOverdue := !c.pinged.IsZero() && now.Sub(c.pinged) >= stagger
+		if !c.isResponsive() || !isOverdue || c.isFresh(now) {
 			return
 		}
 		rt.skipServer(c.server)

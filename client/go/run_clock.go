@@ -65,7 +65,8 @@ func (rt *router) awaitRunning(r *request, maximum time.Duration, stop, stopToo 
 	began := time.Now()
 	for next := rt.countdown(maximum); !isClosed(stop) && !isClosed(stopToo); {
 		pause := next()
-		if pause <= 0 && time.Since(began) < maximum+requestTimeout && !rt.isClosing() && rt.isBacklogged(r) {
+		inGracePeriod := pause <= 0 && time.Since(began) < maximum+requestTimeout
+		if inGracePeriod && !rt.isClosing() && rt.isBacklogged(r) {
 			pause = readGrace
 		}
 		if pause <= 0 || r.await(pause, stop, stopToo) {

@@ -122,7 +122,8 @@ func (rt *router) failHopeless() {
 	for kind := idempotentKind; kind < numKinds; kind++ {
 		conns, shared := rt.candidates(kind, now)
 		mayCarry := func(c *connection) bool { return c.accepts(shared) || c.isUsable() && c.suspected }
-		if kind == waitKind && !refused || slices.ContainsFunc(conns, mayCarry) {
+		keepsWaiting := kind == waitKind && !refused
+		if keepsWaiting || slices.ContainsFunc(conns, mayCarry) {
 			continue
 		}
 		for _, r := range rt.queues[kind].extract(func(r *request) bool { return r.since < oldest && (r.once || refused) }) {
@@ -144,7 +145,7 @@ func (rt *router) unsentError() *Error {
 			why = s.why
 			break
 		}
-		if s.why != nil && (why == nil || s.refusesTLS() || errors.Is(s.why, errNoLeader) || errors.Is(s.why, errOverQuota)) {
+		if s.why != nil && (why == nil || s.gaveReason()) {
 			why = s.why
 		}
 	}
@@ -157,6 +158,11 @@ func (rt *router) unsentError() *Error {
 		return fail(ErrUnavailable, "timed out connecting to %s", rt.servers[rt.at])
 	}
 	return &Error{Kind: kind, text: why.text, cause: why.cause}
+}
+
+// gaveReason reports whether s.why, which must not be nil, came from the server and not from the network.
+func (s *server) gaveReason() bool {
+	return s.refusesTLS() || errors.Is(s.why, errNoLeader) || errors.Is(s.why, errOverQuota)
 }
 
 // whyPending explains why an idempotent request has no response yet. The caller must not hold rt.mu.

@@ -29,7 +29,7 @@ func (c *Client) Check(ctx context.Context, key string, token uint64) (TokenChec
 		return TokenCheck{}, fail(ErrInvalid, "token must not be 0").withKey(key)
 	}
 	got := c.router.call(ctx, requestFrame{op: opCheck, token: token, key: key})
-	if got.err != nil || got.code == 0 {
+	if got.err != nil || !got.isHeld() {
 		return TokenCheck{}, got.err.withKey(key)
 	}
 	result := TokenCheck{Held: true, Left: max(lessDrift(got.left)-(c.router.leaseClock()-got.sentAt), 0)}

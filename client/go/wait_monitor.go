@@ -22,17 +22,20 @@ import (
 func (c *connection) countPending(r *request, change int) {
 	if r.op == opRelease {
 		c.releases += change
-	} else if r.isAttempt() && r.wait > 0 {
+	} else if r.isWaitingClaim() {
 		c.waitingClaims += change
 	}
 }
+
+func (r *request) isWaitingClaim() bool { return r.isAttempt() && r.wait > 0 }
 
 func (c *connection) hasWaitingClaim() bool { return c.level >= levelClaims && c.waitingClaims > 0 }
 
 // beginEarlyCheck is called when r is sent. It needs no timer, because the watchdog runs within earlyPingAfter. With only
 // one address there is no check, because it could only make requests fail sooner.
 func (c *connection) beginEarlyCheck(r *request) {
-	if !c.inEarlyCheck && (r.op == opRelease || r.isAttempt() && r.wait > 0) && len(c.router.servers) > 1 {
+	canBlockKey := r.op == opRelease || r.isWaitingClaim()
+	if !c.inEarlyCheck && canBlockKey && len(c.router.servers) > 1 {
 		c.inEarlyCheck, c.earlyRun = true, r.sentRun
 	}
 }

@@ -28,9 +28,9 @@ func (c *connection) watch() {
 		c.closeUnresponsive()
 	case c.pongOverdue(now, pingTimeout):
 		c.close(c.timeoutError())
-	case !due && c.callers == 0 && c.pinged.IsZero() && c.router.idempotentConn(now, true) == c:
+	case c.isUnused(due) && c.pinged.IsZero() && c.router.idempotentConn(now, true) == c:
 		return // Keep the connection that the next renewal will use. It needs no timer until it is used again.
-	case c.idle > idleTimeout && (due || c.pinged.IsZero()) || c.draining && c.callers == 0 && !due:
+	case c.idledOut(due) || c.drained(due):
 		c.closeUnneeded(c.timeoutError())
 	case due && now.Sub(c.silentSince) >= pingAfter:
 		c.ping(now)
@@ -38,4 +38,18 @@ func (c *connection) watch() {
 	if pause := min(c.pingEarly(now), c.watchPending(now)); c.watchdog == nil && !c.closed {
 		c.watchdog = time.AfterFunc(pause, c.watch)
 	}
+}
+
+// isUnused reports whether nothing depends on the connection. due says whether a response or an event is expected.
+func (c *connection) isUnused(due bool) bool {
+	return !due && c.callers == 0
+}
+
+// idledOut reports whether the connection has had no caller for too long. If only a pong is outstanding, it waits for that.
+func (c *connection) idledOut(due bool) bool {
+	return c.idle > idleTimeout && (due || c.pinged.IsZero())
+}
+
+func (c *connection) drained(due bool) bool {
+	return c.draining && c.isUnused(due)
 }

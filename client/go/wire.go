@@ -163,9 +163,15 @@ type response struct {
 
 func (a *response) isGrant() bool { return a.op == opAcquire || a.op == opSlot || a.op == opPool }
 
-func (a *response) asksForList() bool {
-	return a.op == opFailed && a.failed == opPool && a.code == reasonNeedsList
+func (a *response) isHeld() bool { return a.code != 0 } // opCheck
+
+func (a *response) isForWatch() bool {
+	return a.op == opWatch || a.op == opFailed && a.failed == opWatch
 }
+
+func (a *response) failsWith(reason byte) bool { return a.op == opFailed && a.code == reason }
+
+func (a *response) asksForList() bool { return a.failsWith(reasonNeedsList) && a.failed == opPool }
 
 // units returns d as a whole number of units, rounded up.
 func units(d, unit time.Duration) uint32 {
@@ -227,13 +233,18 @@ func (q *requestFrame) reads() bool { return q.op == opWho || q.op == opDetails 
 // needs returns the feature level that the request needs and, for messages, the features of that level. The level is 0 for
 // a request that 0.2.0 supports; see isBasic.
 func (q *requestFrame) needs() (level byte, features string) {
+	const poolsAndChecks, valuesAndWatches = "pools and token checks", "values and watches"
 	switch {
 	case q.count > 1:
 		return levelCounts, "counts above 1"
-	case q.digest != 0 || q.op == opCheck:
-		return levelPools, "pools and token checks"
-	case q.op == opValue || q.op == opWatch:
-		return levelWatch, "values and watches"
+	case q.digest != 0:
+		return levelPools, poolsAndChecks
+	case q.op == opCheck:
+		return levelCheck, poolsAndChecks
+	case q.op == opValue:
+		return levelValues, valuesAndWatches
+	case q.op == opWatch:
+		return levelWatch, valuesAndWatches
 	}
 	return 0, ""
 }
@@ -269,7 +280,8 @@ func (q *requestFrame) matches(a *response) bool {
 	case a.op == opMismatch:
 		return q.op == opPool
 	case q.acquires():
-		return a.op == opAcquire && q.digest == 0 || a.op == opTimeout || a.op == opBusy
+		isPlainGrant := a.op == opAcquire && q.digest == 0
+		return isPlainGrant || a.op == opTimeout || a.op == opBusy
 	case q.op == opRenew || q.op == opExtend:
 		return a.op == opRenew || a.op == opNotHeld
 	case q.op == opExtendOnly:

@@ -10,6 +10,8 @@ import (
 	"unicode/utf8"
 )
 
+const heldAt = 9 // the offset of the field held in the response to a check
+
 var headerSize = [256]int{
 	opAcquire: 17, opTimeout: 9, opBusy: 9, opRelease: 9, opNotHeld: 9, opRenew: 9,
 	opPing: 9, opError: 2, opInfo: 3, opFailed: 11, opWho: 24, opExtendOnly: 9, opInstance: 9, opWatch: 30,
@@ -45,8 +47,7 @@ func splitResponses(b []byte, _ bool) (int, []byte, error) {
 		return 0, nil, nil
 	}
 	op, offset, maximum := b[0], keyOffset(b), maxText
-	// "HTTP/1.1 400" starts like the result of a check, except for its field held. It may be too short for a whole one.
-	if offset == 0 || op == opCheck && len(b) > 9 && b[9] > 1 {
+	if offset == 0 || looksLikeHTTP(b) {
 		return 0, nil, errProtocol
 	}
 	if op == opPing || op == opInstance {
@@ -54,7 +55,8 @@ func splitResponses(b []byte, _ bool) (int, []byte, error) {
 	}
 	key, _, whole := bytes.Cut(b[min(offset, len(b)):], []byte{'\n'})
 	hasKey := maximum > 0 && op != opError && op != opInfo
-	if len(key) > maximum || whole && hasKey && (len(key) == 0 || !utf8.Valid(key)) {
+	hasInvalidKey := whole && hasKey && (len(key) == 0 || !utf8.Valid(key))
+	if len(key) > maximum || hasInvalidKey {
 		return 0, nil, errProtocol
 	}
 	if !whole {
@@ -64,6 +66,11 @@ func splitResponses(b []byte, _ bool) (int, []byte, error) {
 		return 0, nil, errProtocol
 	}
 	return offset + len(key) + 1, b[:offset+len(key)], nil
+}
+
+// "HTTP/1.1 400" starts like the result of a check, except for its field held. It may be too short for a whole one.
+func looksLikeHTTP(b []byte) bool {
+	return b[0] == opCheck && len(b) > heldAt && b[heldAt] > 1
 }
 
 // parseResponse decodes a frame returned by splitResponses.
@@ -80,7 +87,7 @@ func parseResponse(b []byte) response {
 	case opMismatch:
 		a.number, a.text = wire.Uint64(b[1:]), string(b[11:offset])
 	case opCheck:
-		a.number, a.code, a.slot = wire.Uint64(b[1:]), b[9], wire.Uint16(b[14:])
+		a.number, a.code, a.slot = wire.Uint64(b[1:]), b[heldAt], wire.Uint16(b[14:])
 		a.left = time.Duration(wire.Uint32(b[10:])) * time.Millisecond
 	case opError:
 		a.code = b[1]

@@ -151,7 +151,8 @@ public final class ClientBuilder {
         Path cert = file(certFile, "certFile", "LOQUET_TLS_CERT");
         Path key = file(keyFile, "keyFile", "LOQUET_TLS_KEY");
         Path ca = file(caFile, "caFile", "LOQUET_TLS_CA");
-        if (tls == null && !tlsVariable() && cert == null && key == null && ca == null) {
+        boolean hasNoFiles = cert == null && key == null && ca == null;
+        if (tls == null && !tlsVariable() && hasNoFiles) {
             return null;
         }
         if (ca == null && System.getProperty("javax.net.ssl.trustStore") == null) {

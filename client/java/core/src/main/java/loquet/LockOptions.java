@@ -33,7 +33,8 @@ public final class LockOptions {
         value = terms.value();
         maxHoldMs = terms.maxHoldMs();
         pool = terms.pool();
-        if (pool.isPresent() && limit != UNSET && (limit != pool.size() || limit == SHARED)) {
+        boolean hasOtherLimit = limit != UNSET && (limit != pool.size() || limit == SHARED);
+        if (pool.isPresent() && hasOtherLimit) {
             throw Arguments.invalid("a pool sets the limit to its size, " + pool.size() + ": remove withLimit(" + limit + ")");
         }
     }

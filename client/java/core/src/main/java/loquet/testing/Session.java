@@ -250,8 +250,9 @@ final class Session {
     }
 
     private void check(Id id, Attempt holder) {
-        output.accept(holder == null ? Frame.of(Op.CHECK, id.key, id.number, 0, 0, Protocol.NO_SLOT)
-                : Frame.of(Op.CHECK, id.key, id.number, 1, leftMs(holder), holder.slots.isEmpty() ? Protocol.NO_SLOT : holder.slots.get(0)));
+        int slot = holder == null || holder.slots.isEmpty() ? Protocol.NO_SLOT : holder.slots.get(0);
+        output.accept(holder == null ? Frame.of(Op.CHECK, id.key, id.number, 0, 0, slot)
+                : Frame.of(Op.CHECK, id.key, id.number, 1, leftMs(holder), slot));
     }
 
     private long leftMs(Attempt holder) {

@@ -32,8 +32,8 @@ final class Table {
             int plainLimit = all.stream().filter(each -> each.pool.size() == 0).mapToInt(each -> each.limit).min().orElse(0);
             int largestPool = all.stream().mapToInt(each -> each.pool.size()).filter(size -> size > 0).max().orElse(plainLimit);
             int weight = all.stream().mapToInt(each -> Math.max(each.pool.count(), 1)).sum();
-            return (plainLimit == 0 || first == 0 && weight <= Math.min(plainLimit, largestPool))
-                    && freeSlots(attempt.pool, first).size() == attempt.pool.count();
+            boolean fitsPlainLimit = plainLimit == 0 || first == 0 && weight <= Math.min(plainLimit, largestPool);
+            return fitsPlainLimit && freeSlots(attempt.pool, first).size() == attempt.pool.count();
         }
 
         /** Returns the lowest free slots from {@code first} on, up to the pool's count. */

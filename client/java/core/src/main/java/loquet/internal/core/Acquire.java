@@ -239,7 +239,8 @@ public final class Acquire extends Operation<Lease> {
         lease.countFrom(request);
         boolean isLong = terms.leaseMs() > lease.leaseMs;
         double left = deadline - scheduler.now;
-        if (left <= 0 || !isLong && scheduler.now - request.sentAt <= lease.leaseMs / 2000.0) {
+        boolean needsNoRenewal = !isLong && scheduler.now - request.sentAt <= lease.leaseMs / 2000.0;
+        if (left <= 0 || needsNoRenewal) {
             deliver();
             return;
         }

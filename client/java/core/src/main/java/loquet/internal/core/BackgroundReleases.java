@@ -15,8 +15,9 @@ import loquet.internal.wire.Op;
  * The releases that no caller waits for, and the abandons (the "finish a release" and "abandon what stays unknown" rules).
  *
  * <p>Each is repeated until a server of its cluster instance responds, or until it is too old to matter. Only a few are in flight, so a
- * backlog neither floods a returning server nor delays renewals. Each instance has its own lane, so that the releases for an instance that
- * is gone do not hold up the others. Its abandons have a second lane, because they also need a server that supports claims.
+ * backlog neither floods a returning server nor delays renewals. Each instance has its own lane, a queue with a backoff, so that the
+ * releases for an instance that is gone do not hold up the others. Its abandons have a second lane, because they also need a server that
+ * supports claims.
  */
 final class BackgroundReleases {
     private record Route(long instance, boolean isAbandon) {
@@ -82,7 +83,11 @@ final class BackgroundReleases {
     /** Returns whether a release has yet to end. One that has to queue counts as ended, since it is not worth waiting for. */
     boolean isSending(Grant grant) {
         Lane lane = lanes.get(Route.of(grant));
-        return lane != null && (lane.sending.contains(grant) || lane.waiting.size() <= Limits.RELEASES_MAX && lane.waiting.contains(grant));
+        if (lane == null) {
+            return false;
+        }
+        boolean hasShortQueue = lane.waiting.size() <= Limits.RELEASES_MAX;
+        return lane.sending.contains(grant) || hasShortQueue && lane.waiting.contains(grant);
     }
 
     /** Ends the pauses, so that each release gets another attempt before the client closes. */

@@ -50,7 +50,7 @@ public final class Connection {
     private final PendingRequests pending = new PendingRequests();
     private ByteBuffer output = ByteBuffer.allocate(4 * Protocol.KEY_MAX);
     private String identity;
-    /** The part of the load that consists of watches, and the part of those that serves early notice. */
+    /** The part of the load that consists of watches, and the part of those that serves {@link EarlyNotice}. */
     private int watches;
     private int earlyNotices;
     /** True while the handshake waits for the server to say why it is not ready. */
@@ -111,7 +111,8 @@ public final class Connection {
     /** Reports that the transport failed, or that the server closed it if {@code cause} is null. */
     public void lost(String cause) {
         String text = cause == null ? "closed the connection" : (established ? "dropped the connection: " : "is unreachable: ") + cause;
-        if (established && ready && load == earlyNotices && !retired) {
+        boolean wasIdle = established && ready && load == earlyNotices && !retired;
+        if (wasIdle) {
             close(); // Losing an idle connection does not mean that the server has failed.
             router.reportIdleLoss(this, describe(text));
         } else {
@@ -262,7 +263,7 @@ public final class Connection {
             liveness.silentSince = scheduler.running;
             router.sweepSoon();
         }
-        if (request.op == Op.RELEASE || request.isAttempt() && request.waits) {
+        if (request.op == Op.RELEASE || request.isWaitingClaim()) {
             liveness.planEarlyPing();
         }
         count(request, 1);
@@ -317,7 +318,7 @@ public final class Connection {
     private void count(Request request, int change) {
         load += change;
         watches += request.isWatch() ? change : 0;
-        waitingClaims += request.isAttempt() && request.waits ? change : 0;
+        waitingClaims += request.isWaitingClaim() ? change : 0;
         releases += request.op == Op.RELEASE ? change : 0;
         earlyNotices += request.isEarlyNotice ? change : 0;
     }
@@ -424,7 +425,8 @@ public final class Connection {
             }
             throw new ProtocolException("a response that matches no request");
         }
-        if (failed && request.isAttempt() && frame.reason() == Reason.SILENT && scheduler.now >= request.deadline) {
+        boolean wasSilent = failed && request.isAttempt() && frame.reason() == Reason.SILENT;
+        if (wasSilent && scheduler.now >= request.deadline) {
             // No time is left for another attempt, and the key was held for as long as this one waited.
             forget(request);
             request.complete(Frame.of(Op.TIMEOUT, request.key, request.number));
@@ -435,7 +437,8 @@ public final class Connection {
             request.fail(Refusals.otherPool(request.key, frame.text()));
             return;
         }
-        if (failed && !(request.isAcquire() && Refusals.limit(frame.reason()) != null)) {
+        boolean isBusy = failed && request.isAcquire() && Refusals.limit(frame.reason()) != null;
+        if (failed && !isBusy) {
             forget(request);
             handleFailed(request, frame.reason());
             return;
@@ -456,7 +459,8 @@ public final class Connection {
         Failure failure = Refusals.failure(request, reason, identity);
         request.fail(failure);
         boolean isOutage = failure.kind() == Kind.UNAVAILABLE && reason != Reason.SILENT && failure != Failure.NEEDS_LIST;
-        if (isOutage && request.retry != Request.Retry.ONE_ROUND && !request.isEarlyNotice && isUsable()) {
+        boolean mayChangeServer = request.retry != Request.Retry.ONE_ROUND && !request.isEarlyNotice;
+        if (isOutage && mayChangeServer && isUsable()) {
             ready = false; // Stop using this connection until the server reports that it is ready. The operation retries the request.
             router.reportFailure(this, failure);
         }

@@ -9,9 +9,9 @@ import java.util.Set;
 /**
  * Opens connections for the router's queued requests (the "race connections" and "probe after idleness" rules).
  *
- * <p>Dials race: if a server has not responded within the stagger, the next one is dialed too, and whichever is ready first is used. A slow
- * handshake is not aborted, because it would lose its place in the server's queue. An idle connection may have died unnoticed, so it must
- * respond to a ping before it carries an acquire. That ping is the first entrant of the same race.
+ * <p>Dials race: if a server has not responded within a short delay (the stagger), the next one is dialed too, and whichever is ready first
+ * is used. A slow handshake is not aborted, because it would lose its place in the server's queue. An idle connection may have died
+ * unnoticed, so it must respond to a ping (a probe) before it carries an acquire. That ping is the first entrant of the same race.
  */
 final class Dialer {
     private final Core core;
@@ -37,13 +37,17 @@ final class Dialer {
 
     /** Returns whether an acquire must wait for a pong before it uses the connection, and if so sends the ping. */
     boolean mustProbe(Connection connection, double deadline) {
-        if (!isIdle(connection) || deadline - scheduler.now < 3 * connection.liveness.roundTrip && !probes.contains(connection)) {
+        if (!isIdle(connection) || isTooLateToProbe(connection, deadline)) {
             return false;
         }
         connection.liveness.ping();
         probes.add(connection);
         probingSince = Math.min(probingSince, scheduler.running);
         return true;
+    }
+
+    private boolean isTooLateToProbe(Connection connection, double deadline) {
+        return deadline - scheduler.now < 3 * connection.liveness.roundTrip && !probes.contains(connection);
     }
 
     /** Reports that nothing needs a connection. */

@@ -67,12 +67,13 @@ final class IdempotentRequest extends Operation<Request> {
     /** Returns whether the finished call has a response, or a refusal that every server of the cluster would repeat. */
     boolean isSettled() {
         Failure last = request.failure;
-        return request.response != null
-                || last != null && request.connection != null && (last.kind() == Kind.DENIED || last.kind() == Kind.INVALID);
+        boolean isRefusal = last != null && (last.kind() == Kind.DENIED || last.kind() == Kind.INVALID);
+        return request.response != null || isRefusal && request.connection != null;
     }
 
     private void attempt() {
-        request = new Request(this, op, op == Op.WATCH || op == Op.ABANDON || op == Op.CHECK ? core.nextId() : number, realDeadline());
+        boolean needsFreshId = op == Op.WATCH || op == Op.ABANDON || op == Op.CHECK;
+        request = new Request(this, op, needsFreshId ? core.nextId() : number, realDeadline());
         request.retry = retry;
         request.leaseMs = leaseMs;
         request.extendMs = extendMs;
@@ -94,7 +95,8 @@ final class IdempotentRequest extends Operation<Request> {
         request.deadline = realDeadline();
         double left = Math.min(request.sentRunning - scheduler.running, 0) + patience;
         boolean isSlow = left <= Limits.EPSILON;
-        if (!request.isOpen() || scheduler.now >= request.deadline || isSlow && core.router.servers.hasSeveral()) {
+        boolean triesAnother = isSlow && core.router.servers.hasSeveral();
+        if (!request.isOpen() || scheduler.now >= request.deadline || triesAnother) {
             conclude();
             return;
         }
@@ -157,9 +159,10 @@ final class IdempotentRequest extends Operation<Request> {
     private void retryOrFail(Failure failure) {
         boolean isUnknown = failure.kind() == Kind.UNKNOWN;
         boolean again = isUnknown ? !shortening : failure.kind() == Kind.UNAVAILABLE && retry != Request.Retry.ONE_ROUND;
+        boolean canChangeLock = op != Op.WHO && op != Op.WATCH && number != 0;
         if (again && scheduler.now < realDeadline()) {
             attempt();
-        } else if (unanswered && op != Op.WHO && op != Op.WATCH && number != 0) {
+        } else if (unanswered && canChangeLock) {
             String verb = op == Op.RELEASE ? "released" : "renewed";
             fail(Failure.of(Kind.UNKNOWN, "it is unknown whether " + Text.quoted(key) + " was " + verb + ": " + failure.text()));
         } else {

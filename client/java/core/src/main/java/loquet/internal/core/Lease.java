@@ -173,9 +173,10 @@ public final class Lease implements Holding {
 
     /** Returns why the lock is lost or released, or null if a server may still be asked to renew it. */
     Failure checkEnded() {
-        if (loss == null && !released && scheduler.now >= holdEnds && holdEnds <= lostAt()) {
+        boolean wasHeld = loss == null && !released;
+        if (wasHeld && scheduler.now >= holdEnds && holdEnds <= lostAt()) {
             lose("it has reached its maximum hold time of " + Text.seconds(maxHoldMs));
-        } else if (loss == null && !released && scheduler.now >= lostAt()) {
+        } else if (wasHeld && scheduler.now >= lostAt()) {
             lose(renews ? "no renewal was confirmed in time" + cause() : "its lease expired without renewal");
         }
         if (loss != null || !released) {

@@ -3,8 +3,17 @@ package loquet.internal.core;
 import loquet.internal.wire.Frame;
 import loquet.internal.wire.Op;
 
-/** Pings the server of one connection, and tracks how long it has been silent. Times are by the running clock unless noted. */
+/**
+ * Pings the server of one connection, and tracks how long it has been silent. Times are by the running clock of {@link Scheduler} unless
+ * noted.
+ *
+ * <p>A connection is in doubt once a pong is overdue or its server stays unready; {@link WaitMonitor} then looks for another one. The early
+ * ping follows a waiting claim or a release after which nothing has arrived, and is overdue sooner than other pings.
+ */
 final class Liveness {
+    /** Any nonce but those of the handshake would do. */
+    private static final long NONCE = 1;
+
     /** In real time. */
     double receivedAt = Limits.LONG_AGO;
     /** In real time, because the server counts a stall of this process as silence. */
@@ -119,7 +128,7 @@ final class Liveness {
 
     private void writePing() {
         pingedAt = Math.min(pingedAt, scheduler.running);
-        connection.write(Frame.of(Op.PING, "", 1));
+        connection.write(Frame.of(Op.PING, "", NONCE));
         router.sweepSoon();
     }
 }

@@ -51,8 +51,8 @@ public final class Observer extends Watch {
         }
         // A first event is linearizable, so if it does not advance, the cluster was rolled back.
         KeyState state = Query.parseState(event, last != null && !advances);
-        boolean isRepeat = isSameInstance && isFirst && (advances || state.revision() == last.revision())
-                && state.holders() == last.holders() && state.leader().equals(last.leader());
+        boolean resumes = isSameInstance && isFirst && (advances || state.revision() == last.revision());
+        boolean isRepeat = resumes && state.holders() == last.holders() && state.leader().equals(last.leader());
         last = state;
         if (!isRepeat) {
             onState.accept(state);

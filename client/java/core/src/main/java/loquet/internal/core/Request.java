@@ -96,6 +96,10 @@ final class Request {
         return op == Op.CLAIM || op == Op.POOL;
     }
 
+    boolean isWaitingClaim() {
+        return isAttempt() && waits;
+    }
+
     boolean isGranted() {
         return response != null && (response.op() == Op.ACQUIRE || response.op() == Op.SLOT || response.op() == Op.POOL);
     }
@@ -111,12 +115,22 @@ final class Request {
             case Op.SLOT -> op == Op.CLAIM && pool.admits(Assignment.of(frame));
             case Op.POOL -> op == Op.POOL && pool.admits(Assignment.of(frame));
             case Op.MISMATCH -> op == Op.POOL;
-            case Op.FAILED -> op == frame.failedOp() && (op != Op.POOL || frame.reason() != Reason.NEEDS_LIST || pool.hasList() && !sendsList);
+            case Op.FAILED -> op == frame.failedOp() && mayFailWith(frame.reason());
             case Op.TIMEOUT, Op.BUSY -> isAcquire();
-            case Op.RENEW -> op == Op.RENEW || op == Op.EXTEND || op == Op.EXTEND_ONLY;
-            case Op.NOT_HELD -> op == Op.RENEW || op == Op.EXTEND || op == Op.EXTEND_ONLY || op == Op.RELEASE;
+            case Op.RENEW -> isRenewal();
+            case Op.NOT_HELD -> isRenewal() || op == Op.RELEASE;
             default -> op == frame.op();
         };
+    }
+
+    private boolean isRenewal() {
+        return op == Op.RENEW || op == Op.EXTEND || op == Op.EXTEND_ONLY;
+    }
+
+    /** A server may ask for a list only if the request has announced one and does not include it. */
+    private boolean mayFailWith(int reason) {
+        boolean asksForList = op == Op.POOL && reason == Reason.NEEDS_LIST;
+        return !asksForList || pool.hasList() && !sendsList;
     }
 
     /** Chooses the best frame that a server of this feature level supports, for a request that is sent {@code now}. */
@@ -131,7 +145,7 @@ final class Request {
         } else if (level >= Protocol.LEVEL_EXTEND_ONLY && extendMs > 0) {
             op = Op.EXTEND_ONLY;
             leaseMs = extendMs;
-        } else if (level < Protocol.LEVEL_SHARED && mayShortenWait) {
+        } else if (level < Protocol.LEVEL_LONG_WAITS && mayShortenWait) {
             op = Op.ACQUIRE;
         }
     }
@@ -139,7 +153,8 @@ final class Request {
     /** Returns whether a connection leads to the cluster instance that the request is meant for. */
     boolean mayUse(Connection target) {
         boolean mayNotReport = target.instance == 0 && target.level < Protocol.LEVEL_INSTANCE;
-        return (claim == null || claim.mayUse(target)) && (instance == 0 || mayNotReport || target.instance == instance);
+        boolean fitsInstance = instance == 0 || mayNotReport || target.instance == instance;
+        return (claim == null || claim.mayUse(target)) && fitsInstance;
     }
 
     /** Returns why the request must not be sent on a connection, or null. */
@@ -151,15 +166,20 @@ final class Request {
             return Failure.of(Kind.INVALID, target.describe("does not support counts above 1, which require feature level 5: "
                     + "upgrade all servers, then raise the level"));
         }
-        if (target.level < Protocol.LEVEL_POOLS && (pool.isPresent() || op == Op.CHECK)) {
+        boolean lacksPools = target.level < Protocol.LEVEL_POOLS && pool.isPresent();
+        boolean lacksChecks = target.level < Protocol.LEVEL_CHECK && op == Op.CHECK;
+        if (lacksPools || lacksChecks) {
             return Failure.of(Kind.INVALID, target.describe("does not support pools and token checks, which require feature level 4: "
                     + "upgrade all servers, then raise the level"));
         }
-        if (target.level < Protocol.LEVEL_WATCH && (op == Op.VALUE || op == Op.WATCH)) {
+        boolean lacksValues = target.level < Protocol.LEVEL_VALUES && op == Op.VALUE;
+        boolean lacksWatches = target.level < Protocol.LEVEL_WATCH && op == Op.WATCH;
+        if (lacksValues || lacksWatches) {
             return Failure.of(Kind.INVALID, target.describe("does not support values and watches, which require feature level 3: "
                     + "upgrade all servers, then raise the level"));
         }
-        if (!target.hasInfo && (op == Op.SHARE || op == Op.EXTEND || op == Op.WHO)) {
+        boolean needsInfo = op == Op.SHARE || op == Op.EXTEND || op == Op.WHO;
+        if (!target.hasInfo && needsInfo) {
             return Failure.of(Kind.INVALID, target.describe("is too old: shared locks, holder queries, fractional leases "
                     + "and times above 255 s require Loquet 0.2.0"));
         }

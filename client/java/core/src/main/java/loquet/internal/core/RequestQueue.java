@@ -9,7 +9,7 @@ import java.util.TreeMap;
 
 /** The requests that are waiting for a connection, and therefore certainly unsent. */
 final class RequestQueue {
-    // Each kind of request needs a different kind of connection, so each has a lane of its own.
+    // Each kind of request needs a different kind of connection, so each has a queue of its own, called a lane.
     final Set<Request> idempotent = new LinkedHashSet<>();
     final Set<Request> attempts = new LinkedHashSet<>();
     final Set<Request> watches = new LinkedHashSet<>();

@@ -104,7 +104,8 @@ final class Router {
     void dispatch() {
         sendQueued();
         boolean noticesNeedConnection = sendEarlyNotices();
-        standby = (standby || noticesNeedConnection) && renewing > 0 && chooseShared() == null;
+        boolean wantsStandby = standby || noticesNeedConnection;
+        standby = wantsStandby && renewing > 0 && chooseShared() == null;
         monitor.review();
         boolean needsSpare = standby || monitor.lackAlternative();
         if (closed || queue.isEmpty() && !needsSpare) {
@@ -154,7 +155,8 @@ final class Router {
 
     /** Returns false if the request must wait for a dial or a pong. */
     private boolean trySend(Request request) {
-        Connection connection = request.waits ? findForWait() : findShared(isSharing() || !request.isAcquire() && !request.isWatch());
+        boolean isIdempotent = !request.isAcquire() && !request.isWatch();
+        Connection connection = request.waits ? findForWait() : findShared(isSharing() || isIdempotent);
         if (connection != null && !request.isAcquire() && !request.mayUse(connection)) {
             connection = connections.stream().filter(each -> each.isUsable() && request.mayUse(each)).findAny().orElse(connection);
         }
@@ -179,7 +181,8 @@ final class Router {
         }
         shared = null;
         for (Connection each : connections) {
-            if (each.load == 0 && each.isUsable() && (shared == null || each.liveness.receivedAt > shared.liveness.receivedAt)) {
+            boolean isFreshest = shared == null || each.liveness.receivedAt > shared.liveness.receivedAt;
+            if (each.load == 0 && each.isUsable() && isFreshest) {
                 shared = each;
             }
         }
@@ -206,7 +209,8 @@ final class Router {
     private Connection leastLoadedForWaits() {
         Connection least = null;
         for (Connection each : connections) {
-            if (each.isUsable() && each != shared && (least == null || each.load < least.load)) {
+            boolean hasLeastLoad = least == null || each.load < least.load;
+            if (each.isUsable() && each != shared && hasLeastLoad) {
                 least = each;
             }
         }
@@ -243,8 +247,9 @@ final class Router {
         boolean mayRespond = connections.stream().anyMatch(each -> each.liveness.isPinging() && each.established && !each.retired);
         double roundBegan = mayRespond ? Limits.LONG_AGO : servers.roundBegan();
         boolean mayDeny = servers.allDeny(Limits.LONG_AGO);
-        failQueued(servers.explain(),
-                request -> mayDeny && isDenied(request) || request.retry == Request.Retry.ONE_ROUND && request.queuedAt <= roundBegan);
+        Predicate<Request> denied = request -> mayDeny && isDenied(request);
+        Predicate<Request> triedAll = request -> request.retry == Request.Retry.ONE_ROUND && request.queuedAt <= roundBegan;
+        failQueued(servers.explain(), denied.or(triedAll));
         if (queue.isEmpty()) {
             firstContact.warnIfAllFailed();
         }
@@ -282,7 +287,8 @@ final class Router {
         Server preferred = servers.preferred();
         server.clearFailure();
         firstContact.end();
-        if (!works(preferred) || preferred.dials > 0 && preferred.dialedAt < server.dialedAt) {
+        boolean preferredIsSlower = preferred.dials > 0 && preferred.dialedAt < server.dialedAt;
+        if (!works(preferred) || preferredIsSlower) {
             servers.prefer(server);
         }
         server.dialedAt = scheduler.running;
@@ -314,7 +320,8 @@ final class Router {
             // A single address may be a load balancer, so its other ready connections may lead to other servers.
             boolean isOnly = servers.rotation.size() == 1;
             for (Connection other : List.copyOf(connections)) {
-                if (other != connection && other.server == server && other.established && !(isOnly && other.ready)) {
+                boolean isSameServer = other.server == server && !(isOnly && other.ready);
+                if (other != connection && other.established && isSameServer) {
                     other.retire();
                 }
             }
@@ -367,8 +374,8 @@ final class Router {
                 continue;
             } else {
                 spares += connection.ready ? 1 : 0;
-                if (connection.ready && spares > Limits.IDLE_CONNECTIONS_MAX
-                        || scheduler.running >= connection.liveness.silentSince + Limits.IDLE_TIMEOUT) {
+                boolean isSurplus = connection.ready && spares > Limits.IDLE_CONNECTIONS_MAX;
+                if (isSurplus || scheduler.running >= connection.liveness.silentSince + Limits.IDLE_TIMEOUT) {
                     connection.close();
                 }
             }

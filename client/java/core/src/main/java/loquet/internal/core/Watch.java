@@ -75,7 +75,7 @@ abstract class Watch extends Operation<Void> {
             } else {
                 begin();
             }
-        } else if (request.failure != null && (request.failure.isFinal() || request.failure.kind() == Failure.Kind.BUSY && !findRoom())) {
+        } else if (request.failure != null && givesUpAfter(request.failure)) {
             fail(request.failure);
         } else if (request.failure != null) {
             if (scheduler.now - request.sentAt > Limits.BACKOFF_MAX) {
@@ -84,5 +84,9 @@ abstract class Watch extends Operation<Void> {
             request = null;
             resumeLater();
         }
+    }
+
+    private boolean givesUpAfter(Failure cause) {
+        return cause.isFinal() || cause.kind() == Failure.Kind.BUSY && !findRoom();
     }
 }

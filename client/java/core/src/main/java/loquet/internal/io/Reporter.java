@@ -75,7 +75,7 @@ public final class Reporter {
     void flush(double limit) {
         double deadline = Math.min(Clock.now() + FLUSH, limit);
         boolean interrupted = false;
-        while ((!backlog.isEmpty() || draining.get()) && IN_HOOK.get() == null && Clock.now() < deadline) {
+        while (hasUndelivered() && IN_HOOK.get() == null && Clock.now() < deadline) {
             LockSupport.parkNanos(this, 1_000_000);
             interrupted |= Thread.interrupted();
         }
@@ -84,10 +84,15 @@ public final class Reporter {
         }
     }
 
+    private boolean hasUndelivered() {
+        return !backlog.isEmpty() || draining.get();
+    }
+
     /** Has a worker thread deliver an event of the core. Events keep their order. */
     void submit(Report report) {
         wasDisconnected |= report.kind() == Event.Kind.DISCONNECTED;
-        if (hook == null && (report.kind() == Event.Kind.RENEWED || report.kind() == Event.Kind.CONNECTED && !wasDisconnected)) {
+        boolean isRoutine = report.kind() == Event.Kind.RENEWED || report.kind() == Event.Kind.CONNECTED && !wasDisconnected;
+        if (hook == null && isRoutine) {
             return;
         }
         backlog.add(report);

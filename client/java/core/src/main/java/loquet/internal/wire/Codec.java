@@ -54,6 +54,8 @@ public enum Codec {
     public static final int FRAME_MAX = 64 + Protocol.LIST_BYTES_MAX + Protocol.VALUE_MAX + Protocol.KEY_MAX;
 
     private static final byte[] EMPTY = {};
+    /** The offset of the field "held" in a CHECK response. */
+    private static final int HELD_AT = 9;
 
     /** What follows the integers of the header. A maximum length is 0 if the frame lacks that part. */
     private enum Body {
@@ -128,8 +130,7 @@ public enum Codec {
         byte[] data = input.array();
         int at = input.position();
         Layout layout = layouts[data[at] & 0xff];
-        // "HTTP/1.1 400" starts like the result of a check, except for its field "held". It may be too short for a whole one.
-        if (layout == null || this == RESPONSES && layout.op == Op.CHECK && input.remaining() > 9 && get(data, at + 9, 1) > 1) {
+        if (layout == null || this == RESPONSES && looksLikeHttp(layout, input)) {
             throw new ProtocolException("an unknown opcode");
         }
         int nameAt = at + layout.headerSize();
@@ -151,11 +152,17 @@ public enum Codec {
         byte[] value = valueLength == 0 ? EMPTY : Arrays.copyOfRange(data, keyAt - valueLength, keyAt);
         Frame frame = new Frame(layout.op, fields(data, at + 1, layout), text(data, keyAt, end - keyAt), text(data, nameAt, nameLength),
                 text(data, nameAt + nameLength, textLength), value);
-        if ((body == Body.SLOTS_KEY || body == Body.DETAILS_KEY) && !Assignment.parse(frame).ascendsBelow(Protocol.LIMIT_MAX)) {
+        boolean hasSlots = body == Body.SLOTS_KEY || body == Body.DETAILS_KEY;
+        if (hasSlots && !Assignment.parse(frame).ascendsBelow(Protocol.LIMIT_MAX)) {
             throw new ProtocolException("slots that are out of order");
         }
         input.position(end + 1);
         return frame;
+    }
+
+    /** "HTTP/1.1 400" starts like the result of a check, except for its field "held". It may be too short for a whole one. */
+    private static boolean looksLikeHttp(Layout layout, ByteBuffer input) {
+        return layout.op == Op.CHECK && input.remaining() > HELD_AT && get(input.array(), input.position() + HELD_AT, 1) > 1;
     }
 
     /** Returns the index of the line feed that ends the key, or -1 if it has not arrived. */

@@ -25,7 +25,7 @@ public final class Protocol {
     public static final long BASIC_MAX_MS = 255_000;
 
     // The feature level that each feature needs.
-    public static final int LEVEL_SHARED = 2;
+    public static final int LEVEL_LONG_WAITS = 2;
     public static final int LEVEL_INSTANCE = 3;
     public static final int LEVEL_QUARANTINE = 3;
     public static final int LEVEL_EXTEND_ONLY = 3;

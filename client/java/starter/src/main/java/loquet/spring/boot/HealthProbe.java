@@ -64,7 +64,8 @@ final class HealthProbe {
 
     /** A server that refuses the key, or is too old for reads, has still accepted this client. */
     private static Result judge(Throwable error) {
-        if (error instanceof InvalidRequestException || error instanceof DeniedException && !(error instanceof TlsException)) {
+        boolean isDeniedByAcl = error instanceof DeniedException && !(error instanceof TlsException);
+        if (error instanceof InvalidRequestException || isDeniedByAcl) {
             return new Result(UP.status, Map.of("warning", "cannot read loquet.health.key: " + error.getMessage()));
         }
         return down(String.valueOf(error.getMessage()));
