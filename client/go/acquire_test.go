@@ -94,11 +94,13 @@ func TestDeadlineInTheQueue(t *testing.T) {
 func TestCancelAtAnyMomentLeaksNoLock(t *testing.T) {
 	c, _ := setUp(t)
 	ok(t, c.Ping(background))
+	granted := 0
 	for i := 0; i < 400; i++ {
 		ctx, cancel := context.WithCancel(background)
 		time.AfterFunc(time.Duration(i)*2*time.Microsecond, cancel)
 		lease := []time.Duration{4 * time.Minute, time.Hour}[i/2%2]
 		if lock, err := c.Acquire(ctx, fmt.Sprint(i), Wait(time.Duration(i%2)*time.Minute), Lease(lease)); err == nil {
+			granted++
 			ok(t, lock.Release())
 		} else {
 			failsWith(t, err, "", context.Canceled)
@@ -106,6 +108,9 @@ func TestCancelAtAnyMomentLeaksNoLock(t *testing.T) {
 	}
 	for i := 0; i < 400; i++ {
 		waitForCounts(t, c, fmt.Sprint(i), 0, 0)
+	}
+	if granted == 0 {
+		t.Skip("every acquire was canceled before its grant: the machine is too slow")
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"math/rand"
 	"testing"
 	"time"
+
+	"loquet/internal/testseed"
 )
 
 // inspect waits until holds, which runs with router.mu held, returns true.
@@ -70,7 +72,7 @@ func TestRenewalsInFlightAreBounded(t *testing.T) {
 
 func TestTheMostUrgentRenewalGoesFirst(t *testing.T) {
 	q := renewalQueue{clock: func() time.Duration { return 0 }, running: maxRenewals}
-	for _, i := range rand.New(rand.NewSource(1)).Perm(100) {
+	for _, i := range rand.New(rand.NewSource(testseed.Get(t))).Perm(100) {
 		q.push(&lockState{validity: leaseValidity{lostAt: requestTimeout + time.Duration(i)}})
 	}
 	for i := 0; i < 100; i++ {

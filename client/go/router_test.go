@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"loquet/internal/testseed"
 )
 
 func TestASlowNameDelaysNoOtherAddress(t *testing.T) {
@@ -191,7 +193,7 @@ func TestOnlyALongStallIsBlamedForALoss(t *testing.T) {
 }
 
 func TestQueuesAgainstASlice(t *testing.T) {
-	random, now := rand.New(rand.NewSource(1)), time.Now()
+	random, now := rand.New(rand.NewSource(testseed.Get(t))), time.Now()
 	var queue requestQueue
 	var sends sendQueue
 	var model []*request

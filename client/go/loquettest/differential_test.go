@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"loquet"
+	"loquet/internal/testseed"
 	"loquet/loquettest"
 )
 
@@ -228,7 +229,8 @@ func TestSameResultsAsARealServer(t *testing.T) {
 		is(t, err, nil)
 		return client
 	}
-	for seed := int64(1); seed <= seeds; seed++ {
+	first := testseed.Get(t)
+	for seed := first; seed < first+seeds; seed++ {
 		want, got := play(t, seed, connect), play(t, seed, fake.NewClient)
 		for i := range want {
 			if i == len(got) || got[i] != want[i] {

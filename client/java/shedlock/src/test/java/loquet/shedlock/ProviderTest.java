@@ -163,7 +163,7 @@ class ProviderTest {
         SimpleLock lock = lock(ofSeconds(3), ZERO);
         Thread.sleep(2450); // The conservative expiry is at 2.4 s.
         Optional<SimpleLock> extended = lock.extend(ofMinutes(10), ZERO);
-        assumeTrue(System.nanoTime() - start < ofSeconds(3).toNanos(), "the machine is too busy");
+        assumeTrue(System.nanoTime() - start < ofSeconds(3).toNanos(), "lockAtMostFor has already ended: the machine is too slow");
         assertTrue(extended.isPresent());
         assertLease(ofMinutes(9), ofMinutes(10));
         assertEquals(0, count(Event.Kind.LOST));
