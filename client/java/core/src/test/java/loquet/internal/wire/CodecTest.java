@@ -180,6 +180,11 @@ class CodecTest {
     }
 
     @Test
+    void heldIsNotInferredFromTheTimeLeft() { // In the golden vectors, they are 0 together.
+        assertTrue(Frame.of('H', "key", 0, 1, 0, 0).isHeld());
+    }
+
+    @Test
     void anHttpResponseIsNoCheck() {
         ByteBuffer input = ByteBuffer.wrap("HTTP/1.1 400 Bad Request\r\n".getBytes(UTF_8));
         assertThrows(ProtocolException.class, () -> Codec.RESPONSES.decode(input));
