@@ -18,7 +18,9 @@ type origin struct {
 	isKnown  bool   // servers of releases before 0.3.0 do not report their instance
 }
 
-func (c *connection) origin() origin { return origin{c.instance, c.instance != 0 || c.level >= 3} }
+func (c *connection) origin() origin {
+	return origin{c.instance, c.instance != 0 || c.level >= levelInstance}
+}
 
 // admits reports whether the server of c may belong to the instance.
 func (o origin) admits(c *connection) bool {
@@ -146,7 +148,8 @@ func (rt *router) persist(release *pendingRelease) *Error {
 // shouldResend reports whether another attempt should follow r, which runs in the background. Close does not wait for a
 // failure that is likely to last, such as a server of another cluster instance. The caller must not hold rt.mu.
 func (rt *router) shouldResend(r *request) bool {
-	if r.err == nil || r.err.Kind == ErrDenied || r.err.Kind == ErrInvalid || rt.lifetime.Err() != nil {
+	isSettled := r.err == nil || r.err.Kind == ErrDenied || r.err.Kind == ErrInvalid
+	if isSettled || rt.lifetime.Err() != nil {
 		return false
 	}
 	return (r.retry || !rt.isClosing()) && rt.hasTimeLeft(r)

@@ -18,6 +18,9 @@ import (
 // A connection accepts requests while its server is ready. Otherwise the connection is suspended until the server reports that
 // it is ready again. A connection can also be draining: it then accepts no new requests, and is closed once no caller is
 // waiting on it.
+//
+// A connection is in doubt while it has waiting claims or releases, and its server is late with a pong or stays unready. The
+// router then looks for another connection for them; see wait_monitor.go.
 type connection struct {
 	router    *router
 	server    *server
@@ -121,7 +124,8 @@ func (c *connection) pongOverdue(now time.Time, timeout time.Duration) bool {
 // hasBacklog reports whether this process is behind with reading or writing, as happens when thousands of goroutines
 // compete for little CPU time. A missing response is then not the server's fault.
 func (c *connection) hasBacklog() bool {
-	return !c.closed && (hasUnread(c.socket) || c.handling.Load() || len(c.control) > 0 && !c.writing)
+	hasUnwritten := len(c.control) > 0 && !c.writing
+	return !c.closed && (hasUnread(c.socket) || c.handling.Load() || hasUnwritten)
 }
 
 func (c *connection) wakeWriter() {
@@ -216,13 +220,13 @@ func (c *connection) prepare(r *request) *Error {
 		return c.otherInstanceError()
 	case (r.acquires() || r.op == opCheck) && c.router.hasConflict():
 		return errInstanceConflict
-	case r.digest != 0 && c.level < 4, r.count > 1 && c.level < 5: // Any other frame would acquire something else.
+	case r.digest != 0 && c.level < levelPools, r.count > 1 && c.level < levelCounts: // Any other frame would acquire something else.
 		return c.belowLevel(&r.requestFrame)
-	case r.acquires() && c.level >= 4:
+	case r.acquires() && c.level >= levelClaims:
 		r.claim.nextAttempt(&r.requestFrame, c.level)
-	case r.op == opWho && c.level >= 5:
+	case r.op == opWho && c.level >= levelDetails:
 		r.op = opDetails
-	case r.extend > 0 && c.level >= 3:
+	case r.extend > 0 && c.level >= levelExtendOnly:
 		r.op, r.lease = opExtendOnly, r.extend
 	case r.op == opWatch || r.op == opCheck: // A fresh ID keeps late responses from matching another request.
 		c.router.lastID++
@@ -340,7 +344,8 @@ func (c *connection) closeFailed(why *Error) {
 	}
 	inUse := c.isUsable()
 	c.close(why)
-	if !c.answered && c.ready && c.pinged.IsZero() && time.Since(c.openedAt) < probeAfter {
+	isUnproven := !c.answered && c.ready && c.pinged.IsZero()
+	if isUnproven && time.Since(c.openedAt) < probeAfter {
 		c.router.failed(c.server, why)
 	} else if inUse {
 		c.router.skipServer(c.server)

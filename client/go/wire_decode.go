@@ -10,10 +10,12 @@ import (
 	"unicode/utf8"
 )
 
+const heldAt = 9 // the offset of the field held in the response to a check
+
 var headerSize = [256]int{
 	opAcquire: 17, opTimeout: 9, opBusy: 9, opRelease: 9, opNotHeld: 9, opRenew: 9,
 	opPing: 9, opError: 2, opInfo: 3, opFailed: 11, opWho: 24, opExtendOnly: 9, opInstance: 9, opWatch: 30,
-	opAbandon: 9, opSlot: 19, opCheck: 16, opSlots: 19, opMismatch: 11, opDetails: 29,
+	opAbandon: 9, opSlot: 19, opCheck: 16, opPool: 19, opMismatch: 11, opDetails: 29,
 }
 
 // keyOffset returns the offset of the key in the response at the start of b, or a lower bound if the header is
@@ -31,9 +33,9 @@ func keyOffset(b []byte) int {
 		return size + int(b[size-3]) + last
 	case op == opDetails && last <= maxCount*(3+maxItem):
 		return size + int(b[size-4]) + int(b[size-3]) + last
-	case op == opSlots && last <= 2*maxCount && last%2 == 0, op == opMismatch && last <= maxText:
+	case op == opPool && last <= 2*maxCount && last%2 == 0, op == opMismatch && last <= maxText:
 		return size + last
-	case op == opWatch || op == opDetails || op == opSlots || op == opMismatch:
+	case op == opWatch || op == opDetails || op == opPool || op == opMismatch:
 		return 0
 	}
 	return size
@@ -45,8 +47,7 @@ func splitResponses(b []byte, _ bool) (int, []byte, error) {
 		return 0, nil, nil
 	}
 	op, offset, maximum := b[0], keyOffset(b), maxText
-	// "HTTP/1.1 400" starts like the result of a check, except for its field held. It may be too short for a whole one.
-	if offset == 0 || op == opCheck && len(b) > 9 && b[9] > 1 {
+	if offset == 0 || looksLikeHTTP(b) {
 		return 0, nil, errProtocol
 	}
 	if op == opPing || op == opInstance {
@@ -54,7 +55,8 @@ func splitResponses(b []byte, _ bool) (int, []byte, error) {
 	}
 	key, _, whole := bytes.Cut(b[min(offset, len(b)):], []byte{'\n'})
 	hasKey := maximum > 0 && op != opError && op != opInfo
-	if len(key) > maximum || whole && hasKey && (len(key) == 0 || !utf8.Valid(key)) {
+	hasInvalidKey := whole && hasKey && (len(key) == 0 || !utf8.Valid(key))
+	if len(key) > maximum || hasInvalidKey {
 		return 0, nil, errProtocol
 	}
 	if !whole {
@@ -66,6 +68,11 @@ func splitResponses(b []byte, _ bool) (int, []byte, error) {
 	return offset + len(key) + 1, b[:offset+len(key)], nil
 }
 
+// "HTTP/1.1 400" starts like the result of a check, except for its field held. It may be too short for a whole one.
+func looksLikeHTTP(b []byte) bool {
+	return b[0] == opCheck && len(b) > heldAt && b[heldAt] > 1
+}
+
 // parseResponse decodes a frame returned by splitResponses.
 func parseResponse(b []byte) response {
 	offset := keyOffset(b)
@@ -75,12 +82,12 @@ func parseResponse(b []byte) response {
 		a.token, a.number = wire.Uint64(b[1:]), wire.Uint64(b[9:])
 	case opSlot:
 		a.token, a.number, a.slots = wire.Uint64(b[1:]), wire.Uint64(b[9:]), parseSlots(b[17:offset])
-	case opSlots:
+	case opPool:
 		a.token, a.number, a.slots = wire.Uint64(b[1:]), wire.Uint64(b[9:]), parseSlots(b[19:offset])
 	case opMismatch:
 		a.number, a.text = wire.Uint64(b[1:]), string(b[11:offset])
 	case opCheck:
-		a.number, a.code, a.slot = wire.Uint64(b[1:]), b[9], wire.Uint16(b[14:])
+		a.number, a.code, a.slot = wire.Uint64(b[1:]), b[heldAt], wire.Uint16(b[14:])
 		a.left = time.Duration(wire.Uint32(b[10:])) * time.Millisecond
 	case opError:
 		a.code = b[1]

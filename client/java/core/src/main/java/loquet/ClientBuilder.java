@@ -151,7 +151,8 @@ public final class ClientBuilder {
         Path cert = file(certFile, "certFile", "LOQUET_TLS_CERT");
         Path key = file(keyFile, "keyFile", "LOQUET_TLS_KEY");
         Path ca = file(caFile, "caFile", "LOQUET_TLS_CA");
-        if (tls == null && !tlsVariable() && cert == null && key == null && ca == null) {
+        boolean hasNoFiles = cert == null && key == null && ca == null;
+        if (tls == null && !tlsVariable() && hasNoFiles) {
             return null;
         }
         if (ca == null && System.getProperty("javax.net.ssl.trustStore") == null) {
@@ -170,7 +171,7 @@ public final class ClientBuilder {
         };
     }
 
-    /** Returns a valid text for the I frame. The server sanitizes and shortens it further. */
+    /** Returns a valid text for the INFO frame. The server sanitizes and shortens it further. */
     private String clientName() {
         String text = name != null ? name : variable("LOQUET_NAME").orElseGet(this::defaultName);
         byte[] bytes = text.strip().replaceAll("\\s+", " ").getBytes(UTF_8);

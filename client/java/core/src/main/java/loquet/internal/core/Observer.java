@@ -44,15 +44,15 @@ public final class Observer extends Watch {
             call(new InstanceConflict(core, key, Limits.NEVER), this::resumeLater);
             return;
         }
-        boolean isSameInstance = last != null && last.instance() == event.field(1);
-        boolean advances = isSameInstance && Long.compareUnsigned(event.field(2), last.revision()) > 0;
+        boolean isSameInstance = last != null && last.instance() == event.instance();
+        boolean advances = isSameInstance && Long.compareUnsigned(event.revision(), last.revision()) > 0;
         if (isSameInstance && !advances && !isFirst) {
             return;
         }
         // A first event is linearizable, so if it does not advance, the cluster was rolled back.
         KeyState state = Query.parseState(event, last != null && !advances);
-        boolean isRepeat = isSameInstance && isFirst && (advances || state.revision() == last.revision())
-                && state.holders() == last.holders() && state.leader().equals(last.leader());
+        boolean resumes = isSameInstance && isFirst && (advances || state.revision() == last.revision());
+        boolean isRepeat = resumes && state.holders() == last.holders() && state.leader().equals(last.leader());
         last = state;
         if (!isRepeat) {
             onState.accept(state);

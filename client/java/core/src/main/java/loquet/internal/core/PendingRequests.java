@@ -36,13 +36,7 @@ final class PendingRequests {
 
     /** Returns the oldest request that the response can belong to, or null. */
     Request match(Frame response) {
-        char op = response.op();
-        long number = switch (op) {
-            case 'W', 'Y', 'O', 'H' -> response.field(0);
-            case 'G', 'J' -> response.field(1);
-            default -> response.lastField();
-        };
-        for (Request request : slots.getOrDefault(new Slot(number, response.key()), List.of())) {
+        for (Request request : slots.getOrDefault(new Slot(response.number(), response.key()), List.of())) {
             if (request.accepts(response)) {
                 return request;
             }

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
 import loquet.Event;
+import loquet.internal.wire.Op;
 import loquet.internal.wire.Protocol;
 
 /**
@@ -25,7 +26,7 @@ final class Router {
 
     private final Core core;
     private final Scheduler scheduler;
-    /** The watches for early notice that are waiting for a connection at level 3. */
+    /** The watches for early notice that are waiting for a connection that supports watches. */
     private final Set<Request> earlyNotices = new LinkedHashSet<>();
     private final WaitMonitor monitor;
     private final Timer redial = new Timer(this::dispatch);
@@ -103,7 +104,8 @@ final class Router {
     void dispatch() {
         sendQueued();
         boolean noticesNeedConnection = sendEarlyNotices();
-        standby = (standby || noticesNeedConnection) && renewing > 0 && chooseShared() == null;
+        boolean wantsStandby = standby || noticesNeedConnection;
+        standby = wantsStandby && renewing > 0 && chooseShared() == null;
         monitor.review();
         boolean needsSpare = standby || monitor.lackAlternative();
         if (closed || queue.isEmpty() && !needsSpare) {
@@ -133,9 +135,9 @@ final class Router {
         }
         Connection connection = findShared(isSharing());
         if (connection == null) {
-            return connections.stream().anyMatch(each -> each.isUsable() && each.level >= 3);
+            return connections.stream().anyMatch(each -> each.isUsable() && each.level >= Protocol.LEVEL_WATCH);
         }
-        if (connection.level >= 3) {
+        if (connection.level >= Protocol.LEVEL_WATCH) {
             earlyNotices.forEach(connection::send);
             earlyNotices.clear();
         }
@@ -144,7 +146,7 @@ final class Router {
 
     void sendReleases(Connection connection) {
         for (Request request : List.copyOf(queue.idempotent)) {
-            if (request.op == 'R' && request.mayUse(connection)) {
+            if (request.op == Op.RELEASE && request.mayUse(connection)) {
                 connection.send(request);
                 queue.remove(request);
             }
@@ -153,7 +155,8 @@ final class Router {
 
     /** Returns false if the request must wait for a dial or a pong. */
     private boolean trySend(Request request) {
-        Connection connection = request.waits ? findForWait() : findShared(isSharing() || !request.isAcquire() && !request.isWatch());
+        boolean isIdempotent = !request.isAcquire() && !request.isWatch();
+        Connection connection = request.waits ? findForWait() : findShared(isSharing() || isIdempotent);
         if (connection != null && !request.isAcquire() && !request.mayUse(connection)) {
             connection = connections.stream().filter(each -> each.isUsable() && request.mayUse(each)).findAny().orElse(connection);
         }
@@ -178,7 +181,8 @@ final class Router {
         }
         shared = null;
         for (Connection each : connections) {
-            if (each.load == 0 && each.isUsable() && (shared == null || each.liveness.receivedAt > shared.liveness.receivedAt)) {
+            boolean isFreshest = shared == null || each.liveness.receivedAt > shared.liveness.receivedAt;
+            if (each.load == 0 && each.isUsable() && isFreshest) {
                 shared = each;
             }
         }
@@ -205,7 +209,8 @@ final class Router {
     private Connection leastLoadedForWaits() {
         Connection least = null;
         for (Connection each : connections) {
-            if (each.isUsable() && each != shared && (least == null || each.load < least.load)) {
+            boolean hasLeastLoad = least == null || each.load < least.load;
+            if (each.isUsable() && each != shared && hasLeastLoad) {
                 least = each;
             }
         }
@@ -242,8 +247,9 @@ final class Router {
         boolean mayRespond = connections.stream().anyMatch(each -> each.liveness.isPinging() && each.established && !each.retired);
         double roundBegan = mayRespond ? Limits.LONG_AGO : servers.roundBegan();
         boolean mayDeny = servers.allDeny(Limits.LONG_AGO);
-        failQueued(servers.explain(),
-                request -> mayDeny && isDenied(request) || request.retry == Request.Retry.ONE_ROUND && request.queuedAt <= roundBegan);
+        Predicate<Request> denied = request -> mayDeny && isDenied(request);
+        Predicate<Request> triedAll = request -> request.retry == Request.Retry.ONE_ROUND && request.queuedAt <= roundBegan;
+        failQueued(servers.explain(), denied.or(triedAll));
         if (queue.isEmpty()) {
             firstContact.warnIfAllFailed();
         }
@@ -281,7 +287,8 @@ final class Router {
         Server preferred = servers.preferred();
         server.clearFailure();
         firstContact.end();
-        if (!works(preferred) || preferred.dials > 0 && preferred.dialedAt < server.dialedAt) {
+        boolean preferredIsSlower = preferred.dials > 0 && preferred.dialedAt < server.dialedAt;
+        if (!works(preferred) || preferredIsSlower) {
             servers.prefer(server);
         }
         server.dialedAt = scheduler.running;
@@ -313,7 +320,8 @@ final class Router {
             // A single address may be a load balancer, so its other ready connections may lead to other servers.
             boolean isOnly = servers.rotation.size() == 1;
             for (Connection other : List.copyOf(connections)) {
-                if (other != connection && other.server == server && other.established && !(isOnly && other.ready)) {
+                boolean isSameServer = other.server == server && !(isOnly && other.ready);
+                if (other != connection && other.established && isSameServer) {
                     other.retire();
                 }
             }
@@ -366,8 +374,8 @@ final class Router {
                 continue;
             } else {
                 spares += connection.ready ? 1 : 0;
-                if (connection.ready && spares > Limits.IDLE_CONNECTIONS_MAX
-                        || scheduler.running >= connection.liveness.silentSince + Limits.IDLE_TIMEOUT) {
+                boolean isSurplus = connection.ready && spares > Limits.IDLE_CONNECTIONS_MAX;
+                if (isSurplus || scheduler.running >= connection.liveness.silentSince + Limits.IDLE_TIMEOUT) {
                     connection.close();
                 }
             }

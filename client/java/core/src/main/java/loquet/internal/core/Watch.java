@@ -1,6 +1,7 @@
 package loquet.internal.core;
 
 import loquet.internal.wire.Frame;
+import loquet.internal.wire.Op;
 
 /** A watch that is started again after every outage (the "resume watches" rule). It ends only with a failure. */
 abstract class Watch extends Operation<Void> {
@@ -33,7 +34,7 @@ abstract class Watch extends Operation<Void> {
             fail(core.closure);
             return;
         }
-        Request next = new Request(this, 'O', core.nextId(), Limits.NEVER);
+        Request next = new Request(this, Op.WATCH, core.nextId(), Limits.NEVER);
         next.mode = mode;
         next.onEvent = event -> {
             if (request == next) {
@@ -74,7 +75,7 @@ abstract class Watch extends Operation<Void> {
             } else {
                 begin();
             }
-        } else if (request.failure != null && (request.failure.isFinal() || request.failure.kind() == Failure.Kind.BUSY && !findRoom())) {
+        } else if (request.failure != null && givesUpAfter(request.failure)) {
             fail(request.failure);
         } else if (request.failure != null) {
             if (scheduler.now - request.sentAt > Limits.BACKOFF_MAX) {
@@ -83,5 +84,9 @@ abstract class Watch extends Operation<Void> {
             request = null;
             resumeLater();
         }
+    }
+
+    private boolean givesUpAfter(Failure cause) {
+        return cause.isFinal() || cause.kind() == Failure.Kind.BUSY && !findRoom();
     }
 }
