@@ -18,7 +18,7 @@ const {
 } = require('./limits');
 const { endOfLease } = require('./loss');
 const { Request } = require('./request');
-const { acquireFrame, renewFrame } = require('./wire');
+const { Op, acquireFrame, renewFrame } = require('./wire');
 
 /** @import {Connection} from './connection' */
 
@@ -77,7 +77,7 @@ class Acquisition {
     this.#throwIfAborted();
     if (this.#isLong) await this.#checkLength();
     const { response, sentAt } = await this.#requestGrant();
-    if (response.op !== 'A') return null;
+    if (response.op !== Op.ACQUIRE) return null;
     try {
       if (this.#params.wait > 0 && this.#params.renew) this.#router.prepareForRenewals();
       this.#throwIfLate(Infinity);
@@ -187,7 +187,8 @@ class Acquisition {
         if (claim && request.outcome?.uncertain) claim.unknown = outcome.failure;
         this.#throwIfAborted();
         if (outcome.failure === failures.NEEDS_LIST && now() < this.#deadline) {
-          this.#sendsList = true; // The "validate a pool" rule. It applies once, because a second F 17 is a protocol error.
+          // The "validate a pool" rule. It applies once, because a second NEEDS_LIST is a protocol error.
+          this.#sendsList = true;
           continue;
         }
         if (outcome.failure === failures.INSTANCE_CONFLICT) {
@@ -248,11 +249,11 @@ class Acquisition {
    * @param {import('./wire').Response} response
    */
   #checkResponse(response) {
-    if (response.op === 'A') return response;
+    if (response.op === Op.ACQUIRE) return response;
     this.#throwIfAborted();
-    if (response.op === 'T' && !this.#request?.claim?.unknown) return response;
-    const limit = response.op === 'F' ? `: ${failures.LIMITS.get(response.reason)}` : '';
-    const text = response.op === 'T' ? 'the wait then timed out'
+    if (response.op === Op.TIMEOUT && !this.#request?.claim?.unknown) return response;
+    const limit = response.op === Op.FAILED ? `: ${failures.LIMITS.get(response.reason)}` : '';
+    const text = response.op === Op.TIMEOUT ? 'the wait then timed out'
       : `${this.connection?.label} is at a resource limit${limit}`;
     throw this.#errorOf({ failure: { type: BusyError, retry: 'never', text } });
   }
@@ -285,7 +286,7 @@ class Acquisition {
     if (!connection) return { failure: this.#router.withdraw(request) };
     const failure = failures.timedOut(connection.label);
     if (request.kind === 'wait') {
-      connection.write({ op: 'C', text: this.#params.key, id: owner });
+      connection.write({ op: Op.CANCEL, text: this.#params.key, id: owner });
       await request.until(now() + DEADLINE_MARGIN_MS, this.#signals);
     }
     if (request.outcome) return request.outcome;
@@ -313,7 +314,7 @@ class Acquisition {
     }
     await request.until(giveUpAt);
     request.onSettled = () => {
-      if (request.outcome?.response?.op === 'A') this.#releaseInBackground(request.outcome.response.token);
+      if (request.outcome?.response?.op === Op.ACQUIRE) this.#releaseInBackground(request.outcome.response.token);
     };
     if (request.outcome) {
       request.onSettled();
@@ -335,7 +336,7 @@ class Acquisition {
     const result = await renew(this.#router, { key, token, lease }, { deadline, signals: this.#signals });
     this.#throwIfAborted();
     this.#mayShorten = result.mayShorten;
-    if (!result.failure && result.response.op !== 'N') return result.sentAt;
+    if (!result.failure && result.response.op !== Op.NOT_HELD) return result.sentAt;
     if (result.failure && !this.#isLong) return sentAt;
     const why = result.failure?.text ?? 'it had already expired';
     throw new UnknownError(`'${key}' was granted, but its lease could not be confirmed: ${why}`, { key });

@@ -14,6 +14,7 @@ const { anyAborted, errorOf, sendIdempotent } = require('./idempotent-request');
 const {
   ABANDONS_MAX, BACKOFF_MIN_MS, CLOSE_TIMEOUT_MS, RELEASES_MAX, RELEASE_GRACE_MS, REQUEST_TIMEOUT_MS,
 } = require('./limits');
+const { Op } = require('./wire');
 
 /**
  * @import {Claim} from './claim'
@@ -63,7 +64,7 @@ class BackgroundReleases {
    */
   async release(grant, deadline = now() + REQUEST_TIMEOUT_MS) {
     const router = this.#router;
-    const frame = { op: 'R', text: grant.key, id: grant.token };
+    const frame = { op: Op.RELEASE, text: grant.key, id: grant.token };
     const result = await router.track(sendIdempotent(router, frame, { deadline }));
     if (result.failure?.type === ClosedError) {
       const next = await router.successor().releases.release(grant, deadline);
@@ -89,7 +90,7 @@ class BackgroundReleases {
   async abandon(claim, { key, lease, owner }) {
     const id = String(owner);
     const stop = new AbortController();
-    const frame = { op: 'Z', text: key, id: owner };
+    const frame = { op: Op.ABANDON, text: key, id: owner };
     const options = { claim, signals: [stop.signal] };
     const onEnd = () => this.#abandons.delete(id);
     if (this.#abandons.set(id, stop).size > ABANDONS_MAX) this.#dropOldestAbandon();
@@ -107,7 +108,7 @@ class BackgroundReleases {
 
   /** @param {Grant} grant @param {Result} result that of its release in the background */
   #reportRelease(grant, result) {
-    if (result.response?.op === 'R') grant.onReleased?.();
+    if (result.response?.op === Op.RELEASE) grant.onReleased?.();
     if (!result.failure || result.failure.type === ClosedError) return;
     this.#router.events.log('warn', errorOf(grant.key, 'released', result).message, 'release');
   }

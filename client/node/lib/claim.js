@@ -6,6 +6,7 @@ const { randomBytes } = require('./builtins').builtins().crypto;
 const { InvalidError } = require('./errors');
 const { otherInstance } = require('./failures');
 const { CLAIMS_PER_DRAW, CLAIM_BYTES } = require('./limits');
+const { LEVEL_CLAIMS } = require('./wire');
 
 /**
  * @import {Connection} from './connection'
@@ -26,7 +27,7 @@ class Claim {
     this.connection = connection;
   }
 
-  /** @param {import('./wire').Frame} frame a Q, J or Z, which then names the last attempt */
+  /** @param {import('./wire').Frame} frame a CLAIM, POOL or ABANDON, which then names the last attempt */
   fillIn(frame) {
     frame.claim = this.#bits;
     frame.attempt = this.attempt;
@@ -40,7 +41,7 @@ class Claim {
   obstacle({ instance, level, label }) {
     if (!this.unknown) return undefined;
     if (instance !== this.connection.instance) return otherInstance(label);
-    if (level >= 4) return undefined;
+    if (level >= LEVEL_CLAIMS) return undefined;
     return { type: InvalidError, retry: 'never', unsent: true, text: `${label} is below feature level 4` };
   }
 }

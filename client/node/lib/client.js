@@ -18,7 +18,7 @@ const { acquireAll } = require('./lock-set');
 const { trackNesting, warnIfNested } = require('./nesting');
 const { Reporter } = require('./reporter');
 const { Router } = require('./router');
-const { NO_SLOT, whoFrame } = require('./wire');
+const { NO_SLOT, Op, whoFrame } = require('./wire');
 
 /** @import * as api from '../index' */
 
@@ -161,7 +161,9 @@ class Client {
   #leaseOf(params, token, result) {
     const { key } = params;
     if (result.failure) throw errorOf(key, 'renewed', result);
-    if (result.response.op === 'N') throw new LostError(`token ${token} does not hold '${key}'`, { key, certain: true });
+    if (result.response.op === Op.NOT_HELD) {
+      throw new LostError(`token ${token} does not hold '${key}'`, { key, certain: true });
+    }
     if (this.#closed) throw errorOf(key, 'acquired', { failure: CLOSED });
     // A server may still execute an unanswered renewal, which could shorten the lease. Other processes that use this
     // token would not know about that risk.
@@ -180,7 +182,7 @@ class Client {
     // The grant is unknown, so assume that it came from the cluster instance that this client has seen last.
     const result = await this.#router.releases.release({ key, token, lease: 0, grantedBy: this.#router.lastReady });
     if (result.failure) throw errorOf(key, 'released', result);
-    return result.response.op === 'R';
+    return result.response.op === Op.RELEASE;
   }
 
   /**
@@ -191,9 +193,9 @@ class Client {
   async check(key, given) {
     checked(key, () => args.checkKey(key));
     const token = checked(key, () => args.checkToken(given));
-    const result = await sendIdempotent(this.#router, { op: 'H', text: key, id: newOwner(), token });
+    const result = await sendIdempotent(this.#router, { op: Op.CHECK, text: key, id: newOwner(), token });
     if (result.failure) throw errorOf(key, 'checked', { failure: result.failure });
-    const { isHeld, left, slot } = /** @type {import('./wire').Response & {op: 'H'}} */ (result.response);
+    const { isHeld, left, slot } = /** @type {import('./wire').Response & {op: typeof Op.CHECK}} */ (result.response);
     const remaining = Math.max(0, Math.floor(result.sentAt + left * TRUSTED_FRACTION - now()));
     return isHeld ? { remaining, ...(slot !== NO_SLOT && { slot }) } : null;
   }
@@ -208,7 +210,7 @@ class Client {
   }
 
   async ping() {
-    const { failure } = await sendIdempotent(this.#router, { op: 'P', text: '', id: 0n }, { kind: 'once' });
+    const { failure } = await sendIdempotent(this.#router, { op: Op.PING, text: '', id: 0n }, { kind: 'once' });
     if (failure) throw new failure.type(failure.text, { cause: failure.cause });
   }
 

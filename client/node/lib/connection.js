@@ -24,22 +24,27 @@ const { PendingRequests } = require('./pending-requests');
 const { withRealTicks } = require('./real-timers');
 const wire = require('./wire');
 
+const { LEVEL_EXTEND_ONLY, LEVEL_LISTS, LEVEL_POOLS, LEVEL_WATCH, Op, Reason } = wire;
+
 /**
  * @import {Failure} from './failures'
  * @import {Request} from './request'
  */
 
-const PING = 1n;
+const PING_NONCE = 1n;
+const READY_NO = 0;
 /** The readiness in an INFO frame once the connection's certificate has expired. */
 const READY_EXPIRED = 2;
+/** @type {Set<string>} see `hasInfo` */
+const NEED_INFO = new Set([Op.SHARE, Op.EXTEND, Op.WHO]);
 
 class Connection {
   /** @type {'opening' | 'open' | 'retired' | 'closed'} */ state = 'opening';
   /** Whether the server reports that it can commit requests. */
   ready = true;
   /**
-   * Whether the server replied to the probe with INFO. If so, it is 0.2.0 or later and supports shared acquires (S),
-   * long renewals (L), holder queries (W) and FAILED (F).
+   * Whether the server replied to the probe with INFO. If so, it is 0.2.0 or later and supports SHARE, EXTEND,
+   * WHO and FAILED.
    */
   hasInfo = false;
   /** The cluster's instance ID, which changes when the cluster is created or restored; 0 if absent or not yet known. */
@@ -119,7 +124,7 @@ class Connection {
     });
     socket.on(credentials ? 'secureConnect' : 'connect', () => {
       this.#pingedAt = runningTime();
-      socket.write(Buffer.concat([wire.PROBE_3, wire.PROBE].map((id) => wire.encode({ op: 'P', id, text: '' }))));
+      socket.write(Buffer.concat([wire.PROBE_3, wire.PROBE].map((id) => wire.encode({ op: Op.PING, id, text: '' }))));
     });
     socket.on('data', (bytes) => this.#read(bytes));
     socket.on('end', () => this.fail(failures.unreachable(`${this.label} closed the connection`)));
@@ -149,7 +154,7 @@ class Connection {
   }
 
   get releases() {
-    return [...this.awaited].filter(({ frame }) => frame?.op === 'R');
+    return [...this.awaited].filter(({ frame }) => frame?.op === Op.RELEASE);
   }
 
   /** Whether a release is pending, and the early ping is overdue. */
@@ -219,8 +224,8 @@ class Connection {
       return;
     }
     if (request.isAttempt) this.#startAttempt(request, time);
-    if (request.isAttempt || frame.op === 'Z') request.claim?.fillIn(frame);
-    if (frame.op === 'R' || (request.isAttempt && request.kind === 'wait')) this.#startEarlyCheck(request);
+    if (request.isAttempt || frame.op === Op.ABANDON) request.claim?.fillIn(frame);
+    if (frame.op === Op.RELEASE || (request.isAttempt && request.kind === 'wait')) this.#startEarlyCheck(request);
     this.writtenAt = time;
     if (!this.#isBusy) this.#quietSince = request.sentAtRunning;
     if (!this.#alarm.isSet) this.#alarm.set(time + limits.PING_AFTER_MS);
@@ -231,14 +236,16 @@ class Connection {
 
   /** @param {wire.Frame} frame @returns {Failure | undefined} */
   #whyNotSend({ op }) {
-    if (this.level < 5 && op === 'J') return failures.belowLevel(this.label, 5, 'counts above 1');
-    if (this.level < 4 && 'QH'.includes(op)) return failures.belowLevel(this.label, 4, 'pools and token checks');
-    if (!this.hasInfo && 'SLW'.includes(op)) return failures.tooOld(this.label);
-    if (this.level < 3 && 'VO'.includes(op)) {
-      this.#router.onLevel(this.level);
-      return failures.belowLevel(this.label, 3, 'values and watches');
+    if (this.level < LEVEL_LISTS && op === Op.POOL) return failures.belowLevel(this.label, LEVEL_LISTS, 'counts above 1');
+    if (this.level < LEVEL_POOLS && (op === Op.CLAIM || op === Op.CHECK)) {
+      return failures.belowLevel(this.label, LEVEL_POOLS, 'pools and token checks');
     }
-    const needsOneInstance = op === 'H' || wire.ACQUIRES.includes(op);
+    if (!this.hasInfo && NEED_INFO.has(op)) return failures.tooOld(this.label);
+    if (this.level < LEVEL_WATCH && (op === Op.VALUE || op === Op.WATCH)) {
+      this.#router.onLevel(this.level);
+      return failures.belowLevel(this.label, LEVEL_WATCH, 'values and watches');
+    }
+    const needsOneInstance = op === Op.CHECK || wire.ACQUIRES.has(op);
     return needsOneInstance && this.#router.hasConflict() ? failures.INSTANCE_CONFLICT : undefined;
   }
 
@@ -279,7 +286,7 @@ class Connection {
   ping({ again = false } = {}) {
     if (this.#pingedAt === undefined || again) {
       this.#pingedAt ??= runningTime();
-      this.write({ op: 'P', id: PING, text: '' });
+      this.write({ op: Op.PING, id: PING_NONCE, text: '' });
     }
     return this.#pingedAt;
   }
@@ -303,7 +310,7 @@ class Connection {
 
   /** @param {Request} request a watch, which may have ended already */
   unwatch({ frame }) {
-    if (frame && this.#watches.delete(frame.id)) this.write({ op: 'U', text: frame.text, id: frame.id });
+    if (frame && this.#watches.delete(frame.id)) this.write({ op: Op.UNWATCH, text: frame.text, id: frame.id });
   }
 
   /** @param {Failure} failure */
@@ -400,15 +407,15 @@ class Connection {
 
   /** @param {wire.Response | wire.Notification} frame */
   #handleFrame(frame) {
-    if (frame.op === 'E') {
+    if (frame.op === Op.ERROR) {
       // Servers that support INFO respond to all executed requests before sending ERROR, so requests without a response
       // were not executed.
       this.fail(failures.ofError(frame, this.label), { uncertain: !this.hasInfo });
-    } else if (frame.op === 'I') {
-      const changed = this.ready !== (frame.ready !== 0);
+    } else if (frame.op === Op.INFO) {
+      const changed = this.ready !== (frame.ready !== READY_NO);
       this.hasInfo = true;
       this.level = frame.level;
-      this.ready = frame.ready !== 0;
+      this.ready = frame.ready !== READY_NO;
       this.#notReadySince = this.ready ? Infinity : Math.min(this.#notReadySince, this.#quietSince);
       if (frame.ready === READY_EXPIRED && this.established) {
         this.retire();
@@ -416,16 +423,16 @@ class Connection {
       }
       if (changed && this.state === 'open') this.#reportState();
       else if (this.usable) this.#router.onLevel(this.level);
-    } else if (frame.op === 'D') {
+    } else if (frame.op === Op.INSTANCE) {
       this.instance = frame.id;
       this.#router.onInstance();
-    } else if (frame.op === 'P' && !this.established && [wire.PROBE, wire.PROBE_3].includes(frame.id)) {
+    } else if (frame.op === Op.PING && !this.established && [wire.PROBE, wire.PROBE_3].includes(frame.id)) {
       if (frame.id === wire.PROBE) this.#handlePong();
     } else if (this.#reasonQuery && wire.isResponseTo(frame, this.#reasonQuery)) {
       this.#handleReason(frame, this.#reasonQuery);
-    } else if (frame.op === 'O' || (frame.op === 'F' && frame.failed === 'O'.charCodeAt(0))) {
+    } else if (frame.op === Op.WATCH || (frame.op === Op.FAILED && frame.failed === Op.WATCH.charCodeAt(0))) {
       this.#handleWatch(frame);
-    } else if (frame.op !== 'P' || frame.id !== PING) {
+    } else if (frame.op !== Op.PING || frame.id !== PING_NONCE) {
       this.#match(frame);
     } else if (this.isVerifying) {
       this.#endAttempt();
@@ -436,9 +443,9 @@ class Connection {
   }
 
   #handlePong() {
-    const key = !this.ready && this.level >= 3 ? this.#router.queuedKey() : '';
+    const key = !this.ready && this.level >= LEVEL_EXTEND_ONLY ? this.#router.queuedKey() : '';
     if (key) {
-      this.#reasonQuery = { op: 'X', text: key, id: 0n, lease: 0 };
+      this.#reasonQuery = { op: Op.EXTEND_ONLY, text: key, id: 0n, lease: 0 };
       this.write(this.#reasonQuery);
     } else {
       this.#open();
@@ -448,7 +455,9 @@ class Connection {
 
   /** @param {wire.Response} response @param {wire.Frame} query */
   #handleReason(response, query) {
-    const failure = response.op === 'F' ? failures.ofReason(response.reason, query, this.label, this.#identity) : undefined;
+    const failure = response.op === Op.FAILED
+      ? failures.ofReason(response.reason, query, this.label, this.#identity)
+      : undefined;
     this.#reasonQuery = undefined;
     this.#open();
     if (!this.ready && (failure?.quarantined || !failure?.leaderless)) this.#router.onQuarantine(this);
@@ -466,7 +475,7 @@ class Connection {
     this.established = true;
     this.#pongAllowance = limits.DOUBT_ROUND_TRIPS * this.roundTrip;
     this.#alarm.set(now() + limits.PING_AFTER_MS);
-    if (this.hasInfo && this.#router.name) this.write({ op: 'I', text: this.#router.name });
+    if (this.hasInfo && this.#router.name) this.write({ op: Op.INFO, text: this.#router.name });
   }
 
   #reportState(whyNotReady = failures.noLeader(this.label)) {
@@ -484,14 +493,14 @@ class Connection {
     const request = this.#watches.get(response.id);
     if (!request?.frame) {
       // Frames may still arrive for a watch that has ended. A single read, however, is an ordinary request.
-      if (this.#pending.has(response.id, 'O')) this.#match(response);
+      if (this.#pending.has(response.id, Op.WATCH)) this.#match(response);
     } else if (response.text !== request.frame.text) {
       this.fail(failures.unreachable(`${this.label} sent a response that matches no request`));
-    } else if (response.op === 'O') {
+    } else if (response.op === Op.WATCH) {
       this.hasResponded = true;
       this.#router.onResponse(this);
       request.onEvent?.(response);
-    } else if (response.op === 'F') {
+    } else if (response.op === Op.FAILED) {
       const failure = failures.ofReason(response.reason, request.frame, this.label, this.#identity);
       this.#watches.delete(response.id);
       request.settle({ failure });
@@ -517,17 +526,17 @@ class Connection {
     }
     const { frame } = request;
     // From here on, a grant with slots is like any other.
-    if (response.op === 'G') response = { ...response, op: 'A', slots: [response.slot] };
-    if (response.op === 'J') response = { ...response, op: 'A' };
-    const wasSilent = response.op === 'F' && request.isAttempt && response.reason === failures.SILENT_WAITER;
+    if (response.op === Op.SLOT) response = { ...response, op: Op.ACQUIRE, slots: [response.slot] };
+    if (response.op === Op.POOL) response = { ...response, op: Op.ACQUIRE };
+    const wasSilent = response.op === Op.FAILED && request.isAttempt && response.reason === Reason.SILENT;
     if (wasSilent && now() >= request.deadline) {
       // No time is left for another attempt, and the key was held for as long as this one waited.
-      response = { op: 'T', id: response.id, text: response.text };
+      response = { op: Op.TIMEOUT, id: response.id, text: response.text };
     }
-    if (response.op !== 'F' || (wire.ACQUIRES.includes(frame.op) && failures.LIMITS.has(response.reason))) {
+    if (response.op !== Op.FAILED || (wire.ACQUIRES.has(frame.op) && failures.LIMITS.has(response.reason))) {
       this.hasResponded = true;
       this.#router.onResponse(this);
-      request.settle(response.op === 'M' ? { failure: failures.poolMismatch(response.name) } : { response });
+      request.settle(response.op === Op.MISMATCH ? { failure: failures.poolMismatch(response.name) } : { response });
       return;
     }
     const failure = failures.ofReason(response.reason, frame, this.label, this.#identity);

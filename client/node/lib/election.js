@@ -11,7 +11,7 @@ const { BASIC_MAX_MS, DAY_MS } = require('./limits');
 const { watchForLeak } = require('./lock');
 const { Observer } = require('./observer');
 const { ElectionState } = require('./state');
-const { WATCH_ONCE, watchFrame } = require('./wire');
+const { LEVEL_LONG_WAITS, WATCH_ONCE, watchFrame } = require('./wire');
 
 /**
  * @import * as api from '../index'
@@ -135,14 +135,15 @@ class Election {
     const signals = signal ? [signal, this.#router.closing] : [this.#router.closing];
     let wait = DAY_MS;
     for (const backoff = new Backoff(); ; await pause(backoff.next(), signals, { keepsProcess: true })) {
-      if (this.#router.level >= 2) wait = DAY_MS;
+      if (this.#router.level >= LEVEL_LONG_WAITS) wait = DAY_MS;
       try {
         const lock = await this.#tryAcquire({ wait, value, signal });
         if (lock) return lock;
       } catch (error) {
         signal?.throwIfAborted();
         // Below feature level 2, a campaign without a value works if it rejoins the queue more often.
-        if (error instanceof InvalidError && !value && this.#router.level < 2 && wait > BASIC_MAX_MS) wait = BASIC_MAX_MS;
+        const mayWaitLess = !value && this.#router.level < LEVEL_LONG_WAITS && wait > BASIC_MAX_MS;
+        if (error instanceof InvalidError && mayWaitLess) wait = BASIC_MAX_MS;
         else if (!TRANSIENT.some((type) => error instanceof type)) throw error;
       }
     }

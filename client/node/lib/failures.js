@@ -4,7 +4,7 @@
 const {
   BusyError, ClosedError, DeniedError, InvalidError, PoolMismatchError, TlsError, UnavailableError,
 } = require('./errors');
-const wire = require('./wire');
+const { ATTEMPTS, ErrorCode, Op, READS, Reason } = require('./wire');
 
 /**
  * @typedef {object} Failure
@@ -20,9 +20,6 @@ const wire = require('./wire');
  * @property {boolean} [superseded] another attempt of the claim may hold the key, so the outcome is unknown
  * @property {unknown} [cause]
  */
-
-/** The reason of an F for a waiter that left the queue because its client sent nothing. */
-const SILENT_WAITER = 15;
 
 /** @type {Failure} */
 const CLOSED = { type: ClosedError, retry: 'never', text: 'the client was closed' };
@@ -63,14 +60,14 @@ const overQuota = (server) => ({
   overQuota: true,
 });
 
-/** A FAILED response to an acquire with one of these reasons means busy (B), and names the limit. */
+/** @type {Map<number, string>} A FAILED acquire with one of these reasons means BUSY, and names the limit. */
 const LIMITS = new Map([
-  [7, "this client's identity has reached its lock quota (lock_quota)"],
-  [8, 'the server has reached its limit on keys (max_keys)'],
-  [9, 'the key has reached its limit on waiters (max_waiters_per_key)'],
-  [10, 'the server has reached its limit on waiters (max_waiters)'],
-  [11, 'the server has reached its limit on memory (max_state_bytes)'],
-  [12, 'the connection has reached its limit on pending requests (max_requests)'],
+  [Reason.LOCK_QUOTA, "this client's identity has reached its lock quota (lock_quota)"],
+  [Reason.MAX_KEYS, 'the server has reached its limit on keys (max_keys)'],
+  [Reason.MAX_WAITERS_PER_KEY, 'the key has reached its limit on waiters (max_waiters_per_key)'],
+  [Reason.MAX_WAITERS, 'the server has reached its limit on waiters (max_waiters)'],
+  [Reason.MAX_STATE_BYTES, 'the server has reached its limit on memory (max_state_bytes)'],
+  [Reason.MAX_REQUESTS, 'the connection has reached its limit on pending requests (max_requests)'],
 ]);
 
 /** @type {Failure} for an acquire or check withheld because of conflicting instance IDs; see instance-conflict.js */
@@ -103,7 +100,7 @@ const NEEDS_LIST = unreachable("the server asked for the pool's list, but no tim
 /** @param {string} text from another client or a server. Makes it safe to show in a terminal or log. */
 const printable = (text) => text.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?');
 
-/** @param {string} difference the text of an M */
+/** @param {string} difference the text of a MISMATCH */
 const poolMismatch = (difference = '') => final(PoolMismatchError,
   `pool mismatch: other clients of this key use a different list of items${difference
     ? `, and the order counts: ${printable(difference)}` : ' or a different size; the order of the items counts'}`);
@@ -115,27 +112,28 @@ const poolMismatch = (difference = '') => final(PoolMismatchError,
  * @param {string} identity the name in the client's certificate
  */
 function ofReason(reason, { op, text }, server, identity) {
-  const isRead = 'WYO'.includes(op);
-  const isAttempt = wire.ATTEMPTS.includes(op);
-  if (isAttempt && reason === 14) {
+  const isRead = READS.has(op);
+  const isAttempt = ATTEMPTS.has(op);
+  if (isAttempt && reason === Reason.SUPERSEDED) {
     return { ...unreachable(`${server} reports that the attempt was superseded`), superseded: true };
   }
-  if (isAttempt && reason === SILENT_WAITER) {
+  if (isAttempt && reason === Reason.SILENT) {
     return unreachable(`${server} ended the wait, because this client was silent for too long`);
   }
-  if (isAttempt && reason === 16) return poolMismatch();
-  if (op === 'J' && reason === wire.NEEDS_LIST) return NEEDS_LIST;
-  if (op === 'H' && reason === 2) return final(InvalidError, `${server} does not accept this token`);
+  if (isAttempt && reason === Reason.OTHER_POOL) return poolMismatch();
+  if (op === Op.POOL && reason === Reason.NEEDS_LIST) return NEEDS_LIST;
+  if (op === Op.CHECK && reason === Reason.RANGE) return final(InvalidError, `${server} does not accept this token`);
   switch (reason) {
-    case 1: return final(DeniedError, `${identity} lacks the right '${isRead ? 'see' : 'lock'}' on '${text}'`);
-    case 2: return final(InvalidError,
-      `${server} does not allow ${op === 'O' ? 'this kind of watch' : 'a lease this long (see max_lease)'}`);
-    case 3: return final(InvalidError,
+    case Reason.NO_RIGHT: return final(DeniedError,
+      `${identity} lacks the right '${isRead ? 'see' : 'lock'}' on '${text}'`);
+    case Reason.RANGE: return final(InvalidError,
+      `${server} does not allow ${op === Op.WATCH ? 'this kind of watch' : 'a lease this long (see max_lease)'}`);
+    case Reason.LEVEL: return final(InvalidError,
       `the feature level of the cluster at ${server} is too low: upgrade all servers, then raise the level`);
-    case 4: return noLeader(server);
-    case 5: return stopping(server);
-    case 6: return isRead || op === 'H' ? refused(quarantine(server).text) : quarantine(server);
-    case 13: return final(BusyError, `${server} has reached its limit on watches`);
+    case Reason.NO_LEADER: return noLeader(server);
+    case Reason.STOPPING: return stopping(server);
+    case Reason.QUARANTINE: return isRead || op === Op.CHECK ? refused(quarantine(server).text) : quarantine(server);
+    case Reason.MAX_WATCHES: return final(BusyError, `${server} has reached its limit on watches`);
     default: return refused(`${server} refused the request (reason ${reason})`);
   }
 }
@@ -143,11 +141,11 @@ function ofReason(reason, { op, text }, server, identity) {
 /** @param {{code: number, text: string}} notification an ERROR frame @param {string} server */
 function ofError({ code, text }, server) {
   switch (code) {
-    case 6: return stopping(server);
-    case 7: return noLeader(server);
-    case 10: return insecure(`${server} requires TLS: set the tls option, LOQUET_TLS_CA or LOQUET_TLS=1`);
-    case 11: return unreachable(`${server} no longer accepts the certificate of this connection`);
-    case 12: return overQuota(server);
+    case ErrorCode.STOPPING: return stopping(server);
+    case ErrorCode.NO_LEADER: return noLeader(server);
+    case ErrorCode.NEEDS_TLS: return insecure(`${server} requires TLS: set the tls option, LOQUET_TLS_CA or LOQUET_TLS=1`);
+    case ErrorCode.CERTIFICATE: return unreachable(`${server} no longer accepts the certificate of this connection`);
+    case ErrorCode.CONNECTION_QUOTA: return overQuota(server);
     default: return refused(`${server} closed the connection with error ${code}: ${text}`);
   }
 }
@@ -182,6 +180,6 @@ function ofSocket(error, server) {
 const blocked = (ms) => `this process was blocked for ${(ms / 1000).toFixed(1)} s`;
 
 module.exports = {
-  CLOSED, INSTANCE_CONFLICT, LIMITS, NEEDS_LIST, SILENT_WAITER, unreachable, insecure, timedOut, noLeader, tooOld,
+  CLOSED, INSTANCE_CONFLICT, LIMITS, NEEDS_LIST, unreachable, insecure, timedOut, noLeader, tooOld,
   belowLevel, otherInstance, poolMismatch, printable, ofReason, ofError, ofSocket, blocked,
 };

@@ -6,7 +6,7 @@ const { HeldError } = require('./errors');
 const { printable } = require('./failures');
 const { HOLDER_QUERY_TIMEOUT_MS } = require('./limits');
 const { Request } = require('./request');
-const { whoFrame } = require('./wire');
+const { Op, whoFrame } = require('./wire');
 
 /** @import {KeyState} from '../index' */
 
@@ -21,7 +21,7 @@ function splitName(text) {
 
 /** @param {import('./wire').Response | undefined} response @returns {KeyState} */
 function stateOf(response) {
-  if (response?.op !== 'W' && response?.op !== 'Y') return { holder: null, holders: 0, waiters: 0 };
+  if (response?.op !== Op.WHO && response?.op !== Op.DETAILS) return { holder: null, holders: 0, waiters: 0 };
   const { holders, limit, waiters, held, left, slots = [], items = [], reservation } = response;
   const heldFor = held === UNKNOWN_AGE ? null : Number(held);
   const holder = {

@@ -7,7 +7,7 @@ const failures = require('./failures');
 const { checkInstances } = require('./instance-conflict');
 const { REQUEST_TIMEOUT_MS, RESPONSE_TIMEOUT_MIN_MS } = require('./limits');
 const { Request } = require('./request');
-const { renewFrame } = require('./wire');
+const { LEVEL_EXTEND_ONLY, Op, renewFrame } = require('./wire');
 
 /**
  * @import {Claim} from './claim'
@@ -20,7 +20,7 @@ const { renewFrame } = require('./wire');
 
 /**
  * `uncertain` means that an attempt got no response, so it may have been executed, or may be executed later.
- * `mayShorten` means that the unanswered attempt was a renewal that sets the lease outright (a K or L frame). If it is
+ * `mayShorten` means that the unanswered attempt was a renewal that sets the lease outright (RENEW or EXTEND). If it is
  * executed late, it may shorten the lease of a later renewal.
  * @typedef {({response: Response, sentAt: number, connection?: Connection, failure?: undefined}
  *   | {response?: undefined, failure: Failure})
@@ -144,7 +144,7 @@ async function sendIdempotent(router, frame, {
     }
     onFailure?.(outcome.failure);
     if (outcome.uncertain) uncertain = true;
-    if (outcome.uncertain && request.frame?.lease && request.frame.op !== 'X') mayShorten = true;
+    if (outcome.uncertain && request.frame?.lease && request.frame.op !== Op.EXTEND_ONLY) mayShorten = true;
     const over = anyAborted(signals) || (uncertain && !resend) || runningTime() >= giveUpAt;
     if (over || !mayRetry(request, outcome.failure)) return { failure: outcome.failure, server, uncertain, mayShorten };
     if (outcome.failure.leaderless) kind = 'persistent'; // Elections are short, so keep trying.
@@ -155,7 +155,9 @@ async function sendIdempotent(router, frame, {
 
 /** @param {Terms} terms @param {number} level */
 function renewalFrame({ key, token, lease, capped }, level) {
-  return level >= 3 ? { op: 'X', text: key, id: token, lease } : renewFrame(key, token, capped ? 0 : lease);
+  return level >= LEVEL_EXTEND_ONLY
+    ? { op: Op.EXTEND_ONLY, text: key, id: token, lease }
+    : renewFrame(key, token, capped ? 0 : lease);
 }
 
 /**
@@ -176,11 +178,11 @@ class FirstAttempt {
 }
 
 /**
- * Renews a lease. If the server supports it, sends an extend-only renewal (an X frame), which never shortens a lease. A
+ * Renews a lease. If the server supports it, sends an EXTEND_ONLY renewal, which never shortens a lease. A
  * delayed duplicate of that frame is therefore harmless.
  *
  * Set `shorten` if a longer current lease must be reduced to `lease`. If the extend-only renewal finds such a lease, a
- * second renewal (a K or L frame) sets the length outright. The second renewal is never retried.
+ * second renewal (RENEW or EXTEND) sets the length outright. The second renewal is never retried.
  *
  * If `capped` is set, a server below feature level 3 is asked to reuse the current lease length instead of `lease`.
  * Other servers are not affected.
@@ -193,7 +195,7 @@ async function renew(router, terms, given = {}) {
   const { key, token, lease, shorten } = terms;
   const limits = { deadline: now() + REQUEST_TIMEOUT_MS, ...given, purpose: /** @type {const} */ ('renewal') };
   const first = await sendIdempotent(router, (level) => renewalFrame(terms, level), limits);
-  if (first.response?.op !== 'X' || !shorten) return first;
+  if (first.response?.op !== Op.EXTEND_ONLY || !shorten) return first;
   const second = await sendIdempotent(router, renewFrame(key, token, lease), { ...limits, resend: false });
   return { ...second, uncertain: first.uncertain || second.uncertain, mayShorten: first.mayShorten || second.mayShorten };
 }

@@ -6,6 +6,7 @@
 const { now, sleep } = require('./clock');
 const failures = require('./failures');
 const { INSTANCE_CHECK_TIMEOUT_MS } = require('./limits');
+const { LEVEL_INSTANCE } = require('./wire');
 
 /** @import {Connection} from './connection' */
 
@@ -18,7 +19,7 @@ const POLL_MS = 5;
  */
 function areUnrelated(first, second) {
   return first.instance !== second.instance
-    && [first, second].every(({ instance, level }) => instance !== 0n || level >= 3);
+    && [first, second].every(({ instance, level }) => instance !== 0n || level >= LEVEL_INSTANCE);
 }
 
 /**

@@ -5,6 +5,7 @@ const { now, stalledTime } = require('./clock');
 const { InvalidError } = require('./errors');
 const { MANY_LOCKS, RENEW_BATCHES, RENEW_INTERVAL_MAX_MS, RENEW_RETRY_MAX_MS } = require('./limits');
 const { endOfLease, whyExpired } = require('./loss');
+const { Op } = require('./wire');
 
 /** @import {Connection} from './connection' */
 
@@ -53,7 +54,7 @@ class LeaseValidity {
    */
   update(lease, result) {
     if (result.mayShorten) this.unansweredLease = Math.min(this.unansweredLease, lease);
-    if (!result.failure && result.response.op !== 'N') {
+    if (!result.failure && result.response.op !== Op.NOT_HELD) {
       this.lease = lease;
       this.confirmedBy = result.connection;
       this.#countFrom(result.sentAt);

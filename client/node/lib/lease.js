@@ -15,6 +15,7 @@ const { LeaseValidity } = require('./lease-validity');
 const { EARLY_NOTICE_AFTER_MS, REQUEST_TIMEOUT_MS, RESPONSE_TIMEOUT_MIN_MS } = require('./limits');
 const { HELD_TOO_LONG, NOT_HELD, endOfLease, lossError } = require('./loss');
 const { soon } = require('./real-timers');
+const { Op } = require('./wire');
 
 /** @import {Result} from './idempotent-request' */
 
@@ -145,7 +146,7 @@ class Lease {
     const result = await this.#releaseOnce();
     if (this.#loss) return false;
     this.#mayBeReleased ||= result.uncertain;
-    if (result.response) return result.response.op === 'R' || this.#mayBeReleased;
+    if (result.response) return result.response.op === Op.RELEASE || this.#mayBeReleased;
     this.#unansweredRelease = true;
     this.#release = undefined; // lets the caller retry the release
     throw errorOf(this.key, 'released', result);
@@ -169,7 +170,7 @@ class Lease {
     // because the application may have ignored it.
     if (this.held || (this.#release && !this.#loss)) {
       const { response, uncertain } = await this.#releaseOnce();
-      if (response?.op === 'N' && !uncertain && !this.#unansweredRelease) this.#lose(NOT_HELD, { certain: true });
+      if (response?.op === Op.NOT_HELD && !uncertain && !this.#unansweredRelease) this.#lose(NOT_HELD, { certain: true });
     } else if (this.#loss?.certain === false) {
       const released = this.#releaseOnce();
       // After any other loss, the servers are probably unreachable.
@@ -246,7 +247,7 @@ class Lease {
   /** @param {Result} result */
   #reportRelease(result) {
     const { response, server, uncertain } = result;
-    if (response?.op === 'N' && !uncertain) this.#reportEnd('lost', server, lossError(this.key, NOT_HELD, true));
+    if (response?.op === Op.NOT_HELD && !uncertain) this.#reportEnd('lost', server, lossError(this.key, NOT_HELD, true));
     else this.#reportEnd('released', server, result.failure && errorOf(this.key, 'released', result));
   }
 

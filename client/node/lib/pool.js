@@ -19,7 +19,7 @@ function digestOf(size, items) {
   return (BigInt(high) << 32n | BigInt(low)) || 1n;
 }
 
-/** @param {string[]} items Returns the `list` of a J, or '' if it is longer than a server keeps. */
+/** @param {string[]} items Returns the `list` of a POOL request, or '' if it is longer than a server keeps. */
 function listOf(items) {
   const list = items.length > LIST_ITEMS_MAX ? '' : `${items.join('\n')}\n`;
   return Buffer.byteLength(list) > LIST_BYTES_MAX ? '' : list;

@@ -21,7 +21,7 @@ const { ATTEMPTS } = require('./wire');
 class Request {
   /** @type {import('./connection').Connection | undefined} set once any byte may have been sent */ connection;
   /** @type {Outcome | undefined} */ outcome;
-  /** @type {import('./claim').Claim | undefined} set for a Z, and once an attempt of the call has been sent as Q or J */
+  /** @type {import('./claim').Claim | undefined} set for an ABANDON, and once the call has sent a CLAIM or POOL */
   claim;
   /** @type {import('./connection').Connection | undefined} set for a release that only its cluster instance may get */
   grantedBy;
@@ -54,7 +54,7 @@ class Request {
 
   /** Whether it was rendered as an attempt of a claim. */
   get isAttempt() {
-    return this.frame !== undefined && ATTEMPTS.includes(this.frame.op);
+    return this.frame !== undefined && ATTEMPTS.has(this.frame.op);
   }
 
   /** @param {import('./connection').Connection} connection Returns why its server must not get this request, if so. */

@@ -25,6 +25,7 @@ const { after, immediately, soon } = require('./real-timers');
 const { RenewalQueue } = require('./renewal-queue');
 const { ServerSelection } = require('./server-selection');
 const { WaitMonitor } = require('./wait-monitor');
+const { LEVEL_CLAIMS, LEVEL_WATCH, Op } = require('./wire');
 
 /**
  * @import {Failure} from './failures'
@@ -233,7 +234,7 @@ class Router {
   /** @param {number} level the feature level of a ready server */
   onLevel(level) {
     this.level = level;
-    if (level >= 3) this.readyListeners.forEach((listener) => listener());
+    if (level >= LEVEL_WATCH) this.readyListeners.forEach((listener) => listener());
   }
 
   onInstance() {
@@ -249,7 +250,7 @@ class Router {
     const { queue } = this.#immediate;
     const time = now();
     for (const request of queue) {
-      if (time >= request.deadline || request.render(time, 0).op !== 'R' || request.obstacle(connection)) continue;
+      if (time >= request.deadline || request.render(time, 0).op !== Op.RELEASE || request.obstacle(connection)) continue;
       queue.delete(request);
       connection.put(request, time);
     }
@@ -309,7 +310,7 @@ class Router {
     if (!connection.established || connection.state === 'open') servers.recordFailure(server, failure);
     if (server === servers.current) {
       // A claim does not wait, because its unknown attempt may be blocking the key.
-      const mustSpread = servers.confirmed && this.credentials && this.level < 4;
+      const mustSpread = servers.confirmed && this.credentials && this.level < LEVEL_CLAIMS;
       if (mustSpread) this.#waits.notBefore = now() + Math.random() * limits.RECONNECT_JITTER_MS;
       if (connection.hasResponded) servers.next();
       else if (connection.generation === servers.generation || servers.confirmed) servers.nextAfterFailure();

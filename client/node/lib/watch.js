@@ -6,7 +6,7 @@ const { Backoff, now, pause } = require('./clock');
 const { BusyError, TlsError, UnavailableError } = require('./errors');
 const { DAY_MS } = require('./limits');
 const { Request } = require('./request');
-const { watchFrame } = require('./wire');
+const { LEVEL_WATCH, watchFrame } = require('./wire');
 
 /**
  * @import {Failure} from './failures'
@@ -57,7 +57,7 @@ async function keepWatching(router, watch) {
   const isOver = () => watch.signal.aborted || router.closing.aborted;
   const backoff = new Backoff();
   while (!isOver()) {
-    if (isEarlyNotice && router.level < 3) {
+    if (isEarlyNotice && router.level < LEVEL_WATCH) {
       await pause(DAY_MS, signals, { wakers: router.readyListeners });
       continue;
     }

@@ -8,12 +8,72 @@ const LF = 0x0a;
 const PROBE = 0x6c6f717565743f32n; // "loquet?2"
 const PROBE_3 = 0x6c6f717565743f33n; // "loquet?3"
 
-/** The opcodes of all acquires. */
-const ACQUIRES = 'QJASV';
-/** Those of the acquires with a claim. */
-const ATTEMPTS = 'QJ';
-/** The reason of an F that asks for the list of a pool. */
-const NEEDS_LIST = 17;
+const Op = Object.freeze({
+  // Requests, and the responses that confirm them.
+  ACQUIRE: 'A', // as a response: granted
+  RELEASE: 'R',
+  RENEW: 'K',
+  CANCEL: 'C',
+  PING: 'P',
+  INFO: 'I', // sets the client's name; as a response: the server's level and readiness
+  SHARE: 'S', // ACQUIRE in milliseconds, with a limit
+  EXTEND: 'L', // RENEW in milliseconds
+  WHO: 'W', // queries a holder
+  EXTEND_ONLY: 'X', // EXTEND that never shortens; as a response: a longer lease was kept
+  VALUE: 'V', // SHARE with a value
+  WATCH: 'O', // as a response: an event
+  UNWATCH: 'U',
+  CLAIM: 'Q', // VALUE as one attempt of a claim
+  ABANDON: 'Z', // gives up the attempts of a claim
+  CHECK: 'H', // asks whether a token holds its key
+  POOL: 'J', // CLAIM for slots of a pool; as a response: granted
+  DETAILS: 'Y', // WHO with items and reservations
+  // Responses only.
+  TIMEOUT: 'T',
+  BUSY: 'B',
+  NOT_HELD: 'N',
+  ERROR: 'E', // the server closes the connection
+  FAILED: 'F', // the request had no effect
+  INSTANCE: 'D',
+  SLOT: 'G', // a CLAIM with a pool was granted
+  MISMATCH: 'M', // a POOL disagrees with the key's other clients
+});
+
+/** @param {string[]} ops @returns {ReadonlySet<string>} */
+const setOf = (...ops) => new Set(ops);
+
+/** The acquires with a claim. */
+const ATTEMPTS = setOf(Op.CLAIM, Op.POOL);
+const ACQUIRES = setOf(...ATTEMPTS, Op.ACQUIRE, Op.SHARE, Op.VALUE);
+/** The requests that need the right `see`. */
+const READS = setOf(Op.WHO, Op.DETAILS, Op.WATCH);
+const WITHOUT_TEXT = setOf(Op.PING, Op.INSTANCE);
+const WITHOUT_KEY = setOf(...WITHOUT_TEXT, Op.ERROR, Op.INFO);
+
+/** The reasons of a FAILED frame. */
+const Reason = Object.freeze({
+  NO_RIGHT: 1, RANGE: 2, LEVEL: 3, NO_LEADER: 4, STOPPING: 5, QUARANTINE: 6,
+  LOCK_QUOTA: 7, MAX_KEYS: 8, MAX_WAITERS_PER_KEY: 9, MAX_WAITERS: 10, MAX_STATE_BYTES: 11, MAX_REQUESTS: 12,
+  MAX_WATCHES: 13, SUPERSEDED: 14, SILENT: 15, OTHER_POOL: 16, NEEDS_LIST: 17,
+});
+
+/** The codes of an ERROR frame that the client tells apart. */
+const ErrorCode = Object.freeze({ STOPPING: 6, NO_LEADER: 7, NEEDS_TLS: 10, CERTIFICATE: 11, CONNECTION_QUOTA: 12 });
+
+// The feature level that introduced each feature.
+const LEVEL_LONG_WAITS = 2;
+const LEVEL_EXTEND_ONLY = 3;
+const LEVEL_INSTANCE = 3;
+const LEVEL_WATCH = 3; // includes values
+const LEVEL_CLAIMS = 4;
+const LEVEL_POOLS = 4; // includes token checks
+const LEVEL_LISTS = 5; // includes counts above 1
+const LEVEL_DETAILS = 5;
+
+/** The kind of DETAILS that asks for a holder. */
+const DETAILS_HOLDER = 0;
+/** Where the response to a CHECK has `isHeld`, in bytes from the opcode. */
+const CHECK_HELD_OFFSET = 9;
 
 /** The slot in the response to a check, if the token has none. */
 const NO_SLOT = 65_535;
@@ -29,20 +89,23 @@ const WATCH_ONCE = 2;
  * @typedef {{op: string, text: string, id?: bigint, wait?: number, lease?: number, limit?: number, mode?: number,
  *   value?: Uint8Array, name?: string, claim?: Uint8Array, attempt?: number, pool?: bigint, token?: bigint,
  *   count?: number, hasList?: number, list?: string, kind?: number, slots?: number[], items?: string[]}} Frame
- * @typedef {{op: 'O', id: bigint, text: string, instance: bigint, revision: bigint, holders: number, name: string,
- *   value: Buffer}} WatchEvent
- * @typedef {{op: 'W' | 'Y', id: bigint, text: string, holders: number, limit: number, waiters: number,
- *   held: bigint, left: number, name: string, reservation?: string, slots?: number[], items?: string[]}} WhoResponse
- * @typedef {{op: 'A', id: bigint, text: string, token: bigint, slots?: number[]}
- *   | {op: 'G', id: bigint, text: string, token: bigint, slot: number}
- *   | {op: 'J', id: bigint, text: string, token: bigint, slots: number[]}
- *   | {op: 'M', id: bigint, text: string, name: string}
- *   | {op: 'H', id: bigint, text: string, isHeld: number, left: number, slot: number}
- *   | {op: 'T' | 'B' | 'R' | 'N' | 'K' | 'X' | 'P' | 'Z', id: bigint, text: string}
- *   | {op: 'F', id: bigint, text: string, failed: number, reason: number}
+ * @typedef {{op: typeof Op.WATCH, id: bigint, text: string, instance: bigint, revision: bigint, holders: number,
+ *   name: string, value: Buffer}} WatchEvent
+ * @typedef {{op: typeof Op.WHO | typeof Op.DETAILS, id: bigint, text: string, holders: number, limit: number,
+ *   waiters: number, held: bigint, left: number, name: string, reservation?: string, slots?: number[],
+ *   items?: string[]}} WhoResponse
+ * @typedef {{op: typeof Op.ACQUIRE, id: bigint, text: string, token: bigint, slots?: number[]}
+ *   | {op: typeof Op.SLOT, id: bigint, text: string, token: bigint, slot: number}
+ *   | {op: typeof Op.POOL, id: bigint, text: string, token: bigint, slots: number[]}
+ *   | {op: typeof Op.MISMATCH, id: bigint, text: string, name: string}
+ *   | {op: typeof Op.CHECK, id: bigint, text: string, isHeld: number, left: number, slot: number}
+ *   | {op: typeof Op.TIMEOUT | typeof Op.BUSY | typeof Op.RELEASE | typeof Op.NOT_HELD | typeof Op.RENEW
+ *       | typeof Op.EXTEND_ONLY | typeof Op.PING | typeof Op.ABANDON, id: bigint, text: string}
+ *   | {op: typeof Op.FAILED, id: bigint, text: string, failed: number, reason: number}
  *   | WhoResponse | WatchEvent} Response
- * @typedef {{op: 'E', text: string, code: number} | {op: 'I', text: string, level: number, ready: number}
- *   | {op: 'D', text: string, id: bigint}} Notification
+ * @typedef {{op: typeof Op.ERROR, text: string, code: number}
+ *   | {op: typeof Op.INFO, text: string, level: number, ready: number}
+ *   | {op: typeof Op.INSTANCE, text: string, id: bigint}} Notification
  */
 
 /** @param {Record<string, Record<string, number>>} table for each op, its fields and their sizes in bytes */
@@ -54,72 +117,76 @@ function layoutsOf(table) {
 }
 
 const REQUESTS = layoutsOf({
-  A: { wait: 1, lease: 1, id: 8 },
-  S: { wait: 4, lease: 4, limit: 2, id: 8 },
-  V: { wait: 4, lease: 4, limit: 2, id: 8, valueSize: 2 },
-  Q: { wait: 4, lease: 4, limit: 2, id: 8, claim: CLAIM_BYTES, attempt: 4, pool: 8, valueSize: 2 },
-  J: {
+  [Op.ACQUIRE]: { wait: 1, lease: 1, id: 8 },
+  [Op.SHARE]: { wait: 4, lease: 4, limit: 2, id: 8 },
+  [Op.VALUE]: { wait: 4, lease: 4, limit: 2, id: 8, valueSize: 2 },
+  [Op.CLAIM]: { wait: 4, lease: 4, limit: 2, id: 8, claim: CLAIM_BYTES, attempt: 4, pool: 8, valueSize: 2 },
+  [Op.POOL]: {
     wait: 4, lease: 4, limit: 2, id: 8, claim: CLAIM_BYTES, attempt: 4, pool: 8, count: 1, hasList: 1,
     listSize: 2, valueSize: 2,
   },
-  Z: { id: 8, claim: CLAIM_BYTES, attempt: 4 },
-  H: { token: 8, id: 8 },
-  K: { lease: 1, id: 8 },
-  L: { lease: 4, id: 8 },
-  X: { lease: 4, id: 8 },
-  R: { id: 8 },
-  C: { id: 8 },
-  P: { id: 8 },
-  W: { id: 2 },
-  Y: { kind: 1, id: 2 },
-  O: { mode: 1, id: 8 },
-  U: { id: 8 },
-  I: {},
+  [Op.ABANDON]: { id: 8, claim: CLAIM_BYTES, attempt: 4 },
+  [Op.CHECK]: { token: 8, id: 8 },
+  [Op.RENEW]: { lease: 1, id: 8 },
+  [Op.EXTEND]: { lease: 4, id: 8 },
+  [Op.EXTEND_ONLY]: { lease: 4, id: 8 },
+  [Op.RELEASE]: { id: 8 },
+  [Op.CANCEL]: { id: 8 },
+  [Op.PING]: { id: 8 },
+  [Op.WHO]: { id: 2 },
+  [Op.DETAILS]: { kind: 1, id: 2 },
+  [Op.WATCH]: { mode: 1, id: 8 },
+  [Op.UNWATCH]: { id: 8 },
+  [Op.INFO]: {},
 });
 
 const RESPONSES = layoutsOf({
-  A: { token: 8, id: 8 },
-  G: { token: 8, id: 8, slot: 2 },
-  J: { token: 8, id: 8, slotsSize: 2 },
-  M: { id: 8, nameSize: 2 }, // The name is the text that says where the pools differ.
-  H: { id: 8, isHeld: 1, left: 4, slot: 2 },
-  T: { id: 8 },
-  B: { id: 8 },
-  R: { id: 8 },
-  N: { id: 8 },
-  K: { id: 8 },
-  X: { id: 8 },
-  Z: { id: 8 },
-  D: { id: 8 },
-  P: { id: 8 },
-  E: { code: 1 },
-  I: { level: 1, ready: 1 },
-  F: { failed: 1, reason: 1, id: 8 },
-  W: { id: 2, holders: 2, limit: 2, waiters: 4, held: 8, left: 4, nameSize: 1 },
-  Y: {
+  [Op.ACQUIRE]: { token: 8, id: 8 },
+  [Op.SLOT]: { token: 8, id: 8, slot: 2 },
+  [Op.POOL]: { token: 8, id: 8, slotsSize: 2 },
+  [Op.MISMATCH]: { id: 8, nameSize: 2 }, // The name is the text that says where the pools differ.
+  [Op.CHECK]: { id: 8, isHeld: 1, left: 4, slot: 2 },
+  [Op.TIMEOUT]: { id: 8 },
+  [Op.BUSY]: { id: 8 },
+  [Op.RELEASE]: { id: 8 },
+  [Op.NOT_HELD]: { id: 8 },
+  [Op.RENEW]: { id: 8 },
+  [Op.EXTEND_ONLY]: { id: 8 },
+  [Op.ABANDON]: { id: 8 },
+  [Op.INSTANCE]: { id: 8 },
+  [Op.PING]: { id: 8 },
+  [Op.ERROR]: { code: 1 },
+  [Op.INFO]: { level: 1, ready: 1 },
+  [Op.FAILED]: { failed: 1, reason: 1, id: 8 },
+  [Op.WHO]: { id: 2, holders: 2, limit: 2, waiters: 4, held: 8, left: 4, nameSize: 1 },
+  [Op.DETAILS]: {
     id: 2, holders: 2, limit: 2, waiters: 4, held: 8, left: 4, reservations: 2,
     nameSize: 1, reservationSize: 1, slotsSize: 2,
   },
-  O: { id: 8, instance: 8, revision: 8, holders: 2, nameSize: 1, valueSize: 2 },
+  [Op.WATCH]: { id: 8, instance: 8, revision: 8, holders: 2, nameSize: 1, valueSize: 2 },
 });
 
-/** @param {number[]} slots @param {string[] | undefined} items set for a Y, in which each slot has one */
+/** @param {number[]} slots @param {string[] | undefined} items set for DETAILS, in which each slot has one */
 function encodeSlots(slots, items) {
   return Buffer.from(slots.flatMap((slot, index) => (
     [slot >> 8, slot & 0xff, ...(items ? [Buffer.byteLength(items[index]), ...Buffer.from(items[index])] : [])])));
 }
 
-/** @param {Buffer} bytes @param {string} op Returns the slots of a J or Y, or undefined if the last one is incomplete. */
+/**
+ * Returns the slots of a POOL or DETAILS response, or undefined if the last one is incomplete.
+ * @param {Buffer} bytes
+ * @param {string} op
+ */
 function decodeSlots(bytes, op) {
   const slots = [];
   const items = [];
   for (let at = 0, end; at < bytes.length; at = end) {
-    end = at + (op === 'Y' ? 3 + (bytes[at + 2] ?? 0) : 2);
+    end = at + (op === Op.DETAILS ? 3 + (bytes[at + 2] ?? 0) : 2);
     if (end > bytes.length) return undefined;
     slots.push(bytes.readUInt16BE(at));
     items.push(bytes.toString('utf8', at + 3, end));
   }
-  return op === 'Y' ? { slots, items } : { slots };
+  return op === Op.DETAILS ? { slots, items } : { slots };
 }
 
 /** @param {Frame} frame @param {typeof REQUESTS} layouts */
@@ -162,7 +229,7 @@ function decode(bytes, start) {
   const op = String.fromCharCode(bytes[start]);
   const layout = RESPONSES.get(op);
   // "HTTP/1.1 400" starts like the result of a check, except for `isHeld`. It may be too short for a whole one.
-  if (!layout || (op === 'H' && bytes[start + 9] > 1)) return { malformed: 'an unknown opcode' };
+  if (!layout || (op === Op.CHECK && bytes[start + CHECK_HELD_OFFSET] > 1)) return { malformed: 'an unknown opcode' };
   if (bytes.length - start < layout.headerSize) return undefined;
 
   /** @type {any} the fields come from the layout table */
@@ -177,26 +244,26 @@ function decode(bytes, start) {
     frame.id = BigInt(frame.id);
     frame.name = bytes.toString('utf8', at, at += frame.nameSize);
   }
-  if (op === 'Y') frame.reservation = bytes.toString('utf8', at, at += frame.reservationSize);
-  if (op === 'J' || op === 'Y') {
-    if (frame.slotsSize > COUNT_MAX * (op === 'J' ? 2 : 3 + ITEM_MAX)) return { malformed: 'too many slots' };
+  if (op === Op.DETAILS) frame.reservation = bytes.toString('utf8', at, at += frame.reservationSize);
+  if (op === Op.POOL || op === Op.DETAILS) {
+    if (frame.slotsSize > COUNT_MAX * (op === Op.POOL ? 2 : 3 + ITEM_MAX)) return { malformed: 'too many slots' };
     if (at + frame.slotsSize > bytes.length) return undefined;
     const slots = decodeSlots(bytes.subarray(at, at += frame.slotsSize), op);
     if (!slots) return { malformed: 'an incomplete slot' };
     Object.assign(frame, slots);
   }
-  if (op === 'O') {
+  if (op === Op.WATCH) {
     if (frame.valueSize > VALUE_MAX) return { malformed: 'a value that is too long' };
     frame.value = Buffer.from(bytes.subarray(at, at + frame.valueSize));
     at += frame.valueSize;
   }
 
   const end = bytes.indexOf(LF, at);
-  const max = 'PD'.includes(op) ? 0 : TEXT_MAX;
+  const max = WITHOUT_TEXT.has(op) ? 0 : TEXT_MAX;
   if ((end < 0 ? bytes.length : end) - at > max) return { malformed: 'a frame that is too long' };
   if (end < 0) return undefined;
   frame.text = bytes.toString('utf8', at, end);
-  if (!'PEID'.includes(op)) {
+  if (!WITHOUT_KEY.has(op)) {
     if (end === at) return { malformed: 'an empty key' };
     const replaced = frame.text.includes('\ufffd') && !Buffer.from(frame.text).equals(bytes.subarray(at, end));
     if (replaced) return { malformed: 'a key that is not UTF-8' };
@@ -204,10 +271,23 @@ function decode(bytes, start) {
   return { frame, end: end + 1 };
 }
 
-/** @type {Record<string, string>} for each request opcode, the possible response opcodes besides FAILED */
+/** @type {Record<string, ReadonlySet<string>>} for each request, the possible response opcodes besides FAILED */
 const RESPONSE_OPS = {
-  A: 'ATB', S: 'ATB', V: 'ATB', Q: 'AGTB', Z: 'Z', R: 'RN', K: 'KN', L: 'KN', X: 'KXN', P: 'P', W: 'W', O: 'O', H: 'H',
-  J: 'JMTB', Y: 'Y',
+  [Op.ACQUIRE]: setOf(Op.ACQUIRE, Op.TIMEOUT, Op.BUSY),
+  [Op.SHARE]: setOf(Op.ACQUIRE, Op.TIMEOUT, Op.BUSY),
+  [Op.VALUE]: setOf(Op.ACQUIRE, Op.TIMEOUT, Op.BUSY),
+  [Op.CLAIM]: setOf(Op.ACQUIRE, Op.SLOT, Op.TIMEOUT, Op.BUSY),
+  [Op.POOL]: setOf(Op.POOL, Op.MISMATCH, Op.TIMEOUT, Op.BUSY),
+  [Op.ABANDON]: setOf(Op.ABANDON),
+  [Op.RELEASE]: setOf(Op.RELEASE, Op.NOT_HELD),
+  [Op.RENEW]: setOf(Op.RENEW, Op.NOT_HELD),
+  [Op.EXTEND]: setOf(Op.RENEW, Op.NOT_HELD),
+  [Op.EXTEND_ONLY]: setOf(Op.RENEW, Op.EXTEND_ONLY, Op.NOT_HELD),
+  [Op.PING]: setOf(Op.PING),
+  [Op.WHO]: setOf(Op.WHO),
+  [Op.DETAILS]: setOf(Op.DETAILS),
+  [Op.WATCH]: setOf(Op.WATCH),
+  [Op.CHECK]: setOf(Op.CHECK),
 };
 
 /** @param {number[]} slots @param {Frame} request */
@@ -217,19 +297,19 @@ const fitsPool = (slots, { count = 1, limit = 0 }) => (
 /** @param {Response} response @param {Frame} request a request with the same ID */
 function isResponseTo(response, request) {
   if (response.text !== request.text) return false;
-  if (response.op === 'A' && request.pool) return false;
-  if (response.op === 'G' && !(request.pool && fitsPool([response.slot], request))) return false;
-  if (response.op === 'J' && !fitsPool(response.slots, request)) return false;
-  const asksForList = response.op === 'F' && response.reason === NEEDS_LIST && request.op === 'J';
+  if (response.op === Op.ACQUIRE && request.pool) return false;
+  if (response.op === Op.SLOT && !(request.pool && fitsPool([response.slot], request))) return false;
+  if (response.op === Op.POOL && !fitsPool(response.slots, request)) return false;
+  const asksForList = response.op === Op.FAILED && response.reason === Reason.NEEDS_LIST && request.op === Op.POOL;
   if (asksForList && (request.list || !request.hasList)) return false;
-  return response.op === 'F'
+  return response.op === Op.FAILED
     ? response.failed === request.op.charCodeAt(0)
-    : RESPONSE_OPS[request.op].includes(response.op);
+    : RESPONSE_OPS[request.op].has(response.op);
 }
 
-// The basic acquire (A) and renew (K) frames are used whenever the values fit, because every server supports them. From
-// feature level 4, however, every acquire is a Q. So is any acquire with a pool, which a connection below
-// that level refuses. The same goes for J, level 5 and a count above 1.
+// The basic ACQUIRE and RENEW frames are used whenever the values fit, because every server supports them. From
+// LEVEL_CLAIMS, however, every acquire is a CLAIM. So is any acquire with a pool, which a connection below that level
+// refuses. The same goes for POOL, LEVEL_LISTS and a count above 1.
 
 /** @param {number} ms */
 const fitsByte = (ms) => ms > 0 && ms <= BASIC_MAX_MS && ms % 1000 === 0;
@@ -239,38 +319,43 @@ const fitsByte = (ms) => ms > 0 && ms <= BASIC_MAX_MS && ms % 1000 === 0;
  * @param {bigint} id
  * @param {{wait: number, lease: number, limit: number, value?: Uint8Array, pool?: import('./arguments').Pool,
  *   count: number, sendsList: boolean}} params times in ms
- * @param {number} level the server's feature level; the connection fills in the claim of a Q or J
+ * @param {number} level the server's feature level; the connection fills in the claim of a CLAIM or POOL
  */
 function acquireFrame(text, id, { wait, lease, limit, value, pool, count, sendsList }, level) {
   const digest = pool?.digest ?? 0n;
-  if (pool && (level >= 5 || count > 1)) {
+  if (pool && (level >= LEVEL_LISTS || count > 1)) {
     const list = sendsList ? pool.list : '';
     const hasList = pool.list ? 1 : 0;
-    return { op: 'J', text, id, wait: Math.ceil(wait), lease, limit, value, pool: digest, count, hasList, list };
+    return { op: Op.POOL, text, id, wait: Math.ceil(wait), lease, limit, value, pool: digest, count, hasList, list };
   }
-  if (level >= 4 || digest) {
-    return { op: 'Q', text, id, wait: Math.ceil(wait), lease, limit, value, claim: undefined, attempt: 0, pool: digest };
+  if (level >= LEVEL_CLAIMS || digest) {
+    return {
+      op: Op.CLAIM, text, id, wait: Math.ceil(wait), lease, limit, value, claim: undefined, attempt: 0, pool: digest,
+    };
   }
-  if (value) return { op: 'V', text, id, wait: Math.ceil(wait), lease, limit, value };
+  if (value) return { op: Op.VALUE, text, id, wait: Math.ceil(wait), lease, limit, value };
   return limit === 1 && fitsByte(lease) && wait <= BASIC_MAX_MS
-    ? { op: 'A', text, id, wait: Math.ceil(wait / 1000), lease: lease / 1000 }
-    : { op: 'S', text, id, wait: Math.ceil(wait), lease, limit };
+    ? { op: Op.ACQUIRE, text, id, wait: Math.ceil(wait / 1000), lease: lease / 1000 }
+    : { op: Op.SHARE, text, id, wait: Math.ceil(wait), lease, limit };
 }
 
 /** @param {string} text @param {bigint} id @param {number} lease in ms; 0 keeps the previous length */
 function renewFrame(text, id, lease) {
-  return fitsByte(lease) ? { op: 'K', text, id, lease: lease / 1000 } : { op: 'L', text, id, lease };
+  return fitsByte(lease) ? { op: Op.RENEW, text, id, lease: lease / 1000 } : { op: Op.EXTEND, text, id, lease };
 }
 
 /** @param {string} text @param {bigint} id the index @param {number} level */
-const whoFrame = (text, id, level) => (level >= 5 ? { op: 'Y', text, id, kind: 0 } : { op: 'W', text, id });
+const whoFrame = (text, id, level) => (
+  level >= LEVEL_DETAILS ? { op: Op.DETAILS, text, id, kind: DETAILS_HOLDER } : { op: Op.WHO, text, id });
 
 let lastWatchId = 0n;
 
 /** @param {string} text @param {number} mode Each frame has a fresh ID, so that late events match no other watch. */
-const watchFrame = (text, mode) => ({ op: 'O', text, id: ++lastWatchId, mode });
+const watchFrame = (text, mode) => ({ op: Op.WATCH, text, id: ++lastWatchId, mode });
 
 module.exports = {
-  ACQUIRES, ATTEMPTS, NEEDS_LIST, NO_SLOT, PROBE, PROBE_3, REQUESTS, RESPONSES, WATCH_CHANGES, WATCH_FORCED, WATCH_ONCE,
+  Op, Reason, ErrorCode, ACQUIRES, ATTEMPTS, READS,
+  LEVEL_LONG_WAITS, LEVEL_EXTEND_ONLY, LEVEL_INSTANCE, LEVEL_WATCH, LEVEL_CLAIMS, LEVEL_POOLS, LEVEL_LISTS,
+  NO_SLOT, PROBE, PROBE_3, REQUESTS, RESPONSES, WATCH_CHANGES, WATCH_FORCED, WATCH_ONCE,
   encode, decode, isResponseTo, acquireFrame, renewFrame, whoFrame, watchFrame,
 };

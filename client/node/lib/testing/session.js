@@ -9,6 +9,8 @@ const { digestOf } = require('../pool');
 const { soon } = require('../real-timers');
 const wire = require('../wire');
 
+const { Op, Reason } = wire;
+
 /**
  * @import {Table, Waiter} from './table'
  * @typedef {{op: string, text: string, id: bigint, wait: number, lease: number, limit: number, mode: number,
@@ -19,10 +21,7 @@ const wire = require('../wire');
  *   unknown, so that their later attempts are refused; `lists` are by digest
  */
 
-const LEVEL = 5;
-const OUT_OF_RANGE = 2;
-const NO_LEADER = 4;
-const SUPERSEDED = 14;
+const LEVEL = wire.LEVEL_LISTS;
 const IDENTITY = '127.0.0.1';
 
 /**
@@ -37,7 +36,7 @@ function* decodeRequests(bytes) {
     for (const { name, size } of wire.REQUESTS.get(request.op)?.fields ?? []) {
       if (name === 'claim') request.claim = bytes.toString('hex', at, at + size);
       else if (size === 8) request[name] = bytes.readBigUInt64BE(at);
-      else request[name] = bytes.readUIntBE(at, size) * (size === 1 && name === 'lease' ? 1000 : 1); // seconds in a K
+      else request[name] = bytes.readUIntBE(at, size) * (size === 1 && name === 'lease' ? 1000 : 1); // seconds in a RENEW
       at += size;
     }
     if (request.listSize) request.list = bytes.toString('utf8', at, at += request.listSize).split('\n').slice(0, -1);
@@ -93,10 +92,10 @@ class Session extends EventEmitter {
 
   /** Reports whether the server is available. If it is not, withdraws all waits and ends all watches. */
   announce() {
-    this.#send({ op: 'I', text: 'fake', level: LEVEL, ready: Number(this.#state.available) });
+    this.#send({ op: Op.INFO, text: 'fake', level: LEVEL, ready: Number(this.#state.available) });
     if (this.#state.available) return;
     this.#cancelAll();
-    for (const watch of this.#watches.values()) this.#fail(watch, NO_LEADER);
+    for (const watch of this.#watches.values()) this.#fail(watch, Reason.NO_LEADER);
     this.#watches.clear();
   }
 
@@ -111,7 +110,7 @@ class Session extends EventEmitter {
   #sendEvent(watch) {
     const { table, instance } = this.#state;
     const holders = table.holders(watch.text);
-    this.#respond(watch, 'O',
+    this.#respond(watch, Op.WATCH,
       { instance, revision: table.revision, holders: holders.length, name: nameOf(holders[0]), value: holders[0]?.value });
   }
 
@@ -134,24 +133,24 @@ class Session extends EventEmitter {
 
   /** @param {Request} request @param {number} reason */
   #fail(request, reason) {
-    this.#respond(request, 'F', { failed: request.op.charCodeAt(0), reason });
+    this.#respond(request, Op.FAILED, { failed: request.op.charCodeAt(0), reason });
   }
 
   /** @param {Request} request */
   #execute(request) {
     const { op, id, text, lease } = request;
-    if (op === 'P' && id === wire.PROBE) this.announce();
-    if (op === 'P') this.#respond(request, 'P');
-    else if (op === 'I') this.#name = text;
-    else if (op === 'C') this.#cancel(id);
-    else if (op === 'U') this.#watches.delete(id);
-    else if (!this.#state.available) this.#fail(request, NO_LEADER);
-    else if (lease > this.#state.maxLease) this.#fail(request, OUT_OF_RANGE);
-    else if (wire.ATTEMPTS.includes(op)) this.#acquire(request);
-    else if (op === 'Z') this.#abandon(request);
-    else if (op === 'O') this.#watch(request);
-    else if (op === 'H') this.#check(request);
-    else if (op === 'Y') this.#who(request);
+    if (op === Op.PING && id === wire.PROBE) this.announce();
+    if (op === Op.PING) this.#respond(request, Op.PING);
+    else if (op === Op.INFO) this.#name = text;
+    else if (op === Op.CANCEL) this.#cancel(id);
+    else if (op === Op.UNWATCH) this.#watches.delete(id);
+    else if (!this.#state.available) this.#fail(request, Reason.NO_LEADER);
+    else if (lease > this.#state.maxLease) this.#fail(request, Reason.RANGE);
+    else if (wire.ATTEMPTS.has(op)) this.#acquire(request);
+    else if (op === Op.ABANDON) this.#abandon(request);
+    else if (op === Op.WATCH) this.#watch(request);
+    else if (op === Op.CHECK) this.#check(request);
+    else if (op === Op.DETAILS) this.#who(request);
     else this.#releaseOrRenew(request);
   }
 
@@ -160,12 +159,12 @@ class Session extends EventEmitter {
     const { table, nextFailures, failing, lists } = this.#state;
     const { id, text: key, wait, lease, limit, value, claim, attempt, pool: digest, count } = request;
     if (attempt <= table.latestAttempt(key, claim)) {
-      this.#fail(request, SUPERSEDED);
+      this.#fail(request, Reason.SUPERSEDED);
       return;
     }
     if (request.list) lists.set(digest, request.list);
     if (request.hasList && !lists.has(digest)) {
-      this.#fail(request, wire.NEEDS_LIST);
+      this.#fail(request, Reason.NEEDS_LIST);
       return;
     }
     const pool = digest ? { digest, items: digest === digestOf(limit, []) ? [] : lists.get(digest) } : undefined;
@@ -178,21 +177,21 @@ class Session extends EventEmitter {
     /** @type {Waiter} */
     const waiter = {
       key, name: this.#name, limit, lease, value, claim, attempt, pool, count,
-      onGrant: ({ token, slots }) => end(() => this.#respond(request, pool ? 'J' : 'A', { token, slots })),
-      onSuperseded: () => end(() => this.#fail(request, SUPERSEDED)),
+      onGrant: ({ token, slots }) => end(() => this.#respond(request, pool ? Op.POOL : Op.ACQUIRE, { token, slots })),
+      onSuperseded: () => end(() => this.#fail(request, Reason.SUPERSEDED)),
     };
     this.#waiting.set(id, { request, waiter });
     if (failure === 'unknown') failing.add(claim);
-    if (failure === 'busy' || failure === 'unknown') end(() => this.#respond(request, 'B'));
-    else if (!table.accepts(waiter)) end(() => this.#respond(request, 'M'));
-    else if (!table.acquire(waiter, wait > 0)) end(() => this.#respond(request, 'T'));
+    if (failure === 'busy' || failure === 'unknown') end(() => this.#respond(request, Op.BUSY));
+    else if (!table.accepts(waiter)) end(() => this.#respond(request, Op.MISMATCH));
+    else if (!table.acquire(waiter, wait > 0)) end(() => this.#respond(request, Op.TIMEOUT));
   }
 
   /** @param {Request} request */
   #abandon(request) {
     this.#state.failing.delete(request.claim);
     this.#state.table.abandon(request.text, request.claim, request.attempt);
-    this.#respond(request, 'Z');
+    this.#respond(request, Op.ABANDON);
   }
 
   /** @param {bigint} owner Makes the outcome of one acquire unknown. Closing the connection would affect others too. */
@@ -210,8 +209,8 @@ class Session extends EventEmitter {
     const waiting = this.#waiting.get(owner);
     if (!waiting) return;
     this.#waiting.delete(owner);
-    if (this.#state.available) this.#respond(waiting.request, 'T');
-    else this.#fail(waiting.request, NO_LEADER);
+    if (this.#state.available) this.#respond(waiting.request, Op.TIMEOUT);
+    else this.#fail(waiting.request, Reason.NO_LEADER);
     this.#state.table.withdraw(waiting.waiter);
   }
 
@@ -227,15 +226,15 @@ class Session extends EventEmitter {
     const grant = table.find(request.text, request.id);
     if (grant) grant.isImmune = true;
     if (!grant) {
-      this.#respond(request, 'N');
-    } else if (request.op === 'R') {
-      this.#respond(request, 'R');
+      this.#respond(request, Op.NOT_HELD);
+    } else if (request.op === Op.RELEASE) {
+      this.#respond(request, Op.RELEASE);
       table.remove(grant);
-    } else if (request.op === 'X' && grant.endsAt > now() + request.lease) {
-      this.#respond(request, 'X');
+    } else if (request.op === Op.EXTEND_ONLY && grant.endsAt > now() + request.lease) {
+      this.#respond(request, Op.EXTEND_ONLY);
     } else {
       table.renew(grant, request.lease || grant.lease);
-      this.#respond(request, 'K');
+      this.#respond(request, Op.RENEW);
     }
   }
 
@@ -248,7 +247,7 @@ class Session extends EventEmitter {
   #check(request) {
     const grant = this.#state.table.find(request.text, request.token);
     const slot = grant?.slots[0] ?? wire.NO_SLOT;
-    this.#respond(request, 'H', { isHeld: grant ? 1 : 0, left: this.#leftOf(grant), slot });
+    this.#respond(request, Op.CHECK, { isHeld: grant ? 1 : 0, left: this.#leftOf(grant), slot });
   }
 
   /** @param {Request} request */
@@ -257,7 +256,7 @@ class Session extends EventEmitter {
     const holders = table.holders(key);
     const holder = holders.at(Number(id));
     this.#send({
-      op: 'Y',
+      op: Op.DETAILS,
       id,
       holders: holders.length,
       limit: holder ? Math.min(...holders.map(({ limit }) => limit)) : 0,

@@ -118,15 +118,15 @@ def _split_name(text: str) -> tuple[str, str, str | None]:
 
 
 def parse_state(event: Response) -> ElectionState:
-    """Builds an ElectionState from an event (O)."""
+    """Builds an ElectionState from a WATCH event."""
     _, instance, revision, holders, _, _ = event.numbers
     name, identity, address = _split_name(event.name)
     return ElectionState(Leader(name, identity, event.value, address) if holders else None, holders, instance, revision)
 
 
 def parse_status(response: Response) -> Status:
-    """Builds a Status from a holder-query (W or Y) response."""
-    index, holders, limit, waiters, held_ms, left_ms = response.numbers[:6]
+    """Builds a Status from a WHO or DETAILS response."""
+    index, holders, limit, waiters, held_ms, left_ms, *_ = response.numbers
     name, identity, address = _split_name(response.name)
     held_for = None if held_ms == 2**64 - 1 else held_ms / 1000
     reason = response.value.decode(errors="replace") or None

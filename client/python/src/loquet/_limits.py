@@ -59,7 +59,7 @@ ENDPOINTS_MAX, ADDRESSES_MAX = 16, 32
 KEYS_MAX = 64  # in one lock set
 DAY = 86400  # maximum wait and lease
 HOLD_MAX = 366 * DAY  # upper limit of max_hold
-# The longest wait or lease that the basic acquire (A) and renew (K) frames can encode. A longer lease is first acquired
+# The longest wait or lease that the basic ACQUIRE and RENEW frames can encode. A longer lease is first acquired
 # for FIRST_LEASE_MS and then extended.
 BASIC_MAX_MS = 255_000
 FIRST_LEASE_MS = 60_000  # the initial lease of an acquire that wants more than BASIC_MAX_MS

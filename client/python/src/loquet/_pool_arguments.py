@@ -59,7 +59,7 @@ def _items_of(pool: Iterable[str]) -> tuple[str, ...]:
 
 @functools.lru_cache(maxsize=64)  # Validating and hashing a long list in Python takes much longer than an acquire.
 def digest_and_list(size: int, items: tuple[str, ...]) -> tuple[int, bytes]:
-    """Returns the `pool` and `list` of a J. Raises Invalid for an item that is malformed or repeated."""
+    """Returns the `pool` and `list` of a POOL request. Raises Invalid for an item that is malformed or repeated."""
     seen: set[str] = set()
     for index, item in enumerate(items):
         if not isinstance(item, str):

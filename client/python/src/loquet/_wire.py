@@ -12,38 +12,99 @@ CLAIM_BYTES = 16
 NO_SLOT = 65535
 ITEM_MAX, COUNT_MAX = 255, 64
 LIST_ITEMS_MAX, LIST_BYTES_MAX = 256, 16384  # the longest list that a server keeps, in items and bytes
-ACQUIRES = "QJASV"  # the opcodes of all acquires
-ATTEMPTS = "QJ"  # those of the acquires with a claim
 PROBE = int.from_bytes(b"loquet?2", "big")
 PROBE_3 = int.from_bytes(b"loquet?3", "big")
 
+# The opcodes of requests, and of the responses that confirm them. They are no Enum, whose members are slow to look up.
+OP_ACQUIRE = "A"  # as a response: granted
+OP_RELEASE = "R"
+OP_RENEW = "K"
+OP_CANCEL = "C"
+OP_PING = "P"
+OP_INFO = "I"  # sets the client's name; as a response: the server's level and readiness
+OP_SHARE = "S"  # ACQUIRE in milliseconds, with a limit
+OP_EXTEND = "L"  # RENEW in milliseconds
+OP_WHO = "W"  # queries a holder
+OP_EXTEND_ONLY = "X"  # EXTEND that never shortens; as a response: a longer lease was kept
+OP_VALUE = "V"  # SHARE with a value
+OP_WATCH = "O"  # as a response: an event
+OP_UNWATCH = "U"
+OP_CLAIM = "Q"  # VALUE as one attempt of a claim
+OP_ABANDON = "Z"  # gives up the attempts of a claim
+OP_CHECK = "H"  # asks whether a token holds its key
+OP_POOL = "J"  # CLAIM for slots of a pool; as a response: granted
+OP_DETAILS = "Y"  # WHO with items and reservations
+# Responses only.
+OP_TIMEOUT = "T"
+OP_BUSY = "B"
+OP_NOT_HELD = "N"
+OP_ERROR = "E"  # the server closes the connection
+OP_FAILED = "F"  # the request had no effect
+OP_INSTANCE = "D"
+OP_SLOT = "G"  # a CLAIM with a pool was granted
+OP_MISMATCH = "M"  # a POOL disagrees with the key's other clients
+
+ATTEMPTS = frozenset({OP_CLAIM, OP_POOL})  # the acquires with a claim
+ACQUIRES = ATTEMPTS | {OP_ACQUIRE, OP_SHARE, OP_VALUE}
+PLAIN_RENEWALS = frozenset({OP_RENEW, OP_EXTEND})  # They set the lease outright, so they can shorten it.
+RENEWALS = PLAIN_RENEWALS | {OP_EXTEND_ONLY}
+READS = frozenset({OP_WHO, OP_DETAILS, OP_WATCH})  # They need the right `see`.
+GRANTS = frozenset({OP_ACQUIRE, OP_SLOT, OP_POOL})
+NOTIFICATIONS = frozenset({OP_PING, OP_INFO, OP_ERROR})
+_WITHOUT_KEY = NOTIFICATIONS | {OP_INSTANCE}
+_WITHOUT_TEXT = frozenset({OP_PING, OP_INSTANCE})
+
+# The feature level that introduced each feature.
+LEVEL_LONG_WAITS = 2
+LEVEL_EXTEND_ONLY = LEVEL_INSTANCE = LEVEL_WATCH = 3  # LEVEL_WATCH includes values.
+LEVEL_CLAIMS = LEVEL_POOLS = 4  # LEVEL_POOLS includes token checks.
+LEVEL_LISTS = LEVEL_DETAILS = 5  # LEVEL_LISTS includes counts above 1.
+
+# Positions in `Response.numbers`.
+GRANT_TOKEN, GRANT_OWNER, GRANT_SLOT = range(3)  # Only a SLOT has the last.
+FAILED_OP, FAILED_REASON = range(2)
+PING_NONCE = ERROR_CODE = INSTANCE_ID = WHO_INDEX = WATCH_ID = CHECK_OWNER = MISMATCH_OWNER = 0
+_CHECK_HELD_OFFSET = 9  # in bytes, from the opcode
+
+DETAILS_HOLDER = 0  # the kind of DETAILS that asks for a holder
+READY_NO, READY_YES = 0, 1
 READY_EXPIRED = 2  # the readiness in an INFO frame once the connection's certificate has expired
-F_NO_RIGHT, F_RANGE, F_LEVEL, F_NO_LEADER, F_STOPPING, F_QUARANTINE = range(1, 7)
+# The reasons of a FAILED frame. F_NONE is never sent.
+F_NONE, F_NO_RIGHT, F_RANGE, F_LEVEL, F_NO_LEADER, F_STOPPING, F_QUARANTINE = range(7)
+F_LOCK_QUOTA, F_MAX_KEYS, F_MAX_WAITERS_PER_KEY, F_MAX_WAITERS, F_MAX_STATE_BYTES, F_MAX_REQUESTS = range(7, 13)
 F_MAX_WATCHES, F_SUPERSEDED, F_SILENT, F_OTHER_POOL, F_NEEDS_LIST = range(13, 18)
 WATCH_CHANGES, WATCH_FORCED, WATCH_ONCE = range(3)  # the modes of a watch
-E_STOPPING, E_NO_LEADER, E_NEEDS_TLS, E_CERTIFICATE, E_CONNECTION_QUOTA = 6, 7, 10, 11, 12
-# A FAILED response to an acquire with one of these reasons means busy (B), and names the limit.
-LIMITS = {7: "this client's identity has reached its lock quota (lock_quota)",
-          8: "the server has reached its limit on keys (max_keys)",
-          9: "the key has reached its limit on waiters (max_waiters_per_key)",
-          10: "the server has reached its limit on waiters (max_waiters)",
-          11: "the server has reached its limit on memory (max_state_bytes)",
-          12: "the connection has reached its limit on pending requests (max_requests)"}
+E_STOPPING, E_NO_LEADER, E_NEEDS_TLS, E_CERTIFICATE, E_CONNECTION_QUOTA = 6, 7, 10, 11, 12  # the codes of an ERROR frame
+# A FAILED response to an acquire with one of these reasons means BUSY, and names the limit.
+LIMITS = {F_LOCK_QUOTA: "this client's identity has reached its lock quota (lock_quota)",
+          F_MAX_KEYS: "the server has reached its limit on keys (max_keys)",
+          F_MAX_WAITERS_PER_KEY: "the key has reached its limit on waiters (max_waiters_per_key)",
+          F_MAX_WAITERS: "the server has reached its limit on waiters (max_waiters)",
+          F_MAX_STATE_BYTES: "the server has reached its limit on memory (max_state_bytes)",
+          F_MAX_REQUESTS: "the connection has reached its limit on pending requests (max_requests)"}
 
 
-def _headers(**layouts: str) -> dict[str, Struct]:
+def _headers(layouts: dict[str, str]) -> dict[str, Struct]:
+    """Each layout is a format of the `struct` module."""
     return {op: Struct(">" + layout) for op, layout in layouts.items()}
 
 
-REQUESTS = _headers(A="BBQ", R="Q", K="BQ", C="Q", P="Q", I="", S="IIHQ", L="IQ", X="IQ", W="H", V="IIHQH", O="BQ", U="Q",
-                    Q="IIHQ16sIQH", Z="Q16sI", H="QQ", J="IIHQ16sIQBBHH", Y="BH")
-RESPONSES = _headers(A="QQ", T="Q", B="Q", R="Q", N="Q", K="Q", X="Q", D="Q", P="Q", E="B", I="BB", F="BBQ", W="HHHIQIB", O="QQQHBH",
-                     Z="Q", G="QQH", H="QBIH", J="QQH", M="QH", Y="HHHIQIHBBH")
+REQUESTS = _headers({
+    OP_ACQUIRE: "BBQ", OP_RELEASE: "Q", OP_RENEW: "BQ", OP_CANCEL: "Q", OP_PING: "Q", OP_INFO: "", OP_SHARE: "IIHQ", OP_EXTEND: "IQ",
+    OP_EXTEND_ONLY: "IQ", OP_WHO: "H", OP_VALUE: "IIHQH", OP_WATCH: "BQ", OP_UNWATCH: "Q", OP_CLAIM: "IIHQ16sIQH", OP_ABANDON: "Q16sI",
+    OP_CHECK: "QQ", OP_POOL: "IIHQ16sIQBBHH", OP_DETAILS: "BH",
+})
+RESPONSES = _headers({
+    OP_ACQUIRE: "QQ", OP_TIMEOUT: "Q", OP_BUSY: "Q", OP_RELEASE: "Q", OP_NOT_HELD: "Q", OP_RENEW: "Q", OP_EXTEND_ONLY: "Q",
+    OP_INSTANCE: "Q", OP_PING: "Q", OP_ERROR: "B", OP_INFO: "BB", OP_FAILED: "BBQ", OP_WHO: "HHHIQIB", OP_WATCH: "QQQHBH",
+    OP_ABANDON: "Q", OP_SLOT: "QQH", OP_CHECK: "QBIH", OP_POOL: "QQH", OP_MISMATCH: "QH", OP_DETAILS: "HHHIQIHBBH",
+})
 # The longest parts that may stand between the header and the key. The header ends with their sizes.
-_PARTS = {"W": (NAME_MAX,), "O": (NAME_MAX, VALUE_MAX), "J": (2 * COUNT_MAX,), "M": (KEY_MAX,),
-          "Y": (NAME_MAX, 255, COUNT_MAX * (3 + ITEM_MAX))}
+_PARTS = {OP_WHO: (NAME_MAX,), OP_WATCH: (NAME_MAX, VALUE_MAX), OP_POOL: (2 * COUNT_MAX,), OP_MISMATCH: (KEY_MAX,),
+          OP_DETAILS: (NAME_MAX, 255, COUNT_MAX * (3 + ITEM_MAX))}
 # By the first byte of a response: its opcode, how to unpack its header, the length of both, and its longest key.
-_LAYOUTS = {ord(op): (op, header.unpack_from, 1 + header.size, 0 if op in "PD" else KEY_MAX) for op, header in RESPONSES.items()}
+_LAYOUTS = {ord(op): (op, header.unpack_from, 1 + header.size, 0 if op in _WITHOUT_TEXT else KEY_MAX)
+            for op, header in RESPONSES.items()}
 _new_tuple = tuple.__new__  # twice as fast as calling Response()
 
 
@@ -55,28 +116,29 @@ class Response(NamedTuple):
     op: str
     numbers: tuple[int, ...]  # the header fields, in wire order
     key: bytes  # the key, or the text of an ERROR or INFO frame; valid UTF-8
-    name: str  # the holder's name in the response to a holder query (W, Y) and in an event (O), or the text of a mismatch (M)
-    value: bytes = b""  # the holder's value in an event, or the reason of a reservation in Y
-    slots: tuple[int, ...] = ()  # set only in J and Y
-    items: tuple[str, ...] = ()  # for each slot of a Y; empty strings if the server knows no names
+    name: str  # the holder's name in WHO, DETAILS and WATCH, or the text of a MISMATCH
+    value: bytes = b""  # the holder's value in an event, or the reason of a reservation in DETAILS
+    slots: tuple[int, ...] = ()  # set only in POOL and DETAILS
+    items: tuple[str, ...] = ()  # for each slot in DETAILS; empty strings if the server knows no names
 
 
 def encode(op: str, key: bytes, *fields: int | bytes) -> bytes:
-    """For V, Q and J, `key` is all that follows the header: the list, the value and the key."""
+    """For VALUE, CLAIM and POOL, `key` is all that follows the header: the list, the value and the key."""
     return op.encode() + REQUESTS[op].pack(*fields) + key + b"\n"
 
 
 # The most frequent requests have encoders of their own, which are faster than `encode`.
-_pack_acquire, _pack_release = REQUESTS["A"].pack, REQUESTS["R"].pack
-pack_attempt = REQUESTS["Q"].pack
+_pack_acquire, _pack_release = REQUESTS[OP_ACQUIRE].pack, REQUESTS[OP_RELEASE].pack
+pack_attempt = REQUESTS[OP_CLAIM].pack
+_ACQUIRE_PREFIX, _RELEASE_PREFIX, CLAIM_PREFIX = OP_ACQUIRE.encode(), OP_RELEASE.encode(), OP_CLAIM.encode()
 
 
 def encode_acquire(key: bytes, wait: int, lease: int, owner: int) -> bytes:
-    return b"A" + _pack_acquire(wait, lease, owner) + key + b"\n"
+    return _ACQUIRE_PREFIX + _pack_acquire(wait, lease, owner) + key + b"\n"
 
 
 def encode_release(key: bytes, token: int) -> bytes:
-    return b"R" + _pack_release(token) + key + b"\n"
+    return _RELEASE_PREFIX + _pack_release(token) + key + b"\n"
 
 
 def split_claims(data: bytes) -> list[bytes]:
@@ -93,7 +155,7 @@ def decode(data: bytes, at: int) -> tuple[Response, int] | None:
         raise ProtocolError("an unknown opcode")
     op, unpack_header, header_size, key_max = layout
     # "HTTP/1.1 400" starts like the result of a check, except for its field `held`. It may be too short for a whole one.
-    if op == "H" and size > at + 9 and data[at + 9] > 1:
+    if op == OP_CHECK and size > at + _CHECK_HELD_OFFSET and data[at + _CHECK_HELD_OFFSET] > 1:
         raise ProtocolError("an unknown opcode")
     key_at = at + header_size
     if size < key_at:
@@ -113,7 +175,7 @@ def decode(data: bytes, at: int) -> tuple[Response, int] | None:
             raise ProtocolError("a frame that is too long")
         return None
     key = data[key_at:end]
-    if not key and op not in "PEID":
+    if not key and op not in _WITHOUT_KEY:
         raise ProtocolError("an empty key")
     try:
         key.decode()
@@ -125,10 +187,11 @@ def decode(data: bytes, at: int) -> tuple[Response, int] | None:
 
 
 def _with_parts(op: str, numbers: tuple[int, ...], key: bytes, parts: list[bytes]) -> Response:
-    if op == "J":
-        if len(parts[0]) % 2:
+    if op == OP_POOL:
+        packed_slots, = parts
+        if len(packed_slots) % 2:
             raise ProtocolError("an incomplete slot")
-        return Response(op, numbers, key, "", b"", unpack(f">{len(parts[0]) // 2}H", parts[0]))
+        return Response(op, numbers, key, "", b"", unpack(f">{len(packed_slots) // 2}H", packed_slots))
     name, value, rest = (*parts, b"", b"")[:3]
     slots, items = [], []
     while rest:

@@ -15,6 +15,7 @@ from collections import OrderedDict
 from typing import TYPE_CHECKING, NamedTuple
 
 from .. import _limits as limits
+from .. import _wire as wire
 from .._errors import Closed, LoquetError
 from .._event import NOT_RELEASED, Event
 from .claim import Claim
@@ -88,7 +89,7 @@ class _BackgroundRelease(Operation):
 
     def steps(self) -> Steps:
         key, number = self._grant
-        call = IdempotentRequest(self._core.router, "Z" if self._terms.claim else "R", number, key)
+        call = IdempotentRequest(self._core.router, wire.OP_ABANDON if self._terms.claim else wire.OP_RELEASE, number, key)
         call.policy, (call.deadline, call.granted_by, call.claim, _) = RetryPolicy.ENDLESS, self._terms
         yield from call.run(self, call.deadline - self.scheduler.now)
 

@@ -96,7 +96,7 @@ class EarlyNotice(Watch):
         router = self._core.router
         self._core.watches[self] = None
         while self.is_wanted and self._lease.monitored:
-            if router.level < 3:
+            if router.level < wire.LEVEL_WATCH:
                 router.awaiting_level[self] = None
                 yield inf
                 continue

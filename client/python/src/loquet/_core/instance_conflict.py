@@ -9,6 +9,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from .. import _limits as limits
+from .. import _wire as wire
 from .._errors import Unavailable
 from .request import Failure
 from .scheduler import Scheduler, Steps
@@ -24,7 +25,7 @@ OTHER_INSTANCE = Failure(Unavailable, "the servers now belong to another cluster
 
 def are_unrelated(first: Connection, second: Connection) -> bool:
     """Returns whether two connections are known to lead to different instances. Servers below level 3 may not report theirs."""
-    return first.instance != second.instance and all(each.instance or each.level >= 3 for each in (first, second))
+    return first.instance != second.instance and all(each.instance or each.level >= wire.LEVEL_INSTANCE for each in (first, second))
 
 
 def conflict(connections: Iterable[Connection]) -> str | None:

@@ -17,6 +17,7 @@ from math import inf
 from typing import TYPE_CHECKING, Any
 
 from .. import _limits as limits
+from .. import _wire as wire
 from .._errors import LoquetError, Lost, Unknown
 from .._event import LEAKED, Event
 from .._holder import quoted
@@ -35,12 +36,12 @@ HELD_TOO_LONG = "it has reached its maximum hold time (max_hold)"
 
 
 def fits_basic_frame(lease_ms: int) -> bool:
-    """Returns whether the lease fits the basic acquire (A) and renew (K) frames, which every server version supports."""
+    """Returns whether the lease fits the basic ACQUIRE and RENEW frames, which every server version supports."""
     return lease_ms % 1000 == 0 and 0 < lease_ms <= limits.BASIC_MAX_MS
 
 
 def renewal_op(lease_ms: int) -> str:
-    return "K" if fits_basic_frame(lease_ms) else "L"
+    return wire.OP_RENEW if fits_basic_frame(lease_ms) else wire.OP_EXTEND
 
 
 class Lease(Timer):
@@ -258,7 +259,7 @@ class Lease(Timer):
                 self.unanswered_ms = min(self.unanswered_ms, lease_ms)
                 self.renew_at = min(self.renew_at, self.until - self._valid_seconds(lease_ms) / 2)
             raise
-        if response.op == "N":
+        if response.op == wire.OP_NOT_HELD:
             if not self.released:
                 self.lose(NOT_HELD)
             raise self.error(NOT_HELD)

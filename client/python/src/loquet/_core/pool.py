@@ -9,7 +9,7 @@ class Pool(NamedTuple):
     size: int
     items: tuple[str, ...]  # empty if the pool is only a size
     digest: int
-    encoded: bytes  # the `list` of a J; empty if there are no items, or more than a server keeps
+    encoded: bytes  # the `list` of a POOL request; empty if there are no items, or more than a server keeps
     wanted: int  # the count
 
     def items_of(self, slots: tuple[int, ...]) -> tuple[str, ...]:

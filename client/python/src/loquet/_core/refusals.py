@@ -1,4 +1,4 @@
-"""Turns the reasons of FAILED (F) and the codes of ERROR (E) frames into failures and texts."""
+"""Turns the reasons of FAILED and the codes of ERROR frames into failures and texts."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ NEEDS_LIST = Failure(Unavailable, "the server asked for the pool's list, but no 
 
 
 def pool_mismatch(key: bytes, difference: str = "") -> Failure:
-    """`difference` is the text of an M."""
+    """`difference` is the text of a MISMATCH."""
     text = f"pool mismatch: other clients of {quoted(key)} use a different list of items"
     if difference:
         return Failure(PoolMismatch, f"{text}, and the order counts: {printable(difference)}")
@@ -31,13 +31,13 @@ def pool_mismatch(key: bytes, difference: str = "") -> Failure:
 def request_failure(request: Request, reason: int, describe: Callable[[str], str], identity: str | None) -> Failure | None:
     """Returns the failure for a reason that concerns only the request, or None if the reason is the server's state."""
     if reason == wire.F_NO_RIGHT:
-        right = "see" if request.op in "WYO" else "lock"
+        right = "see" if request.op in wire.READS else "lock"
         return Failure(Denied, f"{identity or 'this client'} lacks the right '{right}' on {quoted(request.key)}")
-    if reason == wire.F_MAX_WATCHES and request.op == "O":
+    if reason == wire.F_MAX_WATCHES and request.op == wire.OP_WATCH:
         return Failure(Busy, describe(f"has reached its limit on watches and cannot watch {quoted(request.key)}"))
-    if reason == wire.F_RANGE and request.op == "O":
+    if reason == wire.F_RANGE and request.op == wire.OP_WATCH:
         return Failure(Invalid, describe("does not support this kind of watch"))
-    if reason == wire.F_RANGE and request.op == "H":
+    if reason == wire.F_RANGE and request.op == wire.OP_CHECK:
         return Failure(Invalid, describe("does not accept this token"))
     if reason == wire.F_RANGE:
         return Failure(Invalid, describe(f"does not allow a lease of {request.lease_ms / 1000:g} s (see max_lease)"))
@@ -49,6 +49,6 @@ def request_failure(request: Request, reason: int, describe: Callable[[str], str
         return Failure(Unavailable, describe("ended the wait, because this client was silent for too long"), reached=True)
     if reason == wire.F_OTHER_POOL and request.op in wire.ATTEMPTS:
         return pool_mismatch(request.key)
-    if reason == wire.F_NEEDS_LIST and request.op == "J":
+    if reason == wire.F_NEEDS_LIST and request.op == wire.OP_POOL:
         return NEEDS_LIST
     return None

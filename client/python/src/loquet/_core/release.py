@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from .. import _limits as limits
+from .. import _wire as wire
 from .._errors import LoquetError, TlsError, Unavailable, Unknown
 from .idempotent_request import IdempotentRequest
 from .lease import HELD_TOO_LONG, NOT_HELD, Lease
@@ -42,7 +43,7 @@ class Release(Operation):
         lease = self._lease
         lease.released = True
         lease.stop()
-        call = IdempotentRequest(lease.core.router, "R", lease.token, lease.key)
+        call = IdempotentRequest(lease.core.router, wire.OP_RELEASE, lease.token, lease.key)
         if lease.loss and lease.confirmed_by:  # The lease may have ended long ago, and another instance may reuse its token.
             call.granted_by = lease.confirmed_by.connection
         try:
@@ -51,9 +52,9 @@ class Release(Operation):
             lease.release_in_background()
             error.args = (f"{error}; the release continues in the background",)
             raise
-        # NOT_HELD (N) normally means that the lock was lost. After a retry, it may only mean that an earlier attempt to
+        # NOT_HELD normally means that the lock was lost. After a retry, it may only mean that an earlier attempt to
         # release the lock succeeded.
-        self._was_held = response.op != "N" or call.unanswered
+        self._was_held = response.op != wire.OP_NOT_HELD or call.unanswered
 
     def abandon(self) -> None:
         self.start()

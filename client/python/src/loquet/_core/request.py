@@ -14,8 +14,9 @@ from collections.abc import Callable
 from math import ceil, inf
 from typing import TYPE_CHECKING, NamedTuple
 
+from .. import _wire as wire
 from .._errors import LoquetError, Unknown
-from .._wire import ATTEMPTS, WATCH_ONCE, Response, encode, encode_acquire, encode_release, pack_attempt
+from .._wire import Response, encode, encode_acquire, encode_release, pack_attempt
 from .claim import Claim
 from .pool import Pool
 from .scheduler import Timer
@@ -65,7 +66,7 @@ class Request:
         # The lease to request in an EXTEND_ONLY frame. If set, a renewal uses that frame on servers at feature level 3.
         self.extend_ms: int | None = None
         self.waits = False
-        self.claim: Claim | None = None  # for Z, and for an acquire once an attempt of its call has been sent as Q or J
+        self.claim: Claim | None = None  # for ABANDON, and for an acquire once an attempt of its call has been sent as CLAIM or POOL
         self.granted_by: Connection | None = None  # for a release that only the granting cluster instance may get
         self.policy: RetryPolicy | None = None
         # State.
@@ -79,39 +80,39 @@ class Request:
 
     def frame(self) -> bytes:
         op, claim = self.op, self.claim
-        if op == "R":
+        if op == wire.OP_RELEASE:
             return encode_release(self.key, self.number)
         # Send only the part of the wait that is left now (the "recompute the wait" rule).
         left_ms = max(1, ceil((self.deadline - self.sent_at) * 1000 - 0.001)) if self.waits else 0
-        if claim and op == "Q":
+        if claim and op == wire.OP_CLAIM:
             digest = self.pool.digest if self.pool else 0
             header = pack_attempt(left_ms, self.lease_ms, self.limit, self.number, claim.bits, claim.attempt, digest, len(self.value))
-            return b"Q" + header + self.value + self.key + b"\n"
-        if claim and op == "J" and (pool := self.pool):
+            return wire.CLAIM_PREFIX + header + self.value + self.key + b"\n"
+        if claim and op == wire.OP_POOL and (pool := self.pool):
             items = pool.encoded if self.sends_list else b""
             return encode(op, items + self.value + self.key, left_ms, self.lease_ms, self.limit, self.number, claim.bits, claim.attempt,
                           pool.digest, pool.wanted, bool(pool.encoded), len(items), len(self.value))
-        if claim and op == "Z":
+        if claim and op == wire.OP_ABANDON:
             return encode(op, self.key, self.number, claim.bits, claim.attempt)
-        if op == "A":
+        if op == wire.OP_ACQUIRE:
             return encode_acquire(self.key, (left_ms + 999) // 1000, self.lease_ms // 1000, self.number)
-        if op == "W":
+        if op == wire.OP_WHO:
             return encode(op, self.key, self.number)
-        if op == "Y":
-            return encode(op, self.key, 0, self.number)
-        if op == "H":
+        if op == wire.OP_DETAILS:
+            return encode(op, self.key, wire.DETAILS_HOLDER, self.number)
+        if op == wire.OP_CHECK:
             return encode(op, self.key, self.token, self.number)
-        if op in "KLX":
-            return encode(op, self.key, self.lease_ms // 1000 if op == "K" else self.lease_ms, self.number)
-        if op == "O":
-            return encode(op, self.key, WATCH_ONCE, self.number)
-        if op == "V":
+        if op in wire.RENEWALS:
+            return encode(op, self.key, self.lease_ms // 1000 if op == wire.OP_RENEW else self.lease_ms, self.number)
+        if op == wire.OP_WATCH:
+            return encode(op, self.key, wire.WATCH_ONCE, self.number)
+        if op == wire.OP_VALUE:
             return encode(op, self.value + self.key, left_ms, self.lease_ms, self.limit, self.number, len(self.value))
-        return encode("S", self.key, left_ms, self.lease_ms, self.limit, self.number)
+        return encode(wire.OP_SHARE, self.key, left_ms, self.lease_ms, self.limit, self.number)
 
     def fail(self, failure: Failure) -> None:
         if self.is_open:
-            if self.claim and self.op in ATTEMPTS and failure.error is Unknown:
+            if self.claim and self.op in wire.ATTEMPTS and failure.error is Unknown:
                 self.claim.unknown = failure.text
             self.failure = failure
             self.is_open = False
@@ -126,8 +127,8 @@ class WatchRequest(Request):
 
     def __init__(self, operation: Timer, number: int, key: bytes, mode: int, on_event: Callable[[Response, bool], None]) -> None:
         """`on_event` is called with each event, and with whether it is the first."""
-        super().__init__(operation, "O", number, key, inf)
+        super().__init__(operation, wire.OP_WATCH, number, key, inf)
         self.mode, self.on_event = mode, on_event
 
     def frame(self) -> bytes:
-        return encode("O", self.key, self.mode, self.number)
+        return encode(wire.OP_WATCH, self.key, self.mode, self.number)

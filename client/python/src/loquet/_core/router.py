@@ -19,9 +19,9 @@ from operator import attrgetter
 from typing import NamedTuple, Optional
 
 from .. import _limits as limits
+from .. import _wire as wire
 from .._errors import Closed, Unavailable
 from .._event import Event
-from .._wire import ACQUIRES
 from .connection import Connection
 from .first_contact import FirstContact
 from .instance_conflict import are_unrelated
@@ -55,7 +55,7 @@ class Router:
         self.monitor = WaitMonitor(self)
         self.renewing: dict[object, None] = {}  # the leases that will need a connection for their renewals
         self.level = 0  # the feature level that a ready server reported last
-        self.awaiting_level: dict[Operation, None] = {}  # to be resumed when that level reaches 3
+        self.awaiting_level: dict[Operation, None] = {}  # to be resumed when that level reaches LEVEL_WATCH
         # Outputs for the driver.
         self.changed: dict[Connection, None] = {}  # connections that are new, closed, or have output
         self.lookups: deque[Endpoint] = deque()  # The driver resolves these names and calls `resolved`.
@@ -132,7 +132,7 @@ class Router:
             if not connection and (self.queue.lane(request) is self.queue.idempotent or self.scheduler.now < self._share_until):
                 connection = min((each for each in self.connections if each.usable), key=_load, default=None)
         now = self.scheduler.now
-        if connection and now - connection.received_at > limits.PROBE_AFTER and request.op in ACQUIRES:
+        if connection and now - connection.received_at > limits.PROBE_AFTER and request.op in wire.ACQUIRES:
             if request.deadline - now >= 3 * connection.round_trip or connection in self._probes:
                 connection.ping()
                 self._probes[connection] = None
@@ -191,7 +191,7 @@ class Router:
         return next((request.key for request in self.queue.requests), None)
 
     def send_releases(self, connection: Connection) -> None:
-        for request in [each for each in self.queue.idempotent if each.op == "R"]:
+        for request in [each for each in self.queue.idempotent if each.op == wire.OP_RELEASE]:
             if not (request.granted_by and are_unrelated(connection, request.granted_by)):
                 connection.send(request)
                 self.queue.remove(request)
@@ -319,7 +319,7 @@ class Router:
         server.clear_failure()
         self._first_contact.cancel()
         self.level = connection.level
-        if self.level >= 3:
+        if self.level >= wire.LEVEL_WATCH:
             self.scheduler.ready.extend(self.awaiting_level)
             self.awaiting_level.clear()
         if not self._works(first) or (first.dials and first.dialed_at < server.dialed_at):
@@ -358,7 +358,7 @@ class Router:
                 if other is not connection and other.server is server and other.established and not (is_only and other.ready):
                     other.retire()
             # A claim does not wait, because its unknown attempt may be blocking the key.
-            if self.config.tls and connection.load and connection.level < 4:
+            if self.config.tls and connection.load and connection.level < wire.LEVEL_CLAIMS:
                 jitter = min(limits.RECONNECT_JITTER, self._stagger(inf))
                 self._waits_not_before = self.scheduler.now + self.config.rng.uniform(0, jitter)
         self.look_up(server.endpoint)

@@ -1,6 +1,6 @@
 """Keeps a watch running across outages and failovers.
 
-    backoff --> queued --> live --connection lost or replaced, F 4, 5 or 6--> backoff
+    backoff --> queued --> live --connection lost or replaced, or server not ready--> backoff
                              +--any other failure, or stop()--> ended
 
 A watch has no deadline. Each attempt is a new request with a fresh ID.

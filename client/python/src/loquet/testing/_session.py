@@ -14,7 +14,7 @@ from .._errors import Busy, Unknown
 from .._pool_arguments import digest_and_list
 from ._table import Acquisition, Entry, FakePool, Table
 
-_LEVEL = 5
+_LEVEL = wire.LEVEL_LISTS
 IDENTITY = "127.0.0.1"
 LOST_RESPONSE = object()  # a fault: the acquire is executed, and its connection breaks in place of the response
 
@@ -44,6 +44,17 @@ def _full_name(acquisition: Acquisition) -> bytes:
     return f"{IDENTITY} {acquisition.name}".rstrip().encode()[:wire.NAME_MAX].decode(errors="ignore").encode()
 
 
+def _as_pool_request(op: str, numbers: tuple[Any, ...]) -> tuple[Any, ...]:
+    """Returns the fields of any acquire as those of a POOL request, without the sizes. `wait` keeps its unit."""
+    if op == wire.OP_ACQUIRE:
+        wait, lease, owner = numbers
+        numbers = wait, lease * 1000, 1, owner
+    wait, lease_ms, limit, owner, *rest = numbers
+    claim, attempt, *rest = rest if op in wire.ATTEMPTS else (b"", 0)
+    digest, count, has_list, *_ = rest if op == wire.OP_POOL else (0, 1, 0)
+    return wait, lease_ms, limit, owner, claim, attempt, digest, count, has_list
+
+
 class Session:
     def __init__(self, state: State, on_output: Callable[[], None]) -> None:
         self._state, self._on_output = state, on_output
@@ -61,7 +72,7 @@ class Session:
                 self._state.table.keep_position(key, waiter, now())
                 self._state.table.remove(key, list(waits.values()), now())
             if code:
-                self._respond("E", b"", code)
+                self._respond(wire.OP_ERROR, b"", code)
             self._hang_up()
 
     def _hang_up(self) -> None:
@@ -79,10 +90,15 @@ class Session:
             op = chr(data[at])
             header = wire.REQUESTS[op]
             numbers, value_at = header.unpack_from(data, at + 1), at + 1 + header.size
-            if op == "J" and numbers[-2]:
-                self._state.lists[numbers[6]] = tuple(data[value_at:value_at + numbers[-2] - 1].decode().split("\n"))
-                value_at += numbers[-2]
-            key_at = value_at + (numbers[-1] if op in "VQJ" else 0)
+            value_size = 0
+            if op == wire.OP_POOL:
+                *_, digest, _count, _has_list, list_size, value_size = numbers
+                if list_size:
+                    self._state.lists[digest] = tuple(data[value_at:value_at + list_size - 1].decode().split("\n"))
+                    value_at += list_size
+            elif op in (wire.OP_VALUE, wire.OP_CLAIM):
+                *_, value_size = numbers
+            key_at = value_at + value_size
             end = data.index(b"\n", key_at)
             self._handle(op, numbers, data[key_at:end], data[value_at:key_at])
             at = end + 1
@@ -93,40 +109,48 @@ class Session:
 
     def _handle(self, op: str, numbers: tuple[Any, ...], key: bytes, value: bytes) -> None:
         table = self._state.table
-        if op == "P":
-            if numbers[0] == wire.PROBE:
-                self._respond("I", b"fake", _LEVEL, 1)
-            self._respond("P", b"", numbers[0])
-        elif op == "I":
+        if op == wire.OP_PING:
+            nonce, = numbers
+            if nonce == wire.PROBE:
+                self._respond(wire.OP_INFO, b"fake", _LEVEL, wire.READY_YES)
+            self._respond(wire.OP_PING, b"", nonce)
+        elif op == wire.OP_INFO:
             self._name = key.decode(errors="replace")
         elif op in wire.ACQUIRES:
             self._acquire(op, key, numbers, value)
-        elif op == "Z":
-            self._state.failing.discard(numbers[1])
-            table.abandon(key, numbers[1], numbers[2], now())
-            self._respond("Z", key, numbers[0])
-        elif op == "C":
-            if acquisition := self.waits.pop((numbers[0], key), None):
-                self._respond("T", key, numbers[0])
+        elif op == wire.OP_ABANDON:
+            owner, claim, attempt = numbers
+            self._state.failing.discard(claim)
+            table.abandon(key, claim, attempt, now())
+            self._respond(wire.OP_ABANDON, key, owner)
+        elif op == wire.OP_CANCEL:
+            owner, = numbers
+            if acquisition := self.waits.pop((owner, key), None):
+                self._respond(wire.OP_TIMEOUT, key, owner)
                 table.remove(key, [acquisition], now())
-        elif op == "R":
-            acquisition = table.holder(key, numbers[0], now())
-            self._respond("R" if acquisition else "N", key, numbers[0])
+        elif op == wire.OP_RELEASE:
+            token, = numbers
+            acquisition = table.holder(key, token, now())
+            self._respond(wire.OP_RELEASE if acquisition else wire.OP_NOT_HELD, key, token)
             table.remove(key, [acquisition] if acquisition else [], now())
-        elif op == "H":
+        elif op == wire.OP_CHECK:
             self._check(key, *numbers)
-        elif op == "Y":
-            self._describe(key, numbers[1])
-        elif op == "O":
-            self.send_event(numbers[1], key, table.entry(key, now()))
-            if numbers[0] != wire.WATCH_ONCE:
-                self.watches.setdefault(key, {})[numbers[1]] = numbers[0]
-        elif op == "U":
-            self.watches.get(key, {}).pop(numbers[0], None)
+        elif op == wire.OP_DETAILS:
+            _kind, index = numbers
+            self._describe(key, index)
+        elif op == wire.OP_WATCH:
+            mode, watch_id = numbers
+            self.send_event(watch_id, key, table.entry(key, now()))
+            if mode != wire.WATCH_ONCE:
+                self.watches.setdefault(key, {})[watch_id] = mode
+        elif op == wire.OP_UNWATCH:
+            watch_id, = numbers
+            self.watches.get(key, {}).pop(watch_id, None)
             if not self.watches.get(key):
                 self.watches.pop(key, None)
         else:
-            self._renew(op, key, numbers[1], numbers[0] if op == "K" else numbers[0] / 1000)
+            lease, token = numbers
+            self._renew(op, key, token, lease if op == wire.OP_RENEW else lease / 1000)
 
     def _acquire(self, op: str, key: bytes, numbers: tuple[Any, ...], value: bytes) -> None:
         def respond(response: str, *fields: int, part: bytes = b"") -> None:
@@ -137,18 +161,16 @@ class Session:
                 self._respond(response, part + key, *fields)
 
         def fail(reason: int) -> None:
-            respond("F", ord(op), reason, owner)
+            respond(wire.OP_FAILED, ord(op), reason, owner)
 
         def grant() -> None:
             if new.slots:
-                respond("J", new.token, owner, 2 * len(new.slots), part=b"".join(slot.to_bytes(2, "big") for slot in new.slots))
+                respond(wire.OP_POOL, new.token, owner, 2 * len(new.slots), part=b"".join(slot.to_bytes(2, "big") for slot in new.slots))
             else:
-                respond("A", new.token, owner)
+                respond(wire.OP_ACQUIRE, new.token, owner)
 
         state, fault = self._state, None
-        wait, lease_ms, limit, owner = (numbers[0], numbers[1] * 1000, 1, numbers[2]) if op == "A" else numbers[:4]
-        claim, attempt = numbers[4:6] if op in wire.ATTEMPTS else (b"", 0)
-        digest, count, has_list = numbers[6:9] if op == "J" else (0, 1, 0)
+        wait, lease_ms, limit, owner, claim, attempt, digest, count, has_list = _as_pool_request(op, numbers)
         pool = FakePool(digest, () if digest == digest_and_list(limit, ())[0] else state.lists.get(digest)) if digest else None
         new = Acquisition(self._name, limit, lease_ms / 1000, grant, value, claim, attempt, lambda: fail(wire.F_SUPERSEDED), pool, count)
         if new.lease > state.max_lease:
@@ -158,37 +180,37 @@ class Session:
         elif has_list and digest not in state.lists:
             fail(wire.F_NEEDS_LIST)
         elif claim in state.failing or (fault := state.faults.popleft() if state.faults else None) is Busy:
-            respond("B", owner)
+            respond(wire.OP_BUSY, owner)
         elif fault is Unknown:
             if claim:
                 state.failing.add(claim)
             self.close()
         elif not state.table.entry(key, now()).accepts(pool):
-            respond("M", owner, 0)
+            respond(wire.OP_MISMATCH, owner, 0)
         else:
             self.waits[owner, key] = new
             if not state.table.acquire(key, new, wait > 0, now()):
-                respond("T", owner)
+                respond(wire.OP_TIMEOUT, owner)
 
     def _renew(self, op: str, key: bytes, token: int, lease: float) -> None:
         acquisition = self._state.table.holder(key, token, now())
         if lease > self._state.max_lease:
-            self._respond("F", key, ord(op), wire.F_RANGE, token)
+            self._respond(wire.OP_FAILED, key, ord(op), wire.F_RANGE, token)
         elif not acquisition:
-            self._respond("N", key, token)
-        elif op == "X" and acquisition.expires_at > now() + (lease or acquisition.lease):
+            self._respond(wire.OP_NOT_HELD, key, token)
+        elif op == wire.OP_EXTEND_ONLY and acquisition.expires_at > now() + (lease or acquisition.lease):
             acquisition.renewed = True
-            self._respond("X", key, token)
+            self._respond(wire.OP_EXTEND_ONLY, key, token)
         else:
             acquisition.renewed = True
             acquisition.lease = lease or acquisition.lease
             acquisition.expires_at = now() + acquisition.lease
-            self._respond("K", key, token)
+            self._respond(wire.OP_RENEW, key, token)
 
     def send_event(self, number: int, key: bytes, entry: Entry) -> None:
         name, value = (_full_name(entry.holders[0]), entry.holders[0].value) if entry.holders else (b"", b"")
         state = self._state
-        self._respond("O", name + value + key, number, state.instance, state.revision, len(entry.holders), len(name), len(value))
+        self._respond(wire.OP_WATCH, name + value + key, number, state.instance, state.revision, len(entry.holders), len(name), len(value))
 
     def _left_ms(self, holder: Acquisition, time: float) -> int:
         return int(min(holder.expires_at - time, self._state.max_lease) * 1000)
@@ -196,9 +218,9 @@ class Session:
     def _check(self, key: bytes, token: int, owner: int) -> None:
         time = now()
         if holder := self._state.table.holder(key, token, time):
-            self._respond("H", key, owner, 1, self._left_ms(holder, time), min(holder.slots, default=wire.NO_SLOT))
+            self._respond(wire.OP_CHECK, key, owner, 1, self._left_ms(holder, time), min(holder.slots, default=wire.NO_SLOT))
         else:
-            self._respond("H", key, owner, 0, 0, wire.NO_SLOT)
+            self._respond(wire.OP_CHECK, key, owner, 0, 0, wire.NO_SLOT)
 
     def _describe(self, key: bytes, index: int) -> None:
         time = now()
@@ -211,5 +233,5 @@ class Session:
             for slot in holder.slots:
                 item = holder.pool.items[slot].encode() if holder.pool and holder.pool.items else b""
                 items += slot.to_bytes(2, "big") + bytes([len(item)]) + item
-        self._respond("Y", name + items + key, index, len(entry.holders), limit, len(entry.waiters), held_ms, left_ms,
+        self._respond(wire.OP_DETAILS, name + items + key, index, len(entry.holders), limit, len(entry.waiters), held_ms, left_ms,
                       0, len(name), 0, len(items))

@@ -30,7 +30,7 @@ class Acquisition:
     lease: float
     on_grant: Callable[[], object]
     value: bytes = b""
-    claim: bytes = field(default=b"", repr=False)  # empty if the acquire was no Q or J
+    claim: bytes = field(default=b"", repr=False)  # empty if the acquire was no CLAIM or POOL
     attempt: int = 0
     on_superseded: Callable[[], object] = bool  # called when a later attempt or an abandon removes the waiter
     pool: FakePool | None = None
