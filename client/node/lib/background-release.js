@@ -137,7 +137,9 @@ class BackgroundReleases {
       // A test should not have to sit out the time that close() allows while its FakeServer is unavailable.
       const isLast = router.closing.aborted && router.simulation;
       const result = await sendIdempotent(router, frame, { ...options, deadline, purpose: 'hint' });
-      if (!isUnanswered(result) || isLast || now() >= deadline || anyAborted(options.signals ?? [])) return result;
+      if (!isUnanswered(result)) return result;
+      const isOver = isLast || now() >= deadline || anyAborted(options.signals ?? []);
+      if (isOver) return result;
       if (router.closing.aborted) await sleep(BACKOFF_MIN_MS);
       else await pause(backoff.next(), [router.closing], { wakers: router.simulation && router.readyListeners });
     }

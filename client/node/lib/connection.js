@@ -8,6 +8,9 @@
 //
 // A watch stays on the connection only while that is usable. Otherwise the watch fails, and is resumed on another.
 //
+// A connection is "in doubt" while a waiting claim or a release depends on it, and its server seems frozen or cut off
+// (see wait-monitor.js).
+//
 // All timeouts in this file count running time (the "a stall is not silence" rule).
 //
 // A server at feature level 3 may report that it is not ready. To learn why, the client renews token 0, which holds no

@@ -1,5 +1,6 @@
 // Dials further servers while the attempts so far have no result (the "race connections" rule).
 // An attempt is a connection that is opening, or an open one that is being verified. The router picks the winner.
+// The stagger is how long an attempt runs before the next one starts.
 'use strict';
 
 const { now, runningTime } = require('./clock');
@@ -36,9 +37,12 @@ function staggerLeft({ servers, receivedAt }, attempt, time) {
  * @param {number} time
  */
 function nextServer({ servers }, attempts, time) {
-  return servers.inOrder().find((server) => server.address && time >= server.refusedUntil
-    && (server.failedAt < startOf(attempts[0]) || runningTime(time) - server.failedAt >= REDIAL_MS)
-    && !attempts.some((attempt) => attempt.state === 'opening' && attempt.server === server));
+  return servers.inOrder().find((server) => {
+    if (!server.address || time < server.refusedUntil) return false;
+    const mayRedial = server.failedAt < startOf(attempts[0]) || runningTime(time) - server.failedAt >= REDIAL_MS;
+    const isOpening = attempts.some((attempt) => attempt.state === 'opening' && attempt.server === server);
+    return mayRedial && !isOpening;
+  });
 }
 
 /**

@@ -93,6 +93,7 @@ async function attempt(router, request, { giveUpAt, signals, resend, onFailure, 
     if (outcome) return outcome;
     const running = runningTime();
     const over = readAt >= deadline || running >= giveUpAt || anyAborted(signals);
+    const isPongOverdue = connection && running >= checkAt && connection.receivedAt < pingedAt;
     if (!connection) {
       if (over) return { failure: router.withdraw(request) };
       if (running < checkAt) continue;
@@ -100,7 +101,7 @@ async function attempt(router, request, { giveUpAt, signals, resend, onFailure, 
       checkAt = running + timeout;
     } else if (!over && !isOverdue(request, timeout, readAt)) {
       checkAt = sentAtRunning + timeout;
-    } else if (over || router.servers.count > 1 || (running >= checkAt && connection.receivedAt < pingedAt)) {
+    } else if (over || router.servers.count > 1 || isPongOverdue) {
       if (!over || running - sentAtRunning >= RESPONSE_TIMEOUT_MIN_MS) router.failOver(connection);
       connection.abandon(request);
       return { failure: failures.timedOut(connection.label), uncertain: true };

@@ -289,7 +289,8 @@ class Lease {
   }
 
   get #nextRenewal() {
-    if (!this.#renews || this.#renewal || this.#first || this.#awaitsTurn) return Infinity;
+    const isRenewing = this.#renewal || this.#first || this.#awaitsTurn;
+    if (!this.#renews || isRenewing) return Infinity;
     return this.#isInDoubt ? 0 : this.#validity.renewAt;
   }
 

@@ -140,9 +140,11 @@ class Observer {
     const last = this.#last;
     const isSameInstance = last?.instance === event.instance;
     const advances = isSameInstance && event.revision > last.revision;
-    if (this.#stop.signal.aborted || (isSameInstance && !advances && !isFirst)) return;
+    const isStale = isSameInstance && !advances && !isFirst;
+    if (this.#stop.signal.aborted || isStale) return;
     this.#last = event;
-    if (isSameInstance && isFirst && event.revision >= last.revision && isSameState(event, last)) return;
+    const hasResumed = isSameInstance && isFirst && event.revision >= last.revision;
+    if (hasResumed && isSameState(event, last)) return;
     // A first event is linearizable, so if it does not advance, the cluster was rolled back.
     this.#unread = new ElectionState(event, { reset: (last !== undefined && !advances) || this.#unread?.reset === true });
     this.#serve();

@@ -125,12 +125,13 @@ class Reporter {
   /** @param {api.EventKind} kind @param {Fields} fields */
   #logEvent(kind, { server = '', error }) {
     const message = /** @type {Error | undefined} */ (error)?.message ?? '';
+    const isServerInUse = server === this.#server && !this.#isDisconnected;
     if (kind === 'connected') {
       const hasMoved = this.#server !== '' && server !== this.#server;
       if (this.#isDisconnected || hasMoved) this.log('info', `reconnected to ${server}`, kind);
       this.#server = server;
       this.#isDisconnected = false;
-    } else if (kind === 'disconnected' && error && server === this.#server && !this.#isDisconnected) {
+    } else if (kind === 'disconnected' && error && isServerInUse) {
       this.#isDisconnected = true;
       this.log('info', message, kind);
     } else if (kind === 'renew_failed') {

@@ -111,7 +111,8 @@ class Router {
    */
   #mustPoll() {
     const quiet = now() - this.receivedAt;
-    return !this.simulation && (this.#awaitingPoll.size > 0 || (quiet > limits.STALE_MS && quiet < limits.PROBE_AFTER_MS));
+    const isStale = quiet > limits.STALE_MS && quiet < limits.PROBE_AFTER_MS;
+    return !this.simulation && (this.#awaitingPoll.size > 0 || isStale);
   }
 
   /** @param {Request} request */
@@ -319,7 +320,8 @@ class Router {
     // The server is not ready. One connection is enough to learn when that changes, so stop using the others.
     if (connection.state === 'open') {
       for (const other of group.connections) {
-        if (other !== connection && other.server === server && other.established && !other.ready) other.retire();
+        const isSibling = other !== connection && other.server === server && other.established;
+        if (isSibling && !other.ready) other.retire();
       }
     }
     this.#onServerChange();
@@ -347,7 +349,8 @@ class Router {
     for (const connection of this.connections()) {
       const { usable, server } = connection;
       const refusesNew = server.failure?.type === TlsError || server.failure?.overQuota;
-      if (usable && server !== current && (confirmed || !refusesNew)) connection.retire();
+      const isReplaceable = confirmed || !refusesNew;
+      if (usable && server !== current && isReplaceable) connection.retire();
     }
     this.dispatchSoon();
   }

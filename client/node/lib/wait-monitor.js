@@ -60,8 +60,10 @@ class WaitMonitor {
 
   /** @param {Connection} doubted @param {number} since */
   #hasWinner(doubted, since) {
-    return this.#router.connections().some(({ usable, receivedAt, server }) => (
-      usable && receivedAt >= since && (server !== doubted.server || doubted.hasWaitingClaim)));
+    return this.#router.connections().some(({ usable, receivedAt, server }) => {
+      const mayTakeOver = server !== doubted.server || doubted.hasWaitingClaim;
+      return usable && receivedAt >= since && mayTakeOver;
+    });
   }
 
   #check() {

@@ -21,7 +21,8 @@ def enclosing_generator(frame: FrameType | None) -> FrameType | None:
     """
     while frame:
         is_generator = frame.f_code.co_flags & inspect.CO_ASYNC_GENERATOR
-        if not (frame.f_code.co_name in _ENTERING or (is_generator and frame.f_back and frame.f_back.f_code.co_name == "__aenter__")):
+        is_context_manager = is_generator and frame.f_back and frame.f_back.f_code.co_name == "__aenter__"
+        if not (frame.f_code.co_name in _ENTERING or is_context_manager):
             return frame if is_generator else None
         frame = frame.f_back
     return None

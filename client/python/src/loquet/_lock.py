@@ -107,10 +107,11 @@ class BaseLock:
         if driver.pid != os.getpid() or driver.disowned:
             if driver.is_disowned() and not lease.released:
                 lease.loss = lease.loss or driver.disowned
-        elif (time >= lease.held_until() or time > driver.core.scheduler.due + limits.STALL_MIN) and lease.monitored and not lease.loss:
-            # This process was stalled. A renewal may be overdue, or its confirmation may be waiting to be read.
-            driver.catch_up()
-            time = now()
+        elif lease.monitored and not lease.loss:
+            was_stalled = time >= lease.held_until() or time > driver.core.scheduler.due + limits.STALL_MIN
+            if was_stalled:  # A renewal may be overdue, or its confirmation may be waiting to be read.
+                driver.catch_up()
+                time = now()
         return lease.why_not_held(time)
 
     def _raise_loss(self) -> None:

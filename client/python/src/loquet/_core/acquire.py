@@ -113,7 +113,8 @@ class Acquire(Operation):
         router, halfway = self.lease.core.router, self._deadline - self._wait_ms / 2000
         while request.is_open and self.scheduler.now < halfway:
             yield halfway
-        if not request.is_open or not (request.op in wire.ATTEMPTS or (not request.connection and router.level >= wire.LEVEL_CLAIMS)):
+        uses_claim = request.op in wire.ATTEMPTS or (not request.connection and router.level >= wire.LEVEL_CLAIMS)
+        if not request.is_open or not uses_claim:
             return False
         if request.claim and request.connection:
             request.claim.unknown = request.connection.describe("may have granted an earlier attempt")

@@ -94,7 +94,8 @@ class _BackgroundRelease(Operation):
         yield from call.run(self, call.deadline - self.scheduler.now)
 
     def finish(self, error: LoquetError | None) -> None:
-        if error and not self.done and not isinstance(error, Closed) and not self._terms.claim:
+        has_just_failed = error and not self.done and not isinstance(error, Closed)
+        if has_just_failed and not self._terms.claim:
             self._core.router.events.append(Event(NOT_RELEASED, self._grant[0].decode(), error=error))
         super().finish(error)
         self._backlog.end(self._grant)

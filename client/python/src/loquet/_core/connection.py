@@ -1,6 +1,8 @@
 """One connection to a server: performs the handshake, matches responses to requests, and fails pending requests on close.
 
 The driver appends received bytes to `input` and removes sent bytes from `output`. Both hold plaintext.
+
+A connection is *in doubt* while a waiting claim or a release depends on it, and its server seems frozen or cut off (see `WaitMonitor`).
 """
 
 from __future__ import annotations
@@ -45,7 +47,8 @@ def _checked(request: Request, response: wire.Response) -> wire.Response:
     op, numbers, pool = response.op, response.numbers, request.pool
     if op in wire.GRANTS:
         slots = numbers[wire.GRANT_SLOT:] if op == wire.OP_SLOT else response.slots
-        if not pool or len(slots) != pool.wanted or slots[-1] >= pool.size or list(slots) != sorted(set(slots)):
+        fits_pool = pool and len(slots) == pool.wanted and slots[-1] < pool.size
+        if not fits_pool or list(slots) != sorted(set(slots)):
             raise wire.ProtocolError("a grant whose slots do not fit the request")
         return wire.Response(wire.OP_ACQUIRE, numbers, response.key, "", b"", slots)
     if op == wire.OP_FAILED and numbers[wire.FAILED_REASON] == wire.F_NEEDS_LIST and request.op == wire.OP_POOL:
@@ -119,7 +122,8 @@ class Connection:
     def lost(self, cause: str | None) -> None:
         """Reports that the transport failed, or that the server closed it if `cause` is None."""
         text = f"{'dropped the connection' if self.established else 'is unreachable'}: {cause}" if cause else "closed the connection"
-        if self.established and self.ready and not self.load and not self.retired:
+        was_idle = self.established and self.ready and not self.load and not self.retired
+        if was_idle:
             self.close()  # Losing an idle connection does not mean that the server has failed.
             self._router.report_idle_loss(self, self.describe(text))
         else:

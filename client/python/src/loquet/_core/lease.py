@@ -200,6 +200,7 @@ class Lease(Timer):
         if not self.monitored:
             return
         now = self.scheduler.now
+        is_renewing = self.attempt or (self.renewal and not self.renewal.done)
         if self.released:
             self.stop()
         elif why := self.why_not_held(now):
@@ -208,7 +209,7 @@ class Lease(Timer):
             self.core.notices.add(self)
             self._notice_at = inf
             self.fire()
-        elif not self.renews or self.attempt or (self.renewal and not self.renewal.done):
+        elif not self.renews or is_renewing:
             self.wake_at(self.until)
         elif now < self.renew_at and not self.hinted:
             when = self.renew_at if self.renew_at < self._notice_at else self._notice_at

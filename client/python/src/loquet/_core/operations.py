@@ -95,10 +95,12 @@ class Drain(Operation):
         self.scheduler, self._core = core.scheduler, core
 
     def steps(self) -> Steps:
-        core, deadline = self._core, self.scheduler.now + limits.CLOSE_TIMEOUT
-        while self.scheduler.now < deadline and (core.releases or core.abandons
-                                                 or any(each.delays_close for each in self.scheduler.operations)):
+        deadline = self.scheduler.now + limits.CLOSE_TIMEOUT
+        while self.scheduler.now < deadline and self._has_work():
             yield self.scheduler.now + limits.RECHECK
+
+    def _has_work(self) -> bool:
+        return bool(self._core.releases or self._core.abandons) or any(each.delays_close for each in self.scheduler.operations)
 
 
 class Close(Drain):

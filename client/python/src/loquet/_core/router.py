@@ -3,10 +3,11 @@
 Waiting acquires use dedicated connections, a few per connection. All other requests and all watches share one
 connection. A request is queued if no connection is available, and servers are dialed as long as anything is queued.
 
-Dials race: if a server has not answered within the stagger, the next one is dialed too, and whichever is ready first is
-used. A slow handshake is not aborted, because it would lose its place in the server's TLS handshake queue. An idle
+Dials race: if a server has not answered within a delay, the *stagger*, the next one is dialed too, and whichever is ready
+first is used. A slow handshake is not aborted, because it would lose its place in the server's TLS handshake queue. An idle
 connection may have died unnoticed, so it must answer a ping before it carries an acquire. That ping is the first
-entrant of the same race. So is a connection whose waiting claims or releases are in doubt (see `WaitMonitor`).
+entrant of the same race. So is a connection whose waiting claims or releases are *in doubt*, which means that its
+server seems frozen or cut off (see `WaitMonitor`).
 """
 
 from __future__ import annotations
@@ -216,8 +217,12 @@ class Router:
         may_answer = any(each.pinged_at != inf and each.established and not each.retired for each in self.connections)
         round_began = -inf if may_answer else self.servers.round_began()
         may_deny = self.servers.all_deny(-inf)
-        self._fail_queued(self.servers.explain(), lambda request: (may_deny and self._is_denied(request))
-                          or (request.policy is RetryPolicy.ONE_ROUND and request.queued_at <= round_began))
+
+        def is_hopeless(request: Request) -> bool:
+            has_had_its_round = request.policy is RetryPolicy.ONE_ROUND and request.queued_at <= round_began
+            return (may_deny and self._is_denied(request)) or has_had_its_round
+
+        self._fail_queued(self.servers.explain(), is_hopeless)
 
     # Choosing and dialing servers.
 
@@ -256,11 +261,12 @@ class Router:
         now, running, again, queue = self.scheduler.now, self.scheduler.running, inf, self.queue
         if left := self._await_probes():
             return now + left
-        immediate = bool(queue.idempotent or queue.attempts or self._standby or self.monitor.doubted)
-        if not immediate and now < self._waits_not_before:
+        needs_one_now = bool(queue.idempotent or queue.attempts or self._standby or self.monitor.doubted)
+        if not needs_one_now and now < self._waits_not_before:
             return self._waits_not_before
         room = max(self._room_for_waits(), 1)
-        wanted = min(immediate + min(ceil(len(queue.waits) / limits.WAITS_PER_CONNECTION), room), limits.DIALS_MAX)
+        for_waits = min(ceil(len(queue.waits) / limits.WAITS_PER_CONNECTION), room)
+        wanted = min(needs_one_now + for_waits, limits.DIALS_MAX)
         stagger = self._stagger(limits.TLS_STAGGER_MAX if self.config.tls else limits.STAGGER_MAX)
         for server in self.servers.rotation if wanted else ():
             if now < server.not_before:
@@ -355,7 +361,8 @@ class Router:
             # That address may be a load balancer, so they may lead to other servers.
             is_only = len(self.servers.rotation) == 1
             for other in list(self.connections):
-                if other is not connection and other.server is server and other.established and not (is_only and other.ready):
+                is_sibling = other is not connection and other.server is server and other.established
+                if is_sibling and not (is_only and other.ready):
                     other.retire()
             # A claim does not wait, because its unknown attempt may be blocking the key.
             if self.config.tls and connection.load and connection.level < wire.LEVEL_CLAIMS:
@@ -392,7 +399,8 @@ class Router:
                 continue
             else:
                 spares += connection.ready
-                if (connection.ready and spares > limits.IDLE_CONNECTIONS_MAX) or running >= connection.silent_since + limits.IDLE_TIMEOUT:
+                is_surplus = connection.ready and spares > limits.IDLE_CONNECTIONS_MAX
+                if is_surplus or running >= connection.silent_since + limits.IDLE_TIMEOUT:
                     connection.close()
             self.sweep_soon()
         self.dispatch()

@@ -75,7 +75,8 @@ class ServerSelection:
         localhost. The result is false if some server merely has no leader, because that server is worth waiting for.
         """
         denying = {server.endpoint for server in self.rotation if server.is_denied() and since < server.not_before}
-        return all(each.failure and each.endpoint in denying and (each.is_denied() or not each.failure.reached) for each in self.rotation)
+        all_denied_or_unreachable = all(each.failure and (each.is_denied() or not each.failure.reached) for each in self.rotation)
+        return all_denied_or_unreachable and all(each.endpoint in denying for each in self.rotation)
 
     def explain(self) -> Failure:
         """Returns a failure that explains why no request could be sent."""

@@ -192,7 +192,8 @@ class BlockingDriver(Driver):
         ready: Ready | None = ()
         while True:
             # Callers that are about to leave will probably be back at once, so their requests can share a system call.
-            has_run = (ready or not self._leaving or len(self._inbox) >= _BATCH) and self._iterate(me, ready)
+            should_run = ready or not self._leaving or len(self._inbox) >= _BATCH
+            has_run = should_run and self._iterate(me, ready)
             if operation.done:
                 break
             if has_run and not self._leaving and poller.setdefault(0, me) is me:
@@ -304,7 +305,8 @@ class BlockingDriver(Driver):
         core, network, inbox = self.core, self.network, self._inbox
         scheduler, router = core.scheduler, core.router
         interruptible, watched, time = me[0] == self._main_thread, network.watched, now()
-        if time > scheduler.due + limits.STALL_MIN or (not ready and not self._poller and time > scheduler.now + _FRESH):
+        may_have_unread_input = not ready and not self._poller and time > scheduler.now + _FRESH
+        if time > scheduler.due + limits.STALL_MIN or may_have_unread_input:
             ready = None  # Read what has arrived before judging any server, or sending it a request.
         scheduler.advance(time)
         if self._damaged:
@@ -329,7 +331,8 @@ class BlockingDriver(Driver):
             self._wake_callers(me)
         if network.watched is not watched and self._poller:
             self._wake_poller()
-        if scheduler.due < self._sleeps_until or core.is_finished() or (network.watched is not watched and self._is_watching):
+        thread_polls_old_sockets = network.watched is not watched and self._is_watching
+        if scheduler.due < self._sleeps_until or core.is_finished() or thread_polls_old_sockets:
             if me[0] != self._thread:
                 self._sleeps_until = -inf
                 self._wake_thread()
@@ -510,7 +513,9 @@ class BlockingDriver(Driver):
             wakeup.close()
 
     def drain(self) -> None:
-        if not self.is_disowned() and not self.is_interrupted() and (self._inbox or self._runner or self.core.scheduler.operations):
+        if self.is_disowned() or self.is_interrupted():
+            return
+        if self._inbox or self._runner or self.core.scheduler.operations:
             self.call(Drain(self.core))
 
 

@@ -69,7 +69,9 @@ def library(*, sockets: bool = True) -> type[_Gevent] | type[_Eventlet] | None:
     if "gevent.monkey" not in sys.modules and "eventlet.patcher" not in sys.modules:
         return None  # Every blocking call asks, so the usual case avoids the loop.
     for kind, module, function, threads in _PATCHERS:
-        if module in sys.modules and (_has_patched(module, function, threads) or (sockets and _has_patched(module, function, "socket"))):
+        if module not in sys.modules:
+            continue
+        if _has_patched(module, function, threads) or (sockets and _has_patched(module, function, "socket")):
             return kind
     return None
 

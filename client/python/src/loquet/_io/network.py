@@ -85,7 +85,8 @@ class Network:
                         self._close(transport)
                     elif transport.events != events:
                         self.update_watched()
-                if connection.closed or not transport or not connection.output or transport.events != native.READ:
+                can_flush_more = transport and connection.output and transport.events == native.READ
+                if connection.closed or not can_flush_more:
                     del changed[connection]
         while self._router.lookups:
             self._look_up(self._router.lookups.popleft())

@@ -154,7 +154,9 @@ class MasterDriver(BlockingDriver):
         if self.disowned or self._is_shut_down:
             return inf
         has_operations = len(scheduler.operations) > len(self.core.watches)
-        if self._inbox or self._damaged or scheduler.stopped or (has_operations and not self._active) or not is_master():
+        needs_iteration = self._inbox or self._damaged or scheduler.stopped
+        has_unattended_operations = has_operations and not self._active
+        if needs_iteration or has_unattended_operations or not is_master():
             return -inf
         return min((-inf if lease.renewal or lease.attempt else lease.when for lease in self.core.all_leases()), default=inf)
 
