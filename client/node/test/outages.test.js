@@ -166,8 +166,9 @@ test('a lock takes its watch back some time after it gave way to an observer', a
 });
 
 test('the heap agrees with sorting after any moves and removals', (t) => {
-  let seed = Math.floor(Math.random() * 2 ** 30) + 1;
-  t.diagnostic(`seed ${seed}`);
+  const given = process.env.LQ_SEED || '1';
+  t.diagnostic(`LQ_SEED=${given}`);
+  let seed = Number(BigInt(given) % 2_147_483_646n) + 1; // The generator would never leave 0.
   const random = (bound) => (seed = seed * 48_271 % 2_147_483_647) % bound;
   const heap = new Heap();
   const entries = Array.from({ length: 50 }, (_, i) => new Entry(i));
