@@ -117,6 +117,29 @@ class Processes(Case):
         self.await_waiters("k", 1)
         self.finish(program)
 
+    def test_exit_while_the_background_thread_asks_for_the_gil(self):
+        self.finish(self.start("""
+            import atexit, ctypes, functools, logging, sys, loquet
+            class Preempted:  # Keeps the GIL, and runs no bytecode.
+                __del__ = staticmethod(functools.partial(ctypes.PyDLL(None).usleep, 400_000))
+                flush = staticmethod(functools.partial(ctypes.PyDLL(None).usleep, 50_000))
+            logging.disable()
+            lock = loquet.Client().lock("k", max_hold=0.3)  # The thread wakes for this timer at the latest.
+            atexit.register(id, Preempted())  # dropped just before the interpreter starts to finalize
+            sys.stdout = Preempted  # flushed just after that
+        """))
+
+    def test_the_application_keeps_its_switch_interval(self):
+        for ending in ("", "atexit._run_exitfuncs(); check()"):
+            self.finish(self.start(f"""
+                import atexit, sys
+                @atexit.register
+                def check(before=sys.getswitchinterval()):
+                    assert sys.getswitchinterval() == before
+                import loquet
+                {ending}
+            """))
+
     def test_no_thread_of_the_client_takes_a_blocked_signal(self):
         self.finish(self.start(f"""
             import os, signal, threading, loquet

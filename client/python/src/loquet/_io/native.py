@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import _socket
+import atexit
 import importlib
 import os
 import select
@@ -45,6 +46,23 @@ def start_thread(function: Callable[[], object]) -> None:
     started = closed_gate()
     signals.call_blocking_all(lambda: _start_thread(run, ()))
     started.acquire(True, 1)  # CPython 3.11 crashes if a thread first runs while the interpreter exits.
+
+
+class _ExitGuard:
+    """Works around a hang at exit in older versions of CPython (gh-96387).
+
+    A daemon thread that has asked for the GIL ends if the interpreter is finalizing one switch interval later. The main
+    thread then waits forever for it to take the GIL. With a long interval, the main thread hands the GIL over in time.
+    That would delay renewals during exit handlers, so it is set when `atexit` drops its arguments, after the last handler.
+    """
+
+    def __del__(self) -> None:
+        if not sys._getframe().f_back:  # Otherwise the application has cleared the handlers, and continues.
+            sys.setswitchinterval(1)  # A busy daemon thread can delay the exit by this many seconds.
+
+
+if sys.version_info < (3, 11, 1):
+    atexit.register(id, _ExitGuard())
 
 
 class Gate(Protocol):
