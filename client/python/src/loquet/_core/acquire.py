@@ -11,9 +11,10 @@ from math import inf
 from typing import TYPE_CHECKING
 
 from .. import _limits as limits
-from .. import _wire as wire
 from .._errors import Busy, Closed, Denied, Held, Invalid, LoquetError, Unavailable, Unknown
 from .._holder import Holder, parse_status, quoted
+from .._wire import (ATTEMPTS, FAILED_REASON, GRANT_TOKEN, LEVEL_CLAIMS, LIMITS, OP_ACQUIRE, OP_CANCEL, OP_EXTEND, OP_FAILED, OP_SHARE,
+                     OP_TIMEOUT, OP_VALUE, OP_WHO, encode)
 from .idempotent_request import IdempotentRequest
 from .instance_conflict import INSTANCE_CONFLICT, check_instances
 from .lease import Lease, fits_basic_frame
@@ -54,9 +55,9 @@ class Acquire(Operation):
         lease, scheduler, core = self.lease, self.scheduler, self.lease.core
         lease_ms, waits = lease.lease_ms, self._wait_ms > 0
         is_basic = self._limit == 1 and self._wait_ms <= limits.BASIC_MAX_MS and fits_basic_frame(lease_ms)
-        op = wire.OP_ACQUIRE if is_basic else wire.OP_SHARE
+        op = OP_ACQUIRE if is_basic else OP_SHARE
         if self.value:
-            op = wire.OP_VALUE
+            op = OP_VALUE
         if lease_ms > limits.BASIC_MAX_MS:
             yield from self._check_long_lease()
             lease_ms = limits.FIRST_LEASE_MS
@@ -82,10 +83,10 @@ class Acquire(Operation):
                 break
             yield from self._check_retry(request)
             claim = request.claim
-        if request.response.op != wire.OP_ACQUIRE:
+        if request.response.op != OP_ACQUIRE:
             raise (yield from self._refusal(request))
         wanted_ms = lease.lease_ms
-        lease.token, lease.lease_ms = request.response.numbers[wire.GRANT_TOKEN], lease_ms
+        lease.token, lease.lease_ms = request.response.numbers[GRANT_TOKEN], lease_ms
         if lease.pool:
             lease.granted = request.response.slots
         lease.count_from(request)
@@ -101,7 +102,7 @@ class Acquire(Operation):
 
         This renews token 0, which never holds a lock.
         """
-        call = IdempotentRequest(self.lease.core.router, wire.OP_EXTEND, 0, self.lease.key, self.lease.lease_ms)
+        call = IdempotentRequest(self.lease.core.router, OP_EXTEND, 0, self.lease.key, self.lease.lease_ms)
         call.policy, call.deadline = _UNLESS_DENIED if self._wait_ms else _ONE_ROUND, self._deadline
         yield from call.run(self, self._deadline - self.scheduler.now)
 
@@ -113,7 +114,7 @@ class Acquire(Operation):
         router, halfway = self.lease.core.router, self._deadline - self._wait_ms / 2000
         while request.is_open and self.scheduler.now < halfway:
             yield halfway
-        uses_claim = request.op in wire.ATTEMPTS or (not request.connection and router.level >= wire.LEVEL_CLAIMS)
+        uses_claim = request.op in ATTEMPTS or (not request.connection and router.level >= LEVEL_CLAIMS)
         if not request.is_open or not uses_claim:
             return False
         if request.claim and request.connection:
@@ -127,7 +128,7 @@ class Acquire(Operation):
             self.lease.core.router.withdraw(request)
             return
         if request.waits:
-            request.connection.write(wire.encode(wire.OP_CANCEL, request.key, request.number))
+            request.connection.write(encode(OP_CANCEL, request.key, request.number))
             yield from _wait(request, limits.DEADLINE_MARGIN)
         else:
             # A stall may have used up the deadline. The server still gets its time, so that it is not blamed.
@@ -150,7 +151,7 @@ class Acquire(Operation):
             return
         # Only a claim may follow an acquire that may have been executed (the "never resend an acquire" and "supersede an
         # unknown attempt" rules). Otherwise retry only if no server was available (the "prefer a ready server" rule).
-        may_retry = failure.error is Unavailable or (failure.error is Unknown and request.op in wire.ATTEMPTS)
+        may_retry = failure.error is Unavailable or (failure.error is Unknown and request.op in ATTEMPTS)
         if not (may_retry and self._wait_ms and self.scheduler.now < self._deadline):
             raise _error(request, failure.error, failure.text)
         if request.connection and request.connection.usable:
@@ -164,8 +165,8 @@ class Acquire(Operation):
         """Returns the error for a timeout or busy response, however late (the "timeout and busy are definite" rule)."""
         assert request.response and request.connection
         key = request.key
-        if request.response.op != wire.OP_TIMEOUT:
-            limit = f": {wire.LIMITS[request.response.numbers[wire.FAILED_REASON]]}" if request.response.op == wire.OP_FAILED else ""
+        if request.response.op != OP_TIMEOUT:
+            limit = f": {LIMITS[request.response.numbers[FAILED_REASON]]}" if request.response.op == OP_FAILED else ""
             return _error(request, Busy, request.connection.describe(f"is at a resource limit and cannot accept {quoted(key)}{limit}"))
         if request.claim and request.claim.unknown:
             return _error(request, Unknown, "the wait then timed out")
@@ -180,7 +181,7 @@ class Acquire(Operation):
         """Asks the server that refused an acquire who holds the key. Returns None if there is no prompt response."""
         if not refused.connection or refused.connection.closed or refused.connection.expired:
             return None
-        request = Request(self, wire.OP_WHO, 0, refused.key, self.scheduler.now + limits.HOLDER_QUERY_TIMEOUT)
+        request = Request(self, OP_WHO, 0, refused.key, self.scheduler.now + limits.HOLDER_QUERY_TIMEOUT)
         request.policy = _ONE_ROUND
         try:
             refused.connection.send(request)
@@ -224,8 +225,8 @@ class Acquire(Operation):
         request, lease = self._request, self.lease
         if request and not self._cancelled:
             request.unwanted = True
-            if request.response and request.response.op == wire.OP_ACQUIRE:
-                lease.token, lease.confirmed_by = request.response.numbers[wire.GRANT_TOKEN], request
+            if request.response and request.response.op == OP_ACQUIRE:
+                lease.token, lease.confirmed_by = request.response.numbers[GRANT_TOKEN], request
                 lease.release_in_background()
             elif request.connection and request.is_open:
                 _Withdrawal(lease.core, request).start()
@@ -247,8 +248,8 @@ class _Withdrawal(Operation):
         request = self._request
         assert request.connection
         request.operation = self
-        request.connection.write(wire.encode(wire.OP_CANCEL, request.key, request.number))
-        if (claim := request.claim) and request.op in wire.ATTEMPTS:
+        request.connection.write(encode(OP_CANCEL, request.key, request.number))
+        if (claim := request.claim) and request.op in ATTEMPTS:
             # An abandon works through any server, and closing the client leaves little time for it.
             if not claim.unknown:
                 yield from _wait(request, limits.RESPONSE_TIMEOUT_MIN)

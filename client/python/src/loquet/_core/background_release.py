@@ -15,9 +15,9 @@ from collections import OrderedDict
 from typing import TYPE_CHECKING, NamedTuple
 
 from .. import _limits as limits
-from .. import _wire as wire
 from .._errors import Closed, LoquetError
 from .._event import NOT_RELEASED, Event
+from .._wire import OP_ABANDON, OP_RELEASE
 from .claim import Claim
 from .connection import Connection
 from .idempotent_request import IdempotentRequest
@@ -89,7 +89,7 @@ class _BackgroundRelease(Operation):
 
     def steps(self) -> Steps:
         key, number = self._grant
-        call = IdempotentRequest(self._core.router, wire.OP_ABANDON if self._terms.claim else wire.OP_RELEASE, number, key)
+        call = IdempotentRequest(self._core.router, OP_ABANDON if self._terms.claim else OP_RELEASE, number, key)
         call.policy, (call.deadline, call.granted_by, call.claim, _) = RetryPolicy.ENDLESS, self._terms
         yield from call.run(self, call.deadline - self.scheduler.now)
 

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from .. import _limits as limits
-from .. import _wire as wire
 from .._errors import Busy, Canceled, Held, Invalid, LoquetError, Unavailable, Unknown
 from .._event import Event
 from .._holder import quoted
+from .._wire import LEVEL_LONG_WAITS
 from .acquire import Acquire
 from .lease import Lease
 from .scheduler import Backoff, Steps
@@ -27,7 +27,7 @@ class Campaign(Acquire):
         backoff = Backoff(scheduler, router.config.rng)
         self._forget_attempt()
         while True:
-            if router.level >= wire.LEVEL_LONG_WAITS:
+            if router.level >= LEVEL_LONG_WAITS:
                 self._wait_ms = _LONGEST_MS
             self._deadline = scheduler.now + self._wait_ms / 1000
             try:
@@ -36,7 +36,7 @@ class Campaign(Acquire):
             except Held:
                 pass
             except Invalid:
-                if self.value or router.level >= wire.LEVEL_LONG_WAITS or self._wait_ms < _LONGEST_MS:
+                if self.value or router.level >= LEVEL_LONG_WAITS or self._wait_ms < _LONGEST_MS:
                     raise
                 self._wait_ms = limits.BASIC_MAX_MS  # Every server version supports this wait.
             except (Busy, Unavailable, Unknown) as error:

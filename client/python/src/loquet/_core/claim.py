@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .. import _wire as wire
+from .._wire import LEVEL_CLAIMS
 
 if TYPE_CHECKING:
     from .connection import Connection
@@ -25,4 +25,4 @@ class Claim:
         """Returns why the server of `connection` cannot supersede or abandon the unknown attempt, or None."""
         if connection.instance != self.connection.instance:
             return connection.describe("belongs to another cluster instance")
-        return connection.describe("is below feature level 4") if connection.level < wire.LEVEL_CLAIMS else None
+        return connection.describe("is below feature level 4") if connection.level < LEVEL_CLAIMS else None

@@ -15,6 +15,10 @@ from .. import _limits as limits
 from .. import _wire as wire
 from .._errors import Invalid, TlsError, Unavailable, Unknown
 from .._holder import printable
+from .._wire import (ACQUIRES, LEVEL_CLAIMS, LEVEL_DETAILS, LEVEL_EXTEND_ONLY, LEVEL_LISTS, LEVEL_POOLS, LEVEL_WATCH, NOTIFICATIONS,
+                     OP_ABANDON, OP_ACQUIRE, OP_BUSY, OP_CHECK, OP_CLAIM, OP_DETAILS, OP_ERROR, OP_EXTEND, OP_EXTEND_ONLY, OP_FAILED,
+                     OP_INFO, OP_INSTANCE, OP_MISMATCH, OP_NOT_HELD, OP_PING, OP_POOL, OP_RELEASE, OP_RENEW, OP_SHARE, OP_SLOT, OP_TIMEOUT,
+                     OP_UNWATCH, OP_VALUE, OP_WATCH, OP_WHO)
 from .claim import Claim
 from .instance_conflict import INSTANCE_CONFLICT, OTHER_INSTANCE, are_unrelated, conflict
 from .refusals import CLOSE_REASONS, NOT_READY, REASONS, pool_mismatch, request_failure
@@ -25,20 +29,20 @@ if TYPE_CHECKING:
     from .router import Router
 
 _REQUEST_OPS_BY_RESPONSE: dict[str, Container[str]] = {
-    wire.OP_ACQUIRE: wire.ACQUIRES, wire.OP_TIMEOUT: wire.ACQUIRES, wire.OP_BUSY: wire.ACQUIRES,
-    wire.OP_SLOT: {wire.OP_CLAIM}, wire.OP_POOL: {wire.OP_POOL}, wire.OP_MISMATCH: {wire.OP_POOL},
-    wire.OP_RELEASE: {wire.OP_RELEASE}, wire.OP_NOT_HELD: wire.RENEWALS | {wire.OP_RELEASE}, wire.OP_ABANDON: {wire.OP_ABANDON},
-    wire.OP_RENEW: wire.RENEWALS, wire.OP_EXTEND_ONLY: {wire.OP_EXTEND_ONLY},
-    wire.OP_WHO: {wire.OP_WHO}, wire.OP_DETAILS: {wire.OP_DETAILS}, wire.OP_WATCH: {wire.OP_WATCH}, wire.OP_CHECK: {wire.OP_CHECK},
+    OP_ACQUIRE: ACQUIRES, OP_TIMEOUT: ACQUIRES, OP_BUSY: ACQUIRES,
+    OP_SLOT: {OP_CLAIM}, OP_POOL: {OP_POOL}, OP_MISMATCH: {OP_POOL},
+    OP_RELEASE: {OP_RELEASE}, OP_NOT_HELD: wire.RENEWALS | {OP_RELEASE}, OP_ABANDON: {OP_ABANDON},
+    OP_RENEW: wire.RENEWALS, OP_EXTEND_ONLY: {OP_EXTEND_ONLY},
+    OP_WHO: {OP_WHO}, OP_DETAILS: {OP_DETAILS}, OP_WATCH: {OP_WATCH}, OP_CHECK: {OP_CHECK},
 }
 # Where a header has the number that it echoes, if not last.
 _NUMBER_INDEXES = {
-    wire.OP_WHO: wire.WHO_INDEX, wire.OP_DETAILS: wire.WHO_INDEX, wire.OP_WATCH: wire.WATCH_ID, wire.OP_CHECK: wire.CHECK_OWNER,
-    wire.OP_MISMATCH: wire.MISMATCH_OWNER, wire.OP_SLOT: wire.GRANT_OWNER, wire.OP_POOL: wire.GRANT_OWNER,
+    OP_WHO: wire.WHO_INDEX, OP_DETAILS: wire.WHO_INDEX, OP_WATCH: wire.WATCH_ID, OP_CHECK: wire.CHECK_OWNER,
+    OP_MISMATCH: wire.MISMATCH_OWNER, OP_SLOT: wire.GRANT_OWNER, OP_POOL: wire.GRANT_OWNER,
 }
-_VALUES_AND_WATCHES = {wire.OP_VALUE, wire.OP_WATCH}
-_NEED_INFO = _VALUES_AND_WATCHES | {wire.OP_SHARE, wire.OP_EXTEND, wire.OP_WHO}  # see `Connection.has_info`
-_NEED_ONE_INSTANCE = wire.ACQUIRES | {wire.OP_CHECK}
+_VALUES_AND_WATCHES = {OP_VALUE, OP_WATCH}
+_NEED_INFO = _VALUES_AND_WATCHES | {OP_SHARE, OP_EXTEND, OP_WHO}  # see `Connection.has_info`
+_NEED_ONE_INSTANCE = ACQUIRES | {OP_CHECK}
 _MOVED = Failure(Unavailable, "the watch is moving to another connection")
 
 
@@ -46,12 +50,12 @@ def _checked(request: Request, response: wire.Response) -> wire.Response:
     """Raises ProtocolError if the response does not fit the pool. Returns SLOT and POOL as an ACQUIRE with `slots`."""
     op, numbers, pool = response.op, response.numbers, request.pool
     if op in wire.GRANTS:
-        slots = numbers[wire.GRANT_SLOT:] if op == wire.OP_SLOT else response.slots
+        slots = numbers[wire.GRANT_SLOT:] if op == OP_SLOT else response.slots
         fits_pool = pool and len(slots) == pool.wanted and slots[-1] < pool.size
         if not fits_pool or list(slots) != sorted(set(slots)):
             raise wire.ProtocolError("a grant whose slots do not fit the request")
-        return wire.Response(wire.OP_ACQUIRE, numbers, response.key, "", b"", slots)
-    if op == wire.OP_FAILED and numbers[wire.FAILED_REASON] == wire.F_NEEDS_LIST and request.op == wire.OP_POOL:
+        return wire.Response(OP_ACQUIRE, numbers, response.key, "", b"", slots)
+    if op == OP_FAILED and numbers[wire.FAILED_REASON] == wire.F_NEEDS_LIST and request.op == OP_POOL:
         has_unsent_list = pool and pool.encoded and not request.sends_list
         if not has_unsent_list:
             raise wire.ProtocolError("a request for a list that it has, or that was not offered")
@@ -110,7 +114,7 @@ class Connection:
     def opened(self, identity: str | None) -> None:
         """Reports that the transport can carry frames. `identity` is the name in the client's certificate."""
         self._identity, self.pinged_at = identity, self._scheduler.running
-        self.write(wire.encode(wire.OP_PING, b"", wire.PROBE_3) + wire.encode(wire.OP_PING, b"", wire.PROBE))
+        self.write(wire.encode(OP_PING, b"", wire.PROBE_3) + wire.encode(OP_PING, b"", wire.PROBE))
 
     def refused(self, text: str) -> None:
         """Reports a TLS failure that a retry with the same files cannot fix."""
@@ -147,13 +151,13 @@ class Connection:
             while at < len(data) and not self.closed and (found := wire.decode(data, at)):
                 response, end = found
                 op = response.op
-                if op in wire.NOTIFICATIONS:
+                if op in NOTIFICATIONS:
                     self._handle_notification(response)
-                elif op == wire.OP_INSTANCE:
+                elif op == OP_INSTANCE:
                     self.instance = response.numbers[wire.INSTANCE_ID]
                     self._router.may_conflict = conflict(self._router.connections) is not None
-                elif self._querying_reason and op in (wire.OP_FAILED, wire.OP_NOT_HELD):
-                    self._handle_not_ready_reason(response.numbers[wire.FAILED_REASON] if op == wire.OP_FAILED else wire.F_NONE)
+                elif self._querying_reason and op in (OP_FAILED, OP_NOT_HELD):
+                    self._handle_not_ready_reason(response.numbers[wire.FAILED_REASON] if op == OP_FAILED else wire.F_NONE)
                 else:
                     self._handle_response(response)
                 del self.input[:end - at]  # A frame is consumed last, so that an interruption cannot lose it.
@@ -215,7 +219,7 @@ class Connection:
         """Does nothing while a ping is unanswered, unless `again` is set."""
         if self.pinged_at == inf or again:
             self.pinged_at = min(self.pinged_at, self._scheduler.running)
-            self.write(wire.encode(wire.OP_PING, b"", 1))
+            self.write(wire.encode(OP_PING, b"", 1))
             self._router.sweep_soon()
 
     def distrust(self) -> None:
@@ -237,7 +241,7 @@ class Connection:
                    self.pinged_at + max(limits.EARLY_DOUBT_AFTER, self._slow_pong, limits.DOUBT_ROUND_TRIPS * self.round_trip))
 
     def pending_releases(self) -> list[Request]:
-        return [each for requests in self._sent.values() for each in requests if each.op == wire.OP_RELEASE and not each.abandoned]
+        return [each for requests in self._sent.values() for each in requests if each.op == OP_RELEASE and not each.abandoned]
 
     def _expect_input(self) -> None:
         """Schedules the early ping, if there is another server to move to."""
@@ -266,24 +270,24 @@ class Connection:
             request.fail(Failure(Invalid, obstacle))
         elif request.granted_by and are_unrelated(self, request.granted_by):
             request.fail(OTHER_INSTANCE)
-        elif self.level < wire.LEVEL_LISTS and request.pool and request.pool.wanted > 1:
+        elif self.level < LEVEL_LISTS and request.pool and request.pool.wanted > 1:
             self._refuse_as_too_old(request)
-        elif self.level < wire.LEVEL_POOLS and (request.pool or request.op == wire.OP_CHECK):
+        elif self.level < LEVEL_POOLS and (request.pool or request.op == OP_CHECK):
             self._refuse_as_too_old(request)
-        elif self.level < wire.LEVEL_WATCH and request.op in (_VALUES_AND_WATCHES if self.has_info else _NEED_INFO):
+        elif self.level < LEVEL_WATCH and request.op in (_VALUES_AND_WATCHES if self.has_info else _NEED_INFO):
             self._refuse_as_too_old(request)
         elif router.may_conflict and request.op in _NEED_ONE_INSTANCE and conflict(router.connections):
             request.fail(INSTANCE_CONFLICT)
         elif request.streams:
             self._start_watch(cast(WatchRequest, request))
         else:
-            if request.extend_ms is not None and self.level >= wire.LEVEL_EXTEND_ONLY:
-                request.op, request.lease_ms = wire.OP_EXTEND_ONLY, request.extend_ms
-            elif self.level >= wire.LEVEL_CLAIMS and request.op in wire.ACQUIRES:
+            if request.extend_ms is not None and self.level >= LEVEL_EXTEND_ONLY:
+                request.op, request.lease_ms = OP_EXTEND_ONLY, request.extend_ms
+            elif self.level >= LEVEL_CLAIMS and request.op in ACQUIRES:
                 self._make_attempt(request)
-            elif self.level >= wire.LEVEL_DETAILS and request.op == wire.OP_WHO:
-                request.op = wire.OP_DETAILS
-            elif request.op == wire.OP_RELEASE:
+            elif self.level >= LEVEL_DETAILS and request.op == OP_WHO:
+                request.op = OP_DETAILS
+            elif request.op == OP_RELEASE:
                 self._expect_input()
             if not self.load:
                 self.silent_since = scheduler.running
@@ -305,7 +309,7 @@ class Connection:
                 self._random = wire.split_claims(self._router.config.urandom(limits.CLAIMS_PER_DRAW * wire.CLAIM_BYTES))
             claim = request.claim = Claim(self._random.pop(), self)
         claim.attempt += 1
-        claim.connection, request.op = self, wire.OP_POOL if request.pool and self.level >= wire.LEVEL_LISTS else wire.OP_CLAIM
+        claim.connection, request.op = self, OP_POOL if request.pool and self.level >= LEVEL_LISTS else OP_CLAIM
         if request.waits:
             self._expect_input()
             self._router.monitor.check_in(limits.WAIT_PING_AFTER)
@@ -313,7 +317,7 @@ class Connection:
     def _refuse_as_too_old(self, request: Request) -> None:
         if request.pool and request.pool.wanted > 1:
             text = "does not support a count above 1, which requires feature level 5: upgrade all servers, then raise the level"
-        elif request.pool or request.op == wire.OP_CHECK:
+        elif request.pool or request.op == OP_CHECK:
             text = "does not support pools and token checks, which require feature level 4: upgrade all servers, then raise the level"
         elif request.op in _VALUES_AND_WATCHES:
             text = "does not support values and watches, which require feature level 3: upgrade all servers, then raise the level"
@@ -351,7 +355,7 @@ class Connection:
         request.fail(_MOVED)
         # A retired connection closes soon. If its certificate has expired, a request would also end the pending ones.
         if self.watches.pop(request.number, None) and is_live and not self.retired:
-            self.write(wire.encode(wire.OP_UNWATCH, request.key, request.number))
+            self.write(wire.encode(OP_UNWATCH, request.key, request.number))
 
     def end_watches(self) -> None:
         for request in list(self.watches.values()):
@@ -361,7 +365,7 @@ class Connection:
         request = self.watches.get(number)
         if not request or request.key != response.key:
             return  # The response was on its way when the watch ended.
-        if response.op == wire.OP_FAILED:
+        if response.op == OP_FAILED:
             self._handle_failed(request, response.numbers[wire.FAILED_REASON])
             self.watches.pop(number, None)
         else:
@@ -372,10 +376,10 @@ class Connection:
     # Handling responses.
 
     def _handle_notification(self, response: wire.Response) -> None:
-        if response.op == wire.OP_ERROR:
+        if response.op == OP_ERROR:
             self._handle_error(response.numbers[wire.ERROR_CODE], printable(response.key.decode()))
             return
-        if response.op == wire.OP_INFO:
+        if response.op == OP_INFO:
             level, ready = response.numbers
             self.has_info, self.level, self.ready = True, level, ready != wire.READY_NO
             self._not_ready_since = inf if self.ready else min(self._not_ready_since, self._scheduler.running)
@@ -385,17 +389,17 @@ class Connection:
             return
         elif response.numbers[wire.PING_NONCE] != wire.PROBE:
             raise wire.ProtocolError("an unexpected pong")
-        elif not self.ready and self.level >= wire.LEVEL_EXTEND_ONLY and (key := self._router.queued_key()):
+        elif not self.ready and self.level >= LEVEL_EXTEND_ONLY and (key := self._router.queued_key()):
             self._querying_reason = True
             # Ask why the server is not ready. Renewing token 0 changes nothing, and the FAILED response has the reason.
-            self.write(wire.encode(wire.OP_EXTEND_ONLY, key, 0, 0))
+            self.write(wire.encode(OP_EXTEND_ONLY, key, 0, 0))
         else:
             self._finish_handshake()
         self._report_state()
 
     def _finish_handshake(self) -> None:
         if self.has_info and self._router.config.name:
-            self.write(wire.encode(wire.OP_INFO, self._router.config.name))
+            self.write(wire.encode(OP_INFO, self._router.config.name))
         self.established, self._querying_reason = True, False
         self._slow_pong = limits.DOUBT_ROUND_TRIPS * self.round_trip
         self.server.dials -= 1
@@ -435,7 +439,7 @@ class Connection:
 
     def _handle_response(self, response: wire.Response) -> None:
         op, numbers, key, _, _, _, _ = response
-        ops = {chr(numbers[wire.FAILED_OP])} if op == wire.OP_FAILED else _REQUEST_OPS_BY_RESPONSE[op]
+        ops = {chr(numbers[wire.FAILED_OP])} if op == OP_FAILED else _REQUEST_OPS_BY_RESPONSE[op]
         number = numbers[_NUMBER_INDEXES.get(op, -1)]
         place = number, key
         requests = self._sent.get(place, [])
@@ -443,26 +447,26 @@ class Connection:
             if request.op in ops:
                 break
         else:
-            if wire.OP_WATCH in ops:
+            if OP_WATCH in ops:
                 self._handle_watch_response(response, number)
             elif not self._interrupted:
                 raise wire.ProtocolError("a response that matches no request")
             return
-        if request.pool or op == wire.OP_SLOT:
+        if request.pool or op == OP_SLOT:
             response = _checked(request, response)
             op = response.op
         if request.is_open and not request.abandoned:
             self.load -= 1
-        was_silent = op == wire.OP_FAILED and request.op in wire.ATTEMPTS and numbers[wire.FAILED_REASON] == wire.F_SILENT
+        was_silent = op == OP_FAILED and request.op in wire.ATTEMPTS and numbers[wire.FAILED_REASON] == wire.F_SILENT
         if was_silent and self._scheduler.now >= request.deadline:
             # No time is left for another attempt, and the key was held for as long as this one waited.
-            op, response = wire.OP_TIMEOUT, wire.Response(wire.OP_TIMEOUT, (number,), key, "")
-        if op == wire.OP_FAILED and not (request.op in wire.ACQUIRES and numbers[wire.FAILED_REASON] in wire.LIMITS):
+            op, response = OP_TIMEOUT, wire.Response(OP_TIMEOUT, (number,), key, "")
+        if op == OP_FAILED and not (request.op in ACQUIRES and numbers[wire.FAILED_REASON] in wire.LIMITS):
             self._handle_failed(request, numbers[wire.FAILED_REASON])
-        elif op == wire.OP_MISMATCH:
+        elif op == OP_MISMATCH:
             request.fail(pool_mismatch(key, response.name))
         else:
-            if request.unwanted and op == wire.OP_ACQUIRE:
+            if request.unwanted and op == OP_ACQUIRE:
                 self._router.release_unwanted(key, numbers[wire.GRANT_TOKEN], request.lease_ms, self)
             self.server.backoff = limits.BACKOFF_MIN
             request.response = response

@@ -7,9 +7,9 @@ from math import inf
 from typing import TYPE_CHECKING
 
 from .. import _limits as limits
-from .. import _wire as wire
 from .._errors import Unavailable, Unknown
 from .._holder import quoted
+from .._wire import OP_EXTEND, OP_EXTEND_ONLY, OP_RELEASE, OP_RENEW, PLAIN_RENEWALS, Response
 from .claim import Claim
 from .instance_conflict import INSTANCE_CONFLICT, OTHER_INSTANCE, check_instances
 from .request import Failure, Request, RetryPolicy
@@ -19,7 +19,7 @@ from .scheduler import Operation, Steps
 if TYPE_CHECKING:
     from .connection import Connection
 
-_VERBS = {wire.OP_RELEASE: "released", wire.OP_RENEW: "renewed", wire.OP_EXTEND: "renewed"}
+_VERBS = {OP_RELEASE: "released", OP_RENEW: "renewed", OP_EXTEND: "renewed"}
 
 
 def response_timeout(seconds: float) -> float:
@@ -51,7 +51,7 @@ class IdempotentRequest:
     def __init__(self, router: Router, op: str, number: int, key: bytes, lease_ms: int = 0) -> None:
         self._router, self._op, self._number, self._key, self._lease_ms = router, op, number, key, lease_ms
 
-    def run(self, operation: Operation, seconds: float) -> Generator[float, None, wire.Response]:
+    def run(self, operation: Operation, seconds: float) -> Generator[float, None, Response]:
         router, scheduler, shortens = self._router, self._router.scheduler, False
         first, timeout = self.first, response_timeout(seconds)
         self._ends = (self.began if first else scheduler.running) + seconds
@@ -72,13 +72,13 @@ class IdempotentRequest:
                     router.withdraw(request)
                     if request.failure is None or request.failure.error is Unknown:
                         self.unanswered = True
-                        self.may_shorten |= request.op in wire.PLAIN_RENEWALS and request.lease_ms > 0
+                        self.may_shorten |= request.op in PLAIN_RENEWALS and request.lease_ms > 0
             if request.failure is INSTANCE_CONFLICT:
                 yield from check_instances(scheduler, router.connections, self._real_deadline())
             elif not request.response:
                 self._check_retry(request.failure or self._too_slow(request), shortens)
-            elif self.must_shorten and request.response.op == wire.OP_EXTEND_ONLY:
-                self._op, self._lease_ms, self.extend_ms, shortens = wire.OP_EXTEND, request.lease_ms, None, True
+            elif self.must_shorten and request.response.op == OP_EXTEND_ONLY:
+                self._op, self._lease_ms, self.extend_ms, shortens = OP_EXTEND, request.lease_ms, None, True
             else:
                 self.answered = request
                 return request.response

@@ -9,8 +9,8 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from .. import _limits as limits
-from .. import _wire as wire
 from .._errors import Unavailable
+from .._wire import LEVEL_INSTANCE
 from .request import Failure
 from .scheduler import Scheduler, Steps
 
@@ -25,7 +25,7 @@ OTHER_INSTANCE = Failure(Unavailable, "the servers now belong to another cluster
 
 def are_unrelated(first: Connection, second: Connection) -> bool:
     """Returns whether two connections are known to lead to different instances. Servers below level 3 may not report theirs."""
-    return first.instance != second.instance and all(each.instance or each.level >= wire.LEVEL_INSTANCE for each in (first, second))
+    return first.instance != second.instance and all(each.instance or each.level >= LEVEL_INSTANCE for each in (first, second))
 
 
 def conflict(connections: Iterable[Connection]) -> str | None:

@@ -17,10 +17,10 @@ from math import inf
 from typing import TYPE_CHECKING, Any
 
 from .. import _limits as limits
-from .. import _wire as wire
 from .._errors import LoquetError, Lost, Unknown
 from .._event import LEAKED, Event
 from .._holder import quoted
+from .._wire import OP_EXTEND, OP_NOT_HELD, OP_RENEW
 from .idempotent_request import IdempotentRequest
 from .pool import Pool
 from .request import Request
@@ -41,7 +41,7 @@ def fits_basic_frame(lease_ms: int) -> bool:
 
 
 def renewal_op(lease_ms: int) -> str:
-    return wire.OP_RENEW if fits_basic_frame(lease_ms) else wire.OP_EXTEND
+    return OP_RENEW if fits_basic_frame(lease_ms) else OP_EXTEND
 
 
 class Lease(Timer):
@@ -260,7 +260,7 @@ class Lease(Timer):
                 self.unanswered_ms = min(self.unanswered_ms, lease_ms)
                 self.renew_at = min(self.renew_at, self.until - self._valid_seconds(lease_ms) / 2)
             raise
-        if response.op == wire.OP_NOT_HELD:
+        if response.op == OP_NOT_HELD:
             if not self.released:
                 self.lose(NOT_HELD)
             raise self.error(NOT_HELD)

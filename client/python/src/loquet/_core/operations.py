@@ -6,9 +6,9 @@ from math import inf
 from typing import TYPE_CHECKING
 
 from .. import _limits as limits
-from .. import _wire as wire
 from .._errors import Closed, LoquetError
 from .._holder import ElectionState, Status, TokenCheck, parse_state, parse_status
+from .._wire import NO_SLOT, OP_CHECK, OP_WATCH, OP_WHO
 from .idempotent_request import IdempotentRequest
 from .renewal import Renewal
 from .scheduler import Operation, Steps
@@ -45,7 +45,7 @@ class Query(Operation):
     status: Status
 
     def __init__(self, core: Core, key: bytes, index: int) -> None:
-        self.scheduler, self._call = core.scheduler, IdempotentRequest(core.router, wire.OP_WHO, index, key)
+        self.scheduler, self._call = core.scheduler, IdempotentRequest(core.router, OP_WHO, index, key)
 
     def steps(self) -> Steps:
         self.status = parse_status((yield from self._call.run(self, limits.REQUEST_TIMEOUT)))
@@ -60,13 +60,13 @@ class CheckToken(Operation):
     result: TokenCheck
 
     def __init__(self, core: Core, key: bytes, token: int) -> None:
-        self.scheduler, self._call = core.scheduler, IdempotentRequest(core.router, wire.OP_CHECK, next(core.owners), key)
+        self.scheduler, self._call = core.scheduler, IdempotentRequest(core.router, OP_CHECK, next(core.owners), key)
         self._call.token, self._trusted_fraction = token, core.trusted_fraction
 
     def steps(self) -> Steps:
         _, held, left_ms, slot = (yield from self._call.run(self, limits.REQUEST_TIMEOUT)).numbers
         remaining = self._call.answered.sent_at + left_ms / 1000 * self._trusted_fraction - self.scheduler.now
-        self.result = TokenCheck(True, max(remaining, 0.0), None if slot == wire.NO_SLOT else slot) if held else TokenCheck(False)
+        self.result = TokenCheck(True, max(remaining, 0.0), None if slot == NO_SLOT else slot) if held else TokenCheck(False)
 
     def abandon(self) -> None:
         self.stop(Closed())
@@ -76,7 +76,7 @@ class ReadState(Operation):
     state: ElectionState
 
     def __init__(self, core: Core, key: bytes) -> None:
-        self.scheduler, self._call = core.scheduler, IdempotentRequest(core.router, wire.OP_WATCH, next(core.owners), key)
+        self.scheduler, self._call = core.scheduler, IdempotentRequest(core.router, OP_WATCH, next(core.owners), key)
 
     def steps(self) -> Steps:
         self.state = parse_state((yield from self._call.run(self, limits.REQUEST_TIMEOUT)))

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from .. import _limits as limits
-from .. import _wire as wire
 from .._errors import LoquetError, TlsError, Unavailable, Unknown
+from .._wire import OP_NOT_HELD, OP_RELEASE
 from .idempotent_request import IdempotentRequest
 from .lease import HELD_TOO_LONG, NOT_HELD, Lease
 from .scheduler import Operation, Steps
@@ -43,7 +43,7 @@ class Release(Operation):
         lease = self._lease
         lease.released = True
         lease.stop()
-        call = IdempotentRequest(lease.core.router, wire.OP_RELEASE, lease.token, lease.key)
+        call = IdempotentRequest(lease.core.router, OP_RELEASE, lease.token, lease.key)
         if lease.loss and lease.confirmed_by:  # The lease may have ended long ago, and another instance may reuse its token.
             call.granted_by = lease.confirmed_by.connection
         try:
@@ -54,7 +54,7 @@ class Release(Operation):
             raise
         # NOT_HELD normally means that the lock was lost. After a retry, it may only mean that an earlier attempt to
         # release the lock succeeded.
-        self._was_held = response.op != wire.OP_NOT_HELD or call.unanswered
+        self._was_held = response.op != OP_NOT_HELD or call.unanswered
 
     def abandon(self) -> None:
         self.start()

@@ -16,8 +16,8 @@ from math import inf
 from typing import TYPE_CHECKING, NamedTuple
 
 from .. import _limits as limits
-from .. import _wire as wire
 from .._errors import Invalid, LoquetError
+from .._wire import OP_NOT_HELD
 from .idempotent_request import response_timeout
 from .lease import RELEASED, Lease, renewal_op
 from .renewal import Renewal
@@ -124,7 +124,7 @@ class RenewalQueue:
 
     def conclude(self, lease: Lease, request: Request) -> None:
         """Handles the outcome of a first attempt."""
-        if not request.response or request.response.op == wire.OP_NOT_HELD:
+        if not request.response or request.response.op == OP_NOT_HELD:
             self.take_over(lease)
             return
         lease.last_error, request.operation = "", self._core.nobody

@@ -14,9 +14,10 @@ from collections.abc import Callable
 from math import ceil, inf
 from typing import TYPE_CHECKING, NamedTuple
 
-from .. import _wire as wire
 from .._errors import LoquetError, Unknown
-from .._wire import Response, encode, encode_acquire, encode_release, pack_attempt
+from .._wire import (ATTEMPTS, CLAIM_PREFIX, DETAILS_HOLDER, OP_ABANDON, OP_ACQUIRE, OP_CHECK, OP_CLAIM, OP_DETAILS, OP_POOL, OP_RELEASE,
+                     OP_RENEW, OP_SHARE, OP_VALUE, OP_WATCH, OP_WHO, RENEWALS, WATCH_ONCE, Response, encode, encode_acquire, encode_release,
+                     pack_attempt)
 from .claim import Claim
 from .pool import Pool
 from .scheduler import Timer
@@ -80,39 +81,39 @@ class Request:
 
     def frame(self) -> bytes:
         op, claim = self.op, self.claim
-        if op == wire.OP_RELEASE:
+        if op == OP_RELEASE:
             return encode_release(self.key, self.number)
         # Send only the part of the wait that is left now (the "recompute the wait" rule).
         left_ms = max(1, ceil((self.deadline - self.sent_at) * 1000 - 0.001)) if self.waits else 0
-        if claim and op == wire.OP_CLAIM:
+        if claim and op == OP_CLAIM:
             digest = self.pool.digest if self.pool else 0
             header = pack_attempt(left_ms, self.lease_ms, self.limit, self.number, claim.bits, claim.attempt, digest, len(self.value))
-            return wire.CLAIM_PREFIX + header + self.value + self.key + b"\n"
-        if claim and op == wire.OP_POOL and (pool := self.pool):
+            return CLAIM_PREFIX + header + self.value + self.key + b"\n"
+        if claim and op == OP_POOL and (pool := self.pool):
             items = pool.encoded if self.sends_list else b""
             return encode(op, items + self.value + self.key, left_ms, self.lease_ms, self.limit, self.number, claim.bits, claim.attempt,
                           pool.digest, pool.wanted, bool(pool.encoded), len(items), len(self.value))
-        if claim and op == wire.OP_ABANDON:
+        if claim and op == OP_ABANDON:
             return encode(op, self.key, self.number, claim.bits, claim.attempt)
-        if op == wire.OP_ACQUIRE:
+        if op == OP_ACQUIRE:
             return encode_acquire(self.key, (left_ms + 999) // 1000, self.lease_ms // 1000, self.number)
-        if op == wire.OP_WHO:
+        if op == OP_WHO:
             return encode(op, self.key, self.number)
-        if op == wire.OP_DETAILS:
-            return encode(op, self.key, wire.DETAILS_HOLDER, self.number)
-        if op == wire.OP_CHECK:
+        if op == OP_DETAILS:
+            return encode(op, self.key, DETAILS_HOLDER, self.number)
+        if op == OP_CHECK:
             return encode(op, self.key, self.token, self.number)
-        if op in wire.RENEWALS:
-            return encode(op, self.key, self.lease_ms // 1000 if op == wire.OP_RENEW else self.lease_ms, self.number)
-        if op == wire.OP_WATCH:
-            return encode(op, self.key, wire.WATCH_ONCE, self.number)
-        if op == wire.OP_VALUE:
+        if op in RENEWALS:
+            return encode(op, self.key, self.lease_ms // 1000 if op == OP_RENEW else self.lease_ms, self.number)
+        if op == OP_WATCH:
+            return encode(op, self.key, WATCH_ONCE, self.number)
+        if op == OP_VALUE:
             return encode(op, self.value + self.key, left_ms, self.lease_ms, self.limit, self.number, len(self.value))
-        return encode(wire.OP_SHARE, self.key, left_ms, self.lease_ms, self.limit, self.number)
+        return encode(OP_SHARE, self.key, left_ms, self.lease_ms, self.limit, self.number)
 
     def fail(self, failure: Failure) -> None:
         if self.is_open:
-            if self.claim and self.op in wire.ATTEMPTS and failure.error is Unknown:
+            if self.claim and self.op in ATTEMPTS and failure.error is Unknown:
                 self.claim.unknown = failure.text
             self.failure = failure
             self.is_open = False
@@ -127,8 +128,8 @@ class WatchRequest(Request):
 
     def __init__(self, operation: Timer, number: int, key: bytes, mode: int, on_event: Callable[[Response, bool], None]) -> None:
         """`on_event` is called with each event, and with whether it is the first."""
-        super().__init__(operation, wire.OP_WATCH, number, key, inf)
+        super().__init__(operation, OP_WATCH, number, key, inf)
         self.mode, self.on_event = mode, on_event
 
     def frame(self) -> bytes:
-        return encode(wire.OP_WATCH, self.key, self.mode, self.number)
+        return encode(OP_WATCH, self.key, self.mode, self.number)

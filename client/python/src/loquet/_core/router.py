@@ -20,9 +20,9 @@ from operator import attrgetter
 from typing import NamedTuple, Optional
 
 from .. import _limits as limits
-from .. import _wire as wire
 from .._errors import Closed, Unavailable
 from .._event import Event
+from .._wire import ACQUIRES, LEVEL_CLAIMS, LEVEL_WATCH, OP_RELEASE
 from .connection import Connection
 from .first_contact import FirstContact
 from .instance_conflict import are_unrelated
@@ -133,7 +133,7 @@ class Router:
             if not connection and (self.queue.lane(request) is self.queue.idempotent or self.scheduler.now < self._share_until):
                 connection = min((each for each in self.connections if each.usable), key=_load, default=None)
         now = self.scheduler.now
-        if connection and now - connection.received_at > limits.PROBE_AFTER and request.op in wire.ACQUIRES:
+        if connection and now - connection.received_at > limits.PROBE_AFTER and request.op in ACQUIRES:
             if request.deadline - now >= 3 * connection.round_trip or connection in self._probes:
                 connection.ping()
                 self._probes[connection] = None
@@ -192,7 +192,7 @@ class Router:
         return next((request.key for request in self.queue.requests), None)
 
     def send_releases(self, connection: Connection) -> None:
-        for request in [each for each in self.queue.idempotent if each.op == wire.OP_RELEASE]:
+        for request in [each for each in self.queue.idempotent if each.op == OP_RELEASE]:
             if not (request.granted_by and are_unrelated(connection, request.granted_by)):
                 connection.send(request)
                 self.queue.remove(request)
@@ -325,7 +325,7 @@ class Router:
         server.clear_failure()
         self._first_contact.cancel()
         self.level = connection.level
-        if self.level >= wire.LEVEL_WATCH:
+        if self.level >= LEVEL_WATCH:
             self.scheduler.ready.extend(self.awaiting_level)
             self.awaiting_level.clear()
         if not self._works(first) or (first.dials and first.dialed_at < server.dialed_at):
@@ -365,7 +365,7 @@ class Router:
                 if is_sibling and not (is_only and other.ready):
                     other.retire()
             # A claim does not wait, because its unknown attempt may be blocking the key.
-            if self.config.tls and connection.load and connection.level < wire.LEVEL_CLAIMS:
+            if self.config.tls and connection.load and connection.level < LEVEL_CLAIMS:
                 jitter = min(limits.RECONNECT_JITTER, self._stagger(inf))
                 self._waits_not_before = self.scheduler.now + self.config.rng.uniform(0, jitter)
         self.look_up(server.endpoint)
