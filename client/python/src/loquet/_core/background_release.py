@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from .. import _limits as limits
 from .._errors import Closed, LoquetError
 from .._event import NOT_RELEASED, Event
+from .._wire import OP_ABANDON, OP_RELEASE
 from .claim import Claim
 from .connection import Connection
 from .idempotent_request import IdempotentRequest
@@ -88,12 +89,13 @@ class _BackgroundRelease(Operation):
 
     def steps(self) -> Steps:
         key, number = self._grant
-        call = IdempotentRequest(self._core.router, "Z" if self._terms.claim else "R", number, key)
+        call = IdempotentRequest(self._core.router, OP_ABANDON if self._terms.claim else OP_RELEASE, number, key)
         call.policy, (call.deadline, call.granted_by, call.claim, _) = RetryPolicy.ENDLESS, self._terms
         yield from call.run(self, call.deadline - self.scheduler.now)
 
     def finish(self, error: LoquetError | None) -> None:
-        if error and not self.done and not isinstance(error, Closed) and not self._terms.claim:
+        has_just_failed = error and not self.done and not isinstance(error, Closed)
+        if has_just_failed and not self._terms.claim:
             self._core.router.events.append(Event(NOT_RELEASED, self._grant[0].decode(), error=error))
         super().finish(error)
         self._backlog.end(self._grant)

@@ -20,6 +20,7 @@ from .. import _limits as limits
 from .._errors import LoquetError, Lost, Unknown
 from .._event import LEAKED, Event
 from .._holder import quoted
+from .._wire import OP_EXTEND, OP_NOT_HELD, OP_RENEW
 from .idempotent_request import IdempotentRequest
 from .pool import Pool
 from .request import Request
@@ -35,12 +36,12 @@ HELD_TOO_LONG = "it has reached its maximum hold time (max_hold)"
 
 
 def fits_basic_frame(lease_ms: int) -> bool:
-    """Returns whether the lease fits the basic acquire (A) and renew (K) frames, which every server version supports."""
+    """Returns whether the lease fits the basic ACQUIRE and RENEW frames, which every server version supports."""
     return lease_ms % 1000 == 0 and 0 < lease_ms <= limits.BASIC_MAX_MS
 
 
 def renewal_op(lease_ms: int) -> str:
-    return "K" if fits_basic_frame(lease_ms) else "L"
+    return OP_RENEW if fits_basic_frame(lease_ms) else OP_EXTEND
 
 
 class Lease(Timer):
@@ -199,6 +200,7 @@ class Lease(Timer):
         if not self.monitored:
             return
         now = self.scheduler.now
+        is_renewing = self.attempt or (self.renewal and not self.renewal.done)
         if self.released:
             self.stop()
         elif why := self.why_not_held(now):
@@ -207,7 +209,7 @@ class Lease(Timer):
             self.core.notices.add(self)
             self._notice_at = inf
             self.fire()
-        elif not self.renews or self.attempt or (self.renewal and not self.renewal.done):
+        elif not self.renews or is_renewing:
             self.wake_at(self.until)
         elif now < self.renew_at and not self.hinted:
             when = self.renew_at if self.renew_at < self._notice_at else self._notice_at
@@ -258,7 +260,7 @@ class Lease(Timer):
                 self.unanswered_ms = min(self.unanswered_ms, lease_ms)
                 self.renew_at = min(self.renew_at, self.until - self._valid_seconds(lease_ms) / 2)
             raise
-        if response.op == "N":
+        if response.op == OP_NOT_HELD:
             if not self.released:
                 self.lose(NOT_HELD)
             raise self.error(NOT_HELD)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from .. import _limits as limits
 from .._errors import Closed, LoquetError
 from .._holder import ElectionState, Status, TokenCheck, parse_state, parse_status
-from .._wire import NO_SLOT
+from .._wire import NO_SLOT, OP_CHECK, OP_WATCH, OP_WHO
 from .idempotent_request import IdempotentRequest
 from .renewal import Renewal
 from .scheduler import Operation, Steps
@@ -45,7 +45,7 @@ class Query(Operation):
     status: Status
 
     def __init__(self, core: Core, key: bytes, index: int) -> None:
-        self.scheduler, self._call = core.scheduler, IdempotentRequest(core.router, "W", index, key)
+        self.scheduler, self._call = core.scheduler, IdempotentRequest(core.router, OP_WHO, index, key)
 
     def steps(self) -> Steps:
         self.status = parse_status((yield from self._call.run(self, limits.REQUEST_TIMEOUT)))
@@ -60,7 +60,7 @@ class CheckToken(Operation):
     result: TokenCheck
 
     def __init__(self, core: Core, key: bytes, token: int) -> None:
-        self.scheduler, self._call = core.scheduler, IdempotentRequest(core.router, "H", next(core.owners), key)
+        self.scheduler, self._call = core.scheduler, IdempotentRequest(core.router, OP_CHECK, next(core.owners), key)
         self._call.token, self._trusted_fraction = token, core.trusted_fraction
 
     def steps(self) -> Steps:
@@ -76,7 +76,7 @@ class ReadState(Operation):
     state: ElectionState
 
     def __init__(self, core: Core, key: bytes) -> None:
-        self.scheduler, self._call = core.scheduler, IdempotentRequest(core.router, "O", next(core.owners), key)
+        self.scheduler, self._call = core.scheduler, IdempotentRequest(core.router, OP_WATCH, next(core.owners), key)
 
     def steps(self) -> Steps:
         self.state = parse_state((yield from self._call.run(self, limits.REQUEST_TIMEOUT)))
@@ -95,10 +95,12 @@ class Drain(Operation):
         self.scheduler, self._core = core.scheduler, core
 
     def steps(self) -> Steps:
-        core, deadline = self._core, self.scheduler.now + limits.CLOSE_TIMEOUT
-        while self.scheduler.now < deadline and (core.releases or core.abandons
-                                                 or any(each.delays_close for each in self.scheduler.operations)):
+        deadline = self.scheduler.now + limits.CLOSE_TIMEOUT
+        while self.scheduler.now < deadline and self._has_work():
             yield self.scheduler.now + limits.RECHECK
+
+    def _has_work(self) -> bool:
+        return bool(self._core.releases or self._core.abandons) or any(each.delays_close for each in self.scheduler.operations)
 
 
 class Close(Drain):

@@ -3,10 +3,11 @@
 Waiting acquires use dedicated connections, a few per connection. All other requests and all watches share one
 connection. A request is queued if no connection is available, and servers are dialed as long as anything is queued.
 
-Dials race: if a server has not answered within the stagger, the next one is dialed too, and whichever is ready first is
-used. A slow handshake is not aborted, because it would lose its place in the server's TLS handshake queue. An idle
+Dials race: if a server has not answered within a delay, the *stagger*, the next one is dialed too, and whichever is ready
+first is used. A slow handshake is not aborted, because it would lose its place in the server's TLS handshake queue. An idle
 connection may have died unnoticed, so it must answer a ping before it carries an acquire. That ping is the first
-entrant of the same race. So is a connection whose waiting claims or releases are in doubt (see `WaitMonitor`).
+entrant of the same race. So is a connection whose waiting claims or releases are *in doubt*, which means that its
+server seems frozen or cut off (see `WaitMonitor`).
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from typing import NamedTuple, Optional
 from .. import _limits as limits
 from .._errors import Closed, Unavailable
 from .._event import Event
-from .._wire import ACQUIRES
+from .._wire import ACQUIRES, LEVEL_CLAIMS, LEVEL_WATCH, OP_RELEASE
 from .connection import Connection
 from .first_contact import FirstContact
 from .instance_conflict import are_unrelated
@@ -55,7 +56,7 @@ class Router:
         self.monitor = WaitMonitor(self)
         self.renewing: dict[object, None] = {}  # the leases that will need a connection for their renewals
         self.level = 0  # the feature level that a ready server reported last
-        self.awaiting_level: dict[Operation, None] = {}  # to be resumed when that level reaches 3
+        self.awaiting_level: dict[Operation, None] = {}  # to be resumed when that level reaches LEVEL_WATCH
         # Outputs for the driver.
         self.changed: dict[Connection, None] = {}  # connections that are new, closed, or have output
         self.lookups: deque[Endpoint] = deque()  # The driver resolves these names and calls `resolved`.
@@ -191,7 +192,7 @@ class Router:
         return next((request.key for request in self.queue.requests), None)
 
     def send_releases(self, connection: Connection) -> None:
-        for request in [each for each in self.queue.idempotent if each.op == "R"]:
+        for request in [each for each in self.queue.idempotent if each.op == OP_RELEASE]:
             if not (request.granted_by and are_unrelated(connection, request.granted_by)):
                 connection.send(request)
                 self.queue.remove(request)
@@ -216,8 +217,12 @@ class Router:
         may_answer = any(each.pinged_at != inf and each.established and not each.retired for each in self.connections)
         round_began = -inf if may_answer else self.servers.round_began()
         may_deny = self.servers.all_deny(-inf)
-        self._fail_queued(self.servers.explain(), lambda request: (may_deny and self._is_denied(request))
-                          or (request.policy is RetryPolicy.ONE_ROUND and request.queued_at <= round_began))
+
+        def is_hopeless(request: Request) -> bool:
+            has_had_its_round = request.policy is RetryPolicy.ONE_ROUND and request.queued_at <= round_began
+            return (may_deny and self._is_denied(request)) or has_had_its_round
+
+        self._fail_queued(self.servers.explain(), is_hopeless)
 
     # Choosing and dialing servers.
 
@@ -256,11 +261,12 @@ class Router:
         now, running, again, queue = self.scheduler.now, self.scheduler.running, inf, self.queue
         if left := self._await_probes():
             return now + left
-        immediate = bool(queue.idempotent or queue.attempts or self._standby or self.monitor.doubted)
-        if not immediate and now < self._waits_not_before:
+        needs_one_now = bool(queue.idempotent or queue.attempts or self._standby or self.monitor.doubted)
+        if not needs_one_now and now < self._waits_not_before:
             return self._waits_not_before
         room = max(self._room_for_waits(), 1)
-        wanted = min(immediate + min(ceil(len(queue.waits) / limits.WAITS_PER_CONNECTION), room), limits.DIALS_MAX)
+        for_waits = min(ceil(len(queue.waits) / limits.WAITS_PER_CONNECTION), room)
+        wanted = min(needs_one_now + for_waits, limits.DIALS_MAX)
         stagger = self._stagger(limits.TLS_STAGGER_MAX if self.config.tls else limits.STAGGER_MAX)
         for server in self.servers.rotation if wanted else ():
             if now < server.not_before:
@@ -319,7 +325,7 @@ class Router:
         server.clear_failure()
         self._first_contact.cancel()
         self.level = connection.level
-        if self.level >= 3:
+        if self.level >= LEVEL_WATCH:
             self.scheduler.ready.extend(self.awaiting_level)
             self.awaiting_level.clear()
         if not self._works(first) or (first.dials and first.dialed_at < server.dialed_at):
@@ -355,10 +361,11 @@ class Router:
             # That address may be a load balancer, so they may lead to other servers.
             is_only = len(self.servers.rotation) == 1
             for other in list(self.connections):
-                if other is not connection and other.server is server and other.established and not (is_only and other.ready):
+                is_sibling = other is not connection and other.server is server and other.established
+                if is_sibling and not (is_only and other.ready):
                     other.retire()
             # A claim does not wait, because its unknown attempt may be blocking the key.
-            if self.config.tls and connection.load and connection.level < 4:
+            if self.config.tls and connection.load and connection.level < LEVEL_CLAIMS:
                 jitter = min(limits.RECONNECT_JITTER, self._stagger(inf))
                 self._waits_not_before = self.scheduler.now + self.config.rng.uniform(0, jitter)
         self.look_up(server.endpoint)
@@ -392,7 +399,8 @@ class Router:
                 continue
             else:
                 spares += connection.ready
-                if (connection.ready and spares > limits.IDLE_CONNECTIONS_MAX) or running >= connection.silent_since + limits.IDLE_TIMEOUT:
+                is_surplus = connection.ready and spares > limits.IDLE_CONNECTIONS_MAX
+                if is_surplus or running >= connection.silent_since + limits.IDLE_TIMEOUT:
                     connection.close()
             self.sweep_soon()
         self.dispatch()
