@@ -36,7 +36,6 @@ set(LOQUET_URING AUTO CACHE STRING "Write the journal through io_uring: ON, OFF,
 set(LOQUET_TLS AUTO CACHE STRING "TLS support in a client-only build: ON, OFF, or AUTO (if OpenSSL 3 is found)")
 option(LOQUET_TESTS "Build the tests" ${LOQUET_SERVER})
 option(LOQUET_BENCH "Build the load generator (needs hiredis and nghttp2)" OFF)
-option(LOQUET_PLANTED "Compile in mutants (deliberate bugs) to verify that the tests detect them (tests/sim)" OFF)
 option(LOQUET_WERROR "Treat warnings as errors, as tests/run.sh --all does" OFF)
 set(LOQUET_RAFT_PREFIX "" CACHE PATH
     "Prefix of a static libraft, with include/raft.h and lib/libraft.a; if empty, use the system's or the pinned one")
@@ -72,9 +71,6 @@ if(LOQUET_LTO)
 endif()
 if(LOQUET_WERROR)
     target_compile_options(lq_strict INTERFACE -Werror)
-endif()
-if(LOQUET_PLANTED)
-    target_compile_definitions(lq_strict INTERFACE LOQUET_PLANTED)
 endif()
 if(LOQUET_SANITIZE)
     target_compile_options(lq_strict INTERFACE -fsanitize=${LOQUET_SANITIZE} -fno-omit-frame-pointer

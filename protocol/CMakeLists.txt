@@ -12,9 +12,6 @@ endif()
 
 set(common base/lq_buffer.c base/lq_check.c base/lq_heap.c base/lq_lease_clock.c base/lq_libc.c base/lq_mem.c lq_frame.c
     lq_key.c lq_pool_digest.c)
-if(LOQUET_PLANTED)
-    list(APPEND common base/lq_planted_faults.c)
-endif()
 
 add_library(lq_protocol STATIC
     ${common} lq_command.c lq_entry.c lq_entry_decode.c lq_entry_header.c lq_feature_level.c lq_holder_name.c

@@ -13,10 +13,6 @@ add_library(lq_base STATIC
 target_include_directories(lq_base PUBLIC os net config)
 target_link_libraries(lq_base PUBLIC lq_common lq_replica PkgConfig::UV Threads::Threads PRIVATE PkgConfig::XXHASH)
 
-if(LOQUET_PLANTED)
-    target_sources(lq_base PRIVATE os/lq_test_hooks.c)
-endif()
-
 # Adds NAME.c and its library to a target, or NAME_none.c in a build without that library.
 function(loquet_optional_source target name library)
     if(${library}_FOUND)

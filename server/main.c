@@ -9,7 +9,6 @@
 #include "lq_reload_request.h"
 #include "lq_revocation_record.h"
 #include "lq_server.h"
-#include "lq_test_hooks.h"
 #include "lq_trust_store.h"
 
 #include <fcntl.h>
@@ -136,9 +135,6 @@ int main(int argc, char *argv[])
     struct lq_config_error error;
     set_up_memory();
     set_up_descriptors();
-    if (!lq_test_hooks_start()) {
-        return EXIT_USAGE;
-    }
     if (!lq_config_read(&config, argc, argv, environ, &error)) {
         (void)fprintf(stderr, "loquetd: %s\n", error.text);
         return EXIT_USAGE;
@@ -148,7 +144,7 @@ int main(int argc, char *argv[])
         return 0;
     }
     if (config.version) {
-        (void)printf("loquetd %s%s\n", LOQUET_VERSION, LQ_TEST_HOOKS_VERSION_SUFFIX);
+        (void)printf("loquetd %s\n", LOQUET_VERSION);
         return 0;
     }
     if (config.reload_pid != 0) {

@@ -46,3 +46,7 @@ endif()
 if(LOQUET_BENCH)
     add_subdirectory(bench)
 endif()
+option(LOQUET_PLANTED "Compile in mutants (deliberate bugs) to verify that the tests detect them" OFF)
+if(LOQUET_PLANTED)
+    add_subdirectory(mutants) # last, because it changes the sources of the other targets
+endif()

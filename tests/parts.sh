@@ -243,13 +243,14 @@ sim_long() {
     each "sim release 1600" "with_assertions sim release 150" "sim release 200 --failover closed" "sim release 200 --failover silent"
 }
 
-# each_mutant HEADER PREFIX CHECK: runs CHECK NUMBER as one test for each mutant that the header defines.
+# each_mutant GROUP CHECK: runs CHECK NUMBER as one test for each mutant in that folder of tests/mutants.
 each_mutant() {
-    local number name status=0
+    local mutants number name status=0
+    mutants=$(python mutants.mutants list "$1") || return
     while read -r number name; do
         echo -n "$name ($number): "
-        test_case "$name ($number)" "$3" "$number" || status=1
-    done < <(sed -n "s/^ *$2\([A-Z_]*\) = \([1-9][0-9]*\),.*/\2 \1/p" "$1")
+        test_case "$name ($number)" "$2" "$number" || status=1
+    done <<<"$mutants"
     return $status
 }
 
@@ -285,7 +286,7 @@ model_detects() {
 sim_planted() {
     local number status=0
     default_to SIM_SEEDS 5000
-    each_mutant protocol/base/lq_planted_faults.h LQ_PLANT_ sim_detects || status=1
+    each_mutant sim sim_detects || status=1
     for number in 53 54 58 59 60 61 62; do # the mutants of pools
         test_case "reference model ($number)" model_detects "$number" || status=1
     done
@@ -311,7 +312,7 @@ client_detects() {
 
 client_planted() {
     default_to LQ_SEEDS 20
-    each_mutant client/c/core/lq_client_planted_faults.h LQ_PLANT_CLIENT_ client_detects
+    each_mutant client client_detects
 }
 
 random_unit_tests() {
@@ -616,7 +617,7 @@ quickstart() {
 
 # Tests the runner, tests/conftest.py and the conformance suite's retries.
 test_tools() {
-    each "run_pytest tests/support/runner" "suite support/test_conftest.py 0" "suite clients/conformance 0"
+    each "run_pytest tests/support/runner" "suite support/test_conftest.py 0" "suite mutants 0" "suite clients/conformance 0"
 }
 
 # Tests the fault injection, the history checkers and the Jepsen-style harness.

@@ -1,7 +1,6 @@
 /* Handles the completion of the replica's disk operations. Also contains the replica's accessors
  * and its graceful shutdown. */
 #include "lq_check.h"
-#include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 
 /* ---- The journal. */
@@ -68,7 +67,6 @@ static void assign_origin_id(struct lq_replica *replica)
 void lq_replica_written(struct lq_replica *replica)
 {
     uint64_t index = lq_store_written(&replica->store);
-    uint64_t last = lq_raftlog_last(&replica->log).index;
     lq_sync_times_finish(&replica->sync_times, replica->loop_ms);
     if (replica->stop != NULL) {
         return;
@@ -76,9 +74,6 @@ void lq_replica_written(struct lq_replica *replica)
     assign_origin_id(replica);
     lq_peers_release_held(replica);
     lq_snapshotter_durable(replica);
-    if (index > last && LQ_PLANTED(LQ_PLANT_STALE_WRITE)) {
-        index = last;
-    }
     if (index > replica->log.base.index) {
         lq_engine_stored(replica->engine, index);
     }

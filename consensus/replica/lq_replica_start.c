@@ -3,7 +3,6 @@
 #include "lq_feature_level.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 #include "lq_startup_recovery_impl.h"
 
@@ -76,11 +75,7 @@ static void on_term(void *context, uint64_t term, uint64_t vote)
 {
     struct lq_replica *replica = context;
     const struct lq_journal_tail *tail = &replica->store.journal.state.tail;
-    struct lq_journal_record record = {
-        .kind = LQ_JOURNAL_TERM,
-        .term = term,
-        .vote = LQ_PLANTED(LQ_PLANT_VOTE_FORGOTTEN) ? 0 : vote,
-    };
+    struct lq_journal_record record = {.kind = LQ_JOURNAL_TERM, .term = term, .vote = vote};
     if (!lq_list_is_empty(&replica->store.waiting) || tail->term != term || tail->vote != vote) {
         lq_replica_put_held(replica, &record);
     }
@@ -135,11 +130,6 @@ static void on_entries(void *context, uint64_t first)
                                            .term = entry->term,
                                            .check = entry->check,
                                            .bytes = entry->bytes};
-        if ((LQ_PLANTED(LQ_PLANT_SEGMENT_FIXED) || LQ_PLANTED(LQ_PLANT_ENTRY_UNBOUNDED)) &&
-            entry->len > lq_journal_entry_max(replica->options.segment_bytes)) {
-            lq_replica_stop(replica, "an entry of %u bytes exceeds a journal segment", entry->len);
-            return;
-        }
         (void)lq_store_put(&replica->store, &record);
     }
     lq_levels_logged(replica, first);

@@ -7,7 +7,6 @@
 #include "lq_feature_level.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 #include "lq_session_hub_impl.h"
 
 #include <string.h>
@@ -263,8 +262,7 @@ struct lq_command lq_request_command(const struct lq_request *request)
 
 struct lq_command lq_request_cancel_command(const struct lq_request *request)
 {
-    bool suspends = request->keeps_position && lq_claim_is_set(&request->claim) &&
-                    !LQ_PLANTED(LQ_PLANT_NEVER_SUSPENDS);
+    bool suspends = request->keeps_position && lq_claim_is_set(&request->claim);
     return (struct lq_command){.type = suspends ? LQ_COMMAND_SUSPEND : LQ_COMMAND_CANCEL,
                                .target = request->seq};
 }

@@ -9,7 +9,6 @@
  * toward that limit. */
 #include "lq_check.h"
 #include "lq_limits.h"
-#include "lq_planted_faults.h"
 #include "lq_request.h"
 #include "lq_session_hub_impl.h"
 
@@ -232,7 +231,7 @@ static void on_final_answer(struct lq_hub *hub, const struct lq_answer *answer)
     struct lq_session *session = request->session;
     bool is_lost = is_undeliverable(request, answer);
     record_outcome(hub, answer);
-    if (can_respond(session) && is_lost && !LQ_PLANTED(LQ_PLANT_KEEP_FOR_NOBODY)) {
+    if (can_respond(session) && is_lost) {
         begin_undo(hub, request, answer->token);
         return;
     }
@@ -240,14 +239,12 @@ static void on_final_answer(struct lq_hub *hub, const struct lq_answer *answer)
         finish_undo(hub, answer);
     } else if (request->frame_op == LQ_OP_WATCH) {
         lq_watch_on_answer(request, answer->kind);
-    } else if (can_respond(session) && is_lost) {
-        put_answer(request, &(struct lq_answer){.kind = LQ_ANSWER_TIMEOUT});
     } else if (can_respond(session) &&
                !(request->is_silent && answer->kind == LQ_ANSWER_CANCELLED)) {
         put_answer(request, answer);
     }
     detach(hub, request);
-    if (is_lost && !LQ_PLANTED(LQ_PLANT_KEEP_FOR_NOBODY)) {
+    if (is_lost) {
         request->op = LQ_OP_RELEASE;
         request->token = answer->token;
         request->cancel_reason = LQ_REASON_NONE;

@@ -2,7 +2,6 @@
 #include "lq_check.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 #include "lq_session_hub_impl.h"
 
 #include <string.h>
@@ -214,9 +213,7 @@ void lq_session_input(struct lq_session *session, const uint8_t *bytes, size_t l
 {
     size_t used;
     LQ_CHECK(len <= LQ_READ_BYTES);
-    if (!LQ_PLANTED(LQ_PLANT_PINGS_IGNORED)) {
-        session->silence.n_checks = 0;
-    }
+    session->silence.n_checks = 0;
     if (session->state != LQ_SESSION_OPEN || session->is_held_back) {
         LQ_CHECK(!session->is_held_back || session->state != LQ_SESSION_OPEN);
         return;

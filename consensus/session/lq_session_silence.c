@@ -7,7 +7,6 @@
  *
  * A session with such a wait is checked periodically. Silence is measured by counting those checks,
  * so a pause of the server does not count against its clients. */
-#include "lq_planted_faults.h"
 #include "lq_session_hub_impl.h"
 
 #define CHECK_MS 500
@@ -58,7 +57,7 @@ bool lq_silence_check_wait(struct lq_request *request)
     if (!request->is_open || !lq_claim_is_set(&request->claim) || session->silence.cannot_ping) {
         return false;
     }
-    if (!was_silent_for(session, silence_limit_ms(request)) || LQ_PLANTED(LQ_PLANT_SILENT_STAYS)) {
+    if (!was_silent_for(session, silence_limit_ms(request))) {
         lq_silence_track(request);
         return false;
     }

@@ -3,7 +3,6 @@
 #include "lq_check.h"
 #include "lq_holder_name.h"
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 #include "lq_session_hub_impl.h"
 
 #include <sodium/crypto_shorthash.h>
@@ -229,8 +228,7 @@ static enum lq_wire_reason outage_of(const struct lq_hub *hub, const struct lq_t
     if (hub->is_shutting_down) {
         return LQ_REASON_STOPPING;
     }
-    return hub->is_ready || LQ_PLANTED(LQ_PLANT_WATCH_OUTLIVES_READY) ? LQ_REASON_NONE
-                                                                      : LQ_REASON_NO_LEADER;
+    return hub->is_ready ? LQ_REASON_NONE : LQ_REASON_NO_LEADER;
 }
 
 void lq_watches_follow_backend(struct lq_hub *hub)

@@ -4,7 +4,6 @@
 #include "lq_claims.h"
 #include "lq_frame.h"
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 #include "lq_slots.h"
 
 /* ---- The checks against the lock quota and the table's limits. */
@@ -166,9 +165,7 @@ static bool is_admitted(const struct lq_table *table, const struct lq_lock *lock
     if (lock == NULL) {
         return (pool == NULL && demand->pool == 0) || lq_slots_admit(table, NULL, pool, 0, demand);
     }
-    return lq_slots_admit(table, lock, pool,
-                          LQ_PLANTED(LQ_PLANT_OVERTAKE) ? 0 : lq_queue_reach_ahead(lock, arrival),
-                          demand);
+    return lq_slots_admit(table, lock, pool, lq_queue_reach_ahead(lock, arrival), demand);
 }
 
 /* Emits BUSY. Below feature level 3 the outcome has no cause, because earlier releases must derive
@@ -253,8 +250,7 @@ void lq_acquire(struct lq_apply *apply, struct lq_origin *origin)
     if (lq_claim_is_set(claim)) {
         LQ_CHECK(apply->table->level >= LQ_CLAIM_LEVEL);
         earlier = lq_claims_find(apply, lock);
-        if ((claim->attempt < earlier.attempt && !LQ_PLANTED(LQ_PLANT_LATE_ATTEMPT)) ||
-            (claim->attempt == earlier.attempt && !LQ_PLANTED(LQ_PLANT_COPY_APPLIED))) {
+        if (claim->attempt <= earlier.attempt) {
             lq_apply_emit(apply, LQ_OUTCOME_SUPERSEDED);
             return;
         }

@@ -1,7 +1,6 @@
 #include "lq_claims.h"
 
 #include "lq_holder_name.h"
-#include "lq_planted_faults.h"
 
 /* ---- The indexes. An exclusive holder needs none, because it is part of its lock. */
 
@@ -183,12 +182,12 @@ void lq_claims_keep_position(struct lq_table *table, const struct lq_waiter *wai
     name = lq_name_parts_of(table, waiter->name);
     lq_claim_records_put(
         &table->records,
-        &(struct lq_claim_record){
-            .claim = waiter->claim,
-            .key_digest = lq_digest_bytes(waiter->lock->key, waiter->lock->key_len),
-            .identity_digest = digest_identity(name.text, name.len),
-            .arrival = LQ_PLANTED(LQ_PLANT_POSITION_LOST) ? 0 : waiter->arrival,
-            .made_ms = table->time_ms});
+        &(struct lq_claim_record){.claim = waiter->claim,
+                                  .key_digest =
+                                      lq_digest_bytes(waiter->lock->key, waiter->lock->key_len),
+                                  .identity_digest = digest_identity(name.text, name.len),
+                                  .arrival = waiter->arrival,
+                                  .made_ms = table->time_ms});
 }
 
 /* ---- Ending an attempt. */
@@ -205,7 +204,7 @@ void lq_claims_make_immune(struct lq_table *table, struct lq_lock *lock, struct 
 
 static bool may_end(const struct lq_grant *grant)
 {
-    return (!grant->is_immune || LQ_PLANTED(LQ_PLANT_NO_IMMUNITY)) && !lq_grant_has_ended(grant);
+    return !grant->is_immune && !lq_grant_has_ended(grant);
 }
 
 static void detach_claim(struct lq_table *table, struct lq_lock *lock, struct lq_grant *grant)
@@ -246,12 +245,10 @@ void lq_claims_abandon(struct lq_apply *apply)
     struct lq_lock *lock = lq_apply_lock(apply);
     struct lq_claim_state state = lq_claims_find(apply, lock);
     lq_apply_emit(apply, LQ_OUTCOME_ABANDONED);
-    if (apply->command->claim.attempt < state.attempt && !LQ_PLANTED(LQ_PLANT_ABANDON_LATER)) {
+    if (apply->command->claim.attempt < state.attempt) {
         return;
     }
-    if (!LQ_PLANTED(LQ_PLANT_ABANDON_FORGOTTEN)) {
-        lq_claims_record_attempt(apply, 0);
-    }
+    lq_claims_record_attempt(apply, 0);
     if (state.waiter != NULL) {
         remove_waiter(apply, state.waiter);
         lq_lock_admit(apply, lock, LQ_ADMIT_INLINE);

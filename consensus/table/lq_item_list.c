@@ -5,7 +5,6 @@
  * A list belongs to its key, because the digest does not resist forgery, and a client must not be able
  * to rename the items of a key that it may not lock. */
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 #include "lq_pool_state.h"
 
 #include <string.h>
@@ -40,7 +39,7 @@ bool lq_pool_agrees(const struct lq_table *table, const struct lq_pool_state *po
 {
     const struct lq_pool_use *largest = lq_pool_use_largest(pool, LQ_USERS_ANY);
     const struct lq_pool_use *same_size = lq_pool_use_find(pool, command->limit);
-    if (largest == NULL || (LQ_PLANTED(LQ_PLANT_WAITING_POOL_IGNORED) && pool->n_holders == 0)) {
+    if (largest == NULL) {
         return true;
     }
     if (table->level < LQ_LIST_LEVEL) {
@@ -51,9 +50,6 @@ bool lq_pool_agrees(const struct lq_table *table, const struct lq_pool_state *po
     }
     if (lq_pool_use_is_numbered(largest)) {
         return command->pool == lq_pool_size_digest(command->limit);
-    }
-    if (LQ_PLANTED(LQ_PLANT_ANY_LIST_AGREES)) {
-        return true;
     }
     if (command->list_len > 0 && command->limit > largest->size) {
         return lq_pool_list_digest(command->list, command->list_len, largest->size) ==

@@ -6,7 +6,6 @@
 #include "lq_check.h"
 #include "lq_claims.h"
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 #include "lq_slots.h"
 #include "lq_table_impl.h"
 
@@ -62,8 +61,7 @@ static void begin_grant(struct lq_apply *apply, struct lq_grant *grant,
 {
     struct lq_table *table = apply->table;
     uint64_t now_ms = apply->stamp->time_ms;
-    bool is_reused = LQ_PLANTED(LQ_PLANT_TOKEN_AGAIN) && apply->command->type == LQ_COMMAND_EXPIRE;
-    grant->token = is_reused ? table->last_token : next_token(table);
+    grant->token = next_token(table);
     grant->owner = grantee->owner;
     grant->incarnation = grantee->origin.incarnation;
     grant->seq = grantee->seq;
@@ -274,23 +272,13 @@ struct lq_lock *lq_lock_settle(struct lq_table *table, struct lq_lock *lock)
     return lock;
 }
 
-static struct lq_waiter *next_waiter(const struct lq_apply *apply, const struct lq_lock *lock,
-                                     uint16_t *ret_slots)
-{
-    if (LQ_PLANTED(LQ_PLANT_LIMIT_FORGOTTEN) && apply->command->type == LQ_COMMAND_CANCEL &&
-        lock->queue != NULL && lock->is_shared && !lock->may_have_pool) {
-        return lq_queue_first(lock->queue)->limit > 1 ? lq_queue_first(lock->queue) : NULL;
-    }
-    return lq_queue_next(apply->table, lock, ret_slots);
-}
-
 void lq_lock_admit(struct lq_apply *apply, struct lq_lock *lock, uint32_t max)
 {
     struct lq_table *table = apply->table;
     uint16_t slots[LQ_POOL_COUNT_MAX];
     struct lq_waiter *waiter;
     lq_queue_drop_closed(table, lock);
-    for (uint32_t n = 0; n < max && (waiter = next_waiter(apply, lock, slots)) != NULL;) {
+    for (uint32_t n = 0; n < max && (waiter = lq_queue_next(table, lock, slots)) != NULL;) {
         if (waiter->origin->is_open) {
             struct lq_grantee grantee = lq_queue_take(table, waiter, slots);
             join(apply, lock, &grantee);

@@ -1,7 +1,6 @@
 #include "lq_slots.h"
 
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 
 #include <string.h>
 
@@ -58,7 +57,7 @@ void lq_slots_hold(struct lq_table *table, struct lq_sharer *sharer)
     if (slots->use->n_holders++ == 0) {
         lq_tree_set_value(&pool->uses, &slots->use->by_size, LQ_USERS_HOLDERS);
     }
-    for (size_t i = 0; i < (LQ_PLANTED(LQ_PLANT_COUNT_MARKS_ONE) ? 1U : slots->count); i++) {
+    for (size_t i = 0; i < slots->count; i++) {
         lq_slot_set_add(&pool->held, slots->numbers[i]);
     }
     pool->n_holders++;
@@ -126,9 +125,7 @@ static bool choose(const struct lq_pool_state *pool, uint32_t first, struct lq_d
     size_t n = 0;
     first = (uint32_t)lq_later(first, (uint64_t)pool->held.n_full * WORD_BITS);
     for (uint32_t index = first / WORD_BITS; index * WORD_BITS < demand->limit; index++) {
-        uint64_t reserved =
-            LQ_PLANTED(LQ_PLANT_RESERVED_GRANTED) ? 0 : word_of(&pool->reserved, index);
-        uint64_t free = ~(word_of(&pool->held, index) | reserved);
+        uint64_t free = ~(word_of(&pool->held, index) | word_of(&pool->reserved, index));
         if (index == first / WORD_BITS) {
             free &= ~(bit_of(first) - 1);
         }
@@ -137,8 +134,7 @@ static bool choose(const struct lq_pool_state *pool, uint32_t first, struct lq_d
             if (slot >= demand->limit) {
                 return false;
             }
-            demand->slots[n] =
-                (uint16_t)(LQ_PLANTED(LQ_PLANT_SLOT_BY_COUNT) ? pool->n_slots + n : slot);
+            demand->slots[n] = (uint16_t)slot;
             if (++n == demand->count) {
                 return true;
             }
@@ -183,9 +179,6 @@ bool lq_slots_admit(const struct lq_table *table, const struct lq_lock *lock,
                (ahead > 0 || !has_capacity(shared, pool, demand))) {
         return false;
     }
-    if (LQ_PLANTED(LQ_PLANT_PASSING_TAKES) && ahead < demand->limit) {
-        ahead = 0;
-    }
     return demand->pool == 0 || choose(pool, ahead, demand);
 }
 
@@ -208,5 +201,5 @@ bool lq_slots_admit_instead(const struct lq_table *table, const struct lq_grant 
         demand->slots[0] > slots->numbers[0]) {
         demand->slots[0] = slots->numbers[0]; /* level 4 gives the lowest, which may be its own */
     }
-    return !is_reserved || LQ_PLANTED(LQ_PLANT_REPLACEMENT_UNTESTED);
+    return !is_reserved;
 }

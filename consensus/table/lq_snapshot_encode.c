@@ -1,6 +1,5 @@
 /* Encodes the records of a snapshot, in the formats that lq_snapshot.h describes. */
 #include "lq_check.h"
-#include "lq_planted_faults.h"
 #include "lq_snapshot_impl.h"
 
 static void write_instance(const struct lq_instance *instance, struct lq_buffer *out)
@@ -48,8 +47,7 @@ static void write_origin(const struct lq_origin *origin, struct lq_buffer *out)
 
 static uint64_t count_waiters(const struct lq_lock *lock)
 {
-    uint64_t n_waiters = lock->queue == NULL ? 0 : lock->queue->count;
-    return n_waiters > 0 && LQ_PLANTED(LQ_PLANT_SNAPSHOT_FORGETS) ? n_waiters - 1 : n_waiters;
+    return lock->queue == NULL ? 0 : lock->queue->count;
 }
 
 /* ---- Snapshot format version 1. */

@@ -9,7 +9,6 @@
  * thus copies only the records that it touches, and each record at most once per snapshot. */
 #include "lq_check.h"
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 #include "lq_snapshot_impl.h"
 
 #include <string.h>
@@ -279,9 +278,6 @@ static void save_lock(struct lq_snapshot *snapshot, struct lq_lock *lock)
     if (queue != NULL) {
         saved->lists[WAITERS] =
             list_new(WAITERS, queue->waiters.next, queue->waiters.prev, &queue->in_snapshot);
-        if (LQ_PLANTED(LQ_PLANT_SNAPSHOT_FORGETS)) {
-            advance(saved->lists[WAITERS]);
-        }
     }
     lq_heap_insert(&snapshot->saved, &saved->by_token, lq_lock_token(lock));
 }

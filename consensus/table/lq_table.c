@@ -8,7 +8,6 @@
 #include "lq_feature_level.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 #include "lq_pool_state.h"
 #include "lq_table_impl.h"
 
@@ -105,7 +104,7 @@ static bool is_reused_lease_too_long(const struct lq_apply *apply, const struct 
     uint64_t max_ms = apply->stamp->limits.lease_ms;
     uint32_t has_ms = lq_deadline_ms(grant->length);
     if (apply->command->lease_ms != 0 || apply->table->level < 3 || max_ms == 0 ||
-        has_ms <= max_ms || LQ_PLANTED(LQ_PLANT_KEPT_LEASE_UNCAPPED)) {
+        has_ms <= max_ms) {
         return false;
     }
     return max_ms <= LQ_LEASE_MIN_MS ||
@@ -134,7 +133,7 @@ static void renew(struct lq_apply *apply)
         lq_claims_make_immune(apply->table, lock, grant);
     }
     length = command->lease_ms == 0 ? grant->length : lq_deadline_length_class(command->lease_ms);
-    if (command->type != LQ_COMMAND_EXTEND_ONLY || LQ_PLANTED(LQ_PLANT_EXTEND_SHORTENS) ||
+    if (command->type != LQ_COMMAND_EXTEND_ONLY ||
         lq_deadline_end(apply->stamp->time_ms, length) >= grant->lease.end_ms) {
         lq_lock_renew(apply, lock, grant, length);
         kind = LQ_OUTCOME_RENEWED;
@@ -163,11 +162,9 @@ static void cancel(struct lq_apply *apply, const struct lq_origin *origin)
     if (apply->command->type == LQ_COMMAND_SUSPEND) {
         lq_claims_keep_position(apply->table, waiter);
     }
-    if (!LQ_PLANTED(LQ_PLANT_GRANT_CANCELLED)) {
-        lq_waiter_remove(apply, waiter);
-        /* The canceled waiter may have been blocking the waiters after it, so try to grant them. */
-        lq_lock_admit(apply, lock, LQ_ADMIT_INLINE);
-    }
+    lq_waiter_remove(apply, waiter);
+    /* The canceled waiter may have been blocking the waiters after it, so try to grant them. */
+    lq_lock_admit(apply, lock, LQ_ADMIT_INLINE);
 }
 
 /* Returns the grant that an EXPIRE command removes, or NULL. This is the grant with the command's
@@ -182,14 +179,10 @@ static struct lq_grant *find_expired(const struct lq_apply *apply, struct lq_loc
     } else {
         grant = find_grant(apply, lock);
     }
-    if (LQ_PLANTED(LQ_PLANT_EXPIRE_ANY_TOKEN) && lock != NULL && grant == NULL) {
-        return lq_grant_first(lock);
-    }
-    if (grant != NULL &&
-        (grant->lease.end_ms <= apply->stamp->time_ms || LQ_PLANTED(LQ_PLANT_EXPIRE_EARLY))) {
+    if (grant != NULL && grant->lease.end_ms <= apply->stamp->time_ms) {
         return grant;
     }
-    if (lock == NULL || apply->table->level < 3 || LQ_PLANTED(LQ_PLANT_EXPIRE_FIRST_ONLY)) {
+    if (lock == NULL || apply->table->level < 3) {
         return NULL;
     }
     return lq_grant_expired(lock, apply->stamp->time_ms);
@@ -238,13 +231,11 @@ static void apply_from_origin(struct lq_apply *apply)
 {
     const struct lq_command *command = apply->command;
     struct lq_origin *origin = lq_origin_find_open(apply->table, command->origin);
-    bool is_duplicate =
-        LQ_PLANTED(LQ_PLANT_NO_DEDUPLICATION) && origin != NULL && command->seq <= origin->last_seq;
-    if (origin == NULL || (command->seq != origin->last_seq + 1 && !is_duplicate)) {
+    if (origin == NULL || command->seq != origin->last_seq + 1) {
         lq_apply_emit(apply, LQ_OUTCOME_SKIPPED);
         return;
     }
-    origin->last_seq = is_duplicate ? origin->last_seq : command->seq;
+    origin->last_seq = command->seq;
     if (is_quarantined(apply)) {
         lq_apply_emit(apply, LQ_OUTCOME_QUARANTINED);
         return;

@@ -2,7 +2,6 @@
 
 #include "lq_check.h"
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 #include "lq_table_impl.h"
 
 #include <string.h>
@@ -35,10 +34,8 @@ void lq_watched_keys_attach(struct lq_watched_keys *set, struct lq_table *table)
         return;
     }
     table->watched = set;
-    if (!LQ_PLANTED(LQ_PLANT_WATCH_MISSES_SNAPSHOT)) {
-        set->attached_at = ++set->clock;
-        lq_list_splice(&set->changed, &set->quiet);
-    }
+    set->attached_at = ++set->clock;
+    lq_list_splice(&set->changed, &set->quiet);
 }
 
 void lq_watched_keys_detach(struct lq_table *table)
@@ -252,8 +249,7 @@ void lq_watched_keys_on_grant(const struct lq_apply *apply, const struct lq_gran
         return;
     }
     key = key_of(apply, lq_grant_lock(grant));
-    if (key == NULL ||
-        (LQ_PLANTED(LQ_PLANT_WATCH_MISSES_EXPIRY) && apply->command->type == LQ_COMMAND_EXPIRE)) {
+    if (key == NULL) {
         return;
     }
     if (needs_expiry) {

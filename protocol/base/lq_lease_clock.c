@@ -2,8 +2,6 @@
  * machine was suspended. */
 #include "lq_lease_clock.h"
 
-#include "lq_planted_faults.h"
-
 /* Maximum number of attempts to sample the suspended time without being preempted. */
 #define SAMPLE_ATTEMPTS 4
 
@@ -41,12 +39,8 @@ static int64_t sample(struct lq_lease_clock *lease_clock, int64_t raw_ns,
 uint64_t lq_lease_clock_us(struct lq_lease_clock *lease_clock, lq_lease_clock_read_fn *read,
                            void *context)
 {
-    int64_t raw_ns;
+    int64_t raw_ns = read(context, LQ_LEASE_CLOCK_RAW);
 
-    if (LQ_PLANTED(LQ_PLANT_SLEWED_CLOCK)) {
-        return (uint64_t)(read(context, LQ_LEASE_CLOCK_BOOTTIME) / 1000 + EPOCH_OFFSET_US);
-    }
-    raw_ns = read(context, LQ_LEASE_CLOCK_RAW);
     for (int i = 0; i < SAMPLE_ATTEMPTS; i++) {
         if (raw_ns - atomic_load(&lease_clock->sampled_ns) < LQ_LEASE_CLOCK_SAMPLE_NS) {
             break;

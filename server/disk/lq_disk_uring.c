@@ -16,7 +16,6 @@
 #include "lq_file.h"
 #include "lq_log.h"
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 
 #include <errno.h>
 #include <liburing.h>
@@ -57,12 +56,11 @@ static void log_fallback(const char *unusable, int error)
 static int open_direct(struct lq_disk *disk, struct lq_disk_uring *ring)
 {
     char name[LQ_DATADIR_NAME];
-    int flags = LQ_PLANTED(LQ_SERVER_PLANT_RING_NOT_SYNCED) ? O_RDWR : O_RDWR | O_DSYNC;
     int error;
     lq_file_close(&ring->fd);
     ring->number = disk->journal.number;
     lq_datadir_segment_name(ring->number, name);
-    error = lq_file_open(disk->dir->fd, name, flags, &ring->fd);
+    error = lq_file_open(disk->dir->fd, name, O_RDWR | O_DSYNC, &ring->fd);
     if (error == 0 &&
         (fcntl(ring->fd, F_SETFL, O_DIRECT) != 0 || flock(ring->fd, LOCK_EX | LOCK_NB) != 0)) {
         return errno;

@@ -1,4 +1,4 @@
-/* Reads the server's clocks, and simulates clock errors in test builds. */
+/* Reads the server's clocks. */
 #include "lq_clock.h"
 
 #include "lq_check.h"
@@ -13,43 +13,6 @@ static int64_t read_ns(clockid_t clock)
     return (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
 }
 
-#ifdef LOQUET_PLANTED
-static struct {
-    int64_t from_ns, offset_ns;
-    long ppm, slew_ppm;
-} distortion;
-
-void lq_clock_distort(long ppm, uint64_t offset_ms, long slew_ppm)
-{
-    distortion.from_ns = read_ns(CLOCK_MONOTONIC_RAW);
-    distortion.offset_ns = (int64_t)offset_ms * 1000000;
-    distortion.ppm = ppm;
-    distortion.slew_ppm = slew_ppm;
-}
-
-/* Returns the simulated offset of `clock` from real time. MONOTONIC and BOOTTIME get the same
- * offset, because a difference between them would look like a system suspend. */
-static int64_t ahead_ns(enum lq_lease_clock_source clock)
-{
-    int64_t since_us = (read_ns(CLOCK_MONOTONIC_RAW) - distortion.from_ns) / 1000;
-
-    switch (clock) {
-    case LQ_LEASE_CLOCK_RAW:
-        return distortion.offset_ns + since_us * distortion.ppm / 1000;
-    case LQ_LEASE_CLOCK_MONOTONIC:
-    case LQ_LEASE_CLOCK_BOOTTIME:
-        return distortion.offset_ns + since_us * (distortion.ppm + distortion.slew_ppm) / 1000;
-    }
-    return 0;
-}
-#else
-static int64_t ahead_ns(enum lq_lease_clock_source clock)
-{
-    (void)clock;
-    return 0;
-}
-#endif
-
 static int64_t read_system(void *context, enum lq_lease_clock_source clock)
 {
     static const clockid_t ids[] = {
@@ -58,7 +21,7 @@ static int64_t read_system(void *context, enum lq_lease_clock_source clock)
         [LQ_LEASE_CLOCK_BOOTTIME] = CLOCK_BOOTTIME,
     };
     (void)context;
-    return read_ns(ids[clock]) + ahead_ns(clock);
+    return read_ns(ids[clock]);
 }
 
 uint64_t lq_clock_us(void)

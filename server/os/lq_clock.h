@@ -13,12 +13,6 @@ uint64_t lq_clock_ms(void);
 /* Returns the same clock as lq_clock_ms in microseconds, for measuring durations. */
 uint64_t lq_clock_us(void);
 
-#ifdef LOQUET_PLANTED
-/* Simulates clock errors for tests. The hardware clock runs `ppm` parts per million fast and
- * `offset_ms` ahead. The NTP-adjusted clocks run another `slew_ppm` faster. */
-void lq_clock_distort(long ppm, uint64_t offset_ms, long slew_ppm);
-#endif
-
 /* Readings of the raw hardware clock and the NTP-adjusted clock, for comparing their rates. */
 struct lq_clock_rates {
     int64_t raw_ns, corrected_ns;

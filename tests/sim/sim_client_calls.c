@@ -9,7 +9,6 @@
  * Calls also meet faults of their own: lost responses, attempts that arrive late, and a process
  * that freezes while it waits. */
 #include "lq_frame.h"
-#include "lq_planted_faults.h"
 #include "sim_client_impl.h"
 
 #define STEP_US  (100 * SIM_MS) /* also the time that a node gets to report that it is ready */
@@ -38,12 +37,6 @@ static bool chance(const struct sim_call *call, unsigned percent)
     return !sim_is_calm(clients->sim) && sim_client_chance(clients, percent);
 }
 
-/* The mutant behaves like a client of release 0.3.0 that tries again after an unknown outcome. */
-static bool sends_claims(const struct sim_call *call)
-{
-    return !LQ_PLANTED(LQ_PLANT_CLAIMS_UNSENT) || call->will_freeze;
-}
-
 static void step(struct sim *sim, void *argument);
 
 static void step_at(struct sim_call *call, uint64_t us)
@@ -57,7 +50,7 @@ static void step_at(struct sim_call *call, uint64_t us)
 
 static void conclude(struct sim_call *call)
 {
-    call->phase = call->is_unknown && sends_claims(call) ? SIM_CALL_ABANDONING : SIM_CALL_IDLE;
+    call->phase = call->is_unknown ? SIM_CALL_ABANDONING : SIM_CALL_IDLE;
 }
 
 static void try_again(struct sim_call *call)
@@ -72,7 +65,7 @@ static void try_again(struct sim_call *call)
 static void give_up(struct sim_call *call)
 {
     call->is_unknown = true;
-    if (sends_claims(call) && chance(call, EARLY_ABANDON_PERCENT)) {
+    if (chance(call, EARLY_ABANDON_PERCENT)) {
         sim_client_stray_abandon(call->client, call->request.key, &call->request.claim);
     }
     try_again(call);
@@ -172,7 +165,7 @@ static void send_attempt(struct sim_call *call)
 {
     struct sim_pending *request = &call->request;
     request->owner = ++call->client->clients->last_owner;
-    request->claim.attempt += sends_claims(call);
+    request->claim.attempt++;
     if (request->wait_ms > 0) {
         request->wait_ms = (uint32_t)((call->deadline_us - now_of(call)) / SIM_MS + 1);
     }
@@ -183,7 +176,7 @@ static void send_attempt(struct sim_call *call)
     }
     call->phase = SIM_CALL_LISTENING;
     send(call, request);
-    if (sends_claims(call) && chance(call, COPY_PERCENT)) {
+    if (chance(call, COPY_PERCENT)) {
         struct sim_pending copy = *request;
         copy.is_recoverable = false; /* it may arrive after the call has ended without a record */
         sim_client_stray(call->client, &copy);
@@ -305,10 +298,6 @@ void sim_client_call(struct sim_client *client, const struct sim_pending *reques
             now_of(call) + (request->wait_ms > 0 ? request->wait_ms : 1000) * SIM_MS;
         call->will_freeze = request->wait_ms > 0 && chance(call, FREEZE_PERCENT);
         call->request.is_recoverable = !call->will_freeze;
-        if (!sends_claims(call)) {
-            call->request.frame_op = LQ_OP_VALUE;
-            call->request.pool = call->request.count = 0;
-        }
         call->request.claim = sim_claim_of(request->owner, 0);
         step_at(call, now_of(call));
         return;

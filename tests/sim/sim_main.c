@@ -2,7 +2,6 @@
  * README.md explains its output. */
 #include "sim_main.h"
 
-#include "lq_planted_faults.h"
 #include "sim_progress_run.h"
 
 #include <errno.h>
@@ -15,9 +14,6 @@
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
-
-#ifdef LOQUET_PLANTED
-#endif
 
 #define SECONDS_DEFAULT 60
 #define SEEDS_DEFAULT   100
@@ -53,7 +49,7 @@ static const char *const usage_end =
     "  --sync-ms N       duration of a slow sync in a scenario (default: random, up to 2000)\n"
     "  --verbose         print the whole timeline during the run\n"
     "  --repeat-check    run each seed twice and verify that the runs are identical\n"
-    "  --plant N         enable mutant N of lq_planted_faults.h (needs a LOQUET_PLANTED build)\n"
+    "  --plant N         enable mutant N of tests/mutants/sim (needs the preset planted)\n"
     "  --failover KIND   measure failover of three nodes; KIND is closed or silent\n";
 
 static void print_usage(FILE *out)

@@ -6,17 +6,12 @@
 
 #include "lq_entry.h"
 #include "lq_frame.h"
-#include "lq_planted_faults.h"
 #include "lq_test.h"
 #include "sim_checks_impl.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-
-#ifdef LOQUET_PLANTED
-int lq_planted; /* no deliberate bug (mutant) is enabled */
-#endif
 
 /* ---- Stub world. */
 

@@ -1,12 +1,7 @@
 /* Tests that the simulated world is realistic, so that simulator bugs are not blamed on the nodes.
  */
-#include "lq_planted_faults.h"
 #include "lq_test.h"
 #include "sim_world.h"
-
-#ifdef LOQUET_PLANTED
-int lq_planted; /* no deliberate bug (mutant) is enabled */
-#endif
 
 static struct sim *sim;
 

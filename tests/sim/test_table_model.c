@@ -12,7 +12,6 @@
 #include "fast_assert.h"
 #include "lq_feature_level.h"
 #include "lq_heap.h"
-#include "lq_planted_faults.h"
 #include "lq_snapshot.h"
 #include "lq_table_pools.h"
 #include "table_gen.h"

@@ -1,6 +1,5 @@
 #include "lq_background_release.h"
 
-#include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
 
 static bool may_start(const struct lq_core *core)
@@ -67,9 +66,6 @@ static struct lq_operation *begin(struct lq_core *core, const struct lq_request_
 struct lq_operation *lq_core_release_grant(struct lq_core *core,
                                            const struct lq_request_params *lock, uint64_t now_ms)
 {
-    if (LQ_PLANTED(LQ_PLANT_CLIENT_NO_CHORE)) {
-        return NULL;
-    }
     core->linger_ms = lq_later(core->linger_ms, now_ms + LQ_REQUEST_TIMEOUT_MS);
     return begin(core, lock, now_ms);
 }
@@ -123,12 +119,11 @@ void lq_abandon_unknown(struct lq_core *core, struct lq_operation *acquire, uint
     if (acquire->claim.n_unknown == 0) {
         return;
     }
-    if (!is_canceled && outcome->result != LOQUET_ACQUIRED &&
-        !LQ_PLANTED(LQ_PLANT_CLIENT_FORGET_UNKNOWN)) {
+    if (!is_canceled && outcome->result != LOQUET_ACQUIRED) {
         outcome->result = LOQUET_INDETERMINATE;
     }
     outcome->is_abandoned = !acquire->claim.is_disowned && core->n_abandons < LQ_ABANDONS_MAX;
-    if (outcome->is_abandoned && !LQ_PLANTED(LQ_PLANT_CLIENT_NO_ABANDON)) {
+    if (outcome->is_abandoned) {
         begin_abandon(core, acquire, now_ms);
     }
     acquire->claim.n_unknown = 0; /* a paused request is concluded twice */

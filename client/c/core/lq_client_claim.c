@@ -1,12 +1,11 @@
 #include "lq_client_claim.h"
 
 #include "lq_check.h"
-#include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
 
 void lq_client_claim_draw(struct lq_core *core, struct lq_client_claim *claim)
 {
-    if (!claim->is_drawn || LQ_PLANTED(LQ_PLANT_CLIENT_FRESH_CLAIM)) {
+    if (!claim->is_drawn) {
         core->claims.draw(core->claims.context, claim->latest.id);
         claim->is_drawn = true;
     }
@@ -17,7 +16,7 @@ struct lq_claim lq_client_claim_next_attempt(const struct lq_client_claim *claim
     struct lq_claim next = claim->latest;
 
     LQ_CHECK(claim->is_drawn && !claim->is_disowned && next.attempt < UINT32_MAX);
-    next.attempt = LQ_PLANTED(LQ_PLANT_CLIENT_SAME_ATTEMPT) ? 1 : next.attempt + 1;
+    next.attempt++;
     return next;
 }
 
@@ -37,18 +36,14 @@ void lq_client_claim_answered(struct lq_operation *request)
 
 void lq_client_claim_accepted(struct lq_client_claim *claim)
 {
-    if (!LQ_PLANTED(LQ_PLANT_CLIENT_ABANDON_GRANT)) {
-        claim->n_unknown = 0;
-    }
+    claim->n_unknown = 0;
 }
 
 bool lq_client_claim_may_supersede(const struct lq_operation *request)
 {
-    bool waits = request->wait_ms > 0 || LQ_PLANTED(LQ_PLANT_CLIENT_TRY_TWICE);
-
-    return lq_operation_is_attempt(request) && waits && request->phase == LQ_PHASE_SENT &&
-           !request->claim.is_disowned && request->claim.latest.attempt < UINT32_MAX &&
-           !LQ_PLANTED(LQ_PLANT_CLIENT_NO_SUPERSEDE);
+    return lq_operation_is_attempt(request) && request->wait_ms > 0 &&
+           request->phase == LQ_PHASE_SENT && !request->claim.is_disowned &&
+           request->claim.latest.attempt < UINT32_MAX;
 }
 
 bool lq_client_claim_fits(const struct lq_client_claim *claim,

@@ -1,7 +1,6 @@
 #include "lq_client_watch.h"
 
 #include "lq_check.h"
-#include "lq_client_planted_faults.h"
 #include "lq_connection_watches.h"
 #include "lq_core_impl.h"
 #include "lq_key_state.h"
@@ -286,11 +285,10 @@ static bool record_state(struct lq_client_watch *watch, const struct lq_frame *e
         return false;
     }
     if (is_continued && event->revision <= watch->revision) {
-        if (is_first) {
-            is_continued = false; /* a first event is linearizable, so this is a rollback */
-        } else if (!LQ_PLANTED(LQ_PLANT_CLIENT_OLD_EVENT)) {
+        if (!is_first) {
             return false;
         }
+        is_continued = false; /* a first event is linearizable, so this is a rollback */
     }
     watch->revision = event->revision;
     next.is_reset = is_continued ? watch->is_unread && last->is_reset : last->holder.is_known;

@@ -1,7 +1,6 @@
 #include "lq_connection.h"
 
 #include "lq_check.h"
-#include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
 #include "lq_key_state.h"
 #include "lq_limits.h"
@@ -294,25 +293,6 @@ static bool has_key(const struct lq_operation *request, const struct lq_frame *f
            memcmp(request->key, frame->key, frame->key_len) == 0;
 }
 
-#ifdef LOQUET_PLANTED
-/* Returns any acquire with the frame's key, ignoring its owner. Only the deliberate bug
- * LQ_PLANT_CLIENT_ANY_OWNER uses this. */
-static struct lq_operation *match_key(struct lq_connection *connection,
-                                      const struct lq_frame *frame)
-{
-    for (size_t i = 0; i < LQ_CONNECTION_BUCKETS; i++) {
-        struct lq_list *list = &connection->sent[i];
-        for (struct lq_list *at = list->next; at != list; at = at->next) {
-            struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
-            if (kind_of(request->op) == LQ_OP_ACQUIRE && has_key(request, frame)) {
-                return request;
-            }
-        }
-    }
-    return NULL;
-}
-#endif
-
 /* Returns whether `failed` may be meant for a later query of the other kind. No response names the kind,
  * and FAILED may overtake DETAILS, so a wrong guess would report a holder as a reservation. */
 static bool is_ambiguous(const struct lq_list *list, const struct lq_operation *oldest,
@@ -337,11 +317,6 @@ struct lq_operation *lq_connection_match(struct lq_connection *connection,
     uint64_t number = number_of(frame);
     struct lq_list *list = bucket(connection, number);
 
-#ifdef LOQUET_PLANTED
-    if (LQ_PLANTED(LQ_PLANT_CLIENT_ANY_OWNER) && kind == LQ_OP_ACQUIRE) {
-        return match_key(connection, frame);
-    }
-#endif
     for (struct lq_list *at = list->next; at != list; at = at->next) {
         struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
         if (kind_of(request->op) == kind && lq_operation_match_id(request) == number &&
@@ -378,12 +353,11 @@ bool lq_connection_is_busy(const struct lq_connection *connection)
 size_t lq_connection_room(const struct lq_connection *connection)
 {
     size_t used = connection->n_queued + connection->n_sent_acquires;
-    size_t max = LQ_PLANTED(LQ_PLANT_CLIENT_ONE_CONNECTION) ? SIZE_MAX : LQ_WAITS_PER_CONNECTION;
 
     if (!lq_connection_is_usable(connection) || connection->is_full) {
         return 0;
     }
-    return used < max ? max - used : 0;
+    return used < LQ_WAITS_PER_CONNECTION ? LQ_WAITS_PER_CONNECTION - used : 0;
 }
 
 /* ---- Output. */
@@ -478,9 +452,6 @@ static void sent_first(struct lq_core *core, struct lq_connection *connection)
     connection->n_queued--;
     lq_list_remove(&request->link);
     lq_operation_sent(core, request);
-    if (LQ_PLANTED(LQ_PLANT_CLIENT_WHOLE_FRAMES) && connection->out_sent < connection->out_fixed) {
-        request->outcome.maybe_sent = false;
-    }
     if (connection->n_sent + connection->n_watches == 0) {
         connection->received_ms =
             request->encoded_ms; /* start measuring the server's silence now */

@@ -2,7 +2,6 @@
 #include "lq_connection.h"
 
 #include "lq_check.h"
-#include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
 
 #include <string.h>
@@ -123,7 +122,7 @@ uint64_t lq_connection_early_check_ms(const struct lq_connection *connection)
 
 uint64_t lq_connection_keep_alive_ms(const struct lq_connection *connection)
 {
-    if (connection->n_waiting_claims == 0 || LQ_PLANTED(LQ_PLANT_CLIENT_SILENT_WAITER)) {
+    if (connection->n_waiting_claims == 0) {
         return LQ_NEVER;
     }
     return connection->spoke_ms + LQ_WAIT_PING_AFTER_MS;
@@ -146,7 +145,7 @@ uint64_t lq_connection_doubt_ms(const struct lq_connection *connection)
 {
     uint64_t at_ms = LQ_NEVER;
 
-    if (connection->phase != LQ_CONNECTION_OPEN || LQ_PLANTED(LQ_PLANT_CLIENT_NO_DOUBT)) {
+    if (connection->phase != LQ_CONNECTION_OPEN) {
         return LQ_NEVER;
     }
     if (connection->n_waiting_claims == 0 &&

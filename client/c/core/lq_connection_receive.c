@@ -1,6 +1,5 @@
 /* Runs the protocol handshake on a new connection, and dispatches the frames that the
  * server sends. */
-#include "lq_client_planted_faults.h"
 #include "lq_connection_watches.h"
 #include "lq_core_impl.h"
 #include "lq_dial_race.h"
@@ -28,15 +27,12 @@ void lq_core_connected(struct lq_core *core, struct lq_connection *connection, u
     }
     core->now_ms = connection->received_ms = connection->heard_ms = connection->pinged_ms = now_ms;
     lq_connection_send_probes(connection);
+    connection->phase = LQ_CONNECTION_PROBING;
     if (connection->is_secure) {
-        connection->phase = LQ_CONNECTION_PROBING;
         lq_dial_race_progress(core, connection, now_ms);
-    } else if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_GREETING) || connection->is_parked) {
-        connection->phase = LQ_CONNECTION_PROBING;
+    } else {
         connection->due_ms =
             now_ms + (core->selection.n > 1 ? LQ_PROBE_TIMEOUT_MS : LQ_REQUEST_TIMEOUT_MS);
-    } else {
-        open_connection(core, connection);
     }
     lq_router_settle(core, connection, now_ms);
     lq_router_assign(core);
@@ -179,8 +175,7 @@ static void handle_failed(struct lq_core *core, struct lq_connection *connection
          * of its address. */
         connection->history = LQ_HISTORY_PROVEN;
     }
-    if (fault.why == LQ_WHY_SUPERSEDED && request->role != LQ_OPERATION_PLACEHOLDER &&
-        !LQ_PLANTED(LQ_PLANT_CLIENT_SURE_SUPERSEDED)) {
+    if (fault.why == LQ_WHY_SUPERSEDED && request->role != LQ_OPERATION_PLACEHOLDER) {
         lq_operation_lost(core, request, now_ms, &fault);
     } else {
         lq_operation_not_executed(core, request, now_ms, &fault);
@@ -329,7 +324,7 @@ static void handle_info(struct lq_core *core, struct lq_connection *connection,
     } else if (connection->phase == LQ_CONNECTION_PROBING &&
                connection->level >= LQ_SERVER_LEVEL_3) {
         connection->readiness = LQ_READINESS_UNEXPLAINED;
-    } else if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_REST)) {
+    } else {
         lq_router_suspend(core, connection, LQ_WHY_NO_LEADER, now_ms);
     }
     if (frame->ready == LQ_READY_EXPIRED && connection->phase == LQ_CONNECTION_OPEN) {

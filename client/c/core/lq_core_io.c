@@ -1,5 +1,4 @@
 /* The driver's calls for addresses and connections: what to dial, write and close. */
-#include "lq_client_planted_faults.h"
 #include "lq_connection_watches.h"
 #include "lq_core_impl.h"
 #include "lq_dial_race.h"
@@ -159,12 +158,7 @@ static void encode_queued(struct lq_core *core, struct lq_connection *connection
         struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
 
         at = at->next;
-        if (LQ_PLANTED(LQ_PLANT_CLIENT_FRESH_DEADLINE) && request->step == LQ_OP_ACQUIRE &&
-            request->wait_ms > 0) {
-            request->step_by_ms = request->deadline_ms = now_ms + request->wait_ms;
-            lq_operation_set_timer(core, request);
-        }
-        if (now_ms >= request->step_by_ms && !LQ_PLANTED(LQ_PLANT_CLIENT_SEND_LATE)) {
+        if (now_ms >= request->step_by_ms) {
             lq_operation_tick(core, request, now_ms);
             continue;
         }

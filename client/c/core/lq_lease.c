@@ -2,7 +2,6 @@
 
 #include "lq_check.h"
 #include "lq_client_limits.h"
-#include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
 #include "lq_mem.h"
 #include "lq_operation.h"
@@ -228,10 +227,8 @@ void lq_lease_tick(struct lq_core *core, uint64_t now_ms)
 void lq_lease_early_notice(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms)
 {
     LQ_CHECK(lease->state == LQ_LEASE_AUTO_RENEWED);
-    if (lease->renewal == NULL || !LQ_PLANTED(LQ_PLANT_CLIENT_ONE_EARLY_NOTICE)) {
-        lease->hinted_ms = now_ms;
-        lq_heap_move(&core->leases, &lease->timer, due_ms(lease));
-    }
+    lease->hinted_ms = now_ms;
+    lq_heap_move(&core->leases, &lease->timer, due_ms(lease));
 }
 
 void lq_lease_renewal_done(struct lq_core *core, struct lq_lease *lease,

@@ -3,7 +3,6 @@
 
 #include "lq_check.h"
 #include "lq_client_limits.h"
-#include "lq_client_planted_faults.h"
 #include "lq_connection.h"
 #include "lq_core_impl.h"
 #include "lq_mem.h"
@@ -134,7 +133,7 @@ void lq_operation_renumber(struct lq_core *core, struct lq_operation *request)
     if (request->step == LQ_OP_WATCH) {
         request->nonce = ++core->nonce;
     } else if (request->step == LQ_OP_ABANDON || request->step == LQ_OP_CHECK ||
-               (request->step == LQ_OP_ACQUIRE && !LQ_PLANTED(LQ_PLANT_CLIENT_SAME_OWNER))) {
+               request->step == LQ_OP_ACQUIRE) {
         request->outcome.owner = ++core->owner;
     }
 }

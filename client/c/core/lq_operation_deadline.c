@@ -1,7 +1,6 @@
 /* Handles request deadlines, slow responses and cancellation by the caller. */
 #include "lq_check.h"
 #include "lq_client_limits.h"
-#include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
 #include "lq_operation.h"
 #include "lq_router.h"
@@ -24,9 +23,7 @@ static void detach(struct lq_core *core, struct lq_operation *request, uint64_t 
 static void cancel(struct lq_core *core, struct lq_operation *request, uint64_t until_ms)
 {
     LQ_CHECK(request->phase == LQ_PHASE_SENT && request->step == LQ_OP_ACQUIRE);
-    if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_CANCEL)) {
-        lq_connection_cancel(request->connection, request);
-    }
+    lq_connection_cancel(request->connection, request);
     request->outcome.why = LQ_WHY_RESPONSE_TIMEOUT;
     request->phase = LQ_PHASE_CANCELING;
     request->step_by_ms = until_ms;
@@ -117,11 +114,9 @@ static void end_margin(struct lq_core *core, struct lq_operation *request, uint6
     struct lq_connection *connection = request->connection;
     bool shared = connection->n_sent + connection->n_queued > 1;
 
-    if (LQ_PLANTED(LQ_PLANT_CLIENT_NO_CLOSE) || (request->is_given_up && shared)) {
+    if (request->is_given_up && shared) {
         (void)lq_connection_leave_placeholder(request);
-        if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_CLOSE)) {
-            lq_router_drain(core, connection, now_ms);
-        }
+        lq_router_drain(core, connection, now_ms);
         lq_operation_fail(core, request, now_ms);
     } else {
         lq_router_lose(core, connection, (struct lq_fault){.why = LQ_WHY_RESPONSE_TIMEOUT}, now_ms);
@@ -194,11 +189,7 @@ static void end_sent(struct lq_core *core, struct lq_operation *request, uint64_
 {
     struct lq_connection *connection = request->connection;
 
-    if (request->step == LQ_OP_ACQUIRE && LQ_PLANTED(LQ_PLANT_CLIENT_SURE_TIMEOUT)) {
-        request->outcome.why = LQ_WHY_RESPONSE_TIMEOUT;
-        detach(core, request, now_ms);
-        lq_operation_finish(core, request, LOQUET_TIMEOUT, now_ms);
-    } else if (request->step == LQ_OP_ACQUIRE && request->wait_ms > 0) {
+    if (request->step == LQ_OP_ACQUIRE && request->wait_ms > 0) {
         cancel(core, request, now_ms + LQ_DEADLINE_MARGIN_MS);
     } else if (request->step == LQ_OP_ACQUIRE) {
         /* This acquire has a wait of 0, and the server did not respond in time. Disconnect. */

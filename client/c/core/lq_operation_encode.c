@@ -1,6 +1,5 @@
 /* Encodes requests as frames. */
 #include "lq_check.h"
-#include "lq_client_planted_faults.h"
 #include "lq_connection.h"
 #include "lq_limits.h"
 #include "lq_operation.h"
@@ -68,8 +67,7 @@ bool lq_operation_needs_one_instance(const struct lq_operation *request)
 
 bool lq_operation_is_claimed(const struct lq_operation *request)
 {
-    bool has_claims =
-        request->connection->level >= LQ_SERVER_LEVEL_4 && !LQ_PLANTED(LQ_PLANT_CLIENT_NO_CLAIM);
+    bool has_claims = request->connection->level >= LQ_SERVER_LEVEL_4;
 
     /* A pool never becomes a semaphore, whatever the server has reported since it was queued. */
     return request->step == LQ_OP_ACQUIRE && (has_claims || request->pool != NULL);
@@ -89,13 +87,10 @@ static uint64_t wait_left(const struct lq_operation *request, uint64_t now_ms)
     uint64_t left_ms = request->deadline_ms - now_ms;
 
     if (request->wait_ms == 0) {
-        return LQ_PLANTED(LQ_PLANT_CLIENT_WAIT_ONE) ? 1 : 0;
+        return 0;
     }
-    if (lq_operation_is_unlimited_attempt(request) || LQ_PLANTED(LQ_PLANT_CLIENT_FRESH_WAIT)) {
+    if (lq_operation_is_unlimited_attempt(request)) {
         left_ms = request->wait_ms;
-    }
-    if (LQ_PLANTED(LQ_PLANT_CLIENT_SEND_LATE) && now_ms >= request->deadline_ms) {
-        left_ms = 1;
     }
     LQ_CHECK(left_ms > 0 && left_ms <= LQ_WAIT_MAX_MS);
     return left_ms;
@@ -104,7 +99,7 @@ static uint64_t wait_left(const struct lq_operation *request, uint64_t now_ms)
 /* Rounds the wait up to whole seconds for an ACQUIRE frame (the "recompute the wait" rule). */
 static uint8_t in_seconds(uint64_t left_ms)
 {
-    return (uint8_t)((left_ms + (LQ_PLANTED(LQ_PLANT_CLIENT_ROUND_DOWN) ? 0 : 999)) / 1000);
+    return (uint8_t)((left_ms + 999) / 1000);
 }
 
 /* Returns the lease to put in the frame. An acquire with a long lease starts with a short one, and
@@ -119,8 +114,7 @@ static uint32_t lease_to_request(const struct lq_operation *request)
          * accept 0 regardless of max_lease. */
         return 0;
     }
-    return first && !LQ_PLANTED(LQ_PLANT_CLIENT_LONG_AT_ONCE) ? LQ_FIRST_LEASE_MS
-                                                              : request->lease_ms;
+    return first ? LQ_FIRST_LEASE_MS : request->lease_ms;
 }
 
 static uint8_t op_of(const struct lq_operation *request, uint64_t now_ms)
@@ -142,8 +136,7 @@ static uint8_t op_of(const struct lq_operation *request, uint64_t now_ms)
     if (request->step != LQ_OP_RENEW) {
         return (uint8_t)request->step;
     }
-    if (request->connection->level >= LQ_SERVER_LEVEL_3 && !request->is_shortening &&
-        !LQ_PLANTED(LQ_PLANT_CLIENT_NO_EXTEND_ONLY)) {
+    if (request->connection->level >= LQ_SERVER_LEVEL_3 && !request->is_shortening) {
         return LQ_OP_EXTEND_ONLY;
     }
     return lq_operation_needs_extensions(request) ? LQ_OP_EXTEND : LQ_OP_RENEW;
@@ -186,9 +179,6 @@ static struct lq_frame frame_of(const struct lq_operation *request, uint64_t now
 struct lq_frame lq_operation_encode(struct lq_operation *request, uint64_t now_ms)
 {
     LQ_CHECK(request->phase == LQ_PHASE_QUEUED);
-    if (LQ_PLANTED(LQ_PLANT_CLIENT_FRESH_OWNER) && request->step == LQ_OP_ACQUIRE) {
-        request->outcome.owner++;
-    }
     request->encoded_ms = now_ms;
     request->op = op_of(request, now_ms);
     request->requested_ms = lease_to_request(request);

@@ -3,7 +3,6 @@
 #include "lq_background_release.h"
 #include "lq_check.h"
 #include "lq_client_limits.h"
-#include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
 #include "lq_key_state.h"
 #include "lq_lease.h"
@@ -149,9 +148,6 @@ static void granted(struct lq_core *core, struct lq_operation *request,
     struct lq_operation_outcome *outcome = &request->outcome;
     bool canceling = request->phase == LQ_PHASE_CANCELING;
 
-    if (LQ_PLANTED(LQ_PLANT_CLIENT_LEASE_FROM_ANSWER)) {
-        request->encoded_ms = now_ms;
-    }
     outcome->token = grant->token;
     if (request->pool != NULL) {
         (void)lq_key_state_read_slots(request->pool->slots, grant);
@@ -164,7 +160,7 @@ static void granted(struct lq_core *core, struct lq_operation *request,
         return;
     }
     lq_client_claim_accepted(&request->claim);
-    if (request->lease_ms > request->requested_ms && !LQ_PLANTED(LQ_PLANT_CLIENT_SHORT_GRANT)) {
+    if (request->lease_ms > request->requested_ms) {
         renew_grant(core, request, LQ_REQUEST_TIMEOUT_MS, now_ms);
     } else if (now_ms - request->encoded_ms > request->lease_ms / 2) {
         /* The lease may have started at any time since the request was sent. After a long wait,
@@ -192,7 +188,7 @@ void lq_operation_unconfirmed(struct lq_core *core, struct lq_operation *request
 void lq_operation_conclude(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     if (request->phase == LQ_PHASE_GRANTED) {
-        bool in_time = is_in_time(request, now_ms) || LQ_PLANTED(LQ_PLANT_CLIENT_NO_GATE);
+        bool in_time = is_in_time(request, now_ms);
         request->outcome.result = in_time ? LOQUET_ACQUIRED : LOQUET_INDETERMINATE;
         request->outcome.why = in_time ? LQ_WHY_NOTHING : LQ_WHY_LATE_GRANT;
         if (!in_time) { /* a grant that is too late for the caller must be released */
@@ -253,9 +249,6 @@ static void not_granted(struct lq_core *core, struct lq_operation *request,
     uint8_t op = frame->op;
     enum loquet_result result = op == LQ_OP_TIMEOUT ? LOQUET_TIMEOUT : LOQUET_BUSY;
 
-    if (LQ_PLANTED(LQ_PLANT_CLIENT_DOUBT_ALL) && request->phase == LQ_PHASE_CANCELING) {
-        result = LOQUET_INDETERMINATE;
-    }
     if (request->is_given_up) {
         request->outcome.why = LQ_WHY_CANCELED;
     } else {
@@ -283,7 +276,7 @@ static void renewed(struct lq_core *core, struct lq_operation *request, uint64_t
  * lease already expires later than requested. */
 static void ends_later(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
-    if (!request->must_shorten || LQ_PLANTED(LQ_PLANT_CLIENT_NEVER_SHORTEN)) {
+    if (!request->must_shorten) {
         renewed(core, request, now_ms);
         return;
     }

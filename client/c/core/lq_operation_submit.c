@@ -2,7 +2,6 @@
 
 #include "lq_check.h"
 #include "lq_client_limits.h"
-#include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
@@ -71,9 +70,6 @@ static void init(struct lq_core *core, struct lq_operation *request,
     bool acquire = params->goal == LQ_GOAL_ACQUIRE;
     uint32_t limit_ms = params->wait_ms == 0 ? LQ_REQUEST_TIMEOUT_MS : params->wait_ms;
 
-    if (acquire && params->wait_ms == 0 && LQ_PLANTED(LQ_PLANT_CLIENT_ZERO_FOREVER)) {
-        limit_ms = LOQUET_WAIT_MAX;
-    }
     *request = (struct lq_operation){
         .timer.place = LQ_HEAP_OUT,
         .role = role,

@@ -1,7 +1,6 @@
 /* Decides whether to retry a request or report its failure. The decision is needed in two cases: no
  * response will arrive, or the server definitely did not execute the request. */
 #include "lq_client_limits.h"
-#include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
 #include "lq_operation.h"
 #include "lq_router.h"
@@ -130,11 +129,8 @@ void lq_operation_refused(struct lq_core *core, struct lq_operation *request, ui
 void lq_operation_lost(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                        const struct lq_fault *fault)
 {
-    bool is_single = request->step == LQ_OP_ACQUIRE ||
-                     (request->is_shortening && !LQ_PLANTED(LQ_PLANT_CLIENT_SHORTEN_TWICE));
-    bool again = !is_single || lq_client_claim_may_supersede(request) ||
-                 (LQ_PLANTED(LQ_PLANT_CLIENT_RESEND) && request->phase == LQ_PHASE_SENT) ||
-                 (LQ_PLANTED(LQ_PLANT_CLIENT_WHOLE_FRAMES) && !request->outcome.maybe_sent);
+    bool is_single = request->step == LQ_OP_ACQUIRE || request->is_shortening;
+    bool again = !is_single || lq_client_claim_may_supersede(request);
 
     record_fault(request, fault);
     request->attempts.has_unknown |= request->attempts.are_awaited;
@@ -189,7 +185,7 @@ void lq_operation_not_executed(struct lq_core *core, struct lq_operation *reques
     }
     record_fault(request, fault);
     lq_client_claim_answered(request);
-    request->outcome.maybe_sent = request->sent_before || LQ_PLANTED(LQ_PLANT_CLIENT_DOUBT_F);
+    request->outcome.maybe_sent = request->sent_before;
     request->outcome.n_stray -= lq_operation_can_shorten(request);
     request->n_refused += lq_operation_tries_each_once(request, fault->why);
     if (is_last_try(core, request, now_ms)) {

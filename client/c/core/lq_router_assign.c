@@ -9,7 +9,6 @@
  * - A renewal does not wait for the common connection to be dialed if another connection is
  *   open. */
 #include "lq_check.h"
-#include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
 #include "lq_mem.h"
 #include "lq_router.h"
@@ -32,8 +31,7 @@ static bool supports(const struct lq_connection *connection, const struct lq_ope
     if (level > 0) {
         return connection->level >= level;
     }
-    return connection->level != LQ_SERVER_NO_INFO || !lq_operation_needs_extensions(request) ||
-           LQ_PLANTED(LQ_PLANT_CLIENT_S_TO_ALL);
+    return connection->level != LQ_SERVER_NO_INFO || !lq_operation_needs_extensions(request);
 }
 
 /* Returns whether the request must stay queued although the connection has room for it. */

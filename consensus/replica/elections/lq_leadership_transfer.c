@@ -3,7 +3,6 @@
  * The leader proposes nothing during a transfer, so that the target can catch up. Every client of the
  * cluster waits meanwhile. A transfer therefore starts only if its target is healthy, ends when the
  * target stops being so, is never extended, and is not repeated at once after it has failed. */
-#include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 
 /* A transfer is abandoned after this many contact timeouts and usual sync times. The commit timeout
@@ -127,9 +126,6 @@ static void begin(struct lq_replica *replica, struct lq_peer *target)
     replica->transfer_until_ms =
         replica->now_ms +
         TRANSFER_TIMEOUTS * (replica->timeouts.contact_ms + replica->timeouts.usual_sync_ms);
-    if (LQ_PLANTED(LQ_PLANT_SLOW_TRANSFER)) {
-        replica->transfer_until_ms += 9000;
-    }
     /* Set now, because this node may lose its leadership and regain it before it sees a failure. */
     target->next_transfer_ms = replica->transfer_until_ms + BACKOFF_MS;
 }
@@ -172,8 +168,7 @@ void lq_leadership_iterate(struct lq_replica *replica)
         replica->transfer_to = 0;
         /* libraft would wait for an election timeout, which grows while this disk is stalled. */
         lq_engine_abandon_transfer(replica->engine);
-    } else if (!LQ_PLANTED(LQ_PLANT_SLOW_TRANSFER) ||
-               replica->now_ms + replica->timeouts.commit_ms >= replica->transfer_until_ms) {
+    } else {
         (void)lq_engine_transfer(replica->engine, replica->transfer_to);
     }
 }

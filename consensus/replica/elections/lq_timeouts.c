@@ -8,7 +8,6 @@
  *
  * A follower therefore detects a silent leader just as quickly on slow disks, but gives the election
  * that follows enough time. */
-#include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 
 #define CAP_MS 10000
@@ -88,9 +87,6 @@ static void measure_quorum(struct lq_replica *replica)
 static uint64_t bounded(const struct lq_replica *replica, uint64_t ms)
 {
     uint64_t step_ms = replica->options.election_ms;
-    if (LQ_PLANTED(LQ_PLANT_FIXED_TIMEOUTS)) {
-        return step_ms;
-    }
     return lq_later(step_ms, lq_earlier((ms + step_ms - 1) / step_ms * step_ms, CAP_MS));
 }
 

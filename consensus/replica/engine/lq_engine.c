@@ -4,7 +4,6 @@
 #include "lq_engine_impl.h"
 #include "lq_journal.h"
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -375,8 +374,5 @@ bool lq_engine_submit(struct lq_engine *engine, enum lq_entry_type type, const u
     is_accepted = lq_engine_step(engine, &event, true) == 0;
     engine->given = (struct lq_engine_given){0};
     engine->borrowed = NULL;
-    if (is_accepted && LQ_PLANTED(LQ_PLANT_COMMIT_ALONE)) {
-        engine->commit = lq_raftlog_last(engine->log).index;
-    }
     return is_accepted;
 }

@@ -6,7 +6,6 @@
  * live node, which then dials in within moments. Closing its origin would make the outcomes of all
  * its requests unknown. The node therefore gets a grace period. Any command could hand a key to one
  * of its waiters, so the leader proposes none until the node is back or its origin is closed. */
-#include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 
 /* The grace period. It is shorter if it holds up other clients and all of the node's waiters have
@@ -51,7 +50,7 @@ bool lq_dead_origins_block_commands(const struct lq_replica *replica)
     for (size_t i = 0; i < replica->n_peers; i++) {
         if (is_suspect(replica, &replica->peers[i], &origin) &&
             may_have_waiters(replica, &origin)) {
-            return !LQ_PLANTED(LQ_PLANT_DEAD_NODE_GRANTED);
+            return true;
         }
     }
     return false;

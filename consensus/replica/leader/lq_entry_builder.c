@@ -18,7 +18,6 @@
 #include "lq_expire_before_command.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 
 /* ---- Size limits. */
 
@@ -29,9 +28,6 @@ _Static_assert(LQ_ENTRY_MAX <= LQ_MESSAGE_MAX / 2, "an entry fits into a message
 static size_t entry_max(const struct lq_replica *replica)
 {
     size_t len = lq_journal_entry_max(replica->options.segment_bytes);
-    if (LQ_PLANTED(LQ_PLANT_ENTRY_UNBOUNDED)) {
-        return SIZE_MAX / 2;
-    }
     return len < LQ_ENTRY_MAX ? len : LQ_ENTRY_MAX;
 }
 
@@ -173,10 +169,9 @@ static void add_expired(struct draft *draft)
 {
     struct lq_lead *lead = &draft->replica->lead;
     struct leader_segment segment = leader_segment_of(draft);
-    bool is_next = lead->n_before_expiry == 0 || LQ_PLANTED(LQ_PLANT_EXPIRES_FIRST);
     const struct lq_table *table = draft->replica->table;
     size_t cost;
-    if (lead->expire_at_ms == 0 || !is_next) {
+    if (lead->expire_at_ms == 0 || lead->n_before_expiry > 0) {
         return;
     }
     cost =
@@ -387,9 +382,6 @@ static void fill(struct draft *draft, uint64_t time_ms)
     lead->is_reserved = false;
     memset(lead->expired, 0, sizeof lead->expired);
     lq_drop_budget_init(&draft->drops, draft->replica->table);
-    if (LQ_PLANTED(LQ_PLANT_EXPIRES_FIRST)) {
-        add_expired(draft);
-    }
     if (accepts_clients) {
         add_segments(draft);
     }
@@ -410,8 +402,7 @@ static void propose(struct lq_replica *replica, enum content content)
         return;
     }
     lead->entry.len = 0;
-    lq_entry_begin(&lead->entry, &stamp,
-                   LQ_PLANTED(LQ_PLANT_LEVEL_EARLY) ? 2 : lq_table_level(replica->table));
+    lq_entry_begin(&lead->entry, &stamp, lq_table_level(replica->table));
     if (content == DUE_COMMANDS) {
         fill(&draft, stamp.time_ms);
         lq_entry_end(&lead->entry, &stamp);

@@ -3,7 +3,6 @@
 
 #include "lq_heap.h"
 #include "lq_limits.h"
-#include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 
 /* Returns the timestamp of the oldest unapplied entry that has commands, or LQ_NEVER. */
@@ -29,8 +28,7 @@ struct lq_expiry lq_expiry_at(const struct lq_replica *replica, uint64_t time_ms
         .time_ms = time_ms,
         .is_exact = oldest_ms == LQ_NEVER,
         .is_any_due = lq_table_next_deadline(replica->table, LQ_LEASES_ALL) <= time_ms,
-        .is_any_unseen = oldest_ms != LQ_NEVER && oldest_ms + LQ_LEASE_MIN_MS <= time_ms &&
-                         !LQ_PLANTED(LQ_PLANT_EXPIRE_APPLIED_ONLY)};
+        .is_any_unseen = oldest_ms != LQ_NEVER && oldest_ms + LQ_LEASE_MIN_MS <= time_ms};
 }
 
 /* Returns whether the command's outcome depends on who holds the key. Renewals are excluded,
@@ -58,7 +56,7 @@ bool lq_expiry_plan(const struct lq_expiry *expiry, const struct lq_command *com
     if (ret_expired->n == 0 && expiry->is_any_unseen) {
         ret_expired->tokens[ret_expired->n++] = 0;
     }
-    if (is_key_wide || expiry->is_exact || LQ_PLANTED(LQ_PLANT_EXPIRE_FIRST_ONLY)) {
+    if (is_key_wide || expiry->is_exact) {
         ret_expired->n = ret_expired->n > 0;
         return true;
     }

@@ -12,7 +12,6 @@
 #include "lq_check.h"
 #include "lq_feature_level.h"
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 
 /* An idle leader appends an empty entry at this interval, as long as any lock is held or a
  * quarantine is active. The entry's timestamp saves the cluster time to disk. A restart of all
@@ -284,7 +283,7 @@ bool lq_lead_submit(struct lq_replica *replica, uint32_t node, const uint8_t *by
         if (!cursor->is_dropped) {
             request_resend(replica, cursor);
         }
-    } else if (last_seq <= cursor->last_seq && !LQ_PLANTED(LQ_PLANT_NO_DEDUPLICATION)) {
+    } else if (last_seq <= cursor->last_seq) {
         repeat_progress(replica, node);
     } else if (lead->queue_bytes + len > LQ_LEADER_QUEUE_BYTES_MAX) {
         cursor->is_dropped = true;

@@ -2,7 +2,6 @@
  * passes the outcomes of the commands that it submitted to its own proposer. The leader also sends
  * each other node the outcomes of that node's commands. */
 #include "lq_check.h"
-#include "lq_planted_faults.h"
 #include "lq_repair_advice.h"
 #include "lq_replica_impl.h"
 
@@ -119,10 +118,6 @@ static void on_command(void *context, const struct lq_stamp *stamp,
         route(replica, &outcomes->items[i]);
     }
     replica->n_commands += 1 + (uint64_t)command->list_len / LQ_ITERATION_LIST_BYTES;
-    if (LQ_PLANTED(LQ_PLANT_REBASE) && replica->clock.is_leading) {
-        replica->clock.base_ms = stamp->time_ms;
-        replica->clock.base_own_ms = replica->now_ms;
-    }
 }
 
 void lq_apply_begin(struct lq_replica *replica)

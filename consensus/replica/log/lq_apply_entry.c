@@ -4,7 +4,6 @@
 #include "lq_entry.h"
 #include "lq_feature_level.h"
 #include "lq_journal.h"
-#include "lq_planted_faults.h"
 
 void lq_replay_init(struct lq_replay *replay, struct lq_table *table,
                     const struct lq_members *members, uint64_t members_index)
@@ -118,9 +117,6 @@ static enum lq_replay_fault apply_level(struct lq_replay *replay,
     if (!lq_level_decode(entry->bytes, entry->len, &level) || level.level > LQ_LEVEL_MAX) {
         return LQ_REPLAY_LEVEL;
     }
-    if (LQ_PLANTED(LQ_PLANT_TOKENS_KEPT)) {
-        level.token = 0;
-    }
     if (level.level >= lq_table_level(replay->table)) {
         lq_table_raise_level(replay->table, &level);
     }
@@ -145,8 +141,7 @@ enum lq_replay_fault lq_replay_entry(struct lq_replay *replay, uint64_t index,
                                      const struct lq_raftlog_entry *entry)
 {
     if (entry->check !=
-            lq_journal_entry_check(index, entry->term, entry->type, entry->bytes, entry->len) &&
-        !LQ_PLANTED(LQ_PLANT_BAD_CHECKSUM)) {
+        lq_journal_entry_check(index, entry->term, entry->type, entry->bytes, entry->len)) {
         return LQ_REPLAY_CHECKSUM;
     }
     switch ((enum lq_entry_type)entry->type) {

@@ -4,7 +4,6 @@
 #include "lq_check.h"
 #include "lq_heap.h"
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 
 #include <string.h>
 
@@ -181,7 +180,7 @@ uint64_t lq_store_written(struct lq_store *store)
     for (size_t i = 0; i < store->n_replaced; i++) {
         const struct lq_replaced *replaced = &store->replaced[i];
         if (replaced->position > store->n_durable) {
-            if (replaced->index <= index && !LQ_PLANTED(LQ_PLANT_STALE_WRITE)) {
+            if (replaced->index <= index) {
                 index = replaced->index - 1;
             }
             store->replaced[kept++] = *replaced;

@@ -2,7 +2,6 @@
 #include "lq_cluster_creation.h"
 
 #include "lq_check.h"
-#include "lq_planted_faults.h"
 #include "lq_quarantine.h"
 #include "lq_replica_impl.h"
 
@@ -59,8 +58,7 @@ struct lq_creation_status lq_replica_creation(const struct lq_replica *replica)
 void lq_creation_forbid(struct lq_replica *replica, uint32_t node)
 {
     enum lq_creation_state state = replica->creation.state;
-    if ((state == LQ_CREATION_LISTENING || state == LQ_CREATION_FORMING) &&
-        !LQ_PLANTED(LQ_PLANT_FOUND_DESPITE_STATE)) {
+    if (state == LQ_CREATION_LISTENING || state == LQ_CREATION_FORMING) {
         replica->creation.state = LQ_CREATION_FORBIDDEN;
         lq_effects_log_event(&replica->effects, LQ_NOTE_CREATION_FORBIDDEN, node, 0);
     }

@@ -2,7 +2,6 @@
  * changes. A member is healthy if it responds and its durable log keeps up. A slow disk alone is no
  * fault, because all disks may be equally slow. */
 #include "lq_check.h"
-#include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 
 const char *lq_health_name(enum lq_member_health health)
@@ -74,9 +73,6 @@ enum lq_member_health lq_health_peer(const struct lq_replica *replica, const str
 bool lq_health_is_member_good(struct lq_replica *replica, uint32_t node)
 {
     const struct lq_peer *peer = lq_peer_find(replica, node);
-    if (LQ_PLANTED(LQ_PLANT_LINKED_IS_HEALTHY)) {
-        return peer == NULL ? node == replica->options.node : peer->is_linked;
-    }
     return lq_health_is_good(node == replica->options.node ? lq_health_own(replica)
                                                            : lq_health_peer(replica, peer));
 }

@@ -1,7 +1,6 @@
 /* Membership changes. They run one at a time, and each is idempotent. */
 #include "lq_check.h"
 #include "lq_drop_budget.h"
-#include "lq_planted_faults.h"
 #include "lq_repair_advice.h"
 #include "lq_replica_impl.h"
 
@@ -150,7 +149,7 @@ static enum lq_change_result remove_voter(struct lq_replica *replica, enum lq_ch
     if (replica->removal.node == node && replica->removal.kind == kind) {
         return LQ_CHANGE_STARTED;
     }
-    if (!lq_health_is_member_good(replica, node) || LQ_PLANTED(LQ_PLANT_REMOVAL_UNPROVEN)) {
+    if (!lq_health_is_member_good(replica, node)) {
         return change_list(replica, &members);
     }
     result = check_list(replica, &members);

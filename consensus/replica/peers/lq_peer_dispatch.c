@@ -1,6 +1,5 @@
 /* Validates messages from peers and dispatches them to the parts of the replica. */
 #include "lq_check.h"
-#include "lq_planted_faults.h"
 #include "lq_repair_advice.h"
 #include "lq_replica_impl.h"
 
@@ -56,8 +55,7 @@ static bool verify_entries(struct lq_message message)
     while (lq_message_next_entry(&message, &entry)) {
         index++;
         if (entry.check !=
-                lq_journal_entry_check(index, entry.term, entry.type, entry.bytes, entry.len) &&
-            !LQ_PLANTED(LQ_PLANT_BAD_CHECKSUM)) {
+            lq_journal_entry_check(index, entry.term, entry.type, entry.bytes, entry.len)) {
             return false;
         }
     }
@@ -231,9 +229,7 @@ bool lq_replica_receive(struct lq_replica *replica, uint32_t node, const uint8_t
     struct lq_message message;
     struct lq_peer *peer = lq_peer_find(replica, node);
     bool is_good;
-    if (!LQ_PLANTED(LQ_PLANT_OLD_CLOCK)) {
-        lq_replica_wake(replica, now_ms);
-    }
+    lq_replica_wake(replica, now_ms);
     if (replica->stop != NULL || peer == NULL || !peer->is_linked) {
         return true;
     }

@@ -2,7 +2,6 @@
  */
 #include "lq_check.h"
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 #include "lq_repair_advice.h"
 #include "lq_replica_impl.h"
 
@@ -99,8 +98,7 @@ void lq_peers_free(struct lq_replica *replica)
 /* Returns whether Raft messages must wait for the term and vote to become durable. */
 static bool must_hold(const struct lq_replica *replica)
 {
-    return lq_store_durable(&replica->store) < replica->hold_position &&
-           !LQ_PLANTED(LQ_PLANT_EARLY_MESSAGE);
+    return lq_store_durable(&replica->store) < replica->hold_position;
 }
 
 void lq_peer_send(struct lq_replica *replica, struct lq_peer *peer,

@@ -2,7 +2,6 @@
  * until that is possible. It also cancels waits, times out requests, and returns responses. */
 #include "lq_check.h"
 #include "lq_frame.h"
-#include "lq_planted_faults.h"
 #include "lq_proposer_impl.h"
 
 /* Limit on the requests that are submitted, rejected or timed out per event loop iteration. */
@@ -74,12 +73,6 @@ static void backend_submit(struct lq_backend *backend, struct lq_request *reques
         /* Tell the session that the acquire is now waiting and can be canceled. */
         lq_proposer_answer(replica, request, LQ_ANSWER_OPEN, 0);
     }
-    if ((LQ_PLANTED(LQ_PLANT_WATCH_LOCAL_READ) && request->frame_op == LQ_OP_WATCH) ||
-        (LQ_PLANTED(LQ_PLANT_CHECK_LOCAL_READ) && request->frame_op == LQ_OP_CHECK)) {
-        lq_request_fill_holder(request, replica->table);
-        lq_proposer_answer(replica, request, LQ_ANSWER_FOUND, 0);
-        return;
-    }
     if (replica->proposer.n_held == 0 && can_number(replica)) {
         lq_proposer_submit_request(replica, request);
     } else {
@@ -101,10 +94,6 @@ static void backend_cancel(struct lq_backend *backend, struct lq_request *reques
     }
     (void)lq_proposer_enqueue(replica, &cancel);
     lq_proposer_set_timer(replica, request, LQ_PROPOSER_TIMER_ACQUIRE);
-    if (LQ_PLANTED(LQ_PLANT_TAKEN_BACK)) {
-        lq_proposer_outcome(
-            replica, &(struct lq_outcome){.kind = LQ_OUTCOME_CANCELLED, .seq = request->seq});
-    }
 }
 
 /* Without a leader, an early cancel could not commit in time, and the table may be out of date. */

@@ -9,10 +9,8 @@
  * outbox until it is known to be applied. After a leader change, a broken link or a lost message,
  * it is resent with the same number. Its outcome comes from the leader or from the local table,
  * whichever is first. */
-#include "lq_check.h"
 #include "lq_holder_name.h"
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 #include "lq_proposer_impl.h"
 
 /* Interval between retries of an OPEN or CLOSE request. With OPEN, this node asks the leader for
@@ -166,31 +164,6 @@ static void send_submission(struct lq_replica *replica, struct lq_submission *su
                          NULL, NULL, false);
         }
     }
-}
-
-/* A deliberate bug for mutation tests: resends commands under new sequence numbers. */
-static void renumber(struct lq_proposer *proposer)
-{
-    struct lq_submission *last, *copy;
-    struct lq_commands commands;
-    struct lq_command command;
-    if (!LQ_PLANTED(LQ_PLANT_NEW_NUMBER) || lq_list_is_empty(&proposer->outbox)) {
-        return;
-    }
-    last = submission_of(proposer->outbox.prev);
-    copy = lq_calloc(1, sizeof *copy);
-    copy->first_seq = proposer->last_seq + 1;
-    lq_buffer_init(&copy->segment);
-    copy->at = lq_segment_begin(&copy->segment, LQ_SEGMENT_ORIGIN, proposer->id, copy->first_seq);
-    LQ_CHECK(lq_segment_open(&commands, last->segment.bytes, last->segment.len));
-    while (lq_commands_next(&commands, &command) == LQ_COMMANDS_ONE) {
-        lq_segment_add(&copy->segment, &copy->at, &command);
-        copy->last_seq = ++proposer->last_seq;
-    }
-    proposer->outbox_bytes += copy->segment.len;
-    lq_list_init(&copy->in_outbox);
-    lq_list_append(&proposer->outbox, &copy->in_outbox);
-    proposer->submission = NULL;
 }
 
 /* Marks up to `max` submissions for resending, starting with the one that contains `seq`. */
@@ -377,7 +350,6 @@ static void watch_leader(struct lq_replica *replica)
          * not be ignored as a duplicate. */
         proposer->resent_ms = 0;
         proposer->resent_seq = 0;
-        renumber(proposer);
         retry_from(proposer, 0, UINT32_MAX);
     }
 }

@@ -11,7 +11,6 @@
 #include "lq_check.h"
 #include "lq_frame.h"
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 #include "lq_proposer_impl.h"
 
 #include <stdlib.h>
@@ -155,11 +154,6 @@ void lq_proposer_submit_request(struct lq_replica *replica, struct lq_request *r
     bool is_change = lq_request_is_change(request);
     uint64_t seq = lq_proposer_enqueue(replica, &command);
     request->backend_state = LQ_PROPOSER_SENT;
-    if (LQ_PLANTED(LQ_PLANT_ANSWER_EARLY) && request->op == LQ_OP_RELEASE) {
-        lq_proposer_set_timer(replica, request, LQ_PROPOSER_NO_TIMER);
-        lq_proposer_answer(replica, request, LQ_ANSWER_RELEASED, 0);
-        return;
-    }
     list_by_seq(&replica->proposer, request, seq);
     if (is_change) {
         lq_list_append(&replica->proposer.changes, &request->in_held);
@@ -184,11 +178,6 @@ void lq_proposer_give_up(struct lq_replica *replica, struct lq_request *request)
 
 /* ---- Handling the outcomes of applied commands. */
 
-static uint64_t commit_time_ms(uint64_t sync_ms)
-{
-    return LQ_PLANTED(LQ_PLANT_FIXED_RESULT_AGE) ? 0 : COMMIT_SYNCS * sync_ms;
-}
-
 /* Returns whether the outcome is recent enough to report to the client. The result is always true
  * if the outcome is younger than `limit_ms`.
  *
@@ -203,13 +192,13 @@ static bool is_recent_enough(struct lq_replica *replica, const struct lq_outcome
 {
     uint64_t age_ms = lq_cluster_clock_age(&replica->clock, outcome->stamp_ms, replica->now_ms);
     uint64_t slow_ms;
-    if (age_ms < limit_ms || LQ_PLANTED(LQ_PLANT_STALE_GRANT)) {
+    if (age_ms < limit_ms) {
         return true;
     }
     slow_ms = lq_later(lq_peer_rtt_usual_commit_ms(replica),
                        lq_rtt_usual_ms(&replica->proposer.apply_rtt) / 2);
     return age_ms < lq_later(3 * lq_earlier(slow_ms, SLOW_MS),
-                             commit_time_ms(replica->timeouts.usual_sync_ms)) &&
+                             COMMIT_SYNCS * replica->timeouts.usual_sync_ms) &&
            age_ms < (uint64_t)outcome->lease_ms * 3 / 4;
 }
 
@@ -238,8 +227,7 @@ static bool is_renewal_fresh(struct lq_replica *replica, const struct lq_request
 static void confirm(struct lq_replica *replica, struct lq_request *request, uint64_t token)
 {
     const struct lq_caller *caller = request->caller;
-    struct lq_command renew = {.type = lq_claim_is_set(&request->claim) &&
-                                               !LQ_PLANTED(LQ_PLANT_CONFIRM_IMMUNE)
+    struct lq_command renew = {.type = lq_claim_is_set(&request->claim)
                                            ? LQ_COMMAND_CONFIRM
                                            : lq_request_renewal_type(request),
                                .name_len = caller == NULL ? 0 : caller->len,

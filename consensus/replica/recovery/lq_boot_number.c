@@ -1,7 +1,5 @@
 #include "lq_boot_number.h"
 
-#include "lq_planted_faults.h"
-
 /* Boot numbers must fit in 32 bits, because they are part of a node's incarnation number. A new
  * disk starts at a number up to FIRST_MAX, which leaves the numbers from there to END for later
  * boots. */
@@ -83,7 +81,7 @@ bool lq_boot_may_include(const struct lq_boot *info, uint64_t boot)
 
 bool lq_boot_may_include_logged(const struct lq_boot *info, uint64_t boot)
 {
-    if (info->level < LQ_BOOT_ACTIVE_LEVEL || LQ_PLANTED(LQ_PLANT_RESTARTS_HIDE_COPY)) {
+    if (info->level < LQ_BOOT_ACTIVE_LEVEL) {
         return lq_boot_may_include(info, boot);
     }
     return boot == info->boot || boot <= info->before;

@@ -12,7 +12,6 @@
 #include "lq_check.h"
 #include "lq_entry.h"
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 #include "lq_repair_advice.h"
 #include "lq_replica_impl.h"
 
@@ -38,9 +37,7 @@ void lq_rollback_stop_reported(struct lq_replica *replica, uint32_t node)
  * history. */
 static bool is_own_boot(const struct lq_replica *replica, uint64_t boot)
 {
-    return LQ_PLANTED(LQ_PLANT_RESTARTS_HIDE_COPY)
-               ? lq_boot_may_include(&replica->boots.latest, boot)
-               : lq_boot_history_has_active(&replica->boots, boot);
+    return lq_boot_history_has_active(&replica->boots, boot);
 }
 
 void lq_rollback_receive_last_boot(struct lq_replica *replica, uint32_t node, uint64_t boot)
@@ -237,8 +234,7 @@ static bool has_refused_boot(const struct lq_replica *replica, const struct lq_p
  * version has no such list, and any node may fall back to it. */
 static bool is_same_boot_on_other_disk(const struct lq_boot *known, const struct lq_boot *info)
 {
-    bool has_history = info->level > 1 || LQ_PLANTED(LQ_PLANT_FALLBACK_IS_COPY);
-    return info->boot == known->boot && known->level > 1 && has_history &&
+    return info->boot == known->boot && known->level > 1 && info->level > 1 &&
            info->since != known->since;
 }
 

@@ -1,6 +1,6 @@
 """Clocks of nodes that are not what they seem: a wall clock that jumps, with libfaketime under any build, which leaves the
 clocks alone that never jump; and clocks that run at different rates, and are corrected by the system, in builds for tests
-(server/os/lq_test_hooks.h)."""
+(tests/mutants/lq_test_hooks.h)."""
 
 import glob
 import os

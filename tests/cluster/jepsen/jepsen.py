@@ -97,7 +97,7 @@ def parse_options(arguments=None):
     parser.add_argument("--with", default="release", dest="preset", metavar="PRESET",
                         help="the build that is tested: release, dev (sanitizers) or planted (clocks of different rates)")
     parser.add_argument("--build", metavar="FOLDER", help="the same, wherever it is")
-    parser.add_argument("--plant", type=int, default=0, metavar="N", help="a fault of protocol/base/lq_planted_faults.h; --with planted")
+    parser.add_argument("--plant", type=int, default=0, metavar="N", help="a mutant of tests/mutants/sim; --with planted")
     parser.add_argument("--out", default=os.path.join(BUILDS, "jepsen"), metavar="FOLDER",
                         help="where the folder of the run is made")
     parser.add_argument("--loopback", action="store_true", help="without namespaces")

@@ -3,7 +3,7 @@
     python3 -m tests.cluster.jepsen.planted [--with planted | --build FOLDER] [--out FOLDER] [--limit S] [NUMBER...]
 
 A fault counts as one test. It is found when a run breaks a rule, or when a node notices by itself that something cannot be
-and ends. Prints how long that took, and by which rule. The numbers are those of protocol/base/lq_planted_faults.h.
+and ends. Prints how long that took, and by which rule. The numbers are those of tests/mutants/sim.
 """
 
 import argparse
@@ -14,6 +14,7 @@ import subprocess
 import sys
 import time
 
+from tests.mutants import mutants
 from tests.support import junit
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -27,32 +28,32 @@ PROCESSES = "kill-*,freeze-*,term-*,power-*"
 # needs entries to be replaced while they are being written, a matter of microseconds; and a clock that is read too early
 # (16) or leases that end ahead of cancels (17), which need a node to be stopped at the right moment.
 FAULTS = {
-    1: ("commits what only the leader has", PROCESSES + ",isolate-leader,split"),
-    2: ("applies a command again that was applied", PROCESSES + ",transfer"),
-    3: ("Expire ends whatever grant holds the key", PROCESSES),
-    4: ("Expire ends a lease that runs on", PROCESSES),
-    5: ("gives a token a second time", PROCESSES),
-    6: ("a snapshot leaves out a waiter", PROCESSES + ",isolate-follower,replace"),
-    7: ("table time is based anew on each entry", PROCESSES),
-    8: ("answers before the commit", PROCESSES + ",isolate-leader"),
-    9: ("the vote is not stored", "turncoat"),
-    10: ("resends a command under a new number", PROCESSES + ",transfer,isolate-leader"),
-    11: ("a cancelled waiter stays in the queue", PROCESSES),
-    14: ("a grant is delivered however old it is", "isolate-follower,one-way,bridge,ring"),
-    15: ("messages leave before term and vote are durable", "turncoat"),
-    18: ("leases run by a clock that the system corrects", PROCESSES),
-    21: ("a reader comes in past a writer who waits", PROCESSES),
-    22: ("after a cancel, waiters come in beyond the limit", PROCESSES),
-    34: ("an expiry causes no event", "transfer"),
-    35: ("the installation of a snapshot causes no event", "transfer"),
-    36: ("a node that is not ready keeps its watches", "isolate-follower,one-way"),
-    37: ("the first event does not go through the log", "isolate-leader,isolate-follower,freeze-*,delay"),
-    53: ("the number of holders is taken as the free slot", PROCESSES),
-    55: ("a check does not go through the log", "isolate-leader,isolate-follower,freeze-*,delay"),
-    58: ("lists of different sizes are not compared", PROCESSES),
-    59: ("only the lowest slot of a grant counts as held", PROCESSES),
-    60: ("a reserved item is granted", PROCESSES),
-    62: ("a request passes a waiter onto slots that it could use", PROCESSES),
+    1: PROCESSES + ",isolate-leader,split",
+    2: PROCESSES + ",transfer",
+    3: PROCESSES,
+    4: PROCESSES,
+    5: PROCESSES,
+    6: PROCESSES + ",isolate-follower,replace",
+    7: PROCESSES,
+    8: PROCESSES + ",isolate-leader",
+    9: "turncoat",
+    10: PROCESSES + ",transfer,isolate-leader",
+    11: PROCESSES,
+    14: "isolate-follower,one-way,bridge,ring",
+    15: "turncoat",
+    18: PROCESSES,
+    21: PROCESSES,
+    22: PROCESSES,
+    34: "transfer",
+    35: "transfer",
+    36: "isolate-follower,one-way",
+    37: "isolate-leader,isolate-follower,freeze-*,delay",
+    53: PROCESSES,
+    55: "isolate-leader,isolate-follower,freeze-*,delay",
+    58: PROCESSES,
+    59: PROCESSES,
+    60: PROCESSES,
+    62: PROCESSES,
 }
 
 
@@ -85,10 +86,11 @@ def main():
     parser.add_argument("--limit", type=float, default=LIMIT_S)
     options = parser.parse_args()
     report = junit.Report("planted")
+    descriptions = {mutant.number: mutant.description for mutant in mutants.load() if mutant.group == "sim"}
     numbers = options.number or list(FAULTS)
-    hunts = concurrent.futures.ThreadPoolExecutor(AT_ONCE).map(lambda number: hunt(number, FAULTS[number][1], options), numbers)
+    hunts = concurrent.futures.ThreadPoolExecutor(AT_ONCE).map(lambda number: hunt(number, FAULTS[number], options), numbers)
     for number, found in zip(numbers, hunts):
-        name = FAULTS[number][0]
+        name = descriptions[number]
         if found:
             print("planted %2d, %s: found after %.0f s by %s" % (number, name, *found), flush=True)
         report.add("planted %d, %s" % (number, name), [] if found else ["not found within %.0f s" % options.limit])

@@ -34,8 +34,7 @@
  * checks.
  *
  * LQ_SEEDS sets the number of rounds, in hundreds, and LQ_SEED sets the seed. In builds with
- * LOQUET_PLANTED, LQ_PLANT selects a mutant (lq_client_planted_faults.h). */
-#include "lq_client_planted_faults.h"
+ * LOQUET_PLANTED, LQ_PLANT selects a mutant (tests/mutants/client). */
 #include "lq_error_text.h"
 #include "lq_test_claims.h"
 #include "support/client_network.h"
@@ -359,7 +358,7 @@ static void reset(uint64_t round)
 static void plant_fault(void)
 {
 #ifdef LOQUET_PLANTED
-    lq_planted = (int)lq_test_number("LQ_PLANT", LQ_PLANT_NONE);
+    lq_planted = (int)lq_test_number("LQ_PLANT", 0);
 #endif
 }
 

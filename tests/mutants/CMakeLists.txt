@@ -1,0 +1,56 @@
+# The planted build: compiles mutated copies in place of the files that the mutants name. See README.md.
+
+# Runs mutants.py, and sets `lines` to its output.
+function(run_mutants)
+    execute_process(COMMAND ${LOQUET_PYTHON} tests.mutants.mutants ${ARGN} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
+        OUTPUT_VARIABLE output OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+    string(REPLACE "\n" ";" output "${output}")
+    set(lines ${output} PARENT_SCOPE)
+endfunction()
+
+# Replaces each of `originals` with its copy, in all targets in and below a directory.
+function(use_copies directory originals)
+    get_directory_property(targets DIRECTORY ${directory} BUILDSYSTEM_TARGETS)
+    foreach(target ${targets})
+        get_property(sources TARGET ${target} PROPERTY SOURCES)
+        foreach(source ${sources})
+            cmake_path(ABSOLUTE_PATH source BASE_DIRECTORY ${directory} NORMALIZE OUTPUT_VARIABLE original)
+            if(original IN_LIST originals)
+                file(RELATIVE_PATH path ${PROJECT_SOURCE_DIR} ${original})
+                set(copy ${CMAKE_CURRENT_BINARY_DIR}/${path})
+                list(REMOVE_ITEM sources ${source})
+                list(APPEND sources ${copy})
+                set_property(TARGET ${target} PROPERTY SOURCES ${sources})
+                cmake_path(GET original PARENT_PATH folder)
+                set_property(SOURCE ${copy} TARGET_DIRECTORY ${target} PROPERTY INCLUDE_DIRECTORIES ${folder})
+            endif()
+        endforeach()
+    endforeach()
+    get_directory_property(children DIRECTORY ${directory} SUBDIRECTORIES)
+    foreach(child ${children})
+        use_copies(${child} "${originals}")
+    endforeach()
+endfunction()
+
+# Defines LQ_PLANT_LAST, the highest number of a group, for the target's file that parses such a number.
+function(define_last group target source)
+    run_mutants(list ${group})
+    list(GET lines -1 last)
+    string(REGEX MATCH "^[0-9]+" last ${last})
+    set_property(SOURCE ${source} TARGET_DIRECTORY ${target} PROPERTY COMPILE_DEFINITIONS LQ_PLANT_LAST=${last})
+endfunction()
+
+run_mutants(apply ${CMAKE_CURRENT_BINARY_DIR})
+list(TRANSFORM lines PREPEND ${PROJECT_SOURCE_DIR}/ OUTPUT_VARIABLE originals)
+use_copies(${PROJECT_SOURCE_DIR} "${originals}")
+file(GLOB definitions CONFIGURE_DEPENDS */*.txt)
+set_property(DIRECTORY PROPERTY CMAKE_CONFIGURE_DEPENDS mutants.py ${definitions} ${originals})
+
+target_compile_definitions(lq_strict INTERFACE LOQUET_PLANTED)
+target_include_directories(lq_strict INTERFACE .)
+target_compile_options(lq_strict INTERFACE -include ${CMAKE_CURRENT_SOURCE_DIR}/lq_planted.h -Wno-misleading-indentation)
+target_sources(lq_protocol PRIVATE lq_planted.c)
+target_sources(lq_protocol_client PRIVATE lq_planted.c)
+target_sources(lq_base PRIVATE lq_test_hooks.c)
+define_last(sim loquet_sim ../sim/sim_main.c)
+define_last(server lq_base lq_test_hooks.c)
