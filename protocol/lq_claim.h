@@ -10,9 +10,6 @@
 #include <stdint.h>
 #include <string.h>
 
-/* The feature level that added claims. */
-#define LQ_CLAIM_LEVEL 4
-
 #define LQ_CLAIM_ID_LEN 16
 #define LQ_CLAIM_LEN    (LQ_CLAIM_ID_LEN + 4) /* encoded size: id, attempt u32 */
 

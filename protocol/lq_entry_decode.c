@@ -56,7 +56,8 @@ static bool open_segment(struct lq_commands *commands)
 
 bool lq_segment_open(struct lq_commands *ret_commands, const uint8_t *bytes, size_t len)
 {
-    *ret_commands = (struct lq_commands){.reader = lq_reader_of(bytes, len), .level = 1};
+    *ret_commands =
+        (struct lq_commands){.reader = lq_reader_of(bytes, len), .level = LQ_LEVEL_BASE};
     return open_segment(ret_commands);
 }
 

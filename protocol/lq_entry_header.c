@@ -2,6 +2,7 @@
  * timestamp and limits. lq_entry.h describes the format. */
 #include "lq_check.h"
 #include "lq_entry.h"
+#include "lq_feature_level.h"
 #include "lq_holder_name.h"
 
 /* Offsets of the header fields that are updated after the header is written. */
@@ -18,8 +19,8 @@ static void add_to_u32(uint8_t *bytes, uint32_t more)
 void lq_entry_begin(struct lq_buffer *out, const struct lq_stamp *stamp, uint8_t level)
 {
     static const size_t lens[] = {0, LQ_ENTRY_HEADER, LQ_ENTRY_HEADER_2, LQ_ENTRY_HEADER_3};
-    bool has_quota = level >= LQ_LOCK_QUOTA_LEVEL && lq_quota_is_set(&stamp->limits.lock_quota);
-    uint8_t version = has_quota ? 3 : level == 1 ? 1 : 2;
+    bool has_quota = level >= LQ_LEVEL_LOCK_QUOTA && lq_quota_is_set(&stamp->limits.lock_quota);
+    uint8_t version = has_quota ? 3 : level == LQ_LEVEL_BASE ? 1 : 2;
     struct lq_writer writer;
     LQ_CHECK(out->len == 0);
     writer = lq_writer_of(lq_buffer_extend(out, lens[version]), lens[version]);

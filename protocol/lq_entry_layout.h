@@ -4,6 +4,7 @@
 #define LQ_ENTRY_LAYOUT_H
 
 #include "lq_entry.h"
+#include "lq_feature_level.h"
 
 /* Bit of the type byte that marks a command's long form, the encoding with the additional fields of
  * feature level 2. */
@@ -158,15 +159,16 @@ static inline uint8_t level_of(uint8_t type)
 {
     uint8_t plain = plain_type_of(type);
     if (plain >= LQ_COMMAND_RESERVE || is_counted_form(type)) {
-        return LQ_LIST_LEVEL;
+        return LQ_LEVEL_LISTS;
     }
     if (plain >= LQ_COMMAND_ABANDON || (type & CLAIMED) != 0) {
-        return LQ_CLAIM_LEVEL;
+        return LQ_LEVEL_CLAIMS;
     }
     if (plain > LQ_COMMAND_ADMIT || (type & VALUED) != 0) {
-        return 3;
+        return LQ_LEVEL_VALUES;
     }
-    return plain > LQ_COMMAND_FORCE_RELEASE || (type & LONG) != 0 ? 2 : 1;
+    return plain > LQ_COMMAND_FORCE_RELEASE || (type & LONG) != 0 ? LQ_LEVEL_EXTENSIONS
+                                                                  : LQ_LEVEL_BASE;
 }
 
 static inline bool matches_kind(uint8_t type, uint8_t kind)

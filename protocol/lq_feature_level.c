@@ -20,12 +20,12 @@ uint64_t lq_level_token(uint64_t wall_us)
 
 void lq_level_put(struct lq_buffer *out, const struct lq_level_entry *entry)
 {
-    size_t len = entry->level < 3 ? ENTRY_BYTES : ENTRY_3_BYTES;
+    size_t len = entry->level < LQ_LEVEL_INSTANCE ? ENTRY_BYTES : ENTRY_3_BYTES;
     struct lq_writer writer = lq_writer_of(lq_buffer_extend(out, len), len);
     lq_write_u8(&writer, entry->level);
     lq_write_bytes(&writer, (const uint8_t[7]){0}, 7);
     lq_write_u64(&writer, entry->token);
-    if (entry->level >= 3) {
+    if (entry->level >= LQ_LEVEL_INSTANCE) {
         lq_write_u64(&writer, entry->instance);
         lq_write_u64(&writer, entry->max_lease_ms);
         lq_write_u64(&writer, entry->time_ms);
@@ -34,7 +34,7 @@ void lq_level_put(struct lq_buffer *out, const struct lq_level_entry *entry)
     LQ_CHECK(!writer.failed && writer.left == 0);
 }
 
-static bool read_level_3(struct lq_reader *reader, struct lq_level_entry *entry)
+static bool read_instance(struct lq_reader *reader, struct lq_level_entry *entry)
 {
     entry->instance = lq_read_u64(reader);
     entry->max_lease_ms = lq_read_u64(reader);
@@ -55,10 +55,11 @@ bool lq_level_decode(const uint8_t *bytes, size_t len, struct lq_level_entry *re
     }
     reserved = lq_read_bytes(&reader, 7);
     entry.token = lq_read_u64(&reader);
-    if (entry.level >= 3 && !read_level_3(&reader, &entry)) {
+    if (entry.level >= LQ_LEVEL_INSTANCE && !read_instance(&reader, &entry)) {
         return false;
     }
-    if (reader.failed || reader.left != 0 || entry.level < 2 || entry.token >= WALL_MAX_US) {
+    if (reader.failed || reader.left != 0 || entry.level < LQ_LEVEL_RAISE ||
+        entry.token >= WALL_MAX_US) {
         return false;
     }
     for (size_t i = 0; i < 7; i++) {

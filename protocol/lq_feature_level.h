@@ -3,16 +3,6 @@
  * the highest that it supports, but writes only at the active level, which is part of the
  * replicated state.
  *
- *   1   release 0.1.0
- *   2   client names, times in milliseconds, shared locks, lock queries, forced release of a
- *       single grant
- *   3   instance id, replicated quarantine, extend-only renewal; max_lease also limits a renewal
- *       that reuses the current duration; EXPIRE ends all expired leases of its key regardless
- *       of the token that it names, and removes one; ORIGIN_CLOSE drops a limited number of
- *       waiters; lock quotas; addresses in the names of mTLS clients; values
- *   4   claims; the token floor; revocations; pools; token checks
- *   5   lists of items; pools of different sizes on one key; counts; reservations
- *
  * A log entry of type LQ_ENTRY_LEVEL raises the level, once an operator requests it and all members
  * support the new level (docs/operations.md, "Rolling upgrade"). The entry also raises the last
  * fencing token, so that a re-created cluster issues higher tokens than its predecessor. From level
@@ -30,11 +20,49 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* The level that added each feature. */
+#define LQ_LEVEL_BASE 1 /* release 0.1.0 */
+
+#define LQ_LEVEL_EXTENSIONS    2 /* SHARE, EXTEND and WHO, and the long form of commands */
+#define LQ_LEVEL_FORCE_RELEASE 2 /* forced release of a single grant */
+#define LQ_LEVEL_MILLISECONDS  2 /* times in milliseconds, and the times of grants and waits */
+#define LQ_LEVEL_NAMES         2 /* client names */
+#define LQ_LEVEL_RAISE         2 /* level entries, and the level in snapshots */
+#define LQ_LEVEL_SHARED        2 /* shared locks */
+
+#define LQ_LEVEL_BUSY_CAUSE    3 /* a BUSY outcome names its limit */
+#define LQ_LEVEL_EXTEND_ONLY   3 /* renewals that never shorten a lease */
+#define LQ_LEVEL_GRADUAL_CLOSE 3 /* ORIGIN_CLOSE drops a limited number of waiters */
+#define LQ_LEVEL_INSTANCE      3 /* the instance id, and max_lease in the replicated state */
+#define LQ_LEVEL_KEY_EXPIRY    3 /* EXPIRE ends all expired leases of its key, and removes one */
+#define LQ_LEVEL_LOCK_QUOTA    3 /* lock quotas */
+#define LQ_LEVEL_NAME_ADDRESS  3 /* addresses in the names of mTLS clients */
+#define LQ_LEVEL_QUARANTINE    3 /* replicated quarantine */
+#define LQ_LEVEL_RENEWAL_CAP   3 /* max_lease limits a renewal that reuses the current duration */
+#define LQ_LEVEL_VALUES        3 /* holders' values */
+#define LQ_LEVEL_WATCH         3 /* watches */
+
+#define LQ_LEVEL_CHECK       4 /* token checks */
+#define LQ_LEVEL_CLAIMS      4 /* claims */
+#define LQ_LEVEL_POOLS       4 /* pools */
+#define LQ_LEVEL_REVOCATIONS 4 /* replicated revocations */
+#define LQ_LEVEL_TOKEN_FLOOR 4 /* each term advances the tokens to the wall clocks of a quorum */
+
+#define LQ_LEVEL_LISTS        5 /* lists of items, pools of different sizes on one key, counts */
+#define LQ_LEVEL_RESERVATIONS 5 /* reserved keys and items */
+
+/* A node has these features if it supports the level, even while a lower one is active. */
+#define LQ_LEVEL_HELLO_V2         2 /* the HELLO that lists earlier boots */
+#define LQ_LEVEL_ACTIVE_BOOTS     3 /* it records which boots may be in a log (lq_boot_history.h) */
+#define LQ_LEVEL_ANNOUNCEMENTS    3 /* it announces its members to its peers */
+#define LQ_LEVEL_CLUSTER_INIT     3 /* `loquet cluster init` */
+#define LQ_LEVEL_SUMMARY          3 /* it sends its peers a summary of its settings and backups */
+#define LQ_LEVEL_EXTENDED_SUMMARY 4 /* the second part of that summary */
+#define LQ_LEVEL_LEADERLESS       4 /* the HELLO's flag `is_leaderless` */
+#define LQ_LEVEL_REPORTS          4 /* REPORT messages */
+
 /* The highest feature level that this build supports. */
 #define LQ_LEVEL_MAX 5
-
-/* From this level, each term advances the token counter to the wall clocks of a quorum. */
-#define LQ_TOKEN_FLOOR_LEVEL 4
 
 /* The highest valid `time_ms` of a level entry. */
 #define LQ_LEVEL_TIME_MAX_MS (UINT64_MAX / 2)

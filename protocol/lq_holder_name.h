@@ -24,12 +24,10 @@
 size_t lq_name_make(const uint8_t *known, size_t known_len, const uint8_t *claim, size_t claim_len,
                     uint8_t ret_name[LQ_NAME_MAX]);
 
-/* The lowest feature level whose log entries have address suffixes. Earlier releases would show the
- * suffix as part of the self-reported name. */
-#define LQ_NAME_ADDRESS_LEVEL 3
-
 /* Appends `address` to a name from lq_name_make, and returns the new length. Truncates the
- * self-reported name to make room. Appends nothing if the first word alone leaves no room. */
+ * self-reported name to make room. Appends nothing if the first word alone leaves no room.
+ * Use it only from LQ_LEVEL_NAME_ADDRESS on: earlier releases would show the address as part of
+ * the self-reported name. */
 size_t lq_name_add_address(uint8_t name[LQ_NAME_MAX], size_t len, const uint8_t *address,
                            size_t address_len);
 

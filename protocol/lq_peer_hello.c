@@ -49,7 +49,7 @@ void lq_hello_put(struct lq_buffer *out, const struct lq_hello *hello)
 {
     struct lq_writer writer;
     LQ_CHECK(hello->from != 0 && hello->to != 0 && hello->boot != 0);
-    if (hello->level <= 1) {
+    if (hello->level < LQ_LEVEL_HELLO_V2) {
         put_v1(out, hello);
         return;
     }
@@ -73,7 +73,7 @@ struct lq_hello lq_hello_to_v1(const struct lq_hello *hello)
 {
     return (struct lq_hello){.is_blank = hello->is_blank,
                              .is_fresh = hello->is_fresh,
-                             .level = 1,
+                             .level = LQ_LEVEL_BASE,
                              .cluster = hello->cluster,
                              .from = hello->from,
                              .to = hello->to,
@@ -122,7 +122,7 @@ enum lq_framed lq_message_unframe(const uint8_t *bytes, size_t len, size_t max,
 
 static struct lq_hello read_ids(struct lq_reader *reader)
 {
-    struct lq_hello hello = {.level = 1};
+    struct lq_hello hello = {.level = LQ_LEVEL_BASE};
     hello.cluster = lq_read_u64(reader);
     hello.from = lq_read_u32(reader);
     hello.to = lq_read_u32(reader);
@@ -167,8 +167,9 @@ static bool decode_v2(struct lq_reader *reader, struct lq_hello *ret_hello)
     hello.since = lq_read_u64(reader);
     hello.near = lq_read_u64(reader);
     reserved |= lq_read_u64(reader);
-    if (reader->failed || reader->left != 0 || flags > HELLO_FRESH || level < 2 || reserved != 0 ||
-        !has_ids(&hello) || hello.before >= hello.since || hello.since > hello.boot) {
+    if (reader->failed || reader->left != 0 || flags > HELLO_FRESH || level < LQ_LEVEL_HELLO_V2 ||
+        reserved != 0 || !has_ids(&hello) || hello.before >= hello.since ||
+        hello.since > hello.boot) {
         return false;
     }
     *ret_hello = hello;

@@ -71,6 +71,7 @@
 
 #include "lq_buffer.h"
 #include "lq_cursor.h"
+#include "lq_feature_level.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -87,8 +88,6 @@
 /* Maximum body size during the handshake. A longer frame is neither a HELLO nor a REFUSAL. */
 #define LQ_HELLO_BODY_MAX 64
 
-#define LQ_LEADERLESS_LEVEL 4
-
 /* The HELLO message, which identifies the sender, its boot and the intended receiver. A boot is one
  * run of the node's process. Its boot number is greater than that of every earlier boot on the same
  * disk. */
@@ -97,7 +96,7 @@ struct lq_hello {
     bool is_fresh; /* the sender's disk has only what was written when the cluster was created */
     bool is_probe; /* a probe: the sender wants only the peer's HELLO, not a link */
     /* The sender has had no leader since it started, and lacks the quorum to elect one. Sent only in
-     * reply to a probe of LQ_LEADERLESS_LEVEL or higher, because earlier releases reject the flag. */
+     * reply to a probe of LQ_LEVEL_LEADERLESS or higher, because earlier releases reject the flag. */
     bool is_leaderless;
     /* The highest feature level that the sender supports. Level 1 implies a version 1 HELLO,
      * which lacks the fields after `boot`. */
@@ -161,9 +160,6 @@ enum lq_message_kind {
     LQ_MESSAGE_LAST_BOOT = 17,
     LQ_MESSAGE_REPORT = 18, /* the sender's wall clock and the state of its disk */
 };
-
-/* Nodes that support this feature level exchange REPORT messages. */
-#define LQ_REPORT_LEVEL 4
 
 static inline bool lq_message_has_outcomes(uint8_t kind)
 {
@@ -238,7 +234,7 @@ struct lq_hello lq_hello_to_v1(const struct lq_hello *hello);
  * HELLO versions, and the two versions imply different values of `hello->since`. */
 static inline bool lq_hello_trusts_v1_refusal(const struct lq_hello *hello)
 {
-    return hello->level <= 1 || hello->since == hello->boot;
+    return hello->level < LQ_LEVEL_HELLO_V2 || hello->since == hello->boot;
 }
 
 /* Appends a REFUSAL. `reason` must be an enum lq_refusal_reason. */

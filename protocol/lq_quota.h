@@ -15,9 +15,6 @@
 
 #define LQ_QUOTA_UNLIMITED 0
 
-/* The feature level from which a cluster enforces the lock quota. */
-#define LQ_LOCK_QUOTA_LEVEL 3
-
 /* What a quota limits: holders plus waiters in the lock table, or connections to one server. */
 enum lq_quota_kind { LQ_QUOTA_LOCKS, LQ_QUOTA_CONNECTIONS, LQ_QUOTA_KINDS };
 

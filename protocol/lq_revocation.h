@@ -17,8 +17,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define LQ_REVOCATION_LEVEL 4
-
 /* These limits are part of the state machine. They keep a listing below 1 MiB. */
 #define LQ_REVOCATIONS_MAX 1000
 #define LQ_SUBJECT_MAX     255

@@ -6,12 +6,6 @@
 
 #include <stdint.h>
 
-/* The feature level that added pools and token checks. */
-#define LQ_POOL_LEVEL 4
-
-/* The feature level that added lists, pools of different sizes on one key, counts and reservations. */
-#define LQ_LIST_LEVEL 5
-
 /* Stands for a holder without a slot. A slot is below the holder's limit, so none has this number. */
 #define LQ_NO_SLOT UINT16_MAX
 

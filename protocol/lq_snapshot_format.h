@@ -75,9 +75,6 @@ static inline struct lq_snapfile_trailer lq_snapfile_decode_trailer(const uint8_
 #define LQ_SNAPSHOT_VERSION_MAX  2
 #define LQ_SNAPSHOT_RESERVED_LEN 6U
 #define LQ_SNAPSHOT_HEADER_LEN   36 /* size in bytes */
-/* From this feature level on, the header is followed by a record that identifies the cluster
- * instance. Creating or restoring a cluster starts a new instance. */
-#define LQ_SNAPSHOT_INSTANCE_LEVEL 3
 
 struct lq_snapshot_header {
     uint8_t version;

@@ -82,11 +82,11 @@ static void check_quota_level(struct lq_server *server)
     }
     server->has_checked_quota_level = true;
     quota = lq_config_quota(&server->config->lock_quota);
-    if (lq_quota_is_set(&quota) && server->backend->level < LQ_LOCK_QUOTA_LEVEL) {
+    if (lq_quota_is_set(&quota) && server->backend->level < LQ_LEVEL_LOCK_QUOTA) {
         lq_log(LQ_LOG_WARN,
                "--lock-quota is not enforced until the feature level is raised; see loquet status",
                LQ_NUMBER("feature_level", server->backend->level),
-               LQ_NUMBER("required", LQ_LOCK_QUOTA_LEVEL));
+               LQ_NUMBER("required", LQ_LEVEL_LOCK_QUOTA));
     }
 }
 

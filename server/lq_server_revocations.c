@@ -219,12 +219,12 @@ static enum lq_change_result change_in_cluster(struct lq_server *server,
     if (result != LQ_CHANGE_INVALID) {
         return result;
     }
-    return status.level >= LQ_REVOCATION_LEVEL
+    return status.level >= LQ_LEVEL_REVOCATIONS
                ? refuse_excess(ret_why)
                : refuse(ret_why,
                         "revocations need feature level %d, but the cluster is at level %d. See: "
                         "loquet cluster raise",
-                        LQ_REVOCATION_LEVEL, status.level);
+                        LQ_LEVEL_REVOCATIONS, status.level);
 }
 
 enum lq_change_result lq_server_change_revocation(void *context,

@@ -99,7 +99,7 @@ static bool is_fresh(const struct lq_replica *replica)
 /* Returns whether this process has had no part in a grant, and is not about to have one. */
 static bool is_leaderless(const struct lq_replica *replica)
 {
-    return replica->options.level_max >= LQ_LEADERLESS_LEVEL && !replica->has_had_leader &&
+    return replica->options.level_max >= LQ_LEVEL_LEADERLESS && !replica->has_had_leader &&
            !lq_peers_has_quorum(replica, lq_replica_members(replica));
 }
 
@@ -116,7 +116,7 @@ struct lq_hello lq_replica_hello(const struct lq_replica *replica, uint32_t to)
                              .before = replica->boots.latest.before,
                              .since = replica->boots.latest.since,
                              .near = replica->boots.latest.near};
-    return hello.level == 1 ? lq_hello_to_v1(&hello) : hello;
+    return hello.level == LQ_LEVEL_BASE ? lq_hello_to_v1(&hello) : hello;
 }
 
 struct lq_backend *lq_replica_backend(struct lq_replica *replica)

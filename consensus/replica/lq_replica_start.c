@@ -94,7 +94,7 @@ static uint64_t last_stamp(const struct lq_replica *replica)
             return commands.stamp.time_ms;
         }
         if (entry->type == LQ_ENTRY_LEVEL && lq_level_decode(entry->bytes, entry->len, &level) &&
-            level.level >= LQ_TOKEN_FLOOR_LEVEL) {
+            level.level >= LQ_LEVEL_TOKEN_FLOOR) {
             return level.time_ms; /* it may be the only entry of its term */
         }
     }
@@ -233,7 +233,7 @@ static void adopt_journal(struct lq_replica *replica, struct lq_recovery *recove
 
 static bool tracks_active_boots(const struct lq_replica *replica)
 {
-    return replica->options.level_max >= LQ_BOOT_ACTIVE_LEVEL;
+    return replica->options.level_max >= LQ_LEVEL_ACTIVE_BOOTS;
 }
 
 /* Chooses the boot number, which identifies this run of the process. When the node emulates release
@@ -242,12 +242,12 @@ static void begin_boot(struct lq_replica *replica, const struct lq_boot_history 
 {
     const struct lq_boot *last = &boots->latest;
     uint64_t random = lq_replica_random(replica, 0, UINT64_MAX - 1);
-    bool increments = replica->options.level_max == 1 && last->boot > 0;
+    bool increments = replica->options.level_max == LQ_LEVEL_BASE && last->boot > 0;
     replica->boot = increments ? last->boot + 1 : lq_boot_next(last, random);
     replica->boots = *boots;
     lq_boot_history_begin(&replica->boots, replica->boot);
     replica->boots.latest.is_active = !tracks_active_boots(replica);
-    if (replica->options.level_max == 1) {
+    if (replica->options.level_max == LQ_LEVEL_BASE) {
         replica->boots.unknown_to = replica->boot - 1;
     }
     lq_rollback_logged(replica, replica->applied + 1);

@@ -46,7 +46,7 @@ bool lq_operator_change_reservation(struct lq_operator_request *operation, struc
     if (!lq_command_is_valid_reservation(&command)) {
         return false;
     }
-    if (hub->backend->level < LQ_LIST_LEVEL) {
+    if (hub->backend->level < LQ_LEVEL_RESERVATIONS) {
         operation->outcome = LQ_OPERATOR_REFUSED;
         operation->counts[LQ_OPERATOR_REFUSED]++;
         return true;

@@ -149,7 +149,7 @@ void lq_request_free(struct lq_hub *hub, struct lq_request *request)
  * name field. */
 static struct lq_caller *caller_of(const struct lq_session *session)
 {
-    return session->hub->backend->level > 1 ? session->caller : NULL;
+    return session->hub->backend->level >= LQ_LEVEL_NAMES ? session->caller : NULL;
 }
 
 static enum lq_scheduler_kind priority_of(struct lq_hub *hub, const struct lq_request *request)

@@ -179,20 +179,23 @@ static inline uint8_t lq_op_level(uint8_t op)
     case LQ_OP_SHARE:
     case LQ_OP_EXTEND:
     case LQ_OP_WHO:
-        return 2;
+        return LQ_LEVEL_EXTENSIONS;
     case LQ_OP_EXTEND_ONLY:
+        return LQ_LEVEL_EXTEND_ONLY;
     case LQ_OP_VALUE:
+        return LQ_LEVEL_VALUES;
     case LQ_OP_WATCH:
-        return 3;
+        return LQ_LEVEL_WATCH;
     case LQ_OP_CLAIM:
     case LQ_OP_ABANDON:
+        return LQ_LEVEL_CLAIMS;
     case LQ_OP_CHECK:
-        return LQ_CLAIM_LEVEL;
+        return LQ_LEVEL_CHECK;
     case LQ_OP_POOL:
     case LQ_OP_DETAILS:
-        return LQ_LIST_LEVEL;
+        return LQ_LEVEL_LISTS;
     default:
-        return 1;
+        return LQ_LEVEL_BASE;
     }
 }
 

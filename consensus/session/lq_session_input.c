@@ -41,7 +41,7 @@ static bool take_request(struct lq_session *session, const struct lq_frame *fram
         return lq_session_deny(session, frame);
     }
     hub->backend->has_seen_holder |= lq_op_is_change(frame->op) && frame->token != 0;
-    if (lq_op_level(frame->op) > 1) {
+    if (lq_op_level(frame->op) >= LQ_LEVEL_EXTENSIONS) {
         enum lq_wire_reason fault = validate(hub, frame);
         session->supports_failed = true;
         hub->input_work += frame->list_len / LQ_ITERATION_LIST_BYTES;

@@ -21,12 +21,12 @@ static void put_info(struct lq_session *session, uint8_t level, bool is_ready)
 {
     const char *name = session->hub->options.name == NULL ? "" : session->hub->options.name;
     uint8_t ready = session->is_draining && session->supports_level_3 ? LQ_READY_EXPIRED : 1;
-    lq_session_put(session,
-                   &(struct lq_frame){.op = LQ_OP_INFO,
-                                      .level = session->supports_level_3 || level < 2 ? level : 2,
-                                      .ready = is_ready ? ready : 0,
-                                      .key = (const uint8_t *)name,
-                                      .key_len = (uint16_t)strcspn(name, "\n")});
+    bool knows_level = session->supports_level_3 || level < LQ_LEVEL_EXTENSIONS;
+    lq_session_put(session, &(struct lq_frame){.op = LQ_OP_INFO,
+                                               .level = knows_level ? level : LQ_LEVEL_EXTENSIONS,
+                                               .ready = is_ready ? ready : 0,
+                                               .key = (const uint8_t *)name,
+                                               .key_len = (uint16_t)strcspn(name, "\n")});
 }
 
 static void send_info(struct lq_session *session)

@@ -133,9 +133,9 @@ static void enqueue(struct lq_apply *apply, struct lq_lock *lock, struct lq_orig
 {
     struct lq_table *table = apply->table;
     struct lq_waiter *waiter = lq_malloc(sizeof *waiter);
-    bool has_times = table->level > 1;
+    bool has_times = table->level >= LQ_LEVEL_MILLISECONDS;
     /* Only a forged snapshot can give a record the number of a waiter. */
-    if (table->level >= LQ_CLAIM_LEVEL && (arrival == 0 || lq_queue_has_arrival(lock, arrival))) {
+    if (table->level >= LQ_LEVEL_CLAIMS && (arrival == 0 || lq_queue_has_arrival(lock, arrival))) {
         arrival = ++table->last_arrival;
     }
     *waiter = (struct lq_waiter){.lock = lock,
@@ -176,7 +176,9 @@ static void emit_busy(struct lq_apply *apply, enum lq_wire_reason cause)
                     (struct lq_outcome){.kind = LQ_OUTCOME_BUSY,
                                         .origin = apply->command->origin,
                                         .seq = apply->command->seq,
-                                        .cause = apply->table->level < 3 ? LQ_REASON_NONE : cause});
+                                        .cause = apply->table->level < LQ_LEVEL_BUSY_CAUSE
+                                                     ? LQ_REASON_NONE
+                                                     : cause});
 }
 
 /* Grants, queues or refuses the acquire. `lock` is NULL if the key has no holder or waiter. */
@@ -248,7 +250,7 @@ void lq_acquire(struct lq_apply *apply, struct lq_origin *origin)
     struct lq_claim_state earlier = {0};
     struct lq_grant *unseen;
     if (lq_claim_is_set(claim)) {
-        LQ_CHECK(apply->table->level >= LQ_CLAIM_LEVEL);
+        LQ_CHECK(apply->table->level >= LQ_LEVEL_CLAIMS);
         earlier = lq_claims_find(apply, lock);
         if (claim->attempt <= earlier.attempt) {
             lq_apply_emit(apply, LQ_OUTCOME_SUPERSEDED);

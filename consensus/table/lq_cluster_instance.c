@@ -29,7 +29,7 @@ const struct lq_instance *lq_table_instance(const struct lq_table *table)
 void lq_table_set_instance(struct lq_table *table, const struct lq_instance *instance)
 {
     uint8_t *former = NULL;
-    LQ_CHECK(table->level >= 3);
+    LQ_CHECK(table->level >= LQ_LEVEL_INSTANCE);
     if (instance->former_len > 0) {
         former = lq_malloc(instance->former_len);
         memcpy(former, instance->former_members, instance->former_len);
@@ -42,7 +42,7 @@ void lq_table_set_instance(struct lq_table *table, const struct lq_instance *ins
 
 void lq_table_record_max_lease(struct lq_table *table, uint64_t max_lease_ms)
 {
-    if (table->level >= 3 && max_lease_ms != 0) {
+    if (table->level >= LQ_LEVEL_INSTANCE && max_lease_ms != 0) {
         table->instance.max_lease_ms = lq_earlier(max_lease_ms, LQ_LEASE_MAX_MS);
     }
 }
@@ -56,7 +56,7 @@ const struct lq_revocations *lq_table_revocations(const struct lq_table *table)
 
 void lq_table_change_revocation(struct lq_table *table, const struct lq_revocation_change *change)
 {
-    LQ_CHECK(table->level >= LQ_REVOCATION_LEVEL);
+    LQ_CHECK(table->level >= LQ_LEVEL_REVOCATIONS);
     lq_revocations_apply(&table->revocations, change);
     table->revocations_digest = lq_digest_revocations(&table->revocations);
 }

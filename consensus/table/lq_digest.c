@@ -256,7 +256,7 @@ static uint64_t finish(const struct lq_table *table, uint64_t sum)
     for (const struct lq_list *at = table->origins.next; at != &table->origins; at = at->next) {
         sum += hash_origin(LQ_CONTAINER(at, const struct lq_origin, in_table));
     }
-    if (table->level >= 3) {
+    if (table->level >= LQ_LEVEL_INSTANCE) {
         sum += hash_instance(&table->instance);
     }
     lq_write_u64(&writer, sum);
@@ -265,11 +265,11 @@ static uint64_t finish(const struct lq_table *table, uint64_t sum)
     lq_write_u64(&writer, table->locks.count);
     lq_write_u64(&writer, table->waiters.count);
     lq_write_u64(&writer, table->state_bytes);
-    if (table->level > 1) {
+    if (table->level >= LQ_LEVEL_SHARED) {
         lq_write_u8(&writer, table->level);
         lq_write_u64(&writer, table->by_token.count);
     }
-    if (table->level >= LQ_CLAIM_LEVEL) {
+    if (table->level >= LQ_LEVEL_CLAIMS) {
         lq_write_u64(&writer, table->last_arrival);
     }
     return end(bytes, &writer);

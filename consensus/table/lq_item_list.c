@@ -42,7 +42,7 @@ bool lq_pool_agrees(const struct lq_table *table, const struct lq_pool_state *po
     if (largest == NULL) {
         return true;
     }
-    if (table->level < LQ_LIST_LEVEL) {
+    if (table->level < LQ_LEVEL_LISTS) {
         return largest->digest == command->pool;
     }
     if (same_size != NULL) {

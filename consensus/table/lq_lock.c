@@ -65,7 +65,7 @@ static void begin_grant(struct lq_apply *apply, struct lq_grant *grant,
     grant->owner = grantee->owner;
     grant->incarnation = grantee->origin.incarnation;
     grant->seq = grantee->seq;
-    grant->granted_ms = table->level == 1 ? LQ_NEVER : now_ms;
+    grant->granted_ms = table->level == LQ_LEVEL_BASE ? LQ_NEVER : now_ms;
     grant->node = grantee->origin.node;
     lq_grant_set_length(grant, grantee->length);
     grant->limit = grantee->demand.limit;
@@ -346,7 +346,7 @@ void lq_lock_expire_sharers(struct lq_apply *apply, struct lq_lock *lock, struct
     uint64_t now_ms = apply->stamp->time_ms;
     uint32_t n_expired = lq_shared_holders_expired(lock->shared, now_ms);
     lq_lock_will_change(table, lock);
-    if (table->level >= 3 && n_expired > 1) {
+    if (table->level >= LQ_LEVEL_KEY_EXPIRY && n_expired > 1) {
         uint32_t n_before = lock->shared->count;
         lq_monitor_ending(apply, grant);
         lq_shared_holders_end_up_to(table, lock, now_ms);

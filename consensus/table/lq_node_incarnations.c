@@ -101,7 +101,7 @@ void lq_origin_close(struct lq_apply *apply)
     if (origin == NULL || origin->id.incarnation != id.incarnation) {
         return;
     }
-    if (table->level < 3) {
+    if (table->level < LQ_LEVEL_GRADUAL_CLOSE) {
         close_origin(table, origin);
         return;
     }

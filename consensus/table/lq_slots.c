@@ -170,7 +170,7 @@ bool lq_slots_admit(const struct lq_table *table, const struct lq_lock *lock,
         return false;
     }
     shared = lock == NULL ? shared : lock->shared;
-    if (table->level < LQ_LIST_LEVEL) {
+    if (table->level < LQ_LEVEL_LISTS) {
         if (ahead > 0 || shared->count >= demand->limit ||
             (lock != NULL && shared->count >= lq_slots_smallest_limit(table, lock))) {
             return false;
@@ -197,7 +197,7 @@ bool lq_slots_admit_instead(const struct lq_table *table, const struct lq_grant 
             is_reserved || lq_slot_set_has(&slots->use->owner->reserved, slots->numbers[i]);
         demand->slots[i] = slots->numbers[i];
     }
-    if (slots != NULL && table->level < LQ_LIST_LEVEL && choose(slots->use->owner, 0, demand) &&
+    if (slots != NULL && table->level < LQ_LEVEL_LISTS && choose(slots->use->owner, 0, demand) &&
         demand->slots[0] > slots->numbers[0]) {
         demand->slots[0] = slots->numbers[0]; /* level 4 gives the lowest, which may be its own */
     }

@@ -59,7 +59,7 @@ bool lq_snapshot_read_records(struct lq_table *table, struct lq_reader *reader)
 bool lq_snapshot_read_marker(const struct lq_table *table, struct lq_reader *reader, uint8_t marker)
 {
     struct lq_reader after = *reader;
-    if (table->level < LQ_CLAIM_LEVEL || lq_read_u8(&after) != marker) {
+    if (table->level < LQ_LEVEL_CLAIMS || lq_read_u8(&after) != marker) {
         return false;
     }
     *reader = after;

@@ -26,7 +26,7 @@ static void write_header(const struct lq_table *table, struct lq_buffer *out)
         n_origins++;
     }
     lq_write_u8(&writer, lq_snapshot_version(table->level));
-    lq_write_u8(&writer, table->level == 1 ? 0 : table->level);
+    lq_write_u8(&writer, table->level == LQ_LEVEL_BASE ? 0 : table->level);
     lq_write_bytes(&writer, (const uint8_t[LQ_SNAPSHOT_RESERVED_LEN]){0}, LQ_SNAPSHOT_RESERVED_LEN);
     lq_write_u64(&writer, table->time_ms);
     lq_write_u64(&writer, table->last_token);
@@ -168,19 +168,19 @@ static void write_lock_2(const struct lq_table *table, const struct lq_lock *loc
 void lq_snapshot_encode_start(const struct lq_table *table, struct lq_buffer *out)
 {
     write_header(table, out);
-    if (table->level >= 3) {
+    if (table->level >= LQ_LEVEL_INSTANCE) {
         write_instance(&table->instance, out);
     }
     for (const struct lq_list *at = table->origins.next; at != &table->origins; at = at->next) {
         write_origin(LQ_CONTAINER(at, const struct lq_origin, in_table), out);
     }
-    if (table->level >= LQ_CLAIM_LEVEL) {
+    if (table->level >= LQ_LEVEL_CLAIMS) {
         lq_snapshot_encode_records(table, out);
     }
-    if (table->level >= LQ_REVOCATION_LEVEL) {
+    if (table->level >= LQ_LEVEL_REVOCATIONS) {
         lq_revocations_put(out, &table->revocations);
     }
-    if (table->level >= LQ_LIST_LEVEL) {
+    if (table->level >= LQ_LEVEL_LISTS) {
         lq_snapshot_encode_pools(table, out);
     }
 }

@@ -10,7 +10,7 @@
 /* Returns the snapshot format version for a feature level. */
 static inline uint8_t lq_snapshot_version(uint8_t level)
 {
-    return level == 1 ? 1 : 2;
+    return level == LQ_LEVEL_BASE ? 1 : 2;
 }
 
 /* Upper bound on the times and tokens in a snapshot. No real table comes close, and arithmetic on

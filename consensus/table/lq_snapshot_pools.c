@@ -52,7 +52,7 @@ static void put_pool(struct lq_buffer *out, uint64_t pool, uint8_t count)
 static bool read_pool(const struct lq_table *table, struct lq_reader *reader,
                       struct lq_demand *demand)
 {
-    bool has_count = table->level >= LQ_LIST_LEVEL &&
+    bool has_count = table->level >= LQ_LEVEL_LISTS &&
                      lq_snapshot_read_marker(table, reader, LQ_SNAPSHOT_COUNT_MARKER);
     demand->pool = 0;
     demand->count = 1;
@@ -70,7 +70,7 @@ static bool read_pool(const struct lq_table *table, struct lq_reader *reader,
 static bool may_agree(const struct lq_table *table, const struct lq_pool_state *pool,
                       const struct lq_demand *demand)
 {
-    const struct lq_pool_use *use = table->level < LQ_LIST_LEVEL
+    const struct lq_pool_use *use = table->level < LQ_LEVEL_LISTS
                                         ? lq_pool_use_largest(pool, LQ_USERS_ANY)
                                         : lq_pool_use_find(pool, demand->limit);
     return demand->pool == 0 || use == NULL || use->digest == demand->pool;

@@ -80,7 +80,8 @@ static bool read_value(struct restore *restore, struct lq_name_parts *parts)
 {
     parts->value_len = lq_read_u16(&restore->reader);
     parts->value = lq_read_bytes(&restore->reader, parts->value_len);
-    return restore->table->level >= 3 && parts->value_len >= 1 && parts->value_len <= LQ_VALUE_MAX;
+    return restore->table->level >= LQ_LEVEL_VALUES && parts->value_len >= 1 &&
+           parts->value_len <= LQ_VALUE_MAX;
 }
 
 /* Reads and interns a client name and its value, without taking a reference. Returns false if
@@ -191,7 +192,7 @@ static bool read_sharer(struct restore *restore, struct lq_lock *lock)
         !read_name(restore, &name) || fields.token <= above ||
         lq_claims_is_in_use(restore->table, lock, &fields.claim) ||
         (fields.limit == 1 && demand.pool == 0 &&
-         (restore->table->level < 3 || fields.token == lock->shared->token))) {
+         (restore->table->level < LQ_LEVEL_KEY_EXPIRY || fields.token == lock->shared->token))) {
         return false;
     }
     lq_name_hold(restore->table, name);
@@ -215,7 +216,7 @@ static bool read_sharers(struct restore *restore, struct lq_lock *lock, uint64_t
             return false;
         }
     }
-    return lock->shared->count <= (table->level < LQ_LIST_LEVEL
+    return lock->shared->count <= (table->level < LQ_LEVEL_LISTS
                                        ? lq_slots_smallest_limit(table, lock)
                                        : lock->shared->limit);
 }
@@ -228,9 +229,9 @@ static bool read_ended_sharers(struct restore *restore, struct lq_lock *lock, ui
     const struct lq_table *table = restore->table;
     uint32_t n_holders = lq_read_u32(&restore->reader);
     uint64_t ended_ms = lq_read_u64(&restore->reader);
-    if (table->level < 3 || ended_ms > table->time_ms || token > table->last_token ||
-        !read_sharers(restore, lock, token, n_holders, ended_ms) ||
-        (lock->shared->count == 0 && n_waiters > 0 && table->level < LQ_LIST_LEVEL)) {
+    if (table->level < LQ_LEVEL_KEY_EXPIRY || ended_ms > table->time_ms ||
+        token > table->last_token || !read_sharers(restore, lock, token, n_holders, ended_ms) ||
+        (lock->shared->count == 0 && n_waiters > 0 && table->level < LQ_LEVEL_LISTS)) {
         return false;
     }
     return n_holders > 0 ? lock->shared->count < n_holders : ended_ms == 0 && n_waiters > 0;
@@ -327,7 +328,7 @@ static bool read_waiter(struct restore *restore, struct lq_lock *lock)
     if (!lq_snapshot_read_waiter_claim(restore->table, reader, &fields) ||
         !lq_snapshot_read_waiter_pool(restore->table, reader, &fields, &pool) ||
         !read_name(restore, &fields.name) || origin == NULL ||
-        (!origin->is_open && restore->table->level < 3) || fields.seq == 0 ||
+        (!origin->is_open && restore->table->level < LQ_LEVEL_GRADUAL_CLOSE) || fields.seq == 0 ||
         fields.seq > origin->last_seq || fields.length == 0 || fields.limit == 0 ||
         lq_waiter_find(restore->table, origin, fields.seq) != NULL) {
         return false;
@@ -361,7 +362,7 @@ static bool read_lock_and_queue(struct restore *restore)
 uint8_t lq_snapshot_level(const uint8_t *bytes, size_t len)
 {
     if (len < 2 || bytes[0] <= 1) {
-        return 1;
+        return LQ_LEVEL_BASE;
     }
     return bytes[0] == 2 ? bytes[1] : UINT8_MAX;
 }
@@ -374,10 +375,10 @@ static bool adopt_version(struct restore *restore, const struct lq_snapshot_head
     if (header->reserved == NULL || !is_zero(header->reserved, LQ_SNAPSHOT_RESERVED_LEN)) {
         return false;
     }
-    restore->table->level = header->version == 1 ? 1 : header->level;
-    return header->version == 1
-               ? header->level == 0
-               : header->version == 2 && header->level >= 2 && header->level <= LQ_LEVEL_MAX;
+    restore->table->level = header->version == 1 ? LQ_LEVEL_BASE : header->level;
+    return header->version == 1 ? header->level == 0
+                                : header->version == 2 && header->level >= LQ_LEVEL_RAISE &&
+                                      header->level <= LQ_LEVEL_MAX;
 }
 
 static bool read_instance(struct restore *restore)
@@ -438,7 +439,7 @@ static bool read_parts(struct restore *restore)
     }
     restore->table->time_ms = header.time_ms;
     restore->table->last_token = header.last_token;
-    if (restore->table->level >= LQ_SNAPSHOT_INSTANCE_LEVEL && !read_instance(restore)) {
+    if (restore->table->level >= LQ_LEVEL_INSTANCE && !read_instance(restore)) {
         return false;
     }
     for (uint32_t i = 0; i < header.n_origins; i++) {
@@ -448,15 +449,16 @@ static bool read_parts(struct restore *restore)
         }
     }
     want(restore, LQ_SNAPSHOT_CLAIMS + (size_t)LQ_RECORDS_MAX * LQ_SNAPSHOT_RECORD);
-    if (restore->table->level >= LQ_CLAIM_LEVEL &&
+    if (restore->table->level >= LQ_LEVEL_CLAIMS &&
         !lq_snapshot_read_records(restore->table, reader)) {
         return false;
     }
     want(restore, LQ_REVOCATIONS_LEN_MAX);
-    if (restore->table->level >= LQ_REVOCATION_LEVEL && !read_revocations(restore->table, reader)) {
+    if (restore->table->level >= LQ_LEVEL_REVOCATIONS &&
+        !read_revocations(restore->table, reader)) {
         return false;
     }
-    if (restore->table->level >= LQ_LIST_LEVEL && !read_pools(restore)) {
+    if (restore->table->level >= LQ_LEVEL_LISTS && !read_pools(restore)) {
         return false;
     }
     if (header.n_locks > restore->stream.len / LQ_SNAPSHOT_LOCK) {

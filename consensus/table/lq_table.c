@@ -50,7 +50,7 @@ struct lq_table *lq_table_new(const uint8_t secret[16], uint64_t first_token)
     lq_list_init(&table->admits);
     lq_list_init(&table->queues);
     table->last_token = first_token - 1;
-    table->level = 1;
+    table->level = LQ_LEVEL_BASE;
     return table;
 }
 
@@ -103,8 +103,8 @@ static bool is_reused_lease_too_long(const struct lq_apply *apply, const struct 
 {
     uint64_t max_ms = apply->stamp->limits.lease_ms;
     uint32_t has_ms = lq_deadline_ms(grant->length);
-    if (apply->command->lease_ms != 0 || apply->table->level < 3 || max_ms == 0 ||
-        has_ms <= max_ms) {
+    if (apply->command->lease_ms != 0 || apply->table->level < LQ_LEVEL_RENEWAL_CAP ||
+        max_ms == 0 || has_ms <= max_ms) {
         return false;
     }
     return max_ms <= LQ_LEASE_MIN_MS ||
@@ -182,7 +182,7 @@ static struct lq_grant *find_expired(const struct lq_apply *apply, struct lq_loc
     if (grant != NULL && grant->lease.end_ms <= apply->stamp->time_ms) {
         return grant;
     }
-    if (lock == NULL || apply->table->level < 3) {
+    if (lock == NULL || apply->table->level < LQ_LEVEL_KEY_EXPIRY) {
         return NULL;
     }
     return lq_grant_expired(lock, apply->stamp->time_ms);
@@ -283,13 +283,13 @@ static bool is_well_formed_pool(const struct lq_command *command, uint8_t level)
     if (command->count == 0 && !command->has_list && command->list_len == 0) {
         return true;
     }
-    return level >= LQ_LIST_LEVEL && command->pool != 0 && command->count <= command->limit &&
+    return level >= LQ_LEVEL_LISTS && command->pool != 0 && command->count <= command->limit &&
            command->count <= LQ_POOL_COUNT_MAX && command->list_len <= LQ_LIST_BYTES_MAX;
 }
 
 static bool is_well_formed_reservation(const struct lq_command *command, uint8_t level)
 {
-    return level >= LQ_LIST_LEVEL && command->value_len <= LQ_POOL_ITEM_MAX &&
+    return level >= LQ_LEVEL_RESERVATIONS && command->value_len <= LQ_POOL_ITEM_MAX &&
            command->name_len <= LQ_NAME_MAX && command->reason_len <= LQ_NAME_MAX &&
            (command->type == LQ_COMMAND_UNRESERVE || command->reason_len > 0) &&
            (command->pool == 0 || (command->value_len > 0 && command->index < command->limit)) &&
@@ -402,9 +402,9 @@ static void reindex_pools(struct lq_table *table)
 
 void lq_table_raise_level(struct lq_table *table, const struct lq_level_entry *entry)
 {
-    bool adds_lists = table->level < LQ_LIST_LEVEL && entry->level >= LQ_LIST_LEVEL;
+    bool adds_lists = table->level < LQ_LEVEL_LISTS && entry->level >= LQ_LEVEL_LISTS;
     LQ_CHECK(entry->level >= table->level && entry->level <= LQ_LEVEL_MAX);
-    if (table->level < 3 && entry->level >= 3) {
+    if (table->level < LQ_LEVEL_INSTANCE && entry->level >= LQ_LEVEL_INSTANCE) {
         /* `entry` may request a quarantine (a period without grants). Only a new cluster makes that
          * request. A quarantined table must have no waiters, so the request is ignored if the table
          * has any. */

@@ -101,7 +101,7 @@ struct batch {
 static size_t extra_cost(const struct batch *batch, const struct lq_lock *lock)
 {
     uint64_t n_granted = lock->queue == NULL ? 1 : lq_earlier(lock->queue->count, LQ_ADMIT_INLINE);
-    uint64_t n_removed = lock->is_shared && batch->table->level < 3
+    uint64_t n_removed = lock->is_shared && batch->table->level < LQ_LEVEL_KEY_EXPIRY
                              ? lq_shared_holders_expired(lock->shared, batch->time_ms)
                              : 1;
     struct lq_origin_state closing;

@@ -92,7 +92,7 @@ static void print_quarantine(const struct lq_disaster_recovery *recovered, FILE 
 
 static void print_revocations(const struct lq_disaster_recovery *recovered, FILE *out)
 {
-    if (recovered->old_level >= LQ_REVOCATION_LEVEL) {
+    if (recovered->old_level >= LQ_LEVEL_REVOCATIONS) {
         (void)fprintf(
             out,
             "Revocations in the recovered state: %" PRIu64
@@ -108,7 +108,7 @@ static void print_revocations(const struct lq_disaster_recovery *recovered, FILE
 
 static void print_reservations(const struct lq_disaster_recovery *recovered, FILE *out)
 {
-    if (recovered->old_level >= LQ_LIST_LEVEL) {
+    if (recovered->old_level >= LQ_LEVEL_RESERVATIONS) {
         (void)fprintf(out,
                       "Reservations in the recovered state: %" PRIu64
                       ". WARNING: any later reservation is gone, and any that was lifted later is "

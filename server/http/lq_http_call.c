@@ -2,6 +2,7 @@
 #include "lq_http_call.h"
 
 #include "lq_check.h"
+#include "lq_feature_level.h"
 #include "lq_heap.h"
 #include "lq_http_json.h"
 #include "lq_http_target.h"
@@ -356,8 +357,9 @@ static const struct field *begin_body(struct lq_http_call *call)
         return acquire_fields;
     }
     if (call->operation == LQ_HTTP_RENEW) {
-        call->frame = (struct lq_frame){.op = call->level >= 3 ? LQ_OP_EXTEND_ONLY : LQ_OP_EXTEND,
-                                        .key = call->key};
+        call->frame = (struct lq_frame){
+            .op = call->level >= LQ_LEVEL_EXTEND_ONLY ? LQ_OP_EXTEND_ONLY : LQ_OP_EXTEND,
+            .key = call->key};
         return renew_fields;
     }
     if (call->operation == LQ_HTTP_ABANDON) {
@@ -384,7 +386,7 @@ bool lq_http_call_read_body(struct lq_http_call *call, const char *body, size_t 
     bool is_valid = object != NULL ? read_fields(call, fields, object, ret_error)
                                    : reject_syntax(fields, body + skip, &error, ret_error);
     json_decref(object);
-    if (call->frame.pool != 0 && (call->level >= LQ_LIST_LEVEL || call->frame.count > 1)) {
+    if (call->frame.pool != 0 && (call->level >= LQ_LEVEL_LISTS || call->frame.count > 1)) {
         call->frame.op = LQ_OP_POOL; /* the session refuses it if the level is too low */
         call->frame.count = (uint8_t)lq_later(call->frame.count, 1);
     } else if (call->operation == LQ_HTTP_ACQUIRE &&

@@ -1,6 +1,7 @@
 /* Translates the frames of a session into HTTP responses. The session has at most one request, so
  * every frame other than a status notification belongs to that request. */
 #include "lq_check.h"
+#include "lq_feature_level.h"
 #include "lq_http_impl.h"
 #include "lq_http_json.h"
 
@@ -133,7 +134,7 @@ static void on_checked(struct lq_http_conn *conn, const struct lq_frame *frame)
 /* The permission to lock a key includes the permission to see its holder. */
 static void describe_holder(struct lq_http_conn *conn, const struct lq_frame *timeout)
 {
-    bool has_values = conn->http->backend->level >= 3;
+    bool has_values = conn->http->backend->level >= LQ_LEVEL_VALUES;
     conn->phase = LQ_HTTP_DESCRIBING;
     lq_http_session_send(conn, &(struct lq_frame){.op = has_values ? LQ_OP_WATCH : LQ_OP_WHO,
                                                   .mode = has_values ? LQ_WATCH_ONCE : 0,

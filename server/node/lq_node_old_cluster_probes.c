@@ -39,7 +39,7 @@ static struct lq_hello hello(void *context, uint32_t to)
 static uint8_t level(void *context)
 {
     (void)context;
-    return 1; /* accept nodes of any release */
+    return LQ_LEVEL_BASE; /* accept nodes of any release */
 }
 
 static void warn_of_leaderless(struct lq_node *node, const char *address, uint64_t cluster)

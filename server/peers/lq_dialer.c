@@ -157,7 +157,7 @@ void lq_dialer_unanswered(struct lq_conn *conn, enum lq_end end, const char *why
     struct lq_links_peer *peer = conn->peer;
     struct lq_links_user *user = &conn->links->user;
     bool falls_back = closed_on_v2_hello(conn, end);
-    bool needs_v2_hello = user->level(user->context) > 1;
+    bool needs_v2_hello = user->level(user->context) >= LQ_LEVEL_HELLO_V2;
     char address[LQ_ADDRESS_TEXT_SIZE];
     memcpy(address, conn->address, sizeof address);
     lq_conn_close(conn);

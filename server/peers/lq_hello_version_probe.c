@@ -73,7 +73,8 @@ void lq_hello_version_probe_connected(struct lq_conn *conn)
 void lq_hello_version_probe_finish(struct lq_conn *conn, const struct lq_hello *hello)
 {
     struct lq_links_peer *peer = lq_links_find(conn->links, conn->probed_node);
-    bool knows_v2_hello = hello != NULL && hello->level > 1 && hello->from == conn->probed_node;
+    bool knows_v2_hello =
+        hello != NULL && hello->level >= LQ_LEVEL_HELLO_V2 && hello->from == conn->probed_node;
     lq_conn_close(conn);
     if (knows_v2_hello && peer != NULL && peer->link != NULL && peer->link->fell_back) {
         lq_hello_version_probe_reset(peer);

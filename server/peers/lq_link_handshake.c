@@ -26,16 +26,17 @@ static struct lq_hello own_hello(const struct lq_links *links, uint32_t to)
 void lq_link_handshake_send_hello(struct lq_conn *conn, uint32_t to)
 {
     struct lq_hello hello = own_hello(conn->links, to);
-    bool has_v2_hello = hello.level > 1;
+    bool has_v2_hello = hello.level >= LQ_LEVEL_HELLO_V2;
     struct lq_buffer bytes;
     conn->sent_v2_hello =
-        has_v2_hello && (conn->probed_node != 0 ||
-                         (conn->is_dialled ? !conn->peer->dial.falls_back : conn->hello.level > 1));
+        has_v2_hello &&
+        (conn->probed_node != 0 || (conn->is_dialled ? !conn->peer->dial.falls_back
+                                                     : conn->hello.level >= LQ_LEVEL_HELLO_V2));
     conn->fell_back = conn->is_dialled && has_v2_hello && !conn->sent_v2_hello;
     hello = conn->sent_v2_hello ? hello : lq_hello_to_v1(&hello);
     hello.is_probe = conn->probed_node != 0 || lq_links_are_probes(conn->links);
     hello.is_leaderless =
-        hello.is_leaderless && conn->hello.is_probe && conn->hello.level >= LQ_LEADERLESS_LEVEL;
+        hello.is_leaderless && conn->hello.is_probe && conn->hello.level >= LQ_LEVEL_LEADERLESS;
     lq_buffer_init(&bytes);
     lq_hello_put(&bytes, &hello);
     lq_outqueue_add(&conn->out, bytes.bytes, bytes.len);
@@ -72,7 +73,7 @@ static void send_refusal(struct lq_conn *conn, uint8_t reason)
  * node. */
 static void refuse_or_close(struct lq_conn *conn, uint8_t reason)
 {
-    if (reason > LQ_REFUSAL_DUPLICATE && conn->hello.level <= 1) {
+    if (reason > LQ_REFUSAL_DUPLICATE && conn->hello.level < LQ_LEVEL_HELLO_V2) {
         lq_conn_close(conn);
     } else {
         send_refusal(conn, reason);
@@ -96,7 +97,7 @@ static void refuse(struct lq_conn *conn, uint8_t reason, const struct lq_link_re
 
 void lq_link_handshake_dismiss(struct lq_conn *conn)
 {
-    if (conn->state == LQ_CONN_HELD && conn->hello.level > 1) {
+    if (conn->state == LQ_CONN_HELD && conn->hello.level >= LQ_LEVEL_HELLO_V2) {
         send_refusal(conn, LQ_REFUSAL_DUPLICATE);
     } else {
         lq_conn_close(conn);

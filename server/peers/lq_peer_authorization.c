@@ -12,10 +12,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#define ANNOUNCEMENT_LEVEL 3
-#define MAGIC              "LQNM"
-#define MAGIC_BYTES        4
-#define DIGITS             "0123456789"
+#define MAGIC       "LQNM"
+#define MAGIC_BYTES 4
+#define DIGITS      "0123456789"
 
 /* For this long, a joining node with initial members accepts only their hosts. The members dial it
  * once per second, so they come first if it has been added already. */
@@ -58,7 +57,7 @@ void lq_peer_authorization_announce(struct lq_conn *conn)
 {
     struct lq_buffer body = {0};
     uint8_t len[LQ_MESSAGE_LEN_BYTES];
-    if (conn->stream.tls == NULL || conn->hello.level < ANNOUNCEMENT_LEVEL ||
+    if (conn->stream.tls == NULL || conn->hello.level < LQ_LEVEL_ANNOUNCEMENTS ||
         conn->links->members.n == 0 || conn->is_broken) {
         return;
     }

@@ -10,11 +10,9 @@
 
 #include <string.h>
 
-#define SUMMARY_LEVEL   3
-#define EXTENSION_LEVEL 4
-#define MAGIC           "LQNS"
-#define MAGIC_BYTES     4
-#define BODY_BYTES      (MAGIC_BYTES + 17)
+#define MAGIC       "LQNS"
+#define MAGIC_BYTES 4
+#define BODY_BYTES  (MAGIC_BYTES + 17)
 
 /* The time of the failed backup, and every digest except the ACL's. */
 #define EXTENSION_BYTES (8 * LQ_SHARED_SETTINGS)
@@ -24,11 +22,12 @@ void lq_peer_summary_send(struct lq_conn *conn)
     const struct lq_links *links = conn->links;
     uint8_t frame[LQ_MESSAGE_LEN_BYTES + BODY_BYTES + EXTENSION_BYTES];
     struct lq_writer writer = lq_writer_of(frame, sizeof frame);
-    bool is_extended = conn->hello.level >= EXTENSION_LEVEL && links->options.config != NULL;
+    bool is_extended =
+        conn->hello.level >= LQ_LEVEL_EXTENDED_SUMMARY && links->options.config != NULL;
     bool is_empty = !is_extended && links->options.security == NULL &&
                     links->backups.saved_wall_ms == 0 && !links->wants_probe;
     uint32_t len = BODY_BYTES + (is_extended ? EXTENSION_BYTES : 0);
-    if (conn->hello.level < SUMMARY_LEVEL || conn->is_broken ||
+    if (conn->hello.level < LQ_LEVEL_SUMMARY || conn->is_broken ||
         (is_empty && !conn->is_summary_sent)) {
         return;
     }

@@ -158,7 +158,7 @@ static const char *level_violation(struct lq_message *message, uint8_t level)
     struct lq_level_entry raise;
     struct lq_commands commands;
     if ((message->kind == LQ_MESSAGE_OUTCOMES_2 && level < 2) ||
-        (message->kind == LQ_MESSAGE_REPORT && level < LQ_REPORT_LEVEL) ||
+        (message->kind == LQ_MESSAGE_REPORT && level < LQ_LEVEL_REPORTS) ||
         (message->kind == LQ_MESSAGE_LAST_BOOT && level < 3)) {
         return "a message of a higher level";
     }

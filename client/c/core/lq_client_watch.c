@@ -196,7 +196,7 @@ static struct lq_client_watch *create(struct lq_core *core, const struct lq_requ
     return watch;
 }
 
-static void sleep_until_level_3(struct lq_core *core, struct lq_client_watch *watch)
+static void sleep_until_supported(struct lq_core *core, struct lq_client_watch *watch)
 {
     lq_heap_remove(&core->paused_watches, &watch->timer);
     watch->phase = LQ_CLIENT_WATCH_DORMANT;
@@ -223,16 +223,16 @@ struct lq_client_watch *lq_client_watch_early_notice(struct lq_core *core,
 
     watch->mode = lock->limit <= 1 ? LQ_WATCH_CHANGES : LQ_WATCH_FORCED;
     watch->live_ms = granted_ms + LQ_EARLY_NOTICE_AFTER_MS;
-    if (watch->phase == LQ_CLIENT_WATCH_PAUSED && !core->knows_level_3) {
-        sleep_until_level_3(core, watch);
+    if (watch->phase == LQ_CLIENT_WATCH_PAUSED && !core->supports_watches) {
+        sleep_until_supported(core, watch);
     }
     return watch;
 }
 
-void lq_client_watch_set_level(struct lq_core *core, bool is_level_3)
+void lq_client_watch_set_level(struct lq_core *core, bool is_supported)
 {
-    core->knows_level_3 = is_level_3;
-    while (is_level_3 && !lq_list_is_empty(&core->dormant)) {
+    core->supports_watches = is_supported;
+    while (is_supported && !lq_list_is_empty(&core->dormant)) {
         struct lq_client_watch *watch =
             LQ_CONTAINER(lq_list_take(&core->dormant), struct lq_client_watch, link);
         watch->phase = LQ_CLIENT_WATCH_PAUSED;
@@ -251,8 +251,8 @@ void lq_client_watch_tick(struct lq_core *core, struct lq_client_watch *watch, u
                                              .redial_until_ms = LQ_NEVER};
 
     LQ_CHECK(watch->phase == LQ_CLIENT_WATCH_PAUSED);
-    if (is_early_notice(watch) && !core->knows_level_3) {
-        sleep_until_level_3(core, watch);
+    if (is_early_notice(watch) && !core->supports_watches) {
+        sleep_until_supported(core, watch);
         return;
     }
     lq_heap_remove(&core->paused_watches, &watch->timer);

@@ -135,7 +135,7 @@ void lq_client_watch_failed(struct lq_core *core, struct lq_client_watch *watch,
 void lq_client_watch_pass_slots(struct lq_core *core);
 
 /* Records whether a ready server has feature level 3. If so, dormant early notices start. */
-void lq_client_watch_set_level(struct lq_core *core, bool is_level_3);
+void lq_client_watch_set_level(struct lq_core *core, bool is_supported);
 
 /* Ends all watches, because the client is closing. */
 void lq_client_watch_end_all(struct lq_core *core);

@@ -87,15 +87,9 @@ enum lq_connection_history {
     LQ_HISTORY_REUSED, /* no response since it was last without requests, so it may be dead */
 };
 
-/* The feature level in the server's last INFO frame. A level includes all that are below it. */
-enum lq_server_level {
-    LQ_SERVER_NO_INFO = 0, /* release 0.1.0, which disconnects on any protocol extension */
-    LQ_SERVER_LEVEL_1 = 1, /* responds with FAILED to SHARE, EXTEND and WHO */
-    LQ_SERVER_LEVEL_2 = 2, /* executes them */
-    LQ_SERVER_LEVEL_3 = 3, /* EXTEND_ONLY, VALUE and WATCH */
-    LQ_SERVER_LEVEL_4 = LQ_CLAIM_LEVEL, /* CLAIM, ABANDON and CHECK */
-    LQ_SERVER_LEVEL_5 = LQ_LIST_LEVEL,  /* POOL and DETAILS */
-};
+/* The level of a server that has sent no INFO frame. That is release 0.1.0, which disconnects on any
+ * protocol extension. A later release at LQ_LEVEL_BASE responds to them with FAILED. */
+#define LQ_SERVER_NO_INFO 0
 
 /* The number of hash buckets for sent requests. Responses may arrive in any order, so requests are
  * looked up by their owner, token or nonce. */
@@ -112,7 +106,7 @@ struct lq_connection {
     enum lq_connection_readiness readiness;
     enum lq_connection_liveness liveness;
     enum lq_connection_history history;
-    enum lq_server_level level;
+    unsigned level;   /* the feature level in the server's last INFO frame */
     size_t address;   /* address index; SIZE_MAX if the address list has since been replaced */
     uint64_t attempt; /* the dial attempt that created this connection (lq_server_selection.h) */
     bool is_full;     /* the socket's send buffer is full */

@@ -3,6 +3,7 @@
 #include "lq_connection_watches.h"
 #include "lq_core_impl.h"
 #include "lq_dial_race.h"
+#include "lq_feature_level.h"
 #include "lq_instance_conflict.h"
 #include "lq_key_state.h"
 #include "lq_lease.h"
@@ -300,10 +301,9 @@ static bool handle_response(struct lq_core *core, struct lq_connection *connecti
     return true;
 }
 
-static enum lq_server_level level_of(const struct lq_frame *info)
+static unsigned level_of(const struct lq_frame *info)
 {
-    return (enum lq_server_level)lq_earlier(lq_later(info->level, LQ_SERVER_LEVEL_1),
-                                            LQ_SERVER_LEVEL_5);
+    return (unsigned)lq_earlier(lq_later(info->level, LQ_LEVEL_BASE), LQ_LEVEL_MAX);
 }
 
 static void handle_info(struct lq_core *core, struct lq_connection *connection,
@@ -319,10 +319,10 @@ static void handle_info(struct lq_core *core, struct lq_connection *connection,
         connection->readiness = LQ_READINESS_READY; /* this frame replaces the earlier one */
     }
     if (frame->ready != 0) {
-        lq_client_watch_set_level(core, connection->level >= LQ_SERVER_LEVEL_3);
+        lq_client_watch_set_level(core, connection->level >= LQ_LEVEL_WATCH);
         lq_router_resume(core, connection, now_ms);
     } else if (connection->phase == LQ_CONNECTION_PROBING &&
-               connection->level >= LQ_SERVER_LEVEL_3) {
+               connection->level >= LQ_LEVEL_QUARANTINE) {
         connection->readiness = LQ_READINESS_UNEXPLAINED;
     } else {
         lq_router_suspend(core, connection, LQ_WHY_NO_LEADER, now_ms);

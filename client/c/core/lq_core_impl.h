@@ -80,7 +80,7 @@ struct lq_core {
     size_t n_watches;              /* number of watches that have not ended */
     size_t n_live_watches;
     struct lq_early_notice_slots early_notice_slots;
-    bool knows_level_3; /* the server that last reported being ready has feature level 3 */
+    bool supports_watches; /* the server that last reported being ready has feature level 3 */
 
     struct lq_list open;      /* connections that are open or dialing */
     struct lq_list ready;     /* open connections with bytes to write */

@@ -5,6 +5,7 @@
 #include "lq_client_limits.h"
 #include "lq_connection.h"
 #include "lq_core_impl.h"
+#include "lq_feature_level.h"
 #include "lq_mem.h"
 
 /* ---- Timers. */
@@ -119,7 +120,7 @@ void lq_operation_prepare(struct lq_core *core, struct lq_operation *request, ui
     if (lq_operation_is_claimed(request)) {
         lq_client_claim_draw(core, &request->claim);
     } else if (request->step == LQ_OP_ACQUIRE && request->is_plain &&
-               request->connection->level < LQ_SERVER_LEVEL_2 &&
+               request->connection->level < LQ_LEVEL_EXTENSIONS &&
                request->deadline_ms > now_ms + LOQUET_WAIT_MAX) {
         /* This is a campaign, which settles for the longest wait that the server supports. */
         request->step_by_ms = request->deadline_ms = now_ms + LOQUET_WAIT_MAX;

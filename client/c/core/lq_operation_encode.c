@@ -1,6 +1,7 @@
 /* Encodes requests as frames. */
 #include "lq_check.h"
 #include "lq_connection.h"
+#include "lq_feature_level.h"
 #include "lq_limits.h"
 #include "lq_operation.h"
 
@@ -52,12 +53,13 @@ unsigned lq_operation_required_level(const struct lq_operation *request)
     bool is_acquiring = request->step == LQ_OP_ACQUIRE || request->step == LQ_OP_EXTEND;
 
     if (request->is_reservation || (is_acquiring && request->count > 1)) {
-        return LQ_LIST_LEVEL;
+        return LQ_LEVEL_LISTS;
     }
     if (request->step == LQ_OP_CHECK || (is_acquiring && request->pool != NULL)) {
-        return LQ_POOL_LEVEL;
+        return LQ_LEVEL_POOLS;
     }
-    return request->step == LQ_OP_WATCH || (is_acquiring && request->value_len > 0) ? 3 : 0;
+    return request->step == LQ_OP_WATCH || (is_acquiring && request->value_len > 0) ? LQ_LEVEL_WATCH
+                                                                                    : 0;
 }
 
 bool lq_operation_needs_one_instance(const struct lq_operation *request)
@@ -67,7 +69,7 @@ bool lq_operation_needs_one_instance(const struct lq_operation *request)
 
 bool lq_operation_is_claimed(const struct lq_operation *request)
 {
-    bool has_claims = request->connection->level >= LQ_SERVER_LEVEL_4;
+    bool has_claims = request->connection->level >= LQ_LEVEL_CLAIMS;
 
     /* A pool never becomes a semaphore, whatever the server has reported since it was queued. */
     return request->step == LQ_OP_ACQUIRE && (has_claims || request->pool != NULL);
@@ -120,13 +122,13 @@ static uint32_t lease_to_request(const struct lq_operation *request)
 static uint8_t op_of(const struct lq_operation *request, uint64_t now_ms)
 {
     /* As with a pool, a level that has dropped since the request was queued changes no meaning. */
-    bool is_level_5 = request->connection->level >= LQ_SERVER_LEVEL_5 || request->is_reservation;
+    bool has_lists = request->connection->level >= LQ_LEVEL_LISTS || request->is_reservation;
 
     if (lq_operation_is_claimed(request)) {
-        return request->pool != NULL && (is_level_5 || request->count > 1) ? LQ_OP_POOL
-                                                                           : LQ_OP_CLAIM;
+        return request->pool != NULL && (has_lists || request->count > 1) ? LQ_OP_POOL
+                                                                          : LQ_OP_CLAIM;
     }
-    if (request->step == LQ_OP_WHO && is_level_5) {
+    if (request->step == LQ_OP_WHO && has_lists) {
         return LQ_OP_DETAILS;
     }
     if (request->step == LQ_OP_ACQUIRE &&
@@ -136,7 +138,7 @@ static uint8_t op_of(const struct lq_operation *request, uint64_t now_ms)
     if (request->step != LQ_OP_RENEW) {
         return (uint8_t)request->step;
     }
-    if (request->connection->level >= LQ_SERVER_LEVEL_3 && !request->is_shortening) {
+    if (request->connection->level >= LQ_LEVEL_EXTEND_ONLY && !request->is_shortening) {
         return LQ_OP_EXTEND_ONLY;
     }
     return lq_operation_needs_extensions(request) ? LQ_OP_EXTEND : LQ_OP_RENEW;

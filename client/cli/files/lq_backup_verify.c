@@ -3,6 +3,7 @@
 
 #include "lq_check.h"
 #include "lq_cursor.h"
+#include "lq_feature_level.h"
 #include "lq_mem.h"
 #include "lq_snapshot_format.h"
 
@@ -110,14 +111,14 @@ static const char *read_state_head(const uint8_t head[STATE_HEAD_LEN], uint64_t 
         lq_reader_of(head, len < STATE_HEAD_LEN ? (size_t)len : STATE_HEAD_LEN);
     struct lq_snapshot_header header = lq_snapshot_decode_header(&reader);
 
-    backup->level = header.version == 1 ? 1 : header.level;
+    backup->level = header.version == 1 ? LQ_LEVEL_BASE : header.level;
     backup->last_token = header.last_token;
     backup->locks = header.n_locks;
     if (!reader.failed && header.version > LQ_SNAPSHOT_VERSION_MAX) {
         return TOO_NEW;
     }
     memcpy(backup->instance_id, backup->cluster_id, sizeof backup->instance_id);
-    if (backup->level >= LQ_SNAPSHOT_INSTANCE_LEVEL) {
+    if (backup->level >= LQ_LEVEL_INSTANCE) {
         (void)snprintf(backup->instance_id, sizeof backup->instance_id, "%016" PRIx64,
                        lq_read_u64(&reader));
         backup->max_lease_ms = lq_read_u64(&reader);

@@ -45,8 +45,8 @@ bool lq_drop_budget_needs_barrier(const struct lq_replica *replica, uint32_t nod
 {
     struct lq_origin_state origin;
     /* Below feature level 3, closing an origin drops all of its waiters. */
-    if (lq_levels_in_log(replica) < 3 || !lq_table_origin(replica->table, node, &origin) ||
-        !origin.is_open) {
+    if (lq_levels_in_log(replica) < LQ_LEVEL_GRADUAL_CLOSE ||
+        !lq_table_origin(replica->table, node, &origin) || !origin.is_open) {
         return false;
     }
     /* Each unapplied command may add a waiter. */

@@ -236,7 +236,7 @@ static void add_admits(struct draft *draft)
  * them, or returns false if the entry already removes as many as one iteration should. */
 static bool charge_bulk(struct draft *draft, const struct lq_expired *expired)
 {
-    if (expired->n_all <= 1 || lq_table_level(draft->replica->table) >= 3 ||
+    if (expired->n_all <= 1 || lq_table_level(draft->replica->table) >= LQ_LEVEL_KEY_EXPIRY ||
         has_expire(&draft->replica->lead, expired->tokens[0])) {
         return true;
     }

@@ -43,7 +43,7 @@ static bool depends_on_holders(const struct lq_command *command)
 bool lq_expiry_plan(const struct lq_expiry *expiry, const struct lq_command *command, size_t max,
                     struct lq_expired *ret_expired)
 {
-    bool is_key_wide = lq_table_level(expiry->table) >= 3;
+    bool is_key_wide = lq_table_level(expiry->table) >= LQ_LEVEL_KEY_EXPIRY;
     ret_expired->n = ret_expired->n_all = 0;
     if (lq_expiry_is_idle(expiry) || !depends_on_holders(command)) {
         return true;

@@ -53,7 +53,7 @@ static void propose_first(struct lq_replica *replica)
 {
     struct lq_lead *lead = &replica->lead;
     uint64_t token = 0;
-    if (lq_levels_in_log(replica) >= LQ_TOKEN_FLOOR_LEVEL &&
+    if (lq_levels_in_log(replica) >= LQ_LEVEL_TOKEN_FLOOR &&
         !lq_token_floor_read(replica, &token)) {
         return;
     }
@@ -344,7 +344,8 @@ bool lq_lead_queue_quarantine(struct lq_replica *replica, enum lq_quarantine_act
 void lq_lead_open_origin(struct lq_replica *replica, struct lq_origin_id id)
 {
     struct lq_origin_state former;
-    if (lq_table_level(replica->table) >= 3 && lq_table_origin(replica->table, id.node, &former) &&
+    if (lq_table_level(replica->table) >= LQ_LEVEL_GRADUAL_CLOSE &&
+        lq_table_origin(replica->table, id.node, &former) &&
         former.id.incarnation < id.incarnation && former.n_waiters > LQ_ENTRY_DROPS) {
         /* ORIGIN_OPEN would drop these waiters all at once. The node will repeat its request. */
         if (former.is_open) {
@@ -415,15 +416,16 @@ void lq_lead_send_outcomes(struct lq_replica *replica, struct lq_peer *peer)
     if (lq_table_origin(replica->table, peer->node, &state)) {
         bool is_present =
             peer->n_outcomes == 0 || peer->outcomes_incarnation == state.id.incarnation;
-        lq_peer_send(replica, peer,
-                     &(struct lq_message){.kind = lq_table_level(replica->table) > 1
-                                                      ? LQ_MESSAGE_OUTCOMES_2
-                                                      : LQ_MESSAGE_OUTCOMES,
-                                          .term = replica->term,
-                                          .incarnation = state.id.incarnation,
-                                          .through = state.last_seq,
-                                          .count = is_present ? (uint32_t)peer->n_outcomes : 0},
-                     NULL, peer->outcomes, false);
+        lq_peer_send(
+            replica, peer,
+            &(struct lq_message){.kind = lq_table_level(replica->table) >= LQ_LEVEL_MILLISECONDS
+                                             ? LQ_MESSAGE_OUTCOMES_2
+                                             : LQ_MESSAGE_OUTCOMES,
+                                 .term = replica->term,
+                                 .incarnation = state.id.incarnation,
+                                 .through = state.last_seq,
+                                 .count = is_present ? (uint32_t)peer->n_outcomes : 0},
+            NULL, peer->outcomes, false);
     }
     peer->n_outcomes = 0;
     peer->has_progress = false;

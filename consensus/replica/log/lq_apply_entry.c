@@ -127,7 +127,7 @@ static enum lq_replay_fault apply_revocation(struct lq_replay *replay,
                                              const struct lq_raftlog_entry *entry)
 {
     struct lq_revocation_change change;
-    if (lq_table_level(replay->table) < LQ_REVOCATION_LEVEL) {
+    if (lq_table_level(replay->table) < LQ_LEVEL_REVOCATIONS) {
         return LQ_REPLAY_LEVEL;
     }
     if (!lq_revocation_change_decode(entry->bytes, entry->len, &change)) {

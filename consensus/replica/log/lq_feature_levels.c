@@ -60,8 +60,8 @@ void lq_levels_applied(struct lq_replica *replica)
     uint64_t quarantine_ms = lq_table_instance(replica->table)->quarantine_ms;
     lq_effects_log_event(&replica->effects, LQ_NOTE_LEVEL, lq_table_level(replica->table),
                          lq_table_counts(replica->table).last_token);
-    if (lq_table_level(replica->table) >= 3 && lq_levels_is_cluster_unused(replica) &&
-        quarantine_ms < replica->options.quarantine_ms) {
+    if (lq_table_level(replica->table) >= LQ_LEVEL_QUARANTINE &&
+        lq_levels_is_cluster_unused(replica) && quarantine_ms < replica->options.quarantine_ms) {
         lq_effects_log_event(&replica->effects, LQ_NOTE_QUARANTINE_SHORT, quarantine_ms, 0);
     }
 }
@@ -105,7 +105,7 @@ bool lq_levels_is_cluster_unused(const struct lq_replica *replica)
 
 uint64_t lq_levels_instance(const struct lq_replica *replica)
 {
-    if (lq_table_level(replica->table) >= 3) {
+    if (lq_table_level(replica->table) >= LQ_LEVEL_INSTANCE) {
         return lq_table_instance(replica->table)->id;
     }
     return lq_levels_is_cluster_unused(replica) ? 0 : replica->options.cluster;
@@ -141,7 +141,7 @@ static struct lq_level_entry entry_for(struct lq_replica *replica, uint8_t level
  * peers may not report their clocks. Returns false if the leader must wait for their reports. */
 static bool read_token(struct lq_replica *replica, uint8_t level, uint64_t *ret_token)
 {
-    if (level >= LQ_TOKEN_FLOOR_LEVEL) {
+    if (level >= LQ_LEVEL_TOKEN_FLOOR) {
         return lq_token_floor_read(replica, ret_token);
     }
     *ret_token = lq_level_token(replica->levels.wall_us);
@@ -191,8 +191,9 @@ enum lq_change_result lq_replica_raise_level(struct lq_replica *replica)
 
 bool lq_levels_is_initial_raise_pending(const struct lq_replica *replica)
 {
-    return replica->options.level_max > 1 && lq_levels_in_log(replica) == 1 &&
-           !replica->levels.is_settled && lq_levels_is_cluster_unused(replica);
+    return replica->options.level_max >= LQ_LEVEL_RAISE &&
+           lq_levels_in_log(replica) == LQ_LEVEL_BASE && !replica->levels.is_settled &&
+           lq_levels_is_cluster_unused(replica);
 }
 
 /* Finds the first member that is not known to support feature level `level`. Stores its id in
@@ -205,7 +206,7 @@ static enum lq_level_blocker first_blocker(struct lq_replica *replica, uint8_t l
                                            uint32_t *ret_node)
 {
     const struct lq_members *members = lq_replica_members(replica);
-    if (replica->creation.is_initialized && level <= 3) {
+    if (replica->creation.is_initialized && level <= LQ_LEVEL_CLUSTER_INIT) {
         return LQ_BLOCKER_NONE;
     }
     for (size_t i = 0; i < members->n; i++) {
@@ -221,7 +222,7 @@ static enum lq_level_blocker first_blocker(struct lq_replica *replica, uint8_t l
 
 static uint8_t highest_supported(struct lq_replica *replica)
 {
-    uint8_t level = 2;
+    uint8_t level = LQ_LEVEL_RAISE;
     uint32_t node;
     while (level < replica->options.level_max &&
            first_blocker(replica, level + 1, &node) == LQ_BLOCKER_NONE) {
@@ -254,7 +255,7 @@ void lq_levels_iterate(struct lq_replica *replica)
     if (blocker != LQ_BLOCKER_NONE && waited_ms < patience_ms(blocker)) {
         return;
     }
-    blocker = first_blocker(replica, 2, &node);
+    blocker = first_blocker(replica, LQ_LEVEL_RAISE, &node);
     if (blocker == LQ_BLOCKER_NONE) {
         uint8_t level = highest_supported(replica);
         uint64_t token;

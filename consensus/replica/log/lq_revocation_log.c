@@ -129,7 +129,7 @@ enum lq_change_result lq_replica_change_revocation(struct lq_replica *replica,
         lq_levels_in_log(replica) > lq_table_level(replica->table)) {
         return LQ_CHANGE_BUSY;
     }
-    if (lq_table_level(replica->table) < LQ_REVOCATION_LEVEL ||
+    if (lq_table_level(replica->table) < LQ_LEVEL_REVOCATIONS ||
         lq_revocations_lack_room(&log->set, change)) {
         return LQ_CHANGE_INVALID;
     }

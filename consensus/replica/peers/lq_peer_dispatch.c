@@ -70,7 +70,7 @@ static void stop_if_too_new(struct lq_replica *replica, struct lq_message messag
     uint8_t level_max = replica->options.level_max;
     struct lq_message_entry entry;
     uint64_t index = message.prev_index;
-    while (level_max > 1 && lq_message_next_entry(&message, &entry)) {
+    while (level_max >= LQ_LEVEL_RAISE && lq_message_next_entry(&message, &entry)) {
         index++;
         if (lq_engine_check_entry(entry.type, entry.bytes, entry.len, level_max) ==
             LQ_ENTRY_TOO_NEW) {
@@ -236,10 +236,11 @@ bool lq_replica_receive(struct lq_replica *replica, uint32_t node, const uint8_t
     if (!lq_message_decode(body, len, &message)) {
         return false;
     }
-    if ((message.kind == LQ_MESSAGE_OUTCOMES_2 && replica->options.level_max < 2) ||
-        (message.kind == LQ_MESSAGE_REPORT && replica->options.level_max < LQ_REPORT_LEVEL) ||
+    if ((message.kind == LQ_MESSAGE_OUTCOMES_2 &&
+         replica->options.level_max < LQ_LEVEL_MILLISECONDS) ||
+        (message.kind == LQ_MESSAGE_REPORT && replica->options.level_max < LQ_LEVEL_REPORTS) ||
         (message.kind == LQ_MESSAGE_LAST_BOOT &&
-         replica->options.level_max < LQ_BOOT_ACTIVE_LEVEL)) {
+         replica->options.level_max < LQ_LEVEL_ACTIVE_BOOTS)) {
         return false;
     }
     if (is_removed(replica, peer)) {

@@ -32,8 +32,8 @@ static bool is_notable(const struct lq_report *report)
 
 static bool takes_reports(const struct lq_replica *replica, const struct lq_peer *peer)
 {
-    return peer->is_linked && peer->level >= LQ_REPORT_LEVEL &&
-           replica->options.level_max >= LQ_REPORT_LEVEL;
+    return peer->is_linked && peer->level >= LQ_LEVEL_REPORTS &&
+           replica->options.level_max >= LQ_LEVEL_REPORTS;
 }
 
 static void send_report(struct lq_replica *replica, struct lq_peer *peer,

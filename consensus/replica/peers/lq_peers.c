@@ -148,7 +148,7 @@ static bool is_initial_member(const struct lq_replica *replica, uint32_t node)
  * understands only version 1 of the HELLO format. */
 static struct lq_hello as_read(const struct lq_replica *replica, const struct lq_hello *hello)
 {
-    return replica->options.level_max == 1 ? lq_hello_to_v1(hello) : *hello;
+    return replica->options.level_max == LQ_LEVEL_BASE ? lq_hello_to_v1(hello) : *hello;
 }
 
 uint8_t lq_replica_peer_level(const struct lq_replica *replica)

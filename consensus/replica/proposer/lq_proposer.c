@@ -124,7 +124,7 @@ uint64_t lq_proposer_enqueue(struct lq_replica *replica, struct lq_command *comm
     struct lq_proposer *proposer = &replica->proposer;
     struct lq_submission *submission = open_submission(replica);
     proposer->outbox_bytes -= submission->segment.len;
-    if (lq_table_level(replica->table) < LQ_NAME_ADDRESS_LEVEL) {
+    if (lq_table_level(replica->table) < LQ_LEVEL_NAME_ADDRESS) {
         command->name_len = (uint8_t)lq_name_len_without_address(command->name, command->name_len);
     }
     command->origin = proposer->id;

@@ -186,7 +186,7 @@ static void find_longest_lease(struct lq_disaster_recovery *result, const struct
     max_ms = lq_earlier(lq_later(max_ms, options->max_lease_ms), LQ_LEASE_MAX_MS);
     result->is_lease_assumed = max_ms == 0;
     max_ms = max_ms == 0 ? LQ_LEASE_DEFAULT_MS : max_ms;
-    if (result->old_level == 1) {
+    if (result->old_level == LQ_LEVEL_BASE) {
         max_ms = lq_later(max_ms, LQ_SECONDS_MAX * 1000);
     }
     result->lease_ms = lq_later(max_ms, lq_table_longest_lease_ms(old->table));

@@ -35,7 +35,7 @@ static uint64_t left_ms(const struct lq_replica *replica)
 
 bool lq_quarantine_is_active(const struct lq_replica *replica)
 {
-    if (lq_table_level(replica->table) >= 3) {
+    if (lq_table_level(replica->table) >= LQ_LEVEL_QUARANTINE) {
         return lq_table_instance(replica->table)->is_quarantined;
     }
     return replica->options.quarantine_ms > 0 && replica->leader != 0 &&
@@ -184,7 +184,7 @@ enum lq_change_result lq_replica_end_quarantine(struct lq_replica *replica,
     if (!lq_quarantine_is_active(replica) && !(is_forced && is_probing(replica))) {
         return LQ_CHANGE_DONE;
     }
-    if (lq_table_level(replica->table) < 3) {
+    if (lq_table_level(replica->table) < LQ_LEVEL_QUARANTINE) {
         return LQ_CHANGE_INVALID;
     }
     (void)lq_lead_queue_quarantine(replica, action);

@@ -114,7 +114,7 @@ LQ_TEST(a_leader_that_started_from_a_snapshot_still_waits_for_every_node)
 
 LQ_TEST(it_needs_its_feature_level)
 {
-    nodes.options.level_max = LQ_REVOCATION_LEVEL - 1;
+    nodes.options.level_max = LQ_LEVEL_REVOCATIONS - 1;
     form();
     ck_assert_int_eq(ask(1, &add), LQ_CHANGE_INVALID);
     ck_assert(!enforces(1));
