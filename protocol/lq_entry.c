@@ -107,8 +107,9 @@ static void write_name(struct lq_writer *writer, const struct lq_buffer *out,
 {
     const uint8_t *before = at->name_at == 0 ? NULL : out->bytes + at->name_at;
     LQ_CHECK(command->name_len <= LQ_NAME_MAX);
-    if (before != NULL && command->name_len > 0 && before[-1] == command->name_len &&
-        memcmp(before, command->name, command->name_len) == 0) {
+    bool is_repeated = before != NULL && command->name_len > 0 && before[-1] == command->name_len &&
+                       memcmp(before, command->name, command->name_len) == 0;
+    if (is_repeated) {
         lq_write_u8(writer, SAME_NAME);
         return;
     }

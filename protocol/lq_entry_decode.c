@@ -112,8 +112,9 @@ static void read_lease(struct lq_reader *reader, struct lq_command *command)
 {
     bool may_be_zero = lq_command_is_renewal(command->type);
     command->lease_ms = lq_read_u32(reader);
-    if ((command->lease_ms < LQ_LEASE_MIN_MS && !(may_be_zero && command->lease_ms == 0)) ||
-        command->lease_ms > LQ_LEASE_MAX_MS) {
+    bool is_too_short =
+        command->lease_ms < LQ_LEASE_MIN_MS && !(may_be_zero && command->lease_ms == 0);
+    if (is_too_short || command->lease_ms > LQ_LEASE_MAX_MS) {
         reader->failed = true;
     }
 }

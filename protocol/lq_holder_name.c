@@ -36,17 +36,17 @@ static ucs4_t printable(ucs4_t character)
     if (uc_is_property_variation_selector(character)) {
         return 0; /* a variation selector only chooses a glyph, so drop it */
     }
-    return uc_is_cntrl(character) || uc_is_property_bidi_control(character) ||
-                   uc_is_property_zero_width(character) ||
-                   uc_is_property_default_ignorable_code_point(character)
-               ? REPLACEMENT
-               : character;
+    bool is_invisible = uc_is_cntrl(character) || uc_is_property_bidi_control(character) ||
+                        uc_is_property_zero_width(character) ||
+                        uc_is_property_default_ignorable_code_point(character);
+    return is_invisible ? REPLACEMENT : character;
 }
 
 static void add(struct clean *clean, ucs4_t character)
 {
     bool is_repeat = character == clean->last && (character == ' ' || character == REPLACEMENT);
-    if (character == 0 || is_repeat || (character == ' ' && clean->len == 0)) {
+    bool is_leading_space = character == ' ' && clean->len == 0;
+    if (character == 0 || is_repeat || is_leading_space) {
         return;
     }
     clean->last = character;

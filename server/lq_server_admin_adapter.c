@@ -122,7 +122,9 @@ static enum lq_init_result rejoin(void *context, uint64_t cluster, uint32_t id, 
     struct lq_server *server = context;
     enum lq_init_result result = lq_node_rejoin(server->node, cluster, id, replaces);
     const struct lq_node_view *view = get_view(server);
-    if (result == LQ_INIT_DONE && (id != view->node || cluster != view->cluster)) {
+    bool has_new_identity =
+        result == LQ_INIT_DONE && (id != view->node || cluster != view->cluster);
+    if (has_new_identity) {
         lq_server_restart(server);
     }
     return result;

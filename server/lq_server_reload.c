@@ -34,7 +34,8 @@ static void read_configuration(void *context)
     if (config->config[0] == '\0') {
         return;
     }
-    if (error == EACCES || (error == 0 && !S_ISREG(status.st_mode))) {
+    bool is_special_file = error == 0 && !S_ISREG(status.st_mode);
+    if (error == EACCES || is_special_file) {
         reload->unreadable_error = error == 0 ? ESPIPE : error;
     } else if (error == 0 && access(config->config, R_OK) != 0 &&
                (uint64_t)status.st_mtim.tv_sec * 1000000 + (uint64_t)status.st_mtim.tv_nsec / 1000 <

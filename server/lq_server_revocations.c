@@ -185,9 +185,10 @@ static uint32_t find_member(const struct lq_server *server, struct lq_revocation
                 ? server->security->trust->own
                 : lq_links_identity(lq_node_links(server->node), node);
         struct lq_address address;
-        if (lq_identity_has_subject(identity, revocation->subject) ||
-            (lq_address_parse(members->items[i].address, &address) &&
-             strcmp(address.host, revocation->subject) == 0)) {
+        bool covers_member = lq_identity_has_subject(identity, revocation->subject) ||
+                             (lq_address_parse(members->items[i].address, &address) &&
+                              strcmp(address.host, revocation->subject) == 0);
+        if (covers_member) {
             return node;
         }
         revocation->covers_peers = revocation->covers_peers && identity != NULL;

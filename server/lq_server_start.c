@@ -240,8 +240,9 @@ static bool open_ports(struct lq_server *server, const struct lq_config *config,
 
 static int exit_status(const struct lq_server *server, bool is_started)
 {
-    if (server->node != NULL && lq_node_has_failed(server->node) &&
-        (is_started || lq_node_is_damaged(server->node))) {
+    bool has_node_failed = server->node != NULL && lq_node_has_failed(server->node) &&
+                           (is_started || lq_node_is_damaged(server->node));
+    if (has_node_failed) {
         return EXIT_FAILED;
     }
     if (server->is_restarting) {

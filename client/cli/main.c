@@ -71,8 +71,9 @@ static enum lq_exit run(struct lq_cli *cli)
  * can tell the difference, so they get the exit code unless the terminal has interrupted them too. */
 static int finish(enum lq_exit code)
 {
-    if (code == LQ_EXIT_SIGNAL + SIGINT && lq_signals_is_interrupted() &&
-        (lq_signals_is_interrupted_job() || lq_client_name_is_parent_shell())) {
+    bool must_raise_signal = code == LQ_EXIT_SIGNAL + SIGINT && lq_signals_is_interrupted() &&
+                             (lq_signals_is_interrupted_job() || lq_client_name_is_parent_shell());
+    if (must_raise_signal) {
         lq_signals_die(SIGINT);
     }
     return (int)code;

@@ -213,7 +213,8 @@ static bool scan_batches(struct lq_journal_scan *scan, const uint8_t *segment)
     enum step step;
     do {
         step = next_batch(scan, segment);
-        if ((step == STEP_BATCH || step == STEP_TORN) && !scan->follows_sealed) {
+        bool has_data = step == STEP_BATCH || step == STEP_TORN;
+        if (has_data && !scan->follows_sealed) {
             return refuse(scan, LQ_JOURNAL_SEAL_MISSING, scan->header.number - 1, 0);
         }
     } while (step == STEP_BATCH);

@@ -72,7 +72,8 @@ void lq_replica_watch_role(struct lq_replica *replica)
     if (leader != replica->leader || term != replica->term) {
         lq_cluster_clock_forget_leader(&replica->clock);
     }
-    if (replica->lead.is_leading && (role != LQ_ENGINE_LEADER || term != replica->term)) {
+    bool is_still_leader = role == LQ_ENGINE_LEADER && term == replica->term;
+    if (replica->lead.is_leading && !is_still_leader) {
         lq_lead_end(replica);
     }
     replica->role = role;

@@ -32,7 +32,8 @@ void lq_replica_defaults(struct lq_replica_options *options)
 const char *lq_replica_options_error(const struct lq_replica_options *options)
 {
     const struct lq_members *first = &options->bootstrap;
-    if ((options->cluster == 0 && first->n == 0) || options->node == 0) {
+    bool lacks_cluster = options->cluster == 0 && first->n == 0;
+    if (lacks_cluster || options->node == 0) {
         return "the cluster id and the node id must not be 0";
     }
     if (options->level_max == 0 || options->level_max > LQ_LEVEL_MAX) {

@@ -51,9 +51,10 @@ static bool has_quorum(struct lq_replica *replica)
     size_t n_responsive = 0;
     for (size_t i = 0; i < members->n; i++) {
         uint32_t node = members->items[i].node;
-        n_responsive += members->items[i].role == LQ_ROLE_VOTER &&
-                        (node == replica->options.node ||
-                         lq_health_is_responsive(replica, lq_peer_find(replica, node)));
+        bool is_responsive_voter = members->items[i].role == LQ_ROLE_VOTER &&
+                                   (node == replica->options.node ||
+                                    lq_health_is_responsive(replica, lq_peer_find(replica, node)));
+        n_responsive += is_responsive_voter;
     }
     return n_responsive > lq_members_n_voters(members) / 2;
 }

@@ -142,8 +142,9 @@ static const char *rule_error(const struct rule *rule)
     if (has_comment(key)) {
         return "a comment must be on its own line, because the key extends to the end of the line";
     }
-    if (name.bytes[0] == '"' || name.bytes[0] == '\'' || key.bytes[0] == '"' ||
-        key.bytes[0] == '\'') {
+    bool is_quoted = name.bytes[0] == '"' || name.bytes[0] == '\'' || key.bytes[0] == '"' ||
+                     key.bytes[0] == '\'';
+    if (is_quoted) {
         return "names and keys must not be in quotes; write a space in a name as %20";
     }
     if (memchr(name.bytes, '*', name.len) != NULL || memchr(key.bytes, '*', key.len) != NULL) {

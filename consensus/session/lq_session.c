@@ -210,8 +210,9 @@ static void advance_ending(struct lq_session *session)
 
 static void advance_gone(struct lq_session *session)
 {
-    if (session->n_pending == 0 && session->n_unsubmitted == 0 && session->out.unread == 0 &&
-        session->watches.n_all == 0) {
+    bool is_drained = session->n_pending == 0 && session->n_unsubmitted == 0 &&
+                      session->out.unread == 0 && session->watches.n_all == 0;
+    if (is_drained) {
         lq_session_free(session);
     } else if (!lq_list_is_empty(&session->requests) || session->out.unread > 0) {
         lq_session_schedule_progress(session);

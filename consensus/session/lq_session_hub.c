@@ -243,9 +243,11 @@ uint64_t lq_hub_deadline(const struct lq_hub *hub)
 {
     uint64_t deadline = hub->backend->ops->deadline(hub->backend);
     bool may_cancel = has_room_for_cancels(hub);
-    if (lq_scheduler_is_ready(&hub->scheduler, hub->backend->ops->room(hub->backend)) ||
-        (may_cancel && !lq_list_is_empty(&hub->progress)) || !lq_list_is_empty(&hub->stalled) ||
-        !lq_list_is_empty(&hub->touched) || lq_watches_have_work(hub)) {
+    bool has_work = lq_scheduler_is_ready(&hub->scheduler, hub->backend->ops->room(hub->backend)) ||
+                    (may_cancel && !lq_list_is_empty(&hub->progress)) ||
+                    !lq_list_is_empty(&hub->stalled) || !lq_list_is_empty(&hub->touched) ||
+                    lq_watches_have_work(hub);
+    if (has_work) {
         return 0;
     }
     if (may_cancel) {

@@ -229,8 +229,9 @@ void lq_session_input(struct lq_session *session, const uint8_t *bytes, size_t l
 void lq_session_resume(struct lq_session *session)
 {
     size_t len, used;
-    if (!session->is_held_back ||
-        (!session->is_broken && session->queue.n > read_ahead_of(session) / 2)) {
+    bool can_resume = session->is_held_back &&
+                      (session->is_broken || session->queue.n <= read_ahead_of(session) / 2);
+    if (!can_resume) {
         return;
     }
     session->is_held_back = false;

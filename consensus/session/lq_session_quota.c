@@ -99,8 +99,9 @@ void lq_session_put_busy(struct lq_session *session, const struct lq_frame *acqu
     if (cause == LQ_REASON_LOCK_QUOTA) {
         report_refusal(session, LQ_QUOTA_LOCKS);
     }
-    if (cause == LQ_REASON_OTHER_POOL || cause == LQ_REASON_NEEDS_LIST ||
-        (session->supports_level_3 && lq_reason_is_limit(cause))) {
+    bool reports_cause = cause == LQ_REASON_OTHER_POOL || cause == LQ_REASON_NEEDS_LIST ||
+                         (session->supports_level_3 && lq_reason_is_limit(cause));
+    if (reports_cause) {
         lq_session_refuse_frame(session, acquire, (enum lq_wire_reason)cause);
     } else {
         lq_session_put(session, &(struct lq_frame){.op = LQ_OP_BUSY,

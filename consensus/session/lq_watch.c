@@ -261,8 +261,9 @@ void lq_watch_start(struct lq_session *session, const struct lq_frame *frame)
     struct lq_table *table = table_of(hub);
     bool is_counted = frame->mode != LQ_WATCH_ONCE;
     struct lq_watch *watch;
-    if (is_counted &&
-        (!lq_session_check_watch_quota(session) || is_at_limit(session, frame->key_len))) {
+    bool is_refused = is_counted && (!lq_session_check_watch_quota(session) ||
+                                     is_at_limit(session, frame->key_len));
+    if (is_refused) {
         hub->counters.watches_refused++;
         lq_session_refuse_frame(session, frame, LQ_REASON_MAX_WATCHES);
         return;

@@ -98,8 +98,9 @@ static struct lq_watch *next_due(const struct lq_watched_keys *keys,
     for (enum lq_key_change_kind kind = 0; kind < LQ_KEY_CHANGE_KINDS; kind++) {
         struct lq_watch *first =
             lq_list_is_empty(&key->watches[kind]) ? NULL : first_in(&key->watches[kind]);
-        if (first != NULL && first->seen_at < lq_watched_key_changed_at(keys, key, kind) &&
-            (due == NULL || first->seen_at < due->seen_at)) {
+        bool is_behind =
+            first != NULL && first->seen_at < lq_watched_key_changed_at(keys, key, kind);
+        if (is_behind && (due == NULL || first->seen_at < due->seen_at)) {
             due = first;
         }
     }

@@ -135,7 +135,9 @@ static void enqueue(struct lq_apply *apply, struct lq_lock *lock, struct lq_orig
     struct lq_waiter *waiter = lq_malloc(sizeof *waiter);
     bool has_times = table->level >= LQ_LEVEL_MILLISECONDS;
     /* Only a forged snapshot can give a record the number of a waiter. */
-    if (table->level >= LQ_LEVEL_CLAIMS && (arrival == 0 || lq_queue_has_arrival(lock, arrival))) {
+    bool needs_arrival =
+        table->level >= LQ_LEVEL_CLAIMS && (arrival == 0 || lq_queue_has_arrival(lock, arrival));
+    if (needs_arrival) {
         arrival = ++table->last_arrival;
     }
     *waiter = (struct lq_waiter){.lock = lock,

@@ -107,8 +107,9 @@ __attribute__((flatten)) uint64_t lq_digest_grant(const struct lq_table *table,
     lq_write_u32(&writer, grant->node);
     lq_write_u64(&writer, grant->incarnation);
     lq_write_u64(&writer, grant->seq);
-    if (grant->granted_ms != LQ_NEVER || grant->length > LQ_SECONDS_MAX ||
-        lq_claim_is_set(&grant->claim) || grant->has_slot) {
+    bool has_new_fields = grant->granted_ms != LQ_NEVER || grant->length > LQ_SECONDS_MAX ||
+                          lq_claim_is_set(&grant->claim) || grant->has_slot;
+    if (has_new_fields) {
         lq_write_u64(&writer, mix_new_fields(table, grant->granted_ms, lq_grant_name(grant),
                                              grant->length, grant->limit) ^
                                   mix_claim(grant) ^ mix_slot(grant));
@@ -147,8 +148,10 @@ uint64_t lq_digest_waiter(const struct lq_table *table, const struct lq_waiter *
     if (before != &waiter->lock->queue->waiters) {
         write_identity(&writer, LQ_CONTAINER(before, const struct lq_waiter, in_queue));
     }
-    if (waiter->queued_ms != LQ_NEVER || waiter->wait_ms != 0 || waiter->name != 0 ||
-        waiter->limit != 1 || waiter->length > LQ_SECONDS_MAX) {
+    bool has_new_fields = waiter->queued_ms != LQ_NEVER || waiter->wait_ms != 0 ||
+                          waiter->name != 0 || waiter->limit != 1 ||
+                          waiter->length > LQ_SECONDS_MAX;
+    if (has_new_fields) {
         lq_write_u32(&writer, waiter->wait_ms);
         lq_write_u64(&writer, mix_new_fields(table, waiter->queued_ms, waiter->name, waiter->length,
                                              waiter->limit));

@@ -243,7 +243,8 @@ static const struct record *take_next(struct lq_history_search *search,
 {
     const struct record *regular = record_at(&history->rings[REGULAR], search->next[REGULAR]);
     const struct record *loss = record_at(&history->rings[LOSSES], search->next[LOSSES]);
-    if (loss != NULL && (regular == NULL || loss->number > regular->number)) {
+    bool is_loss_newer = loss != NULL && (regular == NULL || loss->number > regular->number);
+    if (is_loss_newer) {
         search->next[LOSSES] = loss->before;
         return loss;
     }

@@ -94,8 +94,10 @@ void lq_queue_scan_visit(struct lq_table *table, struct lq_queue *queue)
     queue->scan_id = table->scan_id;
     lq_list_remove(&queue->in_queues);
     lq_list_append(&table->queues, &queue->in_queues);
-    if (query->number != 0 && (query->after.token == 0 || is_before(query->after, place)) &&
-        lq_prefix_search_has_prefix(queue->lock, query)) {
+    bool is_candidate = query->number != 0 &&
+                        (query->after.token == 0 || is_before(query->after, place)) &&
+                        lq_prefix_search_has_prefix(queue->lock, query);
+    if (is_candidate) {
         offer(table, queue->lock, place);
     }
 }

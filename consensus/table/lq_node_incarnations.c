@@ -76,8 +76,10 @@ void lq_origin_open(struct lq_apply *apply)
 {
     struct lq_origin_id id = apply->command->origin;
     struct lq_origin *origin = lq_origin_of_node(apply->table, id.node);
-    if (origin != NULL && (id.incarnation < origin->id.incarnation ||
-                           (id.incarnation == origin->id.incarnation && !origin->is_open))) {
+    bool is_stale =
+        origin != NULL && (id.incarnation < origin->id.incarnation ||
+                           (id.incarnation == origin->id.incarnation && !origin->is_open));
+    if (is_stale) {
         emit(apply, LQ_OUTCOME_REFUSED);
         return;
     }

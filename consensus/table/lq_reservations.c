@@ -81,8 +81,9 @@ bool lq_reservation_restore(struct lq_table *table, const struct lq_reservation 
     const struct lq_pool_state *pool = lq_pool_state_find(
         table, fields->key, fields->key_len, lq_key_hash(table, fields->key, fields->key_len));
     const struct lq_pool_use *use = lq_pool_use_find(pool, fields->size);
+    bool is_other_pool = use != NULL && use->digest != fields->pool;
     if (find(pool, fields->item, fields->item_len) != NULL || is_reserved(pool, fields->slot) ||
-        (use != NULL && use->digest != fields->pool)) {
+        is_other_pool) {
         return false;
     }
     (void)add(table, fields);
@@ -184,14 +185,18 @@ static enum lq_reservation_result update(struct lq_apply *apply,
     const struct lq_command *command = apply->command;
     struct lq_reservation *fields = &stored->fields;
     bool is_other_pool = command->pool != 0 && command->pool != fields->pool;
-    if (is_other_pool && (command->index != fields->slot ||
-                          !lq_pool_agrees(apply->table, stored->use->owner, command))) {
+    bool is_conflict =
+        is_other_pool && (command->index != fields->slot ||
+                          !lq_pool_agrees(apply->table, stored->use->owner, command));
+    if (is_conflict) {
         return LQ_RESERVATION_OTHER_POOL;
     }
-    if (!is_other_pool && fields->name_len == command->name_len &&
+    bool is_unchanged =
+        !is_other_pool && fields->name_len == command->name_len &&
         fields->reason_len == command->reason_len &&
         (command->name_len == 0 || memcmp(fields->name, command->name, command->name_len) == 0) &&
-        memcmp(fields->reason, command->reason, command->reason_len) == 0) {
+        memcmp(fields->reason, command->reason, command->reason_len) == 0;
+    if (is_unchanged) {
         return LQ_RESERVATION_UNCHANGED;
     }
     apply->table->pools_digest -= lq_digest_reservation(fields);

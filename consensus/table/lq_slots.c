@@ -166,17 +166,19 @@ bool lq_slots_admit(const struct lq_table *table, const struct lq_lock *lock,
     static const struct lq_shared_holders no_holders = {.limit = UINT16_MAX};
     const struct lq_shared_holders *shared = &no_holders;
     pool = pool == NULL ? &no_pool : pool;
-    if (pool->is_key_reserved || (lock != NULL && !lock->is_shared)) {
+    bool is_exclusive = lock != NULL && !lock->is_shared;
+    if (pool->is_key_reserved || is_exclusive) {
         return false;
     }
     shared = lock == NULL ? shared : lock->shared;
+    bool shares_capacity = demand->pool == 0 || shared->count > pool->n_holders;
     if (table->level < LQ_LEVEL_LISTS) {
-        if (ahead > 0 || shared->count >= demand->limit ||
-            (lock != NULL && shared->count >= lq_slots_smallest_limit(table, lock))) {
+        bool must_wait = ahead > 0 || shared->count >= demand->limit ||
+                         (lock != NULL && shared->count >= lq_slots_smallest_limit(table, lock));
+        if (must_wait) {
             return false;
         }
-    } else if ((demand->pool == 0 || shared->count > pool->n_holders) &&
-               (ahead > 0 || !has_capacity(shared, pool, demand))) {
+    } else if (shares_capacity && (ahead > 0 || !has_capacity(shared, pool, demand))) {
         return false;
     }
     return demand->pool == 0 || choose(pool, ahead, demand);
@@ -197,8 +199,10 @@ bool lq_slots_admit_instead(const struct lq_table *table, const struct lq_grant 
             is_reserved || lq_slot_set_has(&slots->use->owner->reserved, slots->numbers[i]);
         demand->slots[i] = slots->numbers[i];
     }
-    if (slots != NULL && table->level < LQ_LEVEL_LISTS && choose(slots->use->owner, 0, demand) &&
-        demand->slots[0] > slots->numbers[0]) {
+    bool is_own_slot_lowest = slots != NULL && table->level < LQ_LEVEL_LISTS &&
+                              choose(slots->use->owner, 0, demand) &&
+                              demand->slots[0] > slots->numbers[0];
+    if (is_own_slot_lowest) {
         demand->slots[0] = slots->numbers[0]; /* level 4 gives the lowest, which may be its own */
     }
     return !is_reserved;

@@ -203,7 +203,8 @@ static bool write_item(const struct lq_snapshot *snapshot, struct lq_snapshot_li
                        struct lq_buffer *out)
 {
     uint64_t live, saved;
-    if (list == NULL || (list->next == NULL && list->saved.count == 0)) {
+    bool is_exhausted = list == NULL || (list->next == NULL && list->saved.count == 0);
+    if (is_exhausted) {
         return false;
     }
     live = list->next == NULL ? UINT64_MAX : order_of(list, list->next);

@@ -103,8 +103,10 @@ static bool is_reused_lease_too_long(const struct lq_apply *apply, const struct 
 {
     uint64_t max_ms = apply->stamp->limits.lease_ms;
     uint32_t has_ms = lq_deadline_ms(grant->length);
-    if (apply->command->lease_ms != 0 || apply->table->level < LQ_LEVEL_RENEWAL_CAP ||
-        max_ms == 0 || has_ms <= max_ms) {
+    bool may_be_too_long = apply->command->lease_ms == 0 &&
+                           apply->table->level >= LQ_LEVEL_RENEWAL_CAP && max_ms != 0 &&
+                           has_ms > max_ms;
+    if (!may_be_too_long) {
         return false;
     }
     return max_ms <= LQ_LEASE_MIN_MS ||
@@ -120,7 +122,9 @@ static void renew(struct lq_apply *apply)
     bool is_held = grant != NULL && grant->lease.end_ms > apply->stamp->time_ms;
     enum lq_outcome_kind kind = LQ_OUTCOME_UNCHANGED;
     uint16_t length;
-    if (lq_apply_is_too_long(apply) || (is_held && is_reused_lease_too_long(apply, grant))) {
+    bool is_too_long =
+        lq_apply_is_too_long(apply) || (is_held && is_reused_lease_too_long(apply, grant));
+    if (is_too_long) {
         lq_apply_emit(apply, LQ_OUTCOME_TOO_LONG);
         return;
     }

@@ -170,9 +170,9 @@ void lq_monitor_ending(const struct lq_apply *apply, const struct lq_grant *gran
         return;
     }
     count_end(&monitor->counts, grant, kind, apply->table->time_ms);
-    if ((kind == LQ_EVENT_EXPIRED || kind == LQ_EVENT_FORCED ||
-         kind == LQ_EVENT_RELEASED_BY_OTHER) &&
-        monitor->on_loss != NULL) {
+    bool is_loss =
+        kind == LQ_EVENT_EXPIRED || kind == LQ_EVENT_FORCED || kind == LQ_EVENT_RELEASED_BY_OTHER;
+    if (is_loss && monitor->on_loss != NULL) {
         describe(apply, grant, kind, &event);
         monitor->on_loss(monitor->context, &event);
     }

@@ -96,7 +96,8 @@ static const char *read_part(const char *at, struct part *ret_part)
     unit = at + strspn(at, BLANKS);
     n_letters = strspn(unit, LETTERS);
     ret_part->unit_ms = find_unit(unit, n_letters);
-    if (n_whole + n_fraction == 0 || (n_letters > 0 && ret_part->unit_ms == 0)) {
+    bool has_unknown_unit = n_letters > 0 && ret_part->unit_ms == 0;
+    if (n_whole + n_fraction == 0 || has_unknown_unit) {
         return NULL;
     }
     per_unit = n_letters == 0 ? SECOND_MS : ret_part->unit_ms;

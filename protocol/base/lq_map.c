@@ -119,7 +119,9 @@ static void step(struct lq_map *map)
 /* Skips the call to step() in the common case that no resize is needed. */
 static void step_if_due(struct lq_map *map)
 {
-    if (map->old != NULL || is_too_full(map) || is_too_empty(map) || map->n_min != BUCKETS_MIN) {
+    bool may_resize =
+        map->old != NULL || is_too_full(map) || is_too_empty(map) || map->n_min != BUCKETS_MIN;
+    if (may_resize) {
         step(map);
     }
 }

@@ -36,7 +36,9 @@ static size_t distance_of(const char *a, size_t a_len, const char *b, size_t b_l
                 best = least(edits[i - 1][j], edits[i][j - 1]) + 1;
                 best = least(best, edits[i - 1][j - 1] + (is_same(a[i - 1], b[j - 1]) ? 0U : 1U));
             }
-            if (i > 1 && j > 1 && is_same(a[i - 1], b[j - 2]) && is_same(a[i - 2], b[j - 1])) {
+            bool is_transposed =
+                i > 1 && j > 1 && is_same(a[i - 1], b[j - 2]) && is_same(a[i - 2], b[j - 1]);
+            if (is_transposed) {
                 best = least(best, edits[i - 2][j - 2] + 1U);
             }
             edits[i][j] = (uint8_t)best;

@@ -126,8 +126,9 @@ static bool write_output(struct lq_admin_conn *conn)
 /* Moves on if the whole response was written. Returns false if the connection has to close. */
 static bool end_response(struct lq_admin_conn *conn)
 {
-    if (conn->phase != LQ_ADMIN_WRITING || conn->out.len > 0 ||
-        (conn->job != NULL && lq_admin_snapshot_has_more(conn->job))) {
+    bool is_response_sent = conn->phase == LQ_ADMIN_WRITING && conn->out.len == 0 &&
+                            (conn->job == NULL || !lq_admin_snapshot_has_more(conn->job));
+    if (!is_response_sent) {
         return true;
     }
     lq_admin_job_free(conn->job);
@@ -164,7 +165,8 @@ static void update_interest(struct lq_admin_conn *conn)
 {
     bool has_input = conn->in_used < conn->in.len || conn->stream.has_input;
     int interest = wants_input(conn) ? UV_READABLE | (has_input ? UV_WRITABLE : 0) : 0;
-    if (conn->out.len > 0 || (conn->phase == LQ_ADMIN_WRITING && !conn->awaits_disk)) {
+    bool has_output = conn->out.len > 0 || (conn->phase == LQ_ADMIN_WRITING && !conn->awaits_disk);
+    if (has_output) {
         interest = UV_WRITABLE;
     }
     LQ_CHECK(uv_poll_start(&conn->poll, interest, on_event) == 0);

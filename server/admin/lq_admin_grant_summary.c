@@ -73,7 +73,9 @@ static struct lq_admin_response summarize(struct lq_admin_job *job, const struct
     struct lq_admin_response response = {0};
     bool is_done = lq_admin_scan_step(job, view);
     /* Do not stop among the holders of a key, because the next request would count it again. */
-    if (!is_done && (!lq_admin_scan_is_due(scan, view) || scan->grants.next.grant_token != 0)) {
+    bool must_continue =
+        !is_done && (!lq_admin_scan_is_due(scan, view) || scan->grants.next.grant_token != 0);
+    if (must_continue) {
         return response;
     }
     response = lq_admin_response_as_of(view, lq_admin_now(view));

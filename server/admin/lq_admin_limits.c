@@ -31,8 +31,10 @@ struct usage {
 static void consider(struct usage *usage, struct user user)
 {
     const struct user *fullest = &usage->fullest;
-    if (user.quota != LQ_QUOTA_UNLIMITED && user.used > 0 &&
-        (fullest->used == 0 || user.used * fullest->quota > fullest->used * user.quota)) {
+    bool is_fuller =
+        user.quota != LQ_QUOTA_UNLIMITED && user.used > 0 &&
+        (fullest->used == 0 || user.used * fullest->quota > fullest->used * user.quota);
+    if (is_fuller) {
         usage->fullest = user;
     }
 }

@@ -319,8 +319,10 @@ static void on_ready(struct lq_client_conn *conn, int events)
     if ((events & UV_WRITABLE) != 0) {
         lq_client_conn_serve(conn);
     }
-    if (conn->protocol != NULL && ((events & UV_READABLE) != 0 || conn->stream.has_input) &&
-        conn->protocol->wants_input(conn)) {
+    bool must_read = conn->protocol != NULL &&
+                     ((events & UV_READABLE) != 0 || conn->stream.has_input) &&
+                     conn->protocol->wants_input(conn);
+    if (must_read) {
         if ((events & UV_DISCONNECT) != 0) {
             read_up_to(conn, LAST_READS);
         } else {

@@ -113,9 +113,11 @@ static void recheck_client(struct lq_client_conn *conn)
     struct lq_security *security = conn->clients->with.security;
     enum lq_port_kind port = conn->protocol->port;
     bool has_expired = false;
-    if (lq_security_recheck_client(security, port, &conn->stream, &has_expired) != NULL ||
+    bool must_revoke =
+        lq_security_recheck_client(security, port, &conn->stream, &has_expired) != NULL ||
         (has_expired && !conn->protocol->drain(conn) &&
-         lq_security_recheck(security, port, &conn->stream) != NULL)) {
+         lq_security_recheck(security, port, &conn->stream) != NULL);
+    if (must_revoke) {
         conn->protocol->revoke(conn);
     }
 }

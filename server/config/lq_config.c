@@ -156,7 +156,8 @@ static bool check_http(const struct lq_config *config, struct lq_config_error *r
 {
     bool has_tokens = config->http_tokens[0] != '\0';
     const char *why = NULL;
-    if (config->http[0] == '\0' && (has_tokens || config->http_hosts[0] != '\0')) {
+    bool has_http_options = has_tokens || config->http_hosts[0] != '\0';
+    if (config->http[0] == '\0' && has_http_options) {
         why = "--http-tokens and --http-hosts require --http HOST:PORT";
     } else if (has_tokens && config->cert[0] == '\0') {
         why = "--http-tokens requires --cert, --key and --ca, because bearer tokens must not be "

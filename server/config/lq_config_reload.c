@@ -76,12 +76,14 @@ void lq_config_adopt(struct lq_config *running, const struct lq_config *read,
         char *field = (char *)running + option->offset;
         const char *value = (const char *)read + option->offset;
         /* Once a node runs, its data directory has the cluster ID, so the option may be removed. */
-        if (is_same(option, field, value) || (field == running->cluster_id && value[0] == '\0')) {
+        bool is_cluster_id_unset = field == running->cluster_id && value[0] == '\0';
+        if (is_same(option, field, value) || is_cluster_id_unset) {
             continue;
         }
-        if (option->kind == LQ_OPTION_LEVEL ||
-            (can_apply_tls && is_tls_option(option) &&
-             (can_add_tokens || field != running->http_tokens))) {
+        bool is_reloadable =
+            option->kind == LQ_OPTION_LEVEL || (can_apply_tls && is_tls_option(option) &&
+                                                (can_add_tokens || field != running->http_tokens));
+        if (is_reloadable) {
             memcpy(field, value, option->kind == LQ_OPTION_SWITCH ? sizeof(bool) : LQ_CONFIG_TEXT);
             add_key(ret_applied, option->name);
         } else {

@@ -168,8 +168,9 @@ static bool check_grouping(const struct parser *parser, const char *item, size_t
 {
     const char *equals = memrchr(item, '=', len), *end = item + len;
     size_t n_digits = equals == NULL ? 0 : strspn(equals + 1, DIGITS);
-    if (n_digits == 0 || n_digits > 3 || (*end != ',' && *end != ' ') ||
-        strspn(end + 1, DIGITS) != 3 || strcspn(end + 1, SEPARATORS) != 3) {
+    bool has_digit_groups = n_digits != 0 && n_digits <= 3 && (*end == ',' || *end == ' ') &&
+                            strspn(end + 1, DIGITS) == 3 && strcspn(end + 1, SEPARATORS) == 3;
+    if (!has_digit_groups) {
         return true;
     }
     return lq_config_fail(parser->error,

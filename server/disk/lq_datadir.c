@@ -28,8 +28,9 @@ static const char *holder(const struct lq_datadir *dir, char ret_text[32])
     if (lq_file_open(dir->fd, LQ_DATADIR_LOCK, O_RDONLY, &fd) != 0) {
         return ret_text;
     }
-    if (lq_file_read(fd, (uint8_t *)digits, sizeof digits - 1, 0, &len) == 0 && len > 1 &&
-        digits[len - 1] == '\n' && strspn(digits, "0123456789") == len - 1) {
+    bool has_pid = lq_file_read(fd, (uint8_t *)digits, sizeof digits - 1, 0, &len) == 0 &&
+                   len > 1 && digits[len - 1] == '\n' && strspn(digits, "0123456789") == len - 1;
+    if (has_pid) {
         (void)snprintf(ret_text, 32, "process %.*s", (int)len - 1, digits);
     }
     lq_file_close(&fd);
@@ -105,7 +106,8 @@ static bool sync_parent(struct lq_datadir *dir, bool is_created_here)
         error = lq_file_sync(fd);
         lq_file_close(&fd);
     }
-    if (!is_created_here && (error == EACCES || error == EROFS || error == EINVAL)) {
+    bool cannot_sync = error == EACCES || error == EROFS || error == EINVAL;
+    if (!is_created_here && cannot_sync) {
         return true;
     }
     return error == 0 || lq_datadir_fail_file(dir, "..", "sync", error);

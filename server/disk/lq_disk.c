@@ -139,8 +139,9 @@ static void add_to_journal(struct lq_disk *disk, struct lq_disk_op *op)
     if (!is_only_op) {
         lq_disk_uring_wait(disk);
     }
-    if (!is_only_op || disk->ring == NULL || op->effect.kind != LQ_EFFECT_WRITE ||
-        disk->has_failed || !lq_disk_uring_write(disk, op)) {
+    bool may_use_ring =
+        is_only_op && disk->ring != NULL && op->effect.kind == LQ_EFFECT_WRITE && !disk->has_failed;
+    if (!may_use_ring || !lq_disk_uring_write(disk, op)) {
         lq_disk_worker_add(&disk->journal_worker, op);
     }
 }

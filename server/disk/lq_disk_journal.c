@@ -27,8 +27,9 @@ static void request_spare_if_due(struct lq_disk *disk, uint64_t end)
 {
     struct lq_disk_journal *journal = &disk->journal;
     journal->n_writes++;
-    if (journal->is_spare_due &&
-        (journal->n_writes >= LQ_DISK_WARMUP_WRITES || end >= journal->bytes / 4 * 3)) {
+    bool needs_spare_now = journal->is_spare_due && (journal->n_writes >= LQ_DISK_WARMUP_WRITES ||
+                                                     end >= journal->bytes / 4 * 3);
+    if (needs_spare_now) {
         request_spare(disk);
     }
 }

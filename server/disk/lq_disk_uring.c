@@ -113,8 +113,10 @@ bool lq_disk_uring_write(struct lq_disk *disk, struct lq_disk_op *op)
     size_t head = write->offset % BLOCK, len = (head + write->len + BLOCK - 1) / BLOCK * BLOCK;
     struct io_uring_sqe *entry;
     int n;
-    if (!is_usable(disk) || write->number != ring->number || write->offset != ring->end ||
-        len > WRITE_MAX || write->offset - head + len >= disk->journal.bytes) {
+    bool can_append = is_usable(disk) && write->number == ring->number &&
+                      write->offset == ring->end && len <= WRITE_MAX &&
+                      write->offset - head + len < disk->journal.bytes;
+    if (!can_append) {
         return false;
     }
     memcpy(ring->blocks + head, write->bytes, write->len);

@@ -226,8 +226,10 @@ static struct lq_recovery *read_survivor(const struct lq_offline_options *option
     int lock_fd = -1;
     lq_random_fill(secret, sizeof secret);
     if (lq_datadir_open_read_only(&dir, options->from)) {
-        if (options->is_durable || (lq_datadir_read_rejoin(&dir, &rejoin) &&
-                                    rejoin.configured == wanted->node && rejoin.node == dir.node)) {
+        bool keeps_stored_id =
+            options->is_durable || (lq_datadir_read_rejoin(&dir, &rejoin) &&
+                                    rejoin.configured == wanted->node && rejoin.node == dir.node);
+        if (keeps_stored_id) {
             wanted->survivor = dir.node;
         }
         dir.text[0] = '\0';

@@ -340,8 +340,8 @@ static bool read_fields(struct lq_http_call *call, const struct field *fields, j
                                 "the required field %s is missing", fields->name);
         }
         /* Many serializers write an unset field as null. */
-        if ((fields->is_required || (json != NULL && !json_is_null(json))) &&
-            !fields->read(call, json, ret_error)) {
+        bool must_read = fields->is_required || (json != NULL && !json_is_null(json));
+        if (must_read && !fields->read(call, json, ret_error)) {
             return false;
         }
     }
@@ -385,12 +385,14 @@ bool lq_http_call_read_body(struct lq_http_call *call, const char *body, size_t 
                                 &error);
     bool is_valid = object != NULL ? read_fields(call, fields, object, ret_error)
                                    : reject_syntax(fields, body + skip, &error, ret_error);
+    bool needs_pool_frame =
+        call->frame.pool != 0 && (call->level >= LQ_LEVEL_LISTS || call->frame.count > 1);
+    bool needs_claim = lq_claim_is_set(&call->frame.claim) || call->frame.pool != 0;
     json_decref(object);
-    if (call->frame.pool != 0 && (call->level >= LQ_LEVEL_LISTS || call->frame.count > 1)) {
+    if (needs_pool_frame) {
         call->frame.op = LQ_OP_POOL; /* the session refuses it if the level is too low */
         call->frame.count = (uint8_t)lq_later(call->frame.count, 1);
-    } else if (call->operation == LQ_HTTP_ACQUIRE &&
-               (lq_claim_is_set(&call->frame.claim) || call->frame.pool != 0)) {
+    } else if (call->operation == LQ_HTTP_ACQUIRE && needs_claim) {
         call->frame.op = LQ_OP_CLAIM;
     } else if (call->frame.value_len > 0) {
         call->frame.op = LQ_OP_VALUE;

@@ -323,9 +323,11 @@ void lq_http_conn_wrote(struct lq_http_conn *conn, size_t len)
     lq_buffer_done(&conn->out);
     conn->out_sent = 0;
     update_timer(conn);
-    if (conn->pipelined.len > 0 || conn->is_half_closed || conn->is_last ||
+    bool has_deferred_work =
+        conn->pipelined.len > 0 || conn->is_half_closed || conn->is_last ||
         lq_http_session_peek(conn, &frame) > 0 ||
-        (conn->session != NULL && lq_session_action(conn->session) != LQ_SESSION_ACTION_SERVE)) {
+        (conn->session != NULL && lq_session_action(conn->session) != LQ_SESSION_ACTION_SERVE);
+    if (has_deferred_work) {
         lq_http_touch(conn); /* these had to wait for the output */
     }
 }

@@ -49,7 +49,8 @@ bool lq_http_fail_for(const struct lq_http_conn *conn, uint8_t reason,
                       struct lq_http_error *ret_error)
 {
     const struct lq_http *http = conn->http;
-    if ((reason == LQ_REASON_STOPPING || reason == LQ_REASON_NO_LEADER) && conn->is_revoked) {
+    bool is_unready = reason == LQ_REASON_STOPPING || reason == LQ_REASON_NO_LEADER;
+    if (is_unready && conn->is_revoked) {
         return lq_http_fail(ret_error, LQ_HTTP_UNAUTHENTICATED,
                             conn->bearer != NULL ? "Authorization" : "",
                             "the client's certificate or bearer token is no longer accepted");

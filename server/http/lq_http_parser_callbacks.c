@@ -65,8 +65,8 @@ bool lq_http_parser_check_framing(struct lq_http_parser *parser, const char *end
     parser->framing_len += (size_t)(end - parser->unchecked);
     for (; parser->unchecked < end; parser->previous = *parser->unchecked++) {
         char byte = *parser->unchecked;
-        if ((parser->previous == '\r') != (byte == '\n') ||
-            (parser->previous == '\n' && (byte == ' ' || byte == '\t'))) {
+        bool is_folded = parser->previous == '\n' && (byte == ' ' || byte == '\t');
+        if ((parser->previous == '\r') != (byte == '\n') || is_folded) {
             return lq_http_fail(parser->error, LQ_HTTP_INVALID, "",
                                 "malformed request: lines must end with CR LF and not be folded");
         }
@@ -88,10 +88,11 @@ static bool check_head(struct lq_http_parser *parser)
         !parser->rules->is_lenient) {
         return lq_http_fail(parser->error, LQ_HTTP_INVALID, "Host", "the Host header is missing");
     }
-    if (lq_http_parser_header(parser, LQ_HEADER_TRANSFER_ENCODING) != NULL &&
+    bool has_bad_encoding =
+        lq_http_parser_header(parser, LQ_HEADER_TRANSFER_ENCODING) != NULL &&
         (!lq_http_parser_has_header(parser, LQ_HEADER_TRANSFER_ENCODING, "chunked") ||
-         llhttp->http_minor == 0 ||
-         (llhttp->flags & (F_CHUNKED | F_CONTENT_LENGTH)) != F_CHUNKED)) {
+         llhttp->http_minor == 0 || (llhttp->flags & (F_CHUNKED | F_CONTENT_LENGTH)) != F_CHUNKED);
+    if (has_bad_encoding) {
         return lq_http_fail(parser->error, LQ_HTTP_INVALID, "Transfer-Encoding",
                             "Transfer-Encoding must be chunked, with HTTP/1.1 and without "
                             "Content-Length");

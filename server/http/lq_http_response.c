@@ -106,8 +106,9 @@ void lq_http_respond_openapi(struct lq_http_conn *conn)
 void lq_http_respond_error(struct lq_http_conn *conn, const struct lq_http_error *error)
 {
     bool is_transient = error->code == LQ_HTTP_UNAVAILABLE || error->code == LQ_HTTP_BUSY;
-    if (conn->phase == LQ_HTTP_STREAMING ||
-        (is_transient && conn->exchange.last_event.instance != 0 && !conn->exchange.is_head)) {
+    bool resumes_stream =
+        is_transient && conn->exchange.last_event.instance != 0 && !conn->exchange.is_head;
+    if (conn->phase == LQ_HTTP_STREAMING || resumes_stream) {
         lq_http_stream_end(conn, error);
     } else {
         send_json(conn, error->code, error, lq_http_error_json(error));

@@ -173,8 +173,9 @@ static void on_probed(void *context, const char *address, const struct lq_probe_
     }
     for (size_t i = 0; i < update->members.n; i++) {
         const struct lq_member *member = &update->members.items[i];
-        if (strcmp(member->address, address) == 0 &&
-            (responder == member->node || responder == 0)) {
+        bool is_responder =
+            strcmp(member->address, address) == 0 && (responder == member->node || responder == 0);
+        if (is_responder) {
             update->responds[i] = true;
         }
     }
@@ -284,7 +285,8 @@ enum lq_change_result lq_node_update_address(struct lq_node *node, uint32_t memb
         !lq_members_set_address(&members, member, address)) {
         return lq_replica_change(replica, LQ_CHANGE_UPDATE, member, address); /* changes nothing */
     }
-    if (update->node == 0 || (update->is_refused && !is_same)) {
+    bool replaces_refused = update->is_refused && !is_same;
+    if (update->node == 0 || replaces_refused) {
         begin_update(node, member, &members);
         return LQ_CHANGE_STARTED;
     }

@@ -85,7 +85,8 @@ bool lq_node_check_durable(const struct lq_node *node, const struct lq_recovery 
     const struct lq_members members = lq_recovery_summary(recovery).members;
     const struct lq_member *self = lq_members_find(&members, node->id);
     char text[LQ_DATADIR_TEXT];
-    if (!node->config->durable || (members.n == 1 && self != NULL)) {
+    bool is_sole_member = members.n == 1 && self != NULL;
+    if (!node->config->durable || is_sole_member) {
         return true;
     }
     (void)snprintf(text, sizeof text,
@@ -101,8 +102,9 @@ void lq_node_creation_options(const struct lq_node *node, const struct lq_config
                               struct lq_replica_options *options)
 {
     enum lq_creation_record record = node->creation.record;
-    if (is_initial_member(node, config) &&
-        (config->bootstrap || node->cluster == 0 || record != LQ_CREATION_UNRECORDED)) {
+    bool may_create = is_initial_member(node, config) &&
+                      (config->bootstrap || node->cluster == 0 || record != LQ_CREATION_UNRECORDED);
+    if (may_create) {
         options->bootstrap = config->initial_members;
     }
     options->configured = config->initial_members;
@@ -169,9 +171,9 @@ bool lq_node_on_hello(void *context, const struct lq_hello *hello)
         !lq_replica_hello(node->replica, 0).is_blank) {
         lq_node_record_probe(node, hello->cluster);
     }
-    if (!may_handshake && !hello->is_blank && !hello->is_fresh &&
-        lq_limiter_allows(&node->other_cluster_limiter, "existing", node->now_ms,
-                          EXISTING_LOG_MS)) {
+    bool has_existing_cluster = !may_handshake && !hello->is_blank && !hello->is_fresh;
+    if (has_existing_cluster && lq_limiter_allows(&node->other_cluster_limiter, "existing",
+                                                  node->now_ms, EXISTING_LOG_MS)) {
         (void)snprintf(id, sizeof id, "%016" PRIx64, hello->cluster);
         lq_log(LQ_LOG_ERROR,
                "an existing cluster is contacting this node, but its data directory is empty",
@@ -213,8 +215,10 @@ void lq_node_forbid_creation(struct lq_node *node, uint64_t reporter)
 static void warn_of_holders(struct lq_node *node)
 {
     struct lq_creation_status status = lq_replica_creation(node->replica);
-    if ((status.state == LQ_CREATION_AWAITS_INIT || status.state == LQ_CREATION_LISTENING) &&
-        status.holders_left_ms > 0 && status.existing_cluster == 0 &&
+    bool awaits_holders =
+        (status.state == LQ_CREATION_AWAITS_INIT || status.state == LQ_CREATION_LISTENING) &&
+        status.holders_left_ms > 0 && status.existing_cluster == 0;
+    if (awaits_holders &&
         lq_limiter_allows(&node->other_cluster_limiter, "holders", node->now_ms, EXISTING_LOG_MS)) {
         lq_log(LQ_LOG_WARN,
                "clients may hold locks of an earlier cluster, so a new one needs a quarantine",

@@ -19,7 +19,8 @@ const char *lq_node_advise(const struct lq_config *config, const char *text,
     const char *advice = strstr(text, LQ_ADVICE_REPAIR);
     const struct lq_members *initial = &config->initial_members;
     bool began_alone = initial->n == 1 && initial->items[0].node == config->node_id;
-    if (advice == NULL || (!config->durable && !began_alone)) {
+    bool may_be_alone = config->durable || began_alone;
+    if (advice == NULL || !may_be_alone) {
         return text;
     }
     (void)snprintf(buffer, LQ_DATADIR_TEXT, "%.*s%s", (int)(advice - text), text,

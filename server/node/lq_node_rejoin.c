@@ -14,8 +14,8 @@
  * node's ID, as after a restore. */
 static enum lq_init_result join(struct lq_node *node, uint64_t cluster, uint32_t id)
 {
-    if (!lq_replica_hello(lq_node_replica(node), 0).is_blank ||
-        (node->cluster != 0 && node->cluster != cluster)) {
+    bool is_other_cluster = node->cluster != 0 && node->cluster != cluster;
+    if (!lq_replica_hello(lq_node_replica(node), 0).is_blank || is_other_cluster) {
         return LQ_INIT_REFUSED;
     }
     if (node->cluster == cluster || node->has_new_id) {
@@ -47,8 +47,9 @@ enum lq_init_result lq_node_rejoin(struct lq_node *node, uint64_t cluster, uint3
     if (id == node->id) {
         return node->rejoin.node == id && cluster == node->cluster ? LQ_INIT_DONE : LQ_INIT_REFUSED;
     }
+    bool is_other_cluster = wanted != 0 && wanted != cluster;
     if (!lq_replica_hello(lq_node_replica(node), 0).is_blank || id == rejoin.configured ||
-        id == replaces || (wanted != 0 && wanted != cluster)) {
+        id == replaces || is_other_cluster) {
         return LQ_INIT_REFUSED;
     }
     if (!lq_datadir_write_rejoin(&node->dir, &rejoin)) {

@@ -135,8 +135,8 @@ static bool prepare_directory(const char *path, const struct lq_privileges *user
     if (lstat(path, &info) != 0) {
         return log_failure("cannot look at the data directory", path);
     }
-    if (S_ISDIR(info.st_mode) && info.st_uid == 0 && is_empty(path) &&
-        lchown(path, user->uid, user->gid) != 0) {
+    bool is_empty_and_owned_by_root = S_ISDIR(info.st_mode) && info.st_uid == 0 && is_empty(path);
+    if (is_empty_and_owned_by_root && lchown(path, user->uid, user->gid) != 0) {
         return log_failure("cannot hand the data directory over", path);
     }
     return true;

@@ -338,8 +338,9 @@ void lq_dialer_start(struct lq_links_peer *peer)
     struct lq_address address;
     links->user.wake(links->user.context);
     dial->at_ms = LQ_NEVER;
-    if (links->is_closing || !peer->is_member || peer->link != NULL || dial->conn != NULL ||
-        dial->resolving != NULL) {
+    bool needs_dial = !links->is_closing && peer->is_member && peer->link == NULL &&
+                      dial->conn == NULL && dial->resolving == NULL;
+    if (!needs_dial) {
         return;
     }
     if (!links->user.can_send_hello(links->user.context) || lq_clock_ms() < links->dial_from_ms) {

@@ -76,7 +76,8 @@ void lq_hello_version_probe_finish(struct lq_conn *conn, const struct lq_hello *
     bool knows_v2_hello =
         hello != NULL && hello->level >= LQ_LEVEL_HELLO_V2 && hello->from == conn->probed_node;
     lq_conn_close(conn);
-    if (knows_v2_hello && peer != NULL && peer->link != NULL && peer->link->fell_back) {
+    bool has_fallback_link = peer != NULL && peer->link != NULL && peer->link->fell_back;
+    if (knows_v2_hello && has_fallback_link) {
         lq_hello_version_probe_reset(peer);
         lq_conn_end(peer->link, LQ_END_CLOSED,
                     "reconnecting, because the peer supports version 2 of the HELLO");

@@ -314,8 +314,9 @@ static void handle_reply(struct lq_conn *conn, const struct lq_hello *hello)
 static bool report_hello(struct lq_conn *conn, const struct lq_hello *hello)
 {
     struct lq_links_user *user = &conn->links->user;
-    if (user->hello_received == NULL ||
-        (hello->is_probe && !lq_peer_authorization_trusts_probe(conn, hello))) {
+    bool is_ignored = user->hello_received == NULL ||
+                      (hello->is_probe && !lq_peer_authorization_trusts_probe(conn, hello));
+    if (is_ignored) {
         return true;
     }
     user->wake(user->context);

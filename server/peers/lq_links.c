@@ -154,8 +154,9 @@ static void set_address(struct lq_links_peer *peer, const char *address)
 static void schedule_dial(struct lq_links_peer *peer)
 {
     const struct lq_dialer *dial = &peer->dial;
-    if (peer->link == NULL && dial->conn == NULL && dial->resolving == NULL &&
-        dial->at_ms == LQ_NEVER) {
+    bool is_idle = peer->link == NULL && dial->conn == NULL && dial->resolving == NULL &&
+                   dial->at_ms == LQ_NEVER;
+    if (is_idle) {
         lq_dialer_schedule(peer, 0);
         lq_links_schedule(peer->links);
     }
@@ -221,8 +222,9 @@ static void sweep(struct lq_links *links)
     while (at != &links->peers) {
         struct lq_links_peer *peer = peer_of(at);
         at = at->next;
-        if (!peer->is_member && peer->link == NULL && peer->dial.conn == NULL &&
-            !peer->is_down_pending && peer->pending_verdict == LQ_LINK_OK) {
+        bool is_unused = !peer->is_member && peer->link == NULL && peer->dial.conn == NULL &&
+                         !peer->is_down_pending && peer->pending_verdict == LQ_LINK_OK;
+        if (is_unused) {
             free_peer(peer);
         }
     }
@@ -297,8 +299,9 @@ static void report_other_events(struct lq_links_peer *peer)
 {
     struct lq_links_user *user = &peer->links->user;
     bool is_full = peer->link != NULL && peer->link->is_full;
-    if (!peer->is_refused_pending && peer->pending_verdict == LQ_LINK_OK &&
-        (peer->link == NULL || is_full == peer->is_reported_full)) {
+    bool has_news = peer->is_refused_pending || peer->pending_verdict != LQ_LINK_OK ||
+                    (peer->link != NULL && is_full != peer->is_reported_full);
+    if (!has_news) {
         return;
     }
     user->wake(user->context);

@@ -48,7 +48,8 @@ static uint32_t live_leader(const struct lq_links *links)
 {
     uint32_t leader = links->user.leader(links->user.context);
     const struct lq_links_peer *peer = lq_links_find(links, leader);
-    return leader == links->options.node || (peer != NULL && peer->link != NULL) ? leader : 0;
+    bool is_reachable = leader == links->options.node || (peer != NULL && peer->link != NULL);
+    return is_reachable ? leader : 0;
 }
 
 /* ---- Announcements. */
@@ -57,8 +58,9 @@ void lq_peer_authorization_announce(struct lq_conn *conn)
 {
     struct lq_buffer body = {0};
     uint8_t len[LQ_MESSAGE_LEN_BYTES];
-    if (conn->stream.tls == NULL || conn->hello.level < LQ_LEVEL_ANNOUNCEMENTS ||
-        conn->links->members.n == 0 || conn->is_broken) {
+    bool can_announce = conn->stream.tls != NULL && conn->hello.level >= LQ_LEVEL_ANNOUNCEMENTS &&
+                        conn->links->members.n != 0 && !conn->is_broken;
+    if (!can_announce) {
         return;
     }
     lq_buffer_add(&body, MAGIC, MAGIC_BYTES);

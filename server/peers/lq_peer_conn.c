@@ -113,8 +113,9 @@ static void update_poll(struct lq_conn *conn)
 static void update_anonymous(struct lq_conn *conn)
 {
     char host[LQ_ADDRESS_TEXT_SIZE];
-    if (conn->is_dialled || lq_tls_identity(&conn->stream) != NULL ||
-        (conn->state != LQ_CONN_WAITING && conn->state != LQ_CONN_LINGERING)) {
+    bool is_anonymous = !conn->is_dialled && lq_tls_identity(&conn->stream) == NULL &&
+                        (conn->state == LQ_CONN_WAITING || conn->state == LQ_CONN_LINGERING);
+    if (!is_anonymous) {
         lq_eviction_remove(&conn->links->anonymous, &conn->in_anonymous);
     } else if (!lq_eviction_is_member(&conn->in_anonymous)) {
         lq_conn_host(conn, host);

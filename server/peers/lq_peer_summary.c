@@ -27,8 +27,8 @@ void lq_peer_summary_send(struct lq_conn *conn)
     bool is_empty = !is_extended && links->options.security == NULL &&
                     links->backups.saved_wall_ms == 0 && !links->wants_probe;
     uint32_t len = BODY_BYTES + (is_extended ? EXTENSION_BYTES : 0);
-    if (conn->hello.level < LQ_LEVEL_SUMMARY || conn->is_broken ||
-        (is_empty && !conn->is_summary_sent)) {
+    bool has_nothing_to_report = is_empty && !conn->is_summary_sent;
+    if (conn->hello.level < LQ_LEVEL_SUMMARY || conn->is_broken || has_nothing_to_report) {
         return;
     }
     conn->is_summary_sent = true;

@@ -88,8 +88,8 @@ enum lq_client_use lq_client_expiry_use(const struct lq_client_expiry *record, i
     if (now_s > record->expiry.ends_s) {
         return LQ_CLIENT_USE_NONE;
     }
-    if (record->presented_s >= record->expiry.warn_s &&
-        (record->is_open || now_s - record->presented_s <= PRESENTED_S)) {
+    bool is_recent = record->is_open || now_s - record->presented_s <= PRESENTED_S;
+    if (record->presented_s >= record->expiry.warn_s && is_recent) {
         return LQ_CLIENT_USE_PRESENTED;
     }
     return record->is_open ? LQ_CLIENT_USE_OPEN : LQ_CLIENT_USE_NONE;

@@ -55,7 +55,8 @@ static void add_string(struct lq_buffer *out, uint8_t tag, struct lq_der value)
     size_t n = 0, start = out->len;
     uint32_t *folded = u32_casefold(chars, decode(tag, value, chars), NULL, UNINORM_NFKC, NULL, &n);
     for (size_t i = 0; folded != NULL && i < n; i++) {
-        if (folded[i] != ' ' || (out->len > start && i + 1 < n && folded[i + 1] != ' ')) {
+        bool is_kept = folded[i] != ' ' || (out->len > start && i + 1 < n && folded[i + 1] != ' ');
+        if (is_kept) {
             lq_buffer_add(out, &folded[i], sizeof *folded);
         }
     }

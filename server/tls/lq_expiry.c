@@ -56,7 +56,9 @@ static struct lq_expiry expiry_of_list(const struct lq_anchors *anchors)
     int64_t now_s = lq_trust_store_now_s();
     for (size_t i = 0; i < anchors->n; i++) {
         const struct lq_anchor *anchor = &anchors->items[i];
-        if (i == 0 || anchor->is_own || (anchor->is_limiting && now_s <= anchor->expiry.ends_s)) {
+        bool limits_validity =
+            i == 0 || anchor->is_own || (anchor->is_limiting && now_s <= anchor->expiry.ends_s);
+        if (limits_validity) {
             first = lq_expiry_earlier(first, anchor->expiry);
         }
     }

@@ -211,7 +211,8 @@ enum lq_names_verdict lq_name_constraints_check(gnutls_x509_crt_t ca, gnutls_x50
     bool is_read = read_extension(ca, GNUTLS_X509EXT_OID_NAME_CONSTRAINTS, &bytes, &lists);
     enum lq_names_verdict verdict = is_read ? LQ_NAMES_ALLOWED : LQ_NAMES_FORBIDDEN;
     /* RFC 5280 exempts a certificate that a CA has issued to itself to change its key. */
-    if (is_read && lists.len > 0 && (is_leaf || !lq_certificate_is_self_issued(cert))) {
+    bool must_check = is_read && lists.len > 0 && (is_leaf || !lq_certificate_is_self_issued(cert));
+    if (must_check) {
         constraints.is_root = lq_certificate_is_self_issued(ca);
         (void)lq_der_take(&lists, PERMITTED_TAG, &constraints.permitted);
         (void)lq_der_take(&lists, EXCLUDED_TAG, &constraints.excluded);

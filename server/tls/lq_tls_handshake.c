@@ -198,7 +198,9 @@ enum lq_handshake_result lq_tls_handshake_step(struct lq_stream *stream)
 {
     struct lq_tls *tls = stream->tls;
     int code = tls->is_established ? 0 : gnutls_handshake(tls->session);
-    if (code == 0 && (tls->fault != NULL || (tls->identity == NULL && needs_certificate(tls)))) {
+    bool lacks_valid_certificate =
+        code == 0 && (tls->fault != NULL || (tls->identity == NULL && needs_certificate(tls)));
+    if (lacks_valid_certificate) {
         code = GNUTLS_E_CERTIFICATE_REQUIRED;
     }
     if (code == GNUTLS_E_PREMATURE_TERMINATION || code == GNUTLS_E_PULL_ERROR ||

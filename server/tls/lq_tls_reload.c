@@ -58,7 +58,8 @@ static void load_changes(struct job *job)
     watch->n_polls++;
     /* A failed load is retried, because its cause may pass: a certificate that is not valid yet,
      * or an I/O error. */
-    if (watch->is_loaded || (watch->n_polls > SETTLE_POLLS && watch->n_polls % SETTLE_POLLS != 0)) {
+    bool skips_poll = watch->n_polls > SETTLE_POLLS && watch->n_polls % SETTLE_POLLS != 0;
+    if (watch->is_loaded || skips_poll) {
         return;
     }
     job->loaded = lq_trust_store_update(&job->config, job->current, watch->n_polls < SETTLE_POLLS,
@@ -66,8 +67,9 @@ static void load_changes(struct job *job)
     stamp = lq_tls_files_stamp(&job->config);
     job->has_loaded = lq_cert_id_compare(&stamp, &watch->stamp) == 0;
     watch->is_loaded = job->update.error.text[0] == '\0' && !job->update.has_kept_cas;
-    if (!job->has_loaded ||
-        (job->loaded != NULL && lq_trust_store_equals(job->loaded, job->current))) {
+    bool has_no_change = !job->has_loaded ||
+                         (job->loaded != NULL && lq_trust_store_equals(job->loaded, job->current));
+    if (has_no_change) {
         discard(job);
     }
 }

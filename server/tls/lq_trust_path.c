@@ -132,9 +132,10 @@ static bool complete(struct search *search)
     gnutls_x509_crt_t last = path->certs[path->n_certs - 1];
     for (size_t i = 0; i < search->anchors->n && search->n_verifications < VERIFICATIONS_MAX; i++) {
         path->anchor = &search->anchors->items[i];
-        if ((gnutls_x509_crt_check_issuer(last, path->anchor->cert) != 0 ||
-             (path->n_certs == 1 && gnutls_x509_crt_equals(last, path->anchor->cert) != 0)) &&
-            is_valid(search)) {
+        bool reaches_anchor =
+            gnutls_x509_crt_check_issuer(last, path->anchor->cert) != 0 ||
+            (path->n_certs == 1 && gnutls_x509_crt_equals(last, path->anchor->cert) != 0);
+        if (reaches_anchor && is_valid(search)) {
             return true;
         }
     }

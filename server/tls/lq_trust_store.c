@@ -105,8 +105,8 @@ struct lq_identity *lq_trust_store_verify(const struct lq_trust_store *trust,
     has_path =
         lq_trust_path_find(lq_trust_store_anchors(trust, port), port, chain, &path, ret_fault);
     /* If there are several problems, report an unknown CA first, and wrong key usage second. */
-    if ((!has_path && ret_fault->alert == GNUTLS_A_UNKNOWN_CA) ||
-        !has_usage(chain->certs[0], port, ret_fault) || !has_path) {
+    bool is_unknown_ca = !has_path && ret_fault->alert == GNUTLS_A_UNKNOWN_CA;
+    if (is_unknown_ca || !has_usage(chain->certs[0], port, ret_fault) || !has_path) {
         return NULL;
     }
     identity = identity_of(&path, names);

@@ -140,8 +140,8 @@ const char *lq_api_args_read_pool(const struct loquet_lock_request *request,
     if (!has_pool(request)) {
         return request->count != 0 ? "a count needs a pool" : NULL;
     }
-    if (request->limit == LOQUET_READER ||
-        (request->limit != 0 && request->limit != request->pool_size)) {
+    bool has_other_limit = request->limit != 0 && request->limit != request->pool_size;
+    if (request->limit == LOQUET_READER || has_other_limit) {
         return "a pool sets the limit, and cannot be combined with another limit or a read lock";
     }
     if (request->count > LOQUET_COUNT_MAX || request->count > request->pool_size) {

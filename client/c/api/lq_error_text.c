@@ -208,9 +208,9 @@ void lq_error_text_add_interruption(const struct lq_operation_outcome *outcome, 
     const struct lq_operation_outcome failure = {
         .why = earlier->why, .error_code = earlier->error_code, .code = earlier->code};
     char first[sizeof((struct loquet_why *)NULL)->text], last[sizeof first];
+    bool is_same_failure = earlier->why == outcome->why && earlier->address == outcome->address;
 
-    if (earlier->why == LQ_WHY_NOTHING ||
-        (earlier->why == outcome->why && earlier->address == outcome->address)) {
+    if (earlier->why == LQ_WHY_NOTHING || is_same_failure) {
         return;
     }
     lq_error_text(&failure, where, first, sizeof first);

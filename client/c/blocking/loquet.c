@@ -354,7 +354,8 @@ enum loquet_result loquet_check(struct loquet_client *client, const char *key, s
     lq_client_lock(client);
     result = lq_client_run(client, &params, NULL, &outcome, ret_why);
     lq_client_unlock(client);
-    if (ret_info != NULL && (result == LOQUET_ALIVE || result == LOQUET_NOT_HELD)) {
+    bool is_answered = result == LOQUET_ALIVE || result == LOQUET_NOT_HELD;
+    if (ret_info != NULL && is_answered) {
         lq_holder_export_check(&outcome, lq_time_now_ms(), ret_info);
     }
     return result;

@@ -271,7 +271,8 @@ static void wait_for(struct loquet_client *client, struct lq_caller *caller)
     lq_client_enter(client);
     lq_client_iterate(client);
     while (!caller->over) {
-        if (client->polling || (caller->request == NULL && !client->busy)) {
+        bool has_nothing_to_poll = caller->request == NULL && !client->busy;
+        if (client->polling || has_nothing_to_poll) {
             lq_client_ensure_poller(client);
             caller->sleeping = true;
             (void)pthread_cond_wait(&caller->outcome_came, &client->mutex);

@@ -81,9 +81,10 @@ void lq_background_release_continue(struct lq_core *core, struct lq_operation *r
                                            .token = outcome->token,
                                            .instance = outcome->instance,
                                            .lease_ms = request->lease_ms};
+    bool must_continue = request->is_persistent && is_unanswered &&
+                         !lq_why_is_refusal(outcome->why) && outcome->why != LQ_WHY_CLIENT_CLOSING;
 
-    if (request->is_persistent && is_unanswered && !lq_why_is_refusal(outcome->why) &&
-        outcome->why != LQ_WHY_CLIENT_CLOSING) {
+    if (must_continue) {
         outcome->is_continued = begin(core, &lock, now_ms) != NULL;
     }
 }

@@ -279,8 +279,9 @@ static bool record_state(struct lq_client_watch *watch, const struct lq_frame *e
     bool is_continued = last->holder.is_known && event->instance == last->instance;
 
     lq_key_state_read(&next, event);
-    if (is_continued && is_first && event->revision >= watch->revision &&
-        lq_key_state_is_same(last, &next)) {
+    bool is_unchanged = is_continued && is_first && event->revision >= watch->revision &&
+                        lq_key_state_is_same(last, &next);
+    if (is_unchanged) {
         watch->revision = event->revision;
         return false;
     }
@@ -365,8 +366,9 @@ void lq_client_watch_failed(struct lq_core *core, struct lq_client_watch *watch,
         lower_slots(core, core->early_notice_slots.n_holders -
                               1); /* or the next early notice would fail too */
     }
-    if (!is_final(watch, outcome) ||
-        (lacks_room && !is_early_notice(watch) && make_room(core, watch))) {
+    bool may_retry = !is_final(watch, outcome) ||
+                     (lacks_room && !is_early_notice(watch) && make_room(core, watch));
+    if (may_retry) {
         lq_connection_pause_watch(core, watch);
         return;
     }

@@ -333,8 +333,10 @@ struct lq_operation *lq_connection_match(struct lq_connection *connection,
 
 struct lq_operation *lq_connection_sole_request(struct lq_connection *connection)
 {
-    if (connection->n_sent != 1 || connection->n_placeholders > 0 ||
-        connection->liveness != LQ_LIVENESS_LIVE || connection->handshake == LQ_HANDSHAKE_PROBING) {
+    bool awaits_one_response = connection->n_sent == 1 && connection->n_placeholders == 0 &&
+                               connection->liveness == LQ_LIVENESS_LIVE &&
+                               connection->handshake != LQ_HANDSHAKE_PROBING;
+    if (!awaits_one_response) {
         return NULL;
     }
     for (size_t i = 0; i < LQ_CONNECTION_BUCKETS; i++) {
@@ -456,7 +458,9 @@ static void sent_first(struct lq_core *core, struct lq_connection *connection)
         connection->received_ms =
             request->encoded_ms; /* start measuring the server's silence now */
     }
-    if (core->selection.n > 1 && (is_waiting_claim(request) || request->step == LQ_OP_RELEASE)) {
+    bool can_fail_over =
+        core->selection.n > 1 && (is_waiting_claim(request) || request->step == LQ_OP_RELEASE);
+    if (can_fail_over) {
         connection->asked_ms = lq_earlier(connection->asked_ms, request->encoded_ms);
     }
     lq_list_append(bucket(connection, lq_operation_match_id(request)), &request->link);

@@ -148,8 +148,8 @@ uint64_t lq_connection_doubt_ms(const struct lq_connection *connection)
     if (connection->phase != LQ_CONNECTION_OPEN) {
         return LQ_NEVER;
     }
-    if (connection->n_waiting_claims == 0 &&
-        (connection->n_releases == 0 || !connection->has_failed_early_check)) {
+    bool has_delayed_release = connection->n_releases != 0 && connection->has_failed_early_check;
+    if (connection->n_waiting_claims == 0 && !has_delayed_release) {
         return LQ_NEVER;
     }
     if (connection->liveness != LQ_LIVENESS_LIVE) {

@@ -98,8 +98,9 @@ static void handle_error(struct lq_core *core, struct lq_connection *connection,
      * close the connection, so requests without a response were not executed. */
     fault.is_not_executed =
         connection->level != LQ_SERVER_NO_INFO && fault.why != LQ_WHY_ERROR_FRAME;
-    if (only != NULL && fault.why == LQ_WHY_ERROR_FRAME &&
-        (only->step == LQ_OP_RELEASE || only->step == LQ_OP_RENEW)) {
+    bool is_change_rejected = only != NULL && fault.why == LQ_WHY_ERROR_FRAME &&
+                              (only->step == LQ_OP_RELEASE || only->step == LQ_OP_RENEW);
+    if (is_change_rejected) {
         struct lq_fault own = fault;
         own.why = frame->code == LQ_WIRE_NO_RIGHT ? LQ_WHY_NO_PERMISSION : fault.why;
         lq_connection_remove(only);
@@ -164,12 +165,13 @@ static void handle_failed(struct lq_core *core, struct lq_connection *connection
     bool once = lq_operation_is_single_attempt(request);
     struct lq_fault fault = {
         .why = why_failed(request, reason), .code = reason, .address = connection->address};
+    bool is_unready = fault.why == LQ_WHY_NO_LEADER || fault.why == LQ_WHY_STOPPING ||
+                      fault.why == LQ_WHY_QUARANTINE;
 
     if (!once && lq_operation_tries_each_once(request, fault.why)) {
         lq_router_avoid(core, connection);
         lq_router_drain(core, connection, now_ms);
-    } else if (!once && (fault.why == LQ_WHY_NO_LEADER || fault.why == LQ_WHY_STOPPING ||
-                         fault.why == LQ_WHY_QUARANTINE)) {
+    } else if (!once && is_unready) {
         lq_router_suspend(core, connection, fault.why, now_ms);
     } else if (connection->history == LQ_HISTORY_UNPROVEN) {
         /* The server did respond, so if the connection closes now, that must not count as a failure
@@ -287,8 +289,8 @@ static bool handle_response(struct lq_core *core, struct lq_connection *connecti
         request->outcome.instance = connection->instance;
     }
     request->outcome.may_lack_leader = connection->level == LQ_SERVER_NO_INFO;
-    if (frame->op == LQ_OP_TIMEOUT && connection->level != LQ_SERVER_NO_INFO &&
-        !connection->is_expired && lq_operation_wants_holder(core, request)) {
+    bool can_query = connection->level != LQ_SERVER_NO_INFO && !connection->is_expired;
+    if (frame->op == LQ_OP_TIMEOUT && can_query && lq_operation_wants_holder(core, request)) {
         lq_operation_query_holder(core, request, connection, now_ms);
     } else if (request->role == LQ_OPERATION_WATCH) {
         struct lq_client_watch *watch = request->watch;
@@ -398,8 +400,9 @@ static bool handle_frame(struct lq_core *core, struct lq_connection *connection,
         handle_probe_response(core, connection, now_ms);
         return true;
     }
-    if (connection->handshake == LQ_HANDSHAKE_INQUIRING &&
-        (frame->op == LQ_OP_FAILED || frame->op == LQ_OP_NOT_HELD)) {
+    bool answers_inquiry = connection->handshake == LQ_HANDSHAKE_INQUIRING &&
+                           (frame->op == LQ_OP_FAILED || frame->op == LQ_OP_NOT_HELD);
+    if (answers_inquiry) {
         handle_inquiry_response(core, connection, frame, now_ms);
         return true;
     }

@@ -251,9 +251,11 @@ uint64_t lq_core_due_ms(const struct lq_core *core)
     bool must_close = core->is_shut && lq_core_is_idle(core) && !lq_list_is_empty(&core->open);
     bool has_result = !lq_list_is_empty(&core->done) || !lq_list_is_empty(&core->lost) ||
                       !lq_list_is_empty(&core->lost_members) || !lq_list_is_empty(&core->news);
+    bool has_work = must_close || has_result || core->has_unsupported ||
+                    core->wants_instance_check || !lq_list_is_empty(&core->ready) ||
+                    !lq_list_is_empty(&core->closed);
 
-    if (must_close || has_result || core->has_unsupported || core->wants_instance_check ||
-        !lq_list_is_empty(&core->ready) || !lq_list_is_empty(&core->closed)) {
+    if (has_work) {
         return 0;
     }
     return lq_earlier(lq_core_timer_ms(core), lq_router_dial_ms(core));

@@ -74,8 +74,9 @@ bool lq_core_wants_lookup(struct lq_core *core)
 
 uint64_t lq_core_linger_ms(const struct lq_core *core)
 {
-    if (core->n_requests > core->n_cleanups || core->leases.count > 0 || core->n_watches > 0 ||
-        !lq_list_is_empty(&core->lost)) {
+    bool is_in_use = core->n_requests > core->n_cleanups || core->leases.count > 0 ||
+                     core->n_watches > 0 || !lq_list_is_empty(&core->lost);
+    if (is_in_use) {
         return LQ_NEVER;
     }
     return core->n_cleanups > 0 ? lq_later(core->linger_ms, 1) : 0;

@@ -94,8 +94,10 @@ size_t lq_dial_race_pick_new(struct lq_core *core, size_t n_addresses, const siz
 {
     bool is_known[LQ_ADDRESSES_MAX] = {false};
     size_t picked = SIZE_MAX, n_new = 0;
+    bool keeps_address =
+        moved == NULL || (moved[core->selection.at] != SIZE_MAX && !is_racing(core));
 
-    if (moved == NULL || (moved[core->selection.at] != SIZE_MAX && !is_racing(core))) {
+    if (keeps_address) {
         return SIZE_MAX;
     }
     for (size_t i = 0; i < core->selection.n; i++) {

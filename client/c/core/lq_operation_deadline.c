@@ -133,7 +133,9 @@ static void fail_over(struct lq_core *core, struct lq_operation *request, uint64
     /* Reconnecting would lose the response that such a release awaits. */
     bool drains = core->selection.n > 1 || request->attempts.are_awaited;
 
-    if (drains || (connection->kind == LQ_CONNECTION_WAITING && connection->n_sent_acquires > 0)) {
+    bool carries_waits =
+        connection->kind == LQ_CONNECTION_WAITING && connection->n_sent_acquires > 0;
+    if (drains || carries_waits) {
         (void)lq_connection_leave_placeholder(request);
         request->phase = LQ_PHASE_QUEUED;
         request->outcome.why = LQ_WHY_RESPONSE_TIMEOUT;

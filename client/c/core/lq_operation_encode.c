@@ -125,14 +125,16 @@ static uint8_t op_of(const struct lq_operation *request, uint64_t now_ms)
     bool has_lists = request->connection->level >= LQ_LEVEL_LISTS || request->is_reservation;
 
     if (lq_operation_is_claimed(request)) {
-        return request->pool != NULL && (has_lists || request->count > 1) ? LQ_OP_POOL
-                                                                          : LQ_OP_CLAIM;
+        bool needs_pool_frame = request->pool != NULL && (has_lists || request->count > 1);
+        return needs_pool_frame ? LQ_OP_POOL : LQ_OP_CLAIM;
     }
     if (request->step == LQ_OP_WHO && has_lists) {
         return LQ_OP_DETAILS;
     }
-    if (request->step == LQ_OP_ACQUIRE &&
-        (!request->is_plain || request->deadline_ms > now_ms + LOQUET_WAIT_MAX)) {
+    bool needs_extended_acquire =
+        request->step == LQ_OP_ACQUIRE &&
+        (!request->is_plain || request->deadline_ms > now_ms + LOQUET_WAIT_MAX);
+    if (needs_extended_acquire) {
         return request->value_len > 0 ? LQ_OP_VALUE : LQ_OP_SHARE;
     }
     if (request->step != LQ_OP_RENEW) {

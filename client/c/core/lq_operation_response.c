@@ -31,8 +31,9 @@ void lq_operation_end_placeholder(struct lq_core *core, struct lq_operation *pla
         request->attempts.n_open--;
         request->attempts.has_released |= result == LOQUET_RELEASED;
         request->attempts.has_unknown |= result == LOQUET_INDETERMINATE;
-        if (result == LOQUET_RELEASED ||
-            (request->phase == LQ_PHASE_PAUSED && !awaits_attempt(request))) {
+        bool is_decided = result == LOQUET_RELEASED ||
+                          (request->phase == LQ_PHASE_PAUSED && !awaits_attempt(request));
+        if (is_decided) {
             request->step_by_ms = now_ms; /* the next tick ends the request, in any phase */
             lq_operation_set_timer(core, request);
         }
@@ -45,11 +46,13 @@ static void conclude_release(struct lq_operation *request)
 {
     struct lq_operation_outcome *outcome = &request->outcome;
     bool is_ambiguous = outcome->result == LOQUET_NOT_HELD && outcome->repeated;
+    bool has_unanswered = request->attempts.has_unknown || request->attempts.n_open > 0;
+    bool counts_as_released = request->attempts.has_released || (is_ambiguous && request->was_held);
 
-    if (request->attempts.has_released || (is_ambiguous && request->was_held)) {
+    if (counts_as_released) {
         outcome->result = LOQUET_RELEASED;
         outcome->why = LQ_WHY_NOTHING;
-    } else if (is_ambiguous && (request->attempts.has_unknown || request->attempts.n_open > 0)) {
+    } else if (is_ambiguous && has_unanswered) {
         outcome->result = LOQUET_INDETERMINATE;
     }
 }

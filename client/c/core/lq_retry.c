@@ -42,11 +42,13 @@ static enum loquet_result unanswered(const struct lq_operation *request, uint64_
     if (lq_why_is_refusal(request->outcome.why)) {
         return LOQUET_INVALID;
     }
-    if (request->is_given_up || (request->wait_ms > 0 && now_ms >= request->deadline_ms)) {
+    bool is_wait_over = request->wait_ms > 0 && now_ms >= request->deadline_ms;
+    if (request->is_given_up || is_wait_over) {
         return LOQUET_TIMEOUT;
     }
-    if (request->goal == LQ_GOAL_ACQUIRE &&
-        (has_no_leader(request) || request->outcome.why == LQ_WHY_REFUSED)) {
+    bool is_refused_acquire = request->goal == LQ_GOAL_ACQUIRE &&
+                              (has_no_leader(request) || request->outcome.why == LQ_WHY_REFUSED);
+    if (is_refused_acquire) {
         return LOQUET_BUSY;
     }
     return LOQUET_CLOSED;
@@ -82,9 +84,10 @@ static void record_fault(struct lq_operation *request, const struct lq_fault *fa
 static uint64_t pause_ms(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     enum lq_why why = request->outcome.why;
+    bool needs_backoff = why == LQ_WHY_SUPERSEDED || why == LQ_WHY_SILENT ||
+                         (why == LQ_WHY_REFUSED && request->role == LQ_OPERATION_CLEANUP);
 
-    if (why != LQ_WHY_SUPERSEDED && why != LQ_WHY_SILENT &&
-        (why != LQ_WHY_REFUSED || request->role != LQ_OPERATION_CLEANUP)) {
+    if (!needs_backoff) {
         return 0;
     }
     if (request->retry_backoff_ms == 0 || now_ms >= request->encoded_ms + LQ_BACKOFF_MAX_MS) {
@@ -241,9 +244,10 @@ static void await_lookup(struct lq_core *core, struct lq_operation *request, uin
 {
     bool is_unreached =
         request->outcome.why == LQ_WHY_DIAL || request->outcome.why == LQ_WHY_PING_TIMEOUT;
+    bool needs_lookup = is_unreached && !request->awaits_lookup && core->resolved_ms != 0 &&
+                        now_ms >= core->resolved_ms + LQ_LOOKUP_MS;
 
-    if (is_unreached && !request->awaits_lookup && core->resolved_ms != 0 &&
-        now_ms >= core->resolved_ms + LQ_LOOKUP_MS) {
+    if (needs_lookup) {
         request->awaits_lookup = core->wants_lookup = true;
         request->redial_until_ms = now_ms + LQ_LOOKUP_MS;
     }
@@ -286,7 +290,8 @@ static void not_connected(struct lq_core *core, struct lq_operation *request, ui
     if (all_tried && now_ms >= request->redial_until_ms) {
         await_lookup(core, request, now_ms);
     }
-    if (all_tried && (is_hopeless || now_ms >= request->redial_until_ms)) {
+    bool gives_up = all_tried && (is_hopeless || now_ms >= request->redial_until_ms);
+    if (gives_up) {
         lq_router_withdraw(core, request, now_ms);
         lq_operation_fail(core, request, now_ms);
     }

@@ -139,8 +139,10 @@ void lq_router_close_unused(struct lq_core *core, struct lq_connection *connecti
 
 static void promote(struct lq_core *core, struct lq_connection *connection)
 {
-    if (core->common == NULL && connection->is_idle && lq_connection_is_usable(connection) &&
-        connection->liveness != LQ_LIVENESS_QUIET && connection->address == core->selection.at) {
+    bool can_become_common =
+        core->common == NULL && connection->is_idle && lq_connection_is_usable(connection) &&
+        connection->liveness != LQ_LIVENESS_QUIET && connection->address == core->selection.at;
+    if (can_become_common) {
         lq_router_set_idle(core, connection, false);
         connection->kind = LQ_CONNECTION_COMMON;
         core->common = connection;
@@ -173,9 +175,10 @@ void lq_router_settle(struct lq_core *core, struct lq_connection *connection, ui
     if (core->leases.count > 0) {
         promote(core, connection);
     }
-    if ((connection->is_draining && !lq_connection_is_busy(connection)) ||
-        (connection->is_idle && !lq_connection_is_suspended(connection) &&
-         core->n_idle > LQ_IDLE_CONNECTIONS_MAX)) {
+    bool is_drained = connection->is_draining && !lq_connection_is_busy(connection);
+    bool is_surplus = connection->is_idle && !lq_connection_is_suspended(connection) &&
+                      core->n_idle > LQ_IDLE_CONNECTIONS_MAX;
+    if (is_drained || is_surplus) {
         lq_router_close_unused(core, connection);
         return;
     }
@@ -284,7 +287,9 @@ uint64_t lq_router_dial_ms(const struct lq_core *core)
 void lq_router_count_dial(struct lq_core *core, struct lq_connection *connection)
 {
     connection->kind = LQ_CONNECTION_WAITING;
-    if (wants(core, LQ_CONNECTION_COMMON) || (core->common == NULL && unplaced_waits(core) == 0)) {
+    bool becomes_common =
+        wants(core, LQ_CONNECTION_COMMON) || (core->common == NULL && unplaced_waits(core) == 0);
+    if (becomes_common) {
         connection->kind = LQ_CONNECTION_COMMON;
         core->common = connection;
     }

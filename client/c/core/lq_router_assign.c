@@ -111,8 +111,8 @@ static struct lq_connection *least_loaded(struct lq_core *core)
 
     for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
         struct lq_connection *connection = LQ_CONTAINER(at, struct lq_connection, link);
-        if (lq_connection_is_usable(connection) && !connection->is_full &&
-            (best == NULL || load_of(connection) < load_of(best))) {
+        bool has_room = lq_connection_is_usable(connection) && !connection->is_full;
+        if (has_room && (best == NULL || load_of(connection) < load_of(best))) {
             best = connection;
         }
     }
@@ -245,9 +245,10 @@ void lq_router_borrow(struct lq_core *core, struct lq_operation *request)
     for (struct lq_list *at = core->open.next; at != &core->open && request->connection == NULL;
          at = at->next) {
         struct lq_connection *connection = LQ_CONTAINER(at, struct lq_connection, link);
-        if (lq_connection_is_usable(connection) && !connection->is_full &&
-            supports(connection, request) && connection->address == core->selection.at &&
-            (best == NULL || connection->heard_ms > best->heard_ms)) {
+        bool is_eligible = lq_connection_is_usable(connection) && !connection->is_full &&
+                           supports(connection, request) &&
+                           connection->address == core->selection.at;
+        if (is_eligible && (best == NULL || connection->heard_ms > best->heard_ms)) {
             best = connection;
         }
     }

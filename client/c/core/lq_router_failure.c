@@ -73,8 +73,10 @@ static bool is_one_too_many(const struct lq_core *core, const struct lq_connecti
 
     for (struct lq_list *at = core->open.next; is_scarce && at != &core->open; at = at->next) {
         const struct lq_connection *other = LQ_CONTAINER(at, struct lq_connection, link);
-        if (other != connection && (lq_connection_is_usable(other) ||
-                                    (lq_connection_is_dialing(other) && !other->is_parked))) {
+        bool is_alternative =
+            other != connection && (lq_connection_is_usable(other) ||
+                                    (lq_connection_is_dialing(other) && !other->is_parked));
+        if (is_alternative) {
             return true;
         }
     }
@@ -232,8 +234,8 @@ void lq_router_resume(struct lq_core *core, struct lq_connection *connection, ui
         lq_server_selection_use(&core->selection, connection->address);
         lq_router_stop_dialing(core);
     }
-    if (connection->address != core->selection.at ||
-        (connection->kind == LQ_CONNECTION_COMMON && core->common != NULL)) {
+    bool is_replaced = connection->kind == LQ_CONNECTION_COMMON && core->common != NULL;
+    if (connection->address != core->selection.at || is_replaced) {
         lq_router_drain(core, connection, now_ms);
         return;
     }
@@ -256,8 +258,9 @@ static void suspect(struct lq_core *core, size_t address, uint64_t heard_ms, uin
     while (at != &core->open) {
         struct lq_connection *other = LQ_CONTAINER(at, struct lq_connection, link);
         at = at->next;
-        if (other->address == address && lq_connection_is_usable(other) &&
-            (other->liveness == LQ_LIVENESS_QUIET || other->heard_ms <= heard_ms)) {
+        bool needs_ping = other->address == address && lq_connection_is_usable(other) &&
+                          (other->liveness == LQ_LIVENESS_QUIET || other->heard_ms <= heard_ms);
+        if (needs_ping) {
             lq_connection_ping(core, other, now_ms);
             other->liveness = LQ_LIVENESS_QUIET;
             suspend(core, other, LQ_READINESS_SUSPECT, now_ms);
@@ -321,8 +324,9 @@ static struct lq_connection *first_beaten(const struct lq_core *core,
 {
     for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
         struct lq_connection *connection = LQ_CONTAINER(at, struct lq_connection, link);
-        if (connection->is_doubted &&
-            (connection->address != winner->address || winner->history == LQ_HISTORY_UNPROVEN)) {
+        bool is_beaten = connection->is_doubted && (connection->address != winner->address ||
+                                                    winner->history == LQ_HISTORY_UNPROVEN);
+        if (is_beaten) {
             return connection;
         }
     }
@@ -362,9 +366,11 @@ void lq_router_leave_doubted(struct lq_core *core, struct lq_connection *connect
                              uint64_t now_ms)
 {
     struct lq_connection *beaten;
+    bool can_win =
+        core->n_doubted != 0 && !connection->is_doubted && lq_connection_is_usable(connection) &&
+        connection->liveness != LQ_LIVENESS_QUIET && connection->address == core->selection.at;
 
-    if (core->n_doubted == 0 || connection->is_doubted || !lq_connection_is_usable(connection) ||
-        connection->liveness == LQ_LIVENESS_QUIET || connection->address != core->selection.at) {
+    if (!can_win) {
         return;
     }
     while ((beaten = first_beaten(core, connection)) != NULL) {

@@ -94,8 +94,8 @@ void lq_held_set_name_failed(const struct lq_lock_set *set, struct loquet_why *w
 void lq_held_set_add_release(struct lq_set_release *all, const struct lq_lock_set_key *key,
                              enum loquet_result result, const struct loquet_why *why)
 {
-    if (all->result == LOQUET_RELEASED ||
-        (result == LOQUET_NOT_HELD && all->result != LOQUET_NOT_HELD)) {
+    bool is_first_not_held = result == LOQUET_NOT_HELD && all->result != LOQUET_NOT_HELD;
+    if (all->result == LOQUET_RELEASED || is_first_not_held) {
         all->result = result;
         all->why = *why;
         if (result != LOQUET_RELEASED) {

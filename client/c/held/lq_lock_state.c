@@ -232,7 +232,8 @@ static void renewed(struct lq_lock_state *state, uint32_t lease_ms,
     if (outcome->n_stray > 0) {
         record_stray(state, lease_ms);
     }
-    if (state->unanswered_ms < lease_ms || (is_bare && outcome->n_stray > 0)) {
+    bool may_be_shortened = state->unanswered_ms < lease_ms || (is_bare && outcome->n_stray > 0);
+    if (may_be_shortened) {
         outcome->result = LOQUET_INDETERMINATE;
         outcome->why = LQ_WHY_STRAY_RENEWAL;
     }
@@ -306,8 +307,8 @@ void lq_lock_state_end_release(struct lq_lock_state *state,
 {
     state->n_releasing--;
     state->is_release_continued |= outcome->is_continued;
-    if (outcome->is_continued ||
-        (outcome->result != LOQUET_CLOSED && outcome->result != LOQUET_INVALID)) {
+    bool may_take_effect = outcome->result != LOQUET_CLOSED && outcome->result != LOQUET_INVALID;
+    if (outcome->is_continued || may_take_effect) {
         state->released = true; /* an INDETERMINATE release may have taken effect too */
     }
 }

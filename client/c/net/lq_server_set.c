@@ -107,8 +107,9 @@ static void explain(const struct lq_client_tls *tls, const struct lq_operation_o
                     struct loquet_why *why)
 {
     const char *where = why->endpoint[0] != '\0' ? why->endpoint : "a server";
+    bool is_tls_failure = outcome->why == LQ_WHY_UNTRUSTED || outcome->why == LQ_WHY_TLS_ALERT;
 
-    if (tls != NULL && (outcome->why == LQ_WHY_UNTRUSTED || outcome->why == LQ_WHY_TLS_ALERT)) {
+    if (tls != NULL && is_tls_failure) {
         tls->calls->explain(tls, outcome, where, why->text, sizeof why->text);
     } else if (tls != NULL && outcome->why == LQ_WHY_NO_PERMISSION) {
         lq_error_text_denied(&outcome->denied, tls->name, why->text, sizeof why->text);

@@ -42,9 +42,10 @@ void lq_fake_watches_remove(struct lq_fake_watches *watches, const struct lq_fak
     while (at != &watches->list) {
         struct lq_fake_watch *watch = watch_at(at);
         at = at->next;
-        if (watch->session == session &&
-            (request == NULL ||
-             (watch->request.owner == request->owner && has_key(watch, request)))) {
+        bool is_selected = watch->session == session &&
+                           (request == NULL ||
+                            (watch->request.owner == request->owner && has_key(watch, request)));
+        if (is_selected) {
             lq_list_remove(&watch->link);
             lq_free(watch);
         }

@@ -292,8 +292,9 @@ static void on_check(uv_check_t *check)
     if (lq_core_wants_lookup(core)) {
         lq_uv_lookup_start(client);
     }
-    if (client->base.closing && client->n_waits == 0 && !has_terms(client) &&
-        (lq_core_is_idle(core) || lq_time_now_ms() >= client->base.close_by_ms)) {
+    bool can_close = client->base.closing && client->n_waits == 0 && !has_terms(client) &&
+                     (lq_core_is_idle(core) || lq_time_now_ms() >= client->base.close_by_ms);
+    if (can_close) {
         close_handles(client);
         return;
     }

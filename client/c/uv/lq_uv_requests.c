@@ -121,8 +121,9 @@ struct loquet_uv_wait *loquet_uv_campaign(struct loquet_uv *client,
     struct loquet_election known = {0};
     const char *problem = lq_api_args_read_election(election, &known);
     struct lq_request_params params = lq_api_args_campaign(&known, wait->began_ms);
+    bool has_blocking_options = known.cancel != NULL || known.on_lost != NULL;
 
-    if (problem == NULL && (known.cancel != NULL || known.on_lost != NULL)) {
+    if (problem == NULL && has_blocking_options) {
         problem = "an election for libuv must not set cancel or on_lost";
     }
     wait->is_campaign = true;

@@ -187,8 +187,9 @@ bool lq_admin_port_match_next(struct lq_admin_port_match *probe, uint64_t until_
     size_t n_confirmed = probe->n_confirmed;
     while (probe->n_confirmed == n_confirmed) {
         uint64_t now_ms = lq_time_now_ms();
-        if (probe->n_pending == 0 || now_ms >= until_ms ||
-            (interrupt != NULL && !interrupt->handle_events(interrupt->context))) {
+        bool must_stop = probe->n_pending == 0 || now_ms >= until_ms ||
+                         (interrupt != NULL && !interrupt->handle_events(interrupt->context));
+        if (must_stop) {
             return false;
         }
         poll_once(probe, until_ms - now_ms, interrupt);

@@ -103,11 +103,14 @@ void lq_best_node_query_record_failure(struct lq_source *source)
 static bool accept_response(struct lq_source *source, const struct lq_query *query)
 {
     const struct lq_fetch_call *call = &source->call;
-    if (call->status != 200 || !lq_locks_json_check(query->route, call->json, &source->as_of) ||
-        (query->key != NULL && !lq_json_is_text(call->json, "key", query->key))) {
+    bool is_valid = call->status == 200 &&
+                    lq_locks_json_check(query->route, call->json, &source->as_of) &&
+                    (query->key == NULL || lq_json_is_text(call->json, "key", query->key));
+    if (!is_valid) {
         lq_best_node_query_record_failure(source);
-        if ((query->route == LQ_LOCKS_JSON_GRANTS && source->state == LQ_SOURCE_UNSUPPORTED) ||
-            lq_json_is_text(call->json, "message", NO_HOLDER_FILTER)) {
+        bool lacks_grants_route =
+            query->route == LQ_LOCKS_JSON_GRANTS && source->state == LQ_SOURCE_UNSUPPORTED;
+        if (lacks_grants_route || lq_json_is_text(call->json, "message", NO_HOLDER_FILTER)) {
             set_state(source, LQ_SOURCE_UNSUPPORTED,
                       "runs a release before 0.3.0, which does not support --prefix, --holder or "
                       "--all-keys");
@@ -300,8 +303,10 @@ struct lq_source *lq_best_node_query_query(struct lq_best_node_query *selector,
     }
     for (size_t i = 0; i < selector->n; i++) {
         struct lq_source *source = &selector->items[i];
-        if ((source->matches_endpoints || !selector->must_match_endpoints) &&
-            (mode != LQ_BEST_NODE_QUERY_AGAIN || source->state == LQ_SOURCE_ANSWERED)) {
+        bool is_eligible =
+            (source->matches_endpoints || !selector->must_match_endpoints) &&
+            (mode != LQ_BEST_NODE_QUERY_AGAIN || source->state == LQ_SOURCE_ANSWERED);
+        if (is_eligible) {
             begin(http, source, query->path, LQ_FETCH_MS);
         }
     }

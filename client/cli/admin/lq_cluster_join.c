@@ -122,8 +122,9 @@ static enum step advance(struct round *round, size_t at)
         runs_elsewhere(round, place)) {
         return send_unused_id(round, at);
     }
-    if (place != NULL && (strcmp(place->role, "voter") == 0 || place != member ||
-                          strcmp(place->address, lq_member_report_peer(node)) != 0)) {
+    bool is_id_taken = place != NULL && (strcmp(place->role, "voter") == 0 || place != member ||
+                                         strcmp(place->address, lq_member_report_peer(node)) != 0);
+    if (is_id_taken) {
         /* That ID may have voted, so it must never start on an empty disk. */
         return EXPLAIN(round, LQ_MEMBER_REFUSED,
                        "%s is empty, but has the ID or the address of a member: if it lost its "

@@ -378,8 +378,10 @@ static bool repeat(const struct lq_fetch *http, CURL *curl, CURLcode code)
     struct lq_fetch_call *call;
 
     LQ_CHECK(curl_easy_getinfo(curl, CURLINFO_PRIVATE, (char **)&call) == CURLE_OK);
-    if (code != CURLE_SSL_CONNECT_ERROR || call->handshake.why != LQ_WHY_NOTHING ||
-        call->n_repeats == REPEATS_MAX || lq_time_now_ms() - http->began_ms > REPEAT_MS) {
+    bool may_repeat = code == CURLE_SSL_CONNECT_ERROR && call->handshake.why == LQ_WHY_NOTHING &&
+                      call->n_repeats != REPEATS_MAX &&
+                      lq_time_now_ms() - http->began_ms <= REPEAT_MS;
+    if (!may_repeat) {
         return false;
     }
     call->n_repeats++;
@@ -408,7 +410,8 @@ struct lq_fetch_call *lq_fetch_next(struct lq_fetch *http, uint64_t until_ms)
         if (message != NULL) {
             return finish(message->easy_handle, message->data.result);
         }
-        if ((running == 0 && pause_ms == LQ_NEVER) || now_ms >= until_ms ||
+        bool is_finished = running == 0 && pause_ms == LQ_NEVER;
+        if (is_finished || now_ms >= until_ms ||
             (http->interrupt != NULL &&
              !http->interrupt->handle_events(http->interrupt->context))) {
             return NULL;

@@ -181,8 +181,8 @@ static struct round run_round(struct run *run)
         lq_fetch_perform(run->change->admins, at, run->change->path, &call, 1);
         handle_reply(run, &round, at, &call);
         lq_fetch_done(&call);
-        if (round.is_applied ||
-            (round.kind != LQ_REPLY_UNEXPECTED && round.kind != LQ_REPLY_NOT_LEADER)) {
+        bool is_conclusive = round.kind != LQ_REPLY_UNEXPECTED && round.kind != LQ_REPLY_NOT_LEADER;
+        if (round.is_applied || is_conclusive) {
             break;
         }
     }
@@ -305,7 +305,9 @@ static bool handle_no_leader(struct run *run, const struct round *round)
     if (round->leader != 0 && round->leader == run->change->transfer_to) {
         return end(run, LQ_MEMBER_IN_EFFECT);
     }
-    if (round->denial[0] != '\0' && (round->n_answered == 0 || (is_wait_over && !run->is_begun))) {
+    bool is_denied =
+        round->denial[0] != '\0' && (round->n_answered == 0 || (is_wait_over && !run->is_begun));
+    if (is_denied) {
         SET_MESSAGE(run, "%s", round->denial);
         return end(run,
                    run->is_begun || run->may_have_begun ? LQ_MEMBER_UNKNOWN : LQ_MEMBER_DENIED);
@@ -316,7 +318,8 @@ static bool handle_no_leader(struct run *run, const struct round *round)
     if (run->may_have_begun) {
         return is_wait_over && end(run, LQ_MEMBER_UNKNOWN);
     }
-    if (round->too_old[0] != '\0' && (round->n_answered == 0 || is_wait_over)) {
+    bool is_too_old = round->too_old[0] != '\0' && (round->n_answered == 0 || is_wait_over);
+    if (is_too_old) {
         SET_MESSAGE(run,
                     "no node responded as the leader, and %s runs a release before 0.3.0: upgrade "
                     "it, or transfer leadership to an upgraded node",
@@ -331,7 +334,8 @@ static bool handle_no_leader(struct run *run, const struct round *round)
     } else {
         set_leader_hint(run, round->leader);
     }
-    if (is_wait_over || (all_answered && round->leader != 0 && !round->is_leader_hint_stale)) {
+    bool is_leader_unlisted = all_answered && round->leader != 0 && !round->is_leader_hint_stale;
+    if (is_wait_over || is_leader_unlisted) {
         return end(run, LQ_MEMBER_NO_LEADER);
     }
     return false;

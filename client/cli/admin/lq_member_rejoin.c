@@ -128,8 +128,8 @@ static enum step find(struct lq_member_rejoin *rejoin, const struct lq_status_po
     for (size_t i = 0; i < survey->n; i++) {
         const struct lq_health_node *node = &survey->nodes[i];
         const struct lq_reply_member *member = lq_member_report_place_of(node, &survey->members);
-        if ((member == NULL || member->node != rejoin->old_node) &&
-            !is_assigned(node, rejoin->old_node, survey)) {
+        bool has_old_id = member != NULL && member->node == rejoin->old_node;
+        if (!has_old_id && !is_assigned(node, rejoin->old_node, survey)) {
             continue;
         }
         rejoin->new_node = lq_member_rejoin_unused_id(survey);

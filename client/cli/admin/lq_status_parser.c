@@ -151,8 +151,9 @@ uint32_t lq_reply_most_caught_up(const json_t *json)
         uint64_t match;
         uint32_t node;
         bool is_up;
-        if (parse_node(peer, "node", &node) && parse_bool(peer, "up", &is_up) && is_up &&
-            is_healthy(peer) && parse_number(peer, "match_index", &match) && match > best &&
+        bool is_available = parse_node(peer, "node", &node) && parse_bool(peer, "up", &is_up) &&
+                            is_up && is_healthy(peer);
+        if (is_available && parse_number(peer, "match_index", &match) && match > best &&
             is_voter(json, node)) {
             best = match;
             found = node;

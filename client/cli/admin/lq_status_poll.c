@@ -36,9 +36,9 @@ void lq_status_poll_run(struct lq_status_poll *statuses, const struct lq_endpoin
     statuses->health = lq_health_of(statuses->nodes, statuses->n);
     for (size_t i = statuses->n; i-- > 0 && statuses->leader == NULL;) {
         const struct lq_health_node *node = &statuses->nodes[i];
-        if (node->json != NULL && lq_reply_is_leader(&node->status) &&
-            node->status.node == statuses->health.leader &&
-            lq_reply_members(node->json, &statuses->members)) {
+        bool is_leader = node->json != NULL && lq_reply_is_leader(&node->status) &&
+                         node->status.node == statuses->health.leader;
+        if (is_leader && lq_reply_members(node->json, &statuses->members)) {
             statuses->leader = node;
         }
     }

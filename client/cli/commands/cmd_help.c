@@ -35,7 +35,8 @@ static enum lq_exit print_subject(const struct lq_cli *cli, const char *name,
     if (command == NULL && topic == NULL) {
         return reject_subject(cli, name);
     }
-    if (action_name != NULL && (command == NULL || command->actions == NULL)) {
+    bool has_actions = command != NULL && command->actions != NULL;
+    if (action_name != NULL && !has_actions) {
         return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
                            "'%s' has no actions. Try: loquet help %s", name, name);
     }

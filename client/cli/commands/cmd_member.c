@@ -411,8 +411,8 @@ static enum lq_exit run_list(struct job *job)
     }
     query_all(job, "/v1/members", calls);
     for (size_t i = 0; i < job->admins.n; i++) {
-        if (calls[i].status == 200 && lq_reply_members(calls[i].json, &members[i]) &&
-            (best == LQ_ENDPOINTS_MAX || is_better(&members[i], &members[best]))) {
+        bool has_members = calls[i].status == 200 && lq_reply_members(calls[i].json, &members[i]);
+        if (has_members && (best == LQ_ENDPOINTS_MAX || is_better(&members[i], &members[best]))) {
             best = i;
         }
     }

@@ -70,7 +70,9 @@ static json_t *find_former(const struct job *job, struct lq_locks_json_reservati
 
     for (size_t i = 0; former == NULL && i < json_array_size(list); i++) {
         struct lq_locks_json_reservation one = lq_locks_json_reservation_at(list, i);
-        if (strcmp(one.item, item) == 0 && (all == NULL || strcmp(one.key, job->key) == 0)) {
+        bool is_match =
+            strcmp(one.item, item) == 0 && (all == NULL || strcmp(one.key, job->key) == 0);
+        if (is_match) {
             former = json_pack("[O]", json_array_get(list, i));
         }
     }
@@ -134,8 +136,9 @@ static void warn_of_effects(const struct job *job)
         lq_out_warn("unreserve would end both; to put that one back, run:");
         print_command(job, former.reason);
     }
-    if (is_reserving(job->cli) &&
-        (strpbrk(job->key, "*?[") != NULL || job->key[strlen(job->key) - 1] == '/')) {
+    bool looks_like_pattern = is_reserving(job->cli) && (strpbrk(job->key, "*?[") != NULL ||
+                                                         job->key[strlen(job->key) - 1] == '/');
+    if (looks_like_pattern) {
         lq_out_warn("a key is not a pattern or prefix, so this freezes nothing but the literal key "
                     "%s. Reserve each key by name. To undo it, run:",
                     lq_format_key(job->key).text);
@@ -315,8 +318,9 @@ static enum lq_exit change(struct job *job)
         if (is_reserving(job->cli)) {
             inspect(job);
         }
-        if (job->other_list.text[0] != '\0' && !job->is_confirmed && !job->cli->yes &&
-            lq_prompt_is_possible()) {
+        bool must_confirm = job->other_list.text[0] != '\0' && !job->is_confirmed &&
+                            !job->cli->yes && lq_prompt_is_possible();
+        if (must_confirm) {
             warn_of_list(job);
             if (!lq_prompt_confirm("Reserve it with your pool anyway?")) {
                 return fail(job, "declined", LQ_EXIT_REFUSED,

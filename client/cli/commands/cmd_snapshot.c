@@ -97,8 +97,10 @@ static enum lq_exit inspect(const struct lq_cli *cli, const char *path)
     const char *problem = NULL;
     bool is_stdin = strcmp(path, "-") == 0;
     int fd, error;
+    bool has_wrong_type =
+        !is_stdin && stat(path, &info) == 0 && !S_ISREG(info.st_mode) && !S_ISFIFO(info.st_mode);
 
-    if (!is_stdin && stat(path, &info) == 0 && !S_ISREG(info.st_mode) && !S_ISFIFO(info.st_mode)) {
+    if (has_wrong_type) {
         return lq_out_fail(cli, "file", LQ_EXIT_FILE, "'%.1000s' is not a regular file%s", path,
                            S_ISDIR(info.st_mode) ? "; loquetd --inspect reads a data directory"
                                                  : "");

@@ -90,7 +90,8 @@ static uint64_t decompress(struct lq_reader frame, uint64_t limit, uint8_t ret_h
         size_t used = frame.left, produced = is_head ? STATE_HEAD_LEN - (size_t)len : CHUNK_LEN;
         hint = LZ4F_decompress(context, is_head ? ret_head + len : scratch, &produced, frame.at,
                                &used, NULL);
-        if (LZ4F_isError(hint) || (produced == 0 && used == 0)) {
+        bool is_stuck = produced == 0 && used == 0;
+        if (LZ4F_isError(hint) || is_stuck) {
             break;
         }
         len += produced;

@@ -89,7 +89,8 @@ static int lock(int fd, int how, uint64_t until_ms)
 {
     while (flock(fd, until_ms == LQ_NEVER ? how : how | LOCK_NB) != 0) {
         int error = errno;
-        if (error != EINTR && (error != EWOULDBLOCK || lq_time_now_ms() >= until_ms)) {
+        bool may_retry = error == EINTR || (error == EWOULDBLOCK && lq_time_now_ms() < until_ms);
+        if (!may_retry) {
             return error;
         }
         (void)poll(NULL, 0, RETRY_MS);

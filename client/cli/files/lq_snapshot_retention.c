@@ -113,10 +113,12 @@ static void prune_entry(struct pruning *pruning, const char *name)
 {
     bool is_temp = fnmatch(TEMP_PATTERN, name, 0) == 0;
     struct stat info;
+    bool is_candidate =
+        (is_temp || fnmatch(SAVED, name, 0) == 0) && strcmp(name, pruning->saved) != 0 &&
+        fstatat(pruning->fd, name, &info, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(info.st_mode) &&
+        (!is_temp || info.st_mtime <= time(NULL) - ABANDONED_S);
 
-    if ((!is_temp && fnmatch(SAVED, name, 0) != 0) || strcmp(name, pruning->saved) == 0 ||
-        fstatat(pruning->fd, name, &info, AT_SYMLINK_NOFOLLOW) != 0 || !S_ISREG(info.st_mode) ||
-        (is_temp && info.st_mtime > time(NULL) - ABANDONED_S)) {
+    if (!is_candidate) {
         return;
     }
     if (!is_temp && is_foreign(pruning, name)) {

@@ -38,8 +38,9 @@ static enum lq_wait_display_mode mode_of(const struct lq_cli *cli)
 {
     const char *term = getenv("TERM");
     bool is_terminal = isatty(STDERR_FILENO) == 1;
+    bool is_wanted = cli->verbose || (is_terminal && !cli->quiet);
 
-    if (cli->wait_ms == 0 || cli->json || !(cli->verbose || (is_terminal && !cli->quiet))) {
+    if (cli->wait_ms == 0 || cli->json || !is_wanted) {
         return LQ_WAIT_DISPLAY_OFF;
     }
     return is_terminal && term != NULL && strcmp(term, "dumb") != 0 ? LQ_WAIT_DISPLAY_LIVE

@@ -66,9 +66,11 @@ static const struct lq_cli_option *option_of(const char *text, const char **ret_
 
     for (size_t i = 0; i < sizeof aliases / sizeof *aliases; i++) {
         size_t alias_len = strlen(aliases[i].given + 1);
-        if (strncmp(last, aliases[i].given + 1, alias_len) == 0 &&
+        bool is_match =
+            strncmp(last, aliases[i].given + 1, alias_len) == 0 &&
             (last[alias_len] == '\0' ||
-             (aliases[i].value == NULL && strchr("=.0123456789", last[alias_len]) != NULL))) {
+             (aliases[i].value == NULL && strchr("=.0123456789", last[alias_len]) != NULL));
+        if (is_match) {
             const char *rest = last + alias_len;
             *ret_value = *rest == '\0' ? aliases[i].value : rest + (*rest == '=');
             return lq_flags_find(aliases[i].name, strlen(aliases[i].name));
@@ -332,10 +334,12 @@ static bool check_sharing(struct lq_cli *cli)
             cli,
             "--shared and --limit are mutually exclusive: --shared allows any number of holders");
     }
-    if (cli->is_exclusive && (cli->limit > 1 || cli->pool != NULL)) {
+    bool allows_several = cli->limit > 1 || cli->pool != NULL;
+    if (cli->is_exclusive && allows_several) {
         return usage_error(cli, "--exclusive allows one holder, so omit it with --limit or --pool");
     }
-    if (cli->pool != NULL && (cli->is_shared || cli->limit != 0)) {
+    bool has_limit = cli->is_shared || cli->limit != 0;
+    if (cli->pool != NULL && has_limit) {
         return usage_error(
             cli,
             "--pool cannot be combined with --limit or --shared: it allows one holder per item");
@@ -394,8 +398,9 @@ static bool is_program(const char *word)
  * key "nice". Call this if the key follows "--". */
 static bool check_key_after_dashes(struct lq_cli *cli)
 {
-    if (cli->pool == NULL || !cli->pool->is_one_word || !cli->command->runs_command ||
-        !is_program(cli->arguments[0])) {
+    bool is_key_a_program = cli->pool != NULL && cli->pool->is_one_word &&
+                            cli->command->runs_command && is_program(cli->arguments[0]);
+    if (!is_key_a_program) {
         return true;
     }
     return reject(cli, "the key", cli->arguments[0],
@@ -423,11 +428,15 @@ static bool check_arguments(struct lq_cli *cli)
 {
     int n = cli->n_arguments, wanted = cli->command->n_arguments;
     bool is_too_many = n > wanted + cli->command->n_optional && !cli->command->runs_command;
+    bool is_bulk_release =
+        (cli->command->options & LQ_CLI_FORCE) != 0 && (lq_cli_is_bulk(cli) || cli->up_to != 0);
 
-    if ((cli->command->options & LQ_CLI_FORCE) != 0 && (lq_cli_is_bulk(cli) || cli->up_to != 0)) {
+    if (is_bulk_release) {
         return check_bulk(cli);
     }
-    if (n < wanted || (is_too_many && !(cli->command->takes_grant && are_items(cli)))) {
+    bool has_wrong_count =
+        n < wanted || (is_too_many && !(cli->command->takes_grant && are_items(cli)));
+    if (has_wrong_count) {
         return reject_count(cli, is_too_many);
     }
     for (size_t i = 0; cli->command->has_key && i <= cli->n_also; i++) {

@@ -71,7 +71,9 @@ bool lq_cli_tls_init(const struct lq_cli *cli)
         return false;
     }
     library = curl_version_info(CURLVERSION_NOW)->ssl_version;
-    if (process_tls != NULL && (library == NULL || strstr(library, expected) != library)) {
+    bool is_other_library =
+        process_tls != NULL && (library == NULL || strstr(library, expected) != library);
+    if (is_other_library) {
         (void)lq_out_fail(
             cli, "invalid", LQ_EXIT_USAGE,
             "TLS to admin ports requires libcurl built with OpenSSL %d, but it has %s",

@@ -284,8 +284,10 @@ static char *decode(const uint8_t *bytes, size_t len)
     bool is_big_endian = len >= 2 && bytes[0] == 0xfe && bytes[1] == 0xff;
     uint8_t *converted = NULL;
     char *text = NULL;
+    bool is_utf16 =
+        len % 2 == 0 && (is_big_endian || (len >= 2 && bytes[0] == 0xff && bytes[1] == 0xfe));
 
-    if (len % 2 == 0 && (is_big_endian || (len >= 2 && bytes[0] == 0xff && bytes[1] == 0xfe))) {
+    if (is_utf16) {
         uint16_t *units = lq_malloc(len);
         for (size_t i = 0; i < len; i += 2) {
             units[i / 2] = (uint16_t)(bytes[i + !is_big_endian] << 8 | bytes[i + is_big_endian]);

@@ -56,10 +56,11 @@ static bool lacks_leader(const struct lq_cli *cli, const struct lq_driver *drive
 {
     uint64_t took_ms = lq_time_now_ms() - cli->began_ms;
     bool is_refused = outcome->why == LQ_WHY_HELD || outcome->why == LQ_WHY_FULL;
+    bool may_be_leaderless = is_refused && outcome->may_lack_leader &&
+                             outcome->address < driver->cluster.endpoints.n_addresses &&
+                             took_ms >= (cli->wait_ms == 0 ? LEADERLESS_WAIT_MS : cli->wait_ms);
 
-    if (!is_refused || !outcome->may_lack_leader ||
-        outcome->address >= driver->cluster.endpoints.n_addresses ||
-        took_ms < (cli->wait_ms == 0 ? LEADERLESS_WAIT_MS : cli->wait_ms)) {
+    if (!may_be_leaderless) {
         return false;
     }
     return outcome->result == LOQUET_BUSY ||
@@ -149,7 +150,8 @@ static void describe_blockers(const struct lq_cli *cli, const struct lq_holder *
                          ret_text[0] != '\0' ? "; " : "it has too few free items: ");
         lq_reservation_format_append(ret_text, cap, NULL, &item);
     }
-    if (reservations.total > n && (cli->pool != NULL || n == 0)) {
+    bool mentions_total = reservations.total > n && (cli->pool != NULL || n == 0);
+    if (mentions_total) {
         lq_format_append(ret_text, cap, "%sit has %s; see loquet who",
                          ret_text[0] != '\0' ? "; " : "",
                          lq_format_count(reservations.total, "reservation").text);

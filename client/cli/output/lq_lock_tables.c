@@ -236,8 +236,8 @@ static void set_details(char ret_cell[LQ_CELL_MAX], const struct lq_locks_json_e
     if (event->held_ms != LQ_LOCKS_JSON_NONE) {
         add_detail(ret_cell, "held for", lq_format_duration(event->held_ms));
     }
-    if (event->kind == LQ_LOCKS_JSON_FORCED ||
-        (event->by[0] != '\0' && strcmp(event->by, event->name) != 0)) {
+    bool is_by_other = event->by[0] != '\0' && strcmp(event->by, event->name) != 0;
+    if (event->kind == LQ_LOCKS_JSON_FORCED || is_by_other) {
         add_detail(ret_cell, "by", lq_format_client(event->by, "?"));
     }
     if (event->reason[0] != '\0') {

@@ -54,7 +54,8 @@ static struct found find(const struct lq_loss_reason_facts *facts, uint64_t toke
     for (size_t h = 0; h < facts->n_histories; h++) {
         for (size_t i = 0; i < facts->histories[h].n; i++) {
             const struct lq_locks_json_event *event = &facts->histories[h].events[i];
-            if (!fits(event) || (token != 0 && event->token != token)) {
+            bool is_other_grant = token != 0 && event->token != token;
+            if (!fits(event) || is_other_grant) {
                 continue;
             }
             if (found.first == NULL || event->index <= found.first->index) {
@@ -94,8 +95,9 @@ static const struct lq_locks_json_event *next_in(const struct lq_locks_json_hist
             bool has_skipped = !history->is_gap_start && history->gap_ago_ms <= event->ago_ms;
             return event->ago_ms <= history->reach_ms && !has_skipped ? grant : NULL;
         }
-        if ((event->kind == LQ_LOCKS_JSON_GRANTED || event->kind == LQ_LOCKS_JSON_HANDED_ON) &&
-            overlap(&event->slots, &end->slots)) {
+        bool is_grant =
+            event->kind == LQ_LOCKS_JSON_GRANTED || event->kind == LQ_LOCKS_JSON_HANDED_ON;
+        if (is_grant && overlap(&event->slots, &end->slots)) {
             grant = event;
         }
     }
@@ -129,10 +131,11 @@ static const struct lq_locks_json_history *longest(const struct lq_loss_reason_f
     for (size_t i = 0; i < facts->n_histories; i++) {
         const struct lq_locks_json_history *history = &facts->histories[i];
         /* Prefer ready nodes, because a partitioned node lacks the latest events. */
-        if (history->is_enabled &&
-            (best == NULL || (history->as_of.is_ready == best->as_of.is_ready
-                                  ? history->loss_reach_ms > best->loss_reach_ms
-                                  : history->as_of.is_ready))) {
+        bool is_better = history->is_enabled &&
+                         (best == NULL || (history->as_of.is_ready == best->as_of.is_ready
+                                               ? history->loss_reach_ms > best->loss_reach_ms
+                                               : history->as_of.is_ready));
+        if (is_better) {
             best = history;
         }
     }
@@ -409,8 +412,9 @@ void lq_loss_reason_explain(const struct lq_loss_reason_facts *facts,
     if (loss->event == NULL && loss->late != NULL) {
         APPEND(loss, "; a renewal was refused %s ago", age(facts, loss->late).text);
     }
-    if (facts->token == 0 &&
-        (loss->end == LQ_LOSS_REASON_HELD || (loss->event != NULL && !is_loss(loss->event)))) {
+    bool found_no_loss = facts->token == 0 && (loss->end == LQ_LOSS_REASON_HELD ||
+                                               (loss->event != NULL && !is_loss(loss->event)));
+    if (found_no_loss) {
         APPEND(loss, "; ");
         append_limits(loss, facts, "expiry or forced release");
     }

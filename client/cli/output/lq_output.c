@@ -242,7 +242,8 @@ static void print_failure(const struct lq_cli *cli, const char *result, enum lq_
 {
     const struct lq_cli_command *command = cli->command;
     json_t *object = lq_out_object(cli, result);
-    if (cli->n_arguments > 0 && (command->has_key || command->actions != NULL)) {
+    bool has_subject = cli->n_arguments > 0 && (command->has_key || command->actions != NULL);
+    if (has_subject) {
         lq_json_set_text(object, command->has_key ? "key" : "action",
                          lq_secret_is_in(cli->arguments[0]) ? "[redacted]" : cli->arguments[0]);
     }

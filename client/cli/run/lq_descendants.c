@@ -127,9 +127,10 @@ static bool send_signal(const struct process *process, int number)
     int fd = (int)syscall(SYS_pidfd_open, pid, 0);
     struct lq_process now;
     bool is_sent = false;
+    bool is_same_process = process->is_hidden_child ||
+                           (lq_process_read(pid, &now) && now.started == process->stat.started);
 
-    if (process->is_hidden_child ||
-        (lq_process_read(pid, &now) && now.started == process->stat.started)) {
+    if (is_same_process) {
         is_sent = fd >= 0 && syscall(SYS_pidfd_send_signal, fd, number, NULL, 0) == 0;
         if (!is_sent && (fd < 0 || errno != ESRCH)) {
             is_sent = kill(pid, number) == 0;
@@ -198,8 +199,9 @@ void lq_descendants_signal(int number, const struct lq_descendants_filter *filte
     mark_descendants(&table);
     for (size_t i = 0; i < table.n; i++) {
         const struct lq_process *process = &table.items[i].stat;
-        if (table.items[i].is_descendant && is_selected(process, filter) &&
-            send_signal(&table.items[i], number) && list != NULL && !process->has_exited) {
+        bool is_target = table.items[i].is_descendant && is_selected(process, filter);
+        if (is_target && send_signal(&table.items[i], number) && list != NULL &&
+            !process->has_exited) {
             add_to_list(list, process);
         }
     }

@@ -141,7 +141,8 @@ static void follow_stop(struct lq_run_frontend *frontend, int number)
         forward_signal(frontend, SIGCONT);
         return;
     }
-    if (frontend->run->tty.fd < 0 || (number == SIGSTOP && !had_terminal)) {
+    bool is_external_stop = frontend->run->tty.fd < 0 || (number == SIGSTOP && !had_terminal);
+    if (is_external_stop) {
         /* The command was stopped by something other than job control. Leave it stopped, and keep
          * holding the lock. */
         return;

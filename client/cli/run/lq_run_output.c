@@ -51,8 +51,10 @@ static bool may_list_keys(const struct lq_run *run)
 static const char *not_found_hint(const struct lq_run *run)
 {
     const struct lq_pool_option *pool = run->cli->pool;
+    bool may_be_misused =
+        pool != NULL && pool->items != NULL && (pool->size == 1 || may_list_keys(run));
 
-    if (pool != NULL && pool->items != NULL && (pool->size == 1 || may_list_keys(run))) {
+    if (may_be_misused) {
         return ". --pool takes its items as one argument, as in --pool gpu0,gpu1";
     }
     return may_list_keys(run) ? ". To hold several keys, use --also KEY" : "";
@@ -332,8 +334,8 @@ enum lq_exit lq_run_output_report(const struct lq_run *run, const struct lq_run_
 
     describe_end(run, report, end, sizeof end);
     describe_release(run, report, report->subject, release);
-    if ((end[0] != '\0' || release[0] != '\0' || has_leftovers || run->cli->json) &&
-        lq_signals_await_output(run->signals, STDERR_FILENO) != 0) {
+    bool has_output = end[0] != '\0' || release[0] != '\0' || has_leftovers || run->cli->json;
+    if (has_output && lq_signals_await_output(run->signals, STDERR_FILENO) != 0) {
         return lq_run_exit_code(report);
     }
     if (run->cli->json) {

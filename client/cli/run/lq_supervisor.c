@@ -185,8 +185,9 @@ static void enforce_deadlines(struct lq_supervisor *supervisor)
     }
     supervisor->report.killed = true;
     number = act == LQ_RENEWAL_PLAN_KILL ? SIGKILL : SIGTERM;
-    if (supervisor->group.leader_ended &&
-        (!supervisor->report.lost || supervisor->report.continued_unlocked)) {
+    bool may_end_leftovers = supervisor->group.leader_ended &&
+                             (!supervisor->report.lost || supervisor->report.continued_unlocked);
+    if (may_end_leftovers) {
         end_leftovers(supervisor, number);
     } else {
         lq_process_group_end(&supervisor->group, number);

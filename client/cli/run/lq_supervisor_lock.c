@@ -164,7 +164,8 @@ static void hold_lock(struct lq_supervisor *supervisor, size_t index, uint64_t n
 
     lock->sent_ms = held->sent_ms;
     lq_renewal_plan_init(&lock->plan, held->lease_ms, held->sent_ms, held->ends_ms);
-    if (is_older && (cli->keep_ms > 0 || cli->no_renew)) {
+    bool counts_from_grant = cli->keep_ms > 0 || cli->no_renew;
+    if (is_older && counts_from_grant) {
         /* Both options count from the last grant, so make the first renewal due at once. */
         lock->sent_ms = now_ms - lq_earlier(now_ms, lock->plan.renew_ms - held->sent_ms);
     } else if (cli->no_renew) {

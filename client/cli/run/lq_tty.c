@@ -68,8 +68,9 @@ void lq_tty_take_back(struct lq_tty *tty)
     pid_t foreground = tty->borrower == 0 ? -1 : tcgetpgrp(tty->fd);
 
     /* The command may have passed the terminal on to a group that no longer exists. */
-    if (foreground > 0 &&
-        (foreground == tty->borrower || (kill(-foreground, 0) != 0 && errno == ESRCH))) {
+    bool must_take_back = foreground > 0 && (foreground == tty->borrower ||
+                                             (kill(-foreground, 0) != 0 && errno == ESRCH));
+    if (must_take_back) {
         set_foreground(tty, tty->owner);
     }
     tty->borrower = 0;

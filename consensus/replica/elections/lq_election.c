@@ -80,8 +80,10 @@ static void advance(struct lq_replica *replica)
         }
         return;
     }
-    if (is_new_term(replica) && (lq_engine_wants_votes(replica->engine) ||
-                                 lq_ballots_prospect(replica) == LQ_PROSPECT_OPEN)) {
+    bool is_election_open =
+        is_new_term(replica) && (lq_engine_wants_votes(replica->engine) ||
+                                 lq_ballots_prospect(replica) == LQ_PROSPECT_OPEN);
+    if (is_election_open) {
         enter(replica, LQ_ELECTION_VOTING, replica->now_ms);
     }
     switch (election->state) {

@@ -91,9 +91,10 @@ static uint32_t find_successor(const struct lq_replica *replica, uint64_t own_sy
     for (size_t i = 0; i < replica->n_peers; i++) {
         const struct lq_peer *peer = &replica->peers[i];
         uint64_t match = lq_engine_match(replica->engine, peer->node);
-        if (match > best_match && is_healthy_voter(replica, peer) &&
-            !is_backing_off(replica, peer) &&
-            (own_sync_ms == 0 || is_faster(replica, peer, own_sync_ms))) {
+        bool is_better = match > best_match && is_healthy_voter(replica, peer) &&
+                         !is_backing_off(replica, peer) &&
+                         (own_sync_ms == 0 || is_faster(replica, peer, own_sync_ms));
+        if (is_better) {
             best = peer->node;
             best_match = match;
         }
@@ -107,8 +108,10 @@ static uint32_t find_due_successor(struct lq_replica *replica)
     const struct lq_report own = lq_reports_own(replica);
     uint64_t sync_ms = lq_later(own.usual_sync_ms,
                                 lq_sync_times_pending_ms(&replica->sync_times, replica->loop_ms));
-    if (!lq_report_can_write(&own) || (replica->is_leaving && !replica->proposer.is_open) ||
-        has_useless_quorum(replica)) {
+    bool must_hand_over = !lq_report_can_write(&own) ||
+                          (replica->is_leaving && !replica->proposer.is_open) ||
+                          has_useless_quorum(replica);
+    if (must_hand_over) {
         return find_successor(replica, 0);
     }
     if (sync_ms < HANDOVER_TIMEOUTS * (uint64_t)replica->options.election_ms ||
@@ -136,13 +139,16 @@ enum lq_change_result lq_leadership_transfer(struct lq_replica *replica, uint32_
     if (node == replica->options.node) {
         return LQ_CHANGE_DONE;
     }
-    if (replica->transfer_to != 0 && (node == 0 || node == replica->transfer_to)) {
+    bool is_under_way = replica->transfer_to != 0 && (node == 0 || node == replica->transfer_to);
+    if (is_under_way) {
         return LQ_CHANGE_STARTED;
     }
     target = lq_peer_find(replica, node == 0 ? find_successor(replica, 0) : node);
-    if (target == NULL || !lq_members_is_voter(lq_replica_members(replica), target->node) ||
-        !target->is_linked || !lq_report_can_write(&target->report) ||
-        is_backing_off(replica, target)) {
+    bool is_eligible = target != NULL &&
+                       lq_members_is_voter(lq_replica_members(replica), target->node) &&
+                       target->is_linked && lq_report_can_write(&target->report) &&
+                       !is_backing_off(replica, target);
+    if (!is_eligible) {
         return LQ_CHANGE_INVALID;
     }
     if (replica->transfer_to != 0 || !is_healthy_voter(replica, target)) {

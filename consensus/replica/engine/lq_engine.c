@@ -321,10 +321,11 @@ void lq_engine_forget_leader(struct lq_engine *engine)
 bool lq_engine_campaign(struct lq_engine *engine)
 {
     struct raft_event event = {.type = RAFT_TIMEOUT};
-    if (engine->fault != NULL || lq_libraft_is_leader(&engine->raft) ||
-        !lq_members_is_voter(&engine->members, engine->options.node) ||
-        lq_libraft_is_installing(&engine->raft) ||
-        lq_libraft_last_stored(&engine->raft) < lq_raftlog_last(engine->log).index) {
+    bool can_campaign = engine->fault == NULL && !lq_libraft_is_leader(&engine->raft) &&
+                        lq_members_is_voter(&engine->members, engine->options.node) &&
+                        !lq_libraft_is_installing(&engine->raft) &&
+                        lq_libraft_last_stored(&engine->raft) >= lq_raftlog_last(engine->log).index;
+    if (!can_campaign) {
         return false;
     }
     if (lq_libraft_is_candidate(&engine->raft)) {

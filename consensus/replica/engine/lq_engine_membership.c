@@ -65,8 +65,10 @@ bool lq_engine_install(struct lq_engine *engine, uint32_t from, struct lq_raftlo
     struct raft_message message = {
         .type = RAFT_INSTALL_SNAPSHOT, .server_id = from, .server_address = any_address};
     struct raft_event event = {.type = RAFT_RECEIVE, .receive.message = &message};
-    if (engine->fault != NULL || from == 0 || lq_libraft_followed(&engine->raft) != from ||
-        lq_libraft_is_installing(&engine->raft) || point.index <= engine->commit) {
+    bool can_install = engine->fault == NULL && from != 0 &&
+                       lq_libraft_followed(&engine->raft) == from &&
+                       !lq_libraft_is_installing(&engine->raft) && point.index > engine->commit;
+    if (!can_install) {
         return false;
     }
     message.install_snapshot.term = raft_current_term(&engine->raft);
@@ -101,9 +103,10 @@ void lq_engine_catch_up(struct lq_engine *engine, uint32_t node)
 {
     struct raft_event event = {.type = RAFT_CATCH_UP, .catch_up.server_id = node};
     const struct lq_member *member = lq_members_find(&engine->members, node);
-    if (lq_libraft_is_leader(&engine->raft) && member != NULL && member->role != LQ_ROLE_VOTER &&
-        !lq_libraft_is_promoting(&engine->raft) &&
-        lq_engine_catch_up_state(engine, node) != LQ_CATCH_UP_RUNNING) {
+    bool can_catch_up = lq_libraft_is_leader(&engine->raft) && member != NULL &&
+                        member->role != LQ_ROLE_VOTER && !lq_libraft_is_promoting(&engine->raft) &&
+                        lq_engine_catch_up_state(engine, node) != LQ_CATCH_UP_RUNNING;
+    if (can_catch_up) {
         (void)lq_engine_step(engine, &event, false);
     }
 }
@@ -111,9 +114,11 @@ void lq_engine_catch_up(struct lq_engine *engine, uint32_t node)
 bool lq_engine_transfer(struct lq_engine *engine, uint32_t node)
 {
     struct raft_event event = {.type = RAFT_TRANSFER, .transfer.server_id = node};
-    if (!lq_libraft_is_leader(&engine->raft) || !lq_members_is_voter(&engine->members, node) ||
-        node == engine->options.node || raft_transferee(&engine->raft) != 0 ||
-        lq_engine_match(engine, node) != lq_raftlog_last(engine->log).index) {
+    bool can_transfer = lq_libraft_is_leader(&engine->raft) &&
+                        lq_members_is_voter(&engine->members, node) &&
+                        node != engine->options.node && raft_transferee(&engine->raft) == 0 &&
+                        lq_engine_match(engine, node) == lq_raftlog_last(engine->log).index;
+    if (!can_transfer) {
         return false;
     }
     return lq_engine_step(engine, &event, true) == 0;

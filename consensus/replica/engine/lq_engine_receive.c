@@ -95,8 +95,8 @@ static void commit_pending_members(struct lq_engine *engine, uint64_t index)
     struct lq_members members;
     bool is_agreed = lq_libraft_is_follower(&engine->raft) &&
                      lq_libraft_follower_match(&engine->raft) + 1 >= index;
-    if (pending != 0 && pending < index && is_agreed && entry != NULL &&
-        lq_members_decode(&members, entry->bytes, entry->len)) {
+    bool is_committed = pending != 0 && pending < index && is_agreed;
+    if (is_committed && entry != NULL && lq_members_decode(&members, entry->bytes, entry->len)) {
         lq_engine_configured(engine, pending, &members);
     }
 }
@@ -145,10 +145,10 @@ static void receive_append(struct lq_engine *engine, uint32_t node,
 {
     struct batch batch = {0};
     bool is_from_start = message->prev_index == 0;
-    if (message->term == 0 || is_from_start != (message->prev_term == 0) ||
-        message->prev_term > message->term || message->prev_index > NUMBER_MAX ||
-        (message->term == raft_current_term(&engine->raft) &&
-         lq_libraft_is_leader(&engine->raft))) {
+    bool is_malformed = message->term == 0 || is_from_start != (message->prev_term == 0) ||
+                        message->prev_term > message->term || message->prev_index > NUMBER_MAX;
+    if (is_malformed || (message->term == raft_current_term(&engine->raft) &&
+                         lq_libraft_is_leader(&engine->raft))) {
         return; /* the message is malformed, or claims a term in which this node is the leader */
     }
     batch.entries = lq_calloc(message->count + 1, sizeof *batch.entries);
@@ -172,9 +172,11 @@ static void receive_append_result(struct lq_engine *engine, uint32_t node,
     }
     /* Ignore a stale rejection, because libraft assumes that a peer never loses acknowledged
      * entries. */
-    if (message->term == raft_current_term(&engine->raft) && message->rejected > 0 &&
-        (message->rejected <= match || message->last_index < match ||
-         message->last_index >= message->rejected)) {
+    bool is_stale_rejection = message->term == raft_current_term(&engine->raft) &&
+                              message->rejected > 0 &&
+                              (message->rejected <= match || message->last_index < match ||
+                               message->last_index >= message->rejected);
+    if (is_stale_rejection) {
         return;
     }
     if (message->rejected > 0) {
@@ -245,9 +247,10 @@ static void receive_vote_result(struct lq_engine *engine, uint32_t node,
                                 const struct lq_message *message)
 {
     struct raft_message result = {.type = RAFT_REQUEST_VOTE_RESULT};
-    if (!lq_libraft_is_candidate(&engine->raft) ||
-        (lq_libraft_is_pre_voting(&engine->raft) && message->is_granted &&
-         message->term != raft_current_term(&engine->raft) + 1)) {
+    bool is_stale = !lq_libraft_is_candidate(&engine->raft) ||
+                    (lq_libraft_is_pre_voting(&engine->raft) && message->is_granted &&
+                     message->term != raft_current_term(&engine->raft) + 1);
+    if (is_stale) {
         return;
     }
     result.request_vote_result.version = LQ_LIBRAFT_MESSAGE_VERSION;

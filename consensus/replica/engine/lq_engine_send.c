@@ -112,8 +112,9 @@ static void probe(struct lq_engine *engine, struct lq_engine_peer *peer,
                                  .commit = append->leader_commit};
     size_t bytes = 0;
     if (append->n_entries > 0) {
-        if (peer->is_full || (engine->responder != peer->node && peer->probed_ms != 0 &&
-                              engine->now_ms < peer->probed_ms + engine->options.heartbeat_ms)) {
+        bool is_probe_recent = engine->responder != peer->node && peer->probed_ms != 0 &&
+                               engine->now_ms < peer->probed_ms + engine->options.heartbeat_ms;
+        if (peer->is_full || is_probe_recent) {
             return;
         }
         peer->probed_ms = engine->now_ms;
@@ -235,9 +236,10 @@ void lq_engine_peer_full(struct lq_engine *engine, uint32_t node, bool is_full)
 void lq_engine_resend_vote_request(struct lq_engine *engine, uint32_t node)
 {
     const struct lq_message *request = &engine->vote_request;
-    if (lq_engine_wants_votes(engine) && !request->is_pre_vote &&
-        request->term == raft_current_term(&engine->raft) &&
-        lq_members_is_voter(&engine->members, node)) {
+    bool is_vote_wanted = lq_engine_wants_votes(engine) && !request->is_pre_vote &&
+                          request->term == raft_current_term(&engine->raft) &&
+                          lq_members_is_voter(&engine->members, node);
+    if (is_vote_wanted) {
         engine->callbacks.on_message(engine->callbacks.context, node, request, NULL);
     }
 }

@@ -24,12 +24,14 @@ bool lq_drop_budget_charge(struct lq_drop_budget *budget, const struct lq_comman
 {
     struct lq_queue_size queue;
     uint64_t *slot, cost;
-    if (lq_drop_budget_is_idle(budget) || (n_expires == 0 && !may_drop(command))) {
+    bool drops_nothing = lq_drop_budget_is_idle(budget) || (n_expires == 0 && !may_drop(command));
+    if (drops_nothing) {
         return true;
     }
     queue = lq_table_queue_of(budget->table, command);
     slot = &budget->charged[queue.id % LQ_DROP_BUDGET_SLOTS];
-    if (queue.n_waiters == 0 || (queue.id != 0 && *slot == queue.id)) {
+    bool is_charged = queue.id != 0 && *slot == queue.id;
+    if (queue.n_waiters == 0 || is_charged) {
         return true;
     }
     cost = lq_earlier(queue.n_waiters, budget->n_closed);

@@ -154,8 +154,10 @@ static void record_expired(struct lq_replica *replica)
 {
     struct lq_lead *lead = &replica->lead;
     uint64_t cluster_ms = lq_replica_cluster_ms(replica);
-    if (lead->expire_at_ms == 0 && lead->is_ready && replica->applied >= lead->expires_index &&
-        lq_table_next_deadline(replica->table, LQ_LEASES_ALL) <= cluster_ms) {
+    bool is_expiry_due = lead->expire_at_ms == 0 && lead->is_ready &&
+                         replica->applied >= lead->expires_index &&
+                         lq_table_next_deadline(replica->table, LQ_LEASES_ALL) <= cluster_ms;
+    if (is_expiry_due) {
         lead->expire_at_ms = cluster_ms;
         lead->expire_after = lead->n_queued;
         lead->n_before_expiry = lead->n_queued - lead->n_dequeued;
@@ -299,9 +301,10 @@ static bool add_segment(struct draft *draft, struct lq_queued_segment *queued)
     struct lq_commands commands = queued->rest;
     struct lq_command command;
     struct lq_segment_writer at = {0};
-    if (commands.commands_left == commands.segment.n_commands &&
-        lq_expiry_is_idle(&draft->expiry) && lq_drop_budget_is_idle(&draft->drops) &&
-        fits(draft, queued->len)) {
+    bool can_copy_whole = commands.commands_left == commands.segment.n_commands &&
+                          lq_expiry_is_idle(&draft->expiry) &&
+                          lq_drop_budget_is_idle(&draft->drops) && fits(draft, queued->len);
+    if (can_copy_whole) {
         lq_buffer_add(entry, queued->bytes, queued->len);
         lq_entry_count_segment(entry);
         return true;
@@ -339,8 +342,8 @@ static void add_segments(struct draft *draft)
     while (!lq_list_is_empty(&lead->queue)) {
         struct lq_queued_segment *queued = first_segment(lead);
         size_t used = lead->entry.len - begin;
-        if ((used > 0 && used + queued->len > draft->replica->options.entry_bytes) ||
-            !add_segment(draft, queued)) {
+        bool is_entry_full = used > 0 && used + queued->len > draft->replica->options.entry_bytes;
+        if (is_entry_full || !add_segment(draft, queued)) {
             return;
         }
         drop_segment(lead);
@@ -440,8 +443,10 @@ uint64_t lq_lead_next_proposal_ms(const struct lq_replica *replica)
     uint64_t n_in_flight =
         lead->proposed > replica->applied ? lead->proposed - replica->applied : 0;
     uint64_t pause_ms = lead->pause_ms;
-    if (n_in_flight >= LQ_INFLIGHT_SLOW_MAX || replica->applied < lead->barrier_index ||
-        (lead->n_controls == 0 && lq_dead_origins_block_commands(replica))) {
+    bool is_blocked = n_in_flight >= LQ_INFLIGHT_SLOW_MAX ||
+                      replica->applied < lead->barrier_index ||
+                      (lead->n_controls == 0 && lq_dead_origins_block_commands(replica));
+    if (is_blocked) {
         return LQ_NEVER;
     }
     if (n_in_flight >= LQ_INFLIGHT_MAX) {

@@ -202,8 +202,9 @@ static void request_resend_from_all(struct lq_replica *replica)
 void lq_lead_applied(struct lq_replica *replica)
 {
     struct lq_lead *lead = &replica->lead;
-    if (lead->is_leading && !lead->is_ready && lead->first_index != 0 &&
-        replica->applied >= lead->first_index) {
+    bool becomes_ready = lead->is_leading && !lead->is_ready && lead->first_index != 0 &&
+                         replica->applied >= lead->first_index;
+    if (becomes_ready) {
         lead->is_ready = true;
         lq_lead_restart_pace(replica);
         request_resend_from_all(replica);
@@ -344,9 +345,11 @@ bool lq_lead_queue_quarantine(struct lq_replica *replica, enum lq_quarantine_act
 void lq_lead_open_origin(struct lq_replica *replica, struct lq_origin_id id)
 {
     struct lq_origin_state former;
-    if (lq_table_level(replica->table) >= LQ_LEVEL_GRADUAL_CLOSE &&
-        lq_table_origin(replica->table, id.node, &former) &&
-        former.id.incarnation < id.incarnation && former.n_waiters > LQ_ENTRY_DROPS) {
+    bool has_too_many_waiters = lq_table_level(replica->table) >= LQ_LEVEL_GRADUAL_CLOSE &&
+                                lq_table_origin(replica->table, id.node, &former) &&
+                                former.id.incarnation < id.incarnation &&
+                                former.n_waiters > LQ_ENTRY_DROPS;
+    if (has_too_many_waiters) {
         /* ORIGIN_OPEN would drop these waiters all at once. The node will repeat its request. */
         if (former.is_open) {
             (void)queue_control(
@@ -354,9 +357,10 @@ void lq_lead_open_origin(struct lq_replica *replica, struct lq_origin_id id)
         }
         return;
     }
-    if (id.incarnation != 0 && !lq_levels_is_initial_raise_pending(replica) &&
-        lq_quarantine_may_open_origins(replica) &&
-        lq_members_find(&replica->replay.members, id.node) != NULL) {
+    bool may_open = id.incarnation != 0 && !lq_levels_is_initial_raise_pending(replica) &&
+                    lq_quarantine_may_open_origins(replica) &&
+                    lq_members_find(&replica->replay.members, id.node) != NULL;
+    if (may_open) {
         (void)queue_control(replica,
                             (struct lq_command){.type = LQ_COMMAND_ORIGIN_OPEN, .origin = id});
     }
@@ -365,10 +369,10 @@ void lq_lead_open_origin(struct lq_replica *replica, struct lq_origin_id id)
 bool lq_lead_close_origin(struct lq_replica *replica, struct lq_origin_id id)
 {
     struct lq_origin_state state;
-    if (!lq_table_origin(replica->table, id.node, &state) || !state.is_open ||
-        state.id.incarnation != id.incarnation ||
-        !queue_control(replica,
-                       (struct lq_command){.type = LQ_COMMAND_ORIGIN_CLOSE, .origin = id})) {
+    bool is_open = lq_table_origin(replica->table, id.node, &state) && state.is_open &&
+                   state.id.incarnation == id.incarnation;
+    if (!is_open || !queue_control(replica, (struct lq_command){.type = LQ_COMMAND_ORIGIN_CLOSE,
+                                                                .origin = id})) {
         return false;
     }
     if (id.node != replica->options.node) {

@@ -87,10 +87,11 @@ bool lq_token_floor_read(struct lq_replica *replica, uint64_t *ret_token)
 void lq_token_floor_iterate(struct lq_replica *replica)
 {
     uint64_t before = replica->token_floor.last_read, token;
-    if (replica->lead.is_ready && lq_levels_in_log(replica) >= LQ_LEVEL_TOKEN_FLOOR &&
-        lq_token_floor_read(replica, &token) && token > before + STEP_US &&
-        token > lq_table_counts(replica->table).last_token &&
-        !lq_levels_advance_tokens(replica, token)) {
+    bool is_advance_due = replica->lead.is_ready &&
+                          lq_levels_in_log(replica) >= LQ_LEVEL_TOKEN_FLOOR &&
+                          lq_token_floor_read(replica, &token) && token > before + STEP_US &&
+                          token > lq_table_counts(replica->table).last_token;
+    if (is_advance_due && !lq_levels_advance_tokens(replica, token)) {
         replica->token_floor.last_read = before; /* try again */
     }
 }

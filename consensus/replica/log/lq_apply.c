@@ -98,9 +98,9 @@ static void route(struct lq_replica *replica, const struct lq_outcome *outcome)
 static void record_progress(struct lq_replica *replica, const struct lq_command *command)
 {
     struct lq_peer *peer;
-    if (replica->lead.is_leading && lq_command_is_from_origin(command->type) &&
-        command->origin.node != replica->options.node &&
-        (peer = lq_peer_find(replica, command->origin.node)) != NULL) {
+    bool owes_progress = replica->lead.is_leading && lq_command_is_from_origin(command->type) &&
+                         command->origin.node != replica->options.node;
+    if (owes_progress && (peer = lq_peer_find(replica, command->origin.node)) != NULL) {
         peer->has_progress = true;
     }
 }

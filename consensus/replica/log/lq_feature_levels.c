@@ -259,7 +259,9 @@ void lq_levels_iterate(struct lq_replica *replica)
     if (blocker == LQ_BLOCKER_NONE) {
         uint8_t level = highest_supported(replica);
         uint64_t token;
-        if (read_token(replica, level, &token) && (token > 0 || waited_ms >= UNKNOWN_MS)) {
+        bool can_raise =
+            read_token(replica, level, &token) && (token > 0 || waited_ms >= UNKNOWN_MS);
+        if (can_raise) {
             (void)append(replica, level, token);
         }
     } else if (waited_ms >= patience_ms(blocker)) {

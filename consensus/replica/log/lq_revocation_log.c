@@ -105,9 +105,10 @@ static bool confirm_with_origins(struct lq_replica *replica)
         log->overdue_loop = replica->loop_ms + PATIENCE_MS + lq_timeouts_extra_ms(replica);
     }
     while (lq_table_next_origin(replica->table, origin.id.node, &origin)) {
-        if (!origin.is_open || origin.id.node == replica->options.node ||
-            opened_after_change(log, origin.id) ||
-            lq_engine_match(replica->engine, origin.id.node) >= log->changed_at) {
+        bool is_up_to_date = !origin.is_open || origin.id.node == replica->options.node ||
+                             opened_after_change(log, origin.id) ||
+                             lq_engine_match(replica->engine, origin.id.node) >= log->changed_at;
+        if (is_up_to_date) {
             continue;
         }
         is_confirmed = false;

@@ -82,18 +82,21 @@ bool lq_creation_was_linked_empty(const struct lq_replica *replica, uint32_t nod
 bool lq_replica_observe_hello(struct lq_replica *replica, const struct lq_hello *hello)
 {
     struct lq_creation *creation = &replica->creation;
-    if (creation->state == LQ_CREATION_NONE || hello->is_blank || hello->is_fresh ||
-        (hello->cluster == replica->options.cluster &&
-         lq_creation_was_linked_empty(replica, hello->from, hello->boot))) {
+    bool allows_creation = creation->state == LQ_CREATION_NONE || hello->is_blank ||
+                           hello->is_fresh ||
+                           (hello->cluster == replica->options.cluster &&
+                            lq_creation_was_linked_empty(replica, hello->from, hello->boot));
+    if (allows_creation) {
         return !lq_creation_blocks_writes(replica);
     }
     /* A probe is a HELLO that only checks who is listening. A cluster that was restored from a
      * backup sends probes to the addresses of its former members. A probe therefore proves that
      * this address belonged to an existing cluster. Any other HELLO with a foreign cluster id
      * proves nothing, because an unrelated cluster may be dialing a stale address. */
-    if (replica->options.cluster != 0 &&
-        (hello->cluster == replica->options.cluster ||
-         (lq_hello_is_probe(hello) && !creation->is_initialized))) {
+    bool proves_earlier_cluster =
+        replica->options.cluster != 0 && (hello->cluster == replica->options.cluster ||
+                                          (lq_hello_is_probe(hello) && !creation->is_initialized));
+    if (proves_earlier_cluster) {
         lq_creation_forbid(replica, hello->from);
     } else {
         creation->existing_cluster = hello->cluster;
@@ -192,8 +195,9 @@ static bool are_all_connected(struct lq_replica *replica)
     const struct lq_members *members = &replica->options.bootstrap;
     for (size_t i = 0; i < members->n; i++) {
         const struct lq_peer *peer = lq_peer_find(replica, members->items[i].node);
-        if (members->items[i].node != replica->options.node &&
-            (peer == NULL || !has_confirmed_new(replica, peer))) {
+        bool is_unconfirmed = members->items[i].node != replica->options.node &&
+                              (peer == NULL || !has_confirmed_new(replica, peer));
+        if (is_unconfirmed) {
             return false;
         }
     }

@@ -97,9 +97,10 @@ static bool is_possible(const struct lq_replica *replica, uint32_t old_node, uin
 {
     struct lq_members members = *lq_engine_members(replica->engine);
     const struct lq_member *old = lq_members_find(&members, old_node);
-    if (old == NULL && replica->lead.is_ready && !is_gone(replica, old_node) &&
-        lq_members_find(&replica->replay.members, old_node) == NULL) {
-        return false; /* it was never a member */
+    bool was_never_member = old == NULL && replica->lead.is_ready && !is_gone(replica, old_node) &&
+                            lq_members_find(&replica->replay.members, old_node) == NULL;
+    if (was_never_member) {
+        return false;
     }
     if (lq_members_find(&members, new_node) != NULL) {
         return true;

@@ -55,7 +55,9 @@ static enum lq_change_result check_list(struct lq_replica *replica,
                                         const struct lq_members *members)
 {
     size_t n_voters = lq_members_n_voters(members);
-    if (n_voters == 0 || (n_voters == 1 && !lq_members_is_voter(members, replica->options.node))) {
+    bool leaves_other_sole_voter =
+        n_voters == 1 && !lq_members_is_voter(members, replica->options.node);
+    if (n_voters == 0 || leaves_other_sole_voter) {
         return LQ_CHANGE_INVALID;
     }
     return is_busy(replica) || !lq_health_has_quorum(replica, members) ? LQ_CHANGE_BUSY

@@ -236,19 +236,22 @@ bool lq_replica_receive(struct lq_replica *replica, uint32_t node, const uint8_t
     if (!lq_message_decode(body, len, &message)) {
         return false;
     }
-    if ((message.kind == LQ_MESSAGE_OUTCOMES_2 &&
+    bool is_unsupported =
+        (message.kind == LQ_MESSAGE_OUTCOMES_2 &&
          replica->options.level_max < LQ_LEVEL_MILLISECONDS) ||
         (message.kind == LQ_MESSAGE_REPORT && replica->options.level_max < LQ_LEVEL_REPORTS) ||
         (message.kind == LQ_MESSAGE_LAST_BOOT &&
-         replica->options.level_max < LQ_LEVEL_ACTIVE_BOOTS)) {
+         replica->options.level_max < LQ_LEVEL_ACTIVE_BOOTS);
+    if (is_unsupported) {
         return false;
     }
     if (is_removed(replica, peer)) {
         send_removed(replica, peer);
         return true;
     }
-    if (lq_rollback_lost_disk(replica, peer) ||
-        (peer->needs_boot_check && lq_rollback_is_stale(replica, peer))) {
+    bool has_lost_state = lq_rollback_lost_disk(replica, peer) ||
+                          (peer->needs_boot_check && lq_rollback_is_stale(replica, peer));
+    if (has_lost_state) {
         /* The peer's disk was lost or rolled back. Ignore the message; lq_peers_iterate closes the
          * link. */
         return true;

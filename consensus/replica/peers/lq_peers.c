@@ -65,10 +65,12 @@ static struct lq_peer *find_slot(struct lq_replica *replica, bool is_for_member)
             non_member = non_member == NULL || !peer->is_linked ? peer : non_member;
         }
     }
-    if (replica->n_peers < max && (is_for_member || n_non_members < LQ_NON_MEMBERS_MAX)) {
+    bool is_within_limit = is_for_member || n_non_members < LQ_NON_MEMBERS_MAX;
+    if (replica->n_peers < max && is_within_limit) {
         return &replica->peers[replica->n_peers++];
     }
-    if (non_member != NULL && (is_for_member || !non_member->is_linked)) {
+    bool may_evict = non_member != NULL && (is_for_member || !non_member->is_linked);
+    if (may_evict) {
         evict(replica, non_member);
         return non_member;
     }

@@ -143,7 +143,8 @@ static void reject_held(struct lq_replica *replica)
         bool is_change = lq_request_is_change(request);
         bool is_excess = proposer->n_held > (is_change ? 2 * HELD_MAX : HELD_MAX);
         bool must_follow = is_change && lq_proposer_has_predecessor(proposer, request);
-        if (is_excess || (lq_request_supports_failed(request) && !must_follow)) {
+        bool may_refuse = is_excess || (lq_request_supports_failed(request) && !must_follow);
+        if (may_refuse) {
             unhold(replica, request);
             lq_proposer_answer(replica, request,
                                must_follow ? LQ_ANSWER_LOST : refusal_of(replica, request), 0);

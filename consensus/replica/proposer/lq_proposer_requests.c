@@ -159,7 +159,9 @@ void lq_proposer_submit_request(struct lq_replica *replica, struct lq_request *r
         lq_list_append(&replica->proposer.changes, &request->in_held);
         mark_followed(replica, request);
     }
-    if (request->op == LQ_OP_RENEW || (is_change && !replica->backend.is_ready)) {
+    bool needs_token_index =
+        request->op == LQ_OP_RENEW || (is_change && !replica->backend.is_ready);
+    if (needs_token_index) {
         lq_proposer_list_by_token(&replica->proposer, request);
     }
     lq_proposer_set_timer(replica, request,
@@ -451,8 +453,10 @@ void lq_proposer_leader_outcome(struct lq_replica *replica, const struct lq_outc
 {
     const struct lq_request *request =
         outcome->kind == LQ_OUTCOME_BUSY ? find(&replica->proposer, outcome->seq) : NULL;
-    if (outcome->kind != LQ_OUTCOME_WHO && outcome->kind != LQ_OUTCOME_RESERVATION &&
-        (request == NULL || !lq_request_needs_mismatch(request, outcome))) {
+    bool needs_local_table = outcome->kind == LQ_OUTCOME_WHO ||
+                             outcome->kind == LQ_OUTCOME_RESERVATION ||
+                             (request != NULL && lq_request_needs_mismatch(request, outcome));
+    if (!needs_local_table) {
         lq_proposer_outcome(replica, outcome);
     }
 }

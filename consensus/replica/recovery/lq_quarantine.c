@@ -149,8 +149,9 @@ void lq_replica_to_probe(struct lq_replica *replica, struct lq_members *ret_memb
 void lq_replica_probe_answered(struct lq_replica *replica, const char *address, uint64_t cluster)
 {
     struct lq_quarantine *quarantine = &replica->quarantine;
-    if (cluster == replica->options.cluster ||
-        (cluster == 0 && member_at(replica, address) != NULL)) {
+    bool is_own_cluster = cluster == replica->options.cluster ||
+                          (cluster == 0 && member_at(replica, address) != NULL);
+    if (is_own_cluster) {
         return;
     }
     (void)snprintf(quarantine->other_address, sizeof quarantine->other_address, "%s", address);
@@ -176,9 +177,10 @@ enum lq_change_result lq_replica_end_quarantine(struct lq_replica *replica,
     if (!is_forced && sees_other_instance(replica)) {
         return LQ_CHANGE_INVALID;
     }
-    if (!replica->lead.is_ready || lq_levels_is_initial_raise_pending(replica) ||
-        lq_levels_in_log(replica) > lq_table_level(replica->table) ||
-        (!is_forced && awaits_probes(replica))) {
+    bool must_wait = !replica->lead.is_ready || lq_levels_is_initial_raise_pending(replica) ||
+                     lq_levels_in_log(replica) > lq_table_level(replica->table) ||
+                     (!is_forced && awaits_probes(replica));
+    if (must_wait) {
         return LQ_CHANGE_BUSY;
     }
     if (!lq_quarantine_is_active(replica) && !(is_forced && is_probing(replica))) {

@@ -303,9 +303,10 @@ void lq_rollback_linked(struct lq_replica *replica, struct lq_peer *peer,
 bool lq_rollback_check_result(struct lq_replica *replica, struct lq_peer *peer,
                               const struct lq_message *result)
 {
-    if (!replica->lead.is_leading || result->rejected == 0 || result->term != replica->term ||
-        peer->acknowledged.term != replica->term ||
-        result->last_index >= peer->acknowledged.index) {
+    bool has_lost_entries =
+        replica->lead.is_leading && result->rejected != 0 && result->term == replica->term &&
+        peer->acknowledged.term == replica->term && result->last_index < peer->acknowledged.index;
+    if (!has_lost_entries) {
         return true;
     }
     peer->rolled_back_boot = peer->boot; /* the refusal of its next HELLO stops the peer */

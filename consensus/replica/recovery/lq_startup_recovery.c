@@ -208,7 +208,8 @@ static enum lq_recovery_verdict check_entries(struct lq_recovery *recovery,
             (void)snprintf(what, sizeof what, "log entry %" PRIu64, index);
             return refuse_too_new(recovery, what);
         }
-        if (entry_verdict == LQ_ENTRY_INVALID || (index == 1 && entry->type != LQ_ENTRY_MEMBERS)) {
+        bool lacks_first_members = index == 1 && entry->type != LQ_ENTRY_MEMBERS;
+        if (entry_verdict == LQ_ENTRY_INVALID || lacks_first_members) {
             return refuse(recovery, "the log contains an invalid entry");
         }
     }

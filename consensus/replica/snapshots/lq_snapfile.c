@@ -284,8 +284,9 @@ bool lq_snapfile_next(struct lq_snapfile_reader *reader, struct lq_buffer *state
     reader->n_made += made;
     reader->has_ended = hint == 0;
     unread = reader->input.len - reader->next_offset + reader->piece.left - used;
-    if (LZ4F_isError(hint) || (made == 0 && used == 0) || made > due ||
-        (reader->has_ended && (made < due || unread != LQ_SNAPFILE_TRAILER_LEN))) {
+    bool is_stuck = made == 0 && used == 0;
+    bool has_wrong_end = reader->has_ended && (made < due || unread != LQ_SNAPFILE_TRAILER_LEN);
+    if (LZ4F_isError(hint) || is_stuck || made > due || has_wrong_end) {
         reader->fault = LQ_SNAPFILE_STATE;
         return false;
     }

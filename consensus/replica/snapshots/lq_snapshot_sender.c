@@ -37,9 +37,10 @@ void lq_transfer_want(struct lq_replica *replica, uint32_t node, struct lq_raftl
      * itself have received that snapshot from a peer. In that case the leader has no log entry at
      * the snapshot's index. libraft then cannot continue with AppendEntries, and needs another
      * transfer. */
-    if (peer == NULL || !peer->is_linked ||
-        (peer->sending.is_active && !peer->sending.is_installed) ||
-        replica->now_ms < peer->refused_until_ms || newest->name.index < point.index) {
+    bool can_send = peer != NULL && peer->is_linked &&
+                    (!peer->sending.is_active || peer->sending.is_installed) &&
+                    replica->now_ms >= peer->refused_until_ms && newest->name.index >= point.index;
+    if (!can_send) {
         return;
     }
     peer->sending = (struct lq_snapshot_sending){.is_active = true,
@@ -83,7 +84,8 @@ static void read_chunk(struct lq_replica *replica, struct lq_peer *peer)
 static uint64_t due_ms(const struct lq_replica *replica, const struct lq_peer *peer)
 {
     const struct lq_snapshot_sending *sending = &peer->sending;
-    if (!sending->is_active || sending->is_reading || peer->is_full || !peer->is_linked) {
+    bool can_read = sending->is_active && !sending->is_reading && !peer->is_full && peer->is_linked;
+    if (!can_read) {
         return LQ_NEVER;
     }
     if (next_len(sending) > 0) {
@@ -187,8 +189,10 @@ void lq_transfer_result(struct lq_replica *replica, uint32_t node, const struct 
 {
     struct lq_peer *peer = lq_peer_find(replica, node);
     struct lq_snapshot_sending *sending = &peer->sending;
-    if (!sending->is_active || message->index != sending->name.index ||
-        message->check != sending->check || message->offset > sending->total) {
+    bool is_for_this_transfer = sending->is_active && message->index == sending->name.index &&
+                                message->check == sending->check &&
+                                message->offset <= sending->total;
+    if (!is_for_this_transfer) {
         return;
     }
     if (message->is_refused) {

@@ -56,11 +56,13 @@ static void drop(struct lq_replica *replica)
 void lq_transfer_chunk(struct lq_replica *replica, uint32_t node, const struct lq_message *chunk)
 {
     struct lq_snapshot_receiving *receiving = &replica->snapshots.receiving;
-    if (chunk->term != replica->term || node != replica->leader || node == replica->options.node ||
-        receiving->is_finishing || receiving->is_loading ||
-        lq_engine_is_installing(replica->engine) || chunk->total > total_max(replica) ||
-        chunk->index_term == 0 || chunk->index_term > replica->term ||
-        chunk->offset > chunk->total || chunk->len > chunk->total - chunk->offset) {
+    bool is_from_leader =
+        chunk->term == replica->term && node == replica->leader && node != replica->options.node;
+    bool is_busy = receiving->is_finishing || receiving->is_loading ||
+                   lq_engine_is_installing(replica->engine);
+    if (!is_from_leader || is_busy || chunk->total > total_max(replica) || chunk->index_term == 0 ||
+        chunk->index_term > replica->term || chunk->offset > chunk->total ||
+        chunk->len > chunk->total - chunk->offset) {
         return;
     }
     lq_engine_received_chunk(replica->engine, node);

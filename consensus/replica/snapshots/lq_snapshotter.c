@@ -230,7 +230,8 @@ uint64_t lq_snapshotter_deadline(const struct lq_replica *replica)
 
 void lq_snapshotter_iterate(struct lq_replica *replica)
 {
-    if (may_begin(replica) && (is_due(replica) || is_wanted_for_backup(replica))) {
+    bool must_begin = may_begin(replica) && (is_due(replica) || is_wanted_for_backup(replica));
+    if (must_begin) {
         begin(replica);
     }
     if (lq_table_free_part(replica->snapshots.old_table, BATCH_RECORDS)) {
