@@ -76,6 +76,8 @@ static inline struct lq_snapfile_trailer lq_snapfile_decode_trailer(const uint8_
 #define LQ_SNAPSHOT_RESERVED_LEN 6U
 #define LQ_SNAPSHOT_HEADER_LEN   36 /* size in bytes */
 
+/* From LQ_LEVEL_INSTANCE on, the header is followed by a record that identifies the cluster
+ * instance. Creating or restoring a cluster starts a new instance. */
 struct lq_snapshot_header {
     uint8_t version;
     uint8_t level;           /* feature level; format version 1 stores 0, which means level 1 */

@@ -121,7 +121,7 @@ enum lq_journal_fault {
     LQ_JOURNAL_BATCH_LENGTH = 15,
     LQ_JOURNAL_BATCH_CHECKSUM = 16,
     LQ_JOURNAL_STAMP = 17,
-    LQ_JOURNAL_STRAY = 18,
+    LQ_JOURNAL_STRAY = 18, /* data beyond the last batch */
     LQ_JOURNAL_BATCH_LOST = 19,
     /* Errors in a record. */
     LQ_JOURNAL_BAD_RECORD = 20,

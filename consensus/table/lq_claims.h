@@ -7,8 +7,8 @@
  * - A waiter is removed, and gets SUPERSEDED unless its origin is closed. The acquire inherits its
  *   arrival number, or else that of the record. Waiters that now have room are left to ADMIT.
  * - A grant that is immune or has ended stays, and loses its claim.
- * - Any other grant is replaced in place. If the holder limit differs or lq_limits_allow_replacement
- *   refuses, the grant is ended as by a release, and the acquire has no position.
+ * - Any other grant is replaced in place. If lq_slots_admit_instead or the table's limits refuse
+ *   that, the grant is ended as by a release, and the acquire has no position.
  *
  * An ABANDON gets ABANDONED. Unless its attempt is below the latest, it then leaves a record without
  * a position, and removes the waiter as CANCEL does (with SUPERSEDED), or ends a grant that is neither

@@ -340,7 +340,7 @@ struct lq_table_counts {
     uint64_t state_bytes;
     uint64_t last_token;
     uint64_t time_ms;
-    uint64_t sharers; /* number of holders of shared locks, including `ended` */
+    uint64_t sharers; /* number of sharers (holders of shared locks), including `ended` */
     uint64_t ended;   /* number of shared holders that have expired and await removal */
     uint64_t records; /* number of stored records of claims, including expired ones */
 };

@@ -92,7 +92,8 @@ struct lq_shared_holders {
     struct lq_snapshot_list *in_snapshot; /* set while a snapshot has holders left to write */
 };
 
-/* If `grant.has_slot`, a struct lq_slots follows. */
+/* A sharer is one holder of a shared lock: a reader, or a holder of a semaphore or pool.
+ * If `grant.has_slot`, a struct lq_slots follows. */
 struct lq_sharer {
     struct lq_list in_shared;
     struct lq_map_node by_token; /* in table->by_token */

@@ -66,7 +66,8 @@ void lq_clients_reset_budget(struct lq_clients *clients);
  * starve the other. Returns false if none needed attention, or the budget is used up. */
 bool lq_clients_serve_next(struct lq_clients *clients, uint64_t now_ms);
 
-/* Closes connections that have lingered long enough, and strangers that take too much memory. */
+/* Closes connections that have lingered long enough, and strangers (HTTP connections that have not
+ * authenticated) that take too much memory. */
 void lq_clients_expire(struct lq_clients *clients, uint64_t now_ms);
 
 /* Returns when lq_clients_expire or the HTTP lock API next has work, or LQ_NEVER. */

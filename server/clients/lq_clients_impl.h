@@ -42,7 +42,8 @@ struct lq_client_protocol {
 
 extern const struct lq_client_protocol lq_binary_protocol, lq_http_protocol;
 
-/* HTTP connections in `unproven` that take more than a little memory; see lq_client_strangers.c. */
+/* Strangers are HTTP connections that have not authenticated, and so are in `unproven`. These kinds
+ * take more than a little memory; see lq_client_strangers.c. */
 enum lq_stranger_kind {
     LQ_STRANGER_ENCRYPTED,
     LQ_STRANGER_BUFFERING,

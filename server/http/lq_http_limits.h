@@ -26,8 +26,8 @@
  * sooner, so they do not send a request just as the server closes. */
 #define LQ_HTTP_IDLE_MS 120000
 
-/* Limits on connections without a valid, authenticated request. With a CA, this many may have
- * finished TLS; each takes up to 32 KB. A port takes about a second for as many handshakes. */
+/* Limits on strangers: connections without a valid, authenticated request. With a CA, this many may
+ * have finished TLS; each takes up to 32 KB. A port takes about a second for as many handshakes. */
 #define LQ_HTTP_STRANGERS_MAX 1024
 
 /* In addition, this many may buffer more than LQ_HTTP_STRANGER_BYTES; each takes up to 100 KB. */

@@ -16,7 +16,7 @@
 #define RESULT_MS 60000
 
 /* How many connections from other processes the requester discards before it gives up. */
-#define STRANGERS_MAX 16
+#define OTHER_CONNECTIONS_MAX 16
 
 static socklen_t address_of(pid_t server, struct sockaddr_un *ret_address)
 {
@@ -66,7 +66,7 @@ static bool await_input(int fd, int timeout_ms)
 
 static int accept_server(int listener, pid_t server)
 {
-    for (int i = 0; i < STRANGERS_MAX && await_input(listener, START_MS); i++) {
+    for (int i = 0; i < OTHER_CONNECTIONS_MAX && await_input(listener, START_MS); i++) {
         struct ucred peer;
         int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
         if (fd >= 0 && get_peer(fd, &peer) && peer.pid == server) {
@@ -114,7 +114,7 @@ int lq_reload_request(pid_t server)
     socklen_t len = address_of(server, &address);
     int listener = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0), status = 1;
     bool is_listening = listener >= 0 && bind(listener, (struct sockaddr *)&address, len) == 0 &&
-                        listen(listener, STRANGERS_MAX) == 0;
+                        listen(listener, OTHER_CONNECTIONS_MAX) == 0;
     int error = errno;
     /* Signal the server in any case, so that a process that occupies the name cannot block reloads. */
     if (kill(server, SIGUSR1) != 0) {

@@ -196,7 +196,7 @@
  * queue fills up only if the callback blocks. */
 #define LQ_EVENTS_MAX 65536
 
-/* ---- TLS (lq_tls_handshake.h, lq_tls_backoff.h). */
+/* ---- TLS (lq_client_tls.h, lq_tls_backoff.h). */
 
 /* Timeout for the TLS handshake and the protocol handshake together, as on the servers. */
 #define LQ_HANDSHAKE_TIMEOUT_MS LQ_HANDSHAKE_MS

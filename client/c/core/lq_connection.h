@@ -116,7 +116,8 @@ struct lq_connection {
     /* The attempt to connect is slow. It continues while other addresses are
      * tried (lq_dial_race.h). */
     bool is_parked;
-    /* Its waiting claims and releases race against new connections (lq_connection_doubt_ms). */
+    /* The connection is in doubt: it is open, but its server has been silent or not ready for so long
+     * that its waiting claims and releases race against new connections (lq_connection_doubt_ms). */
     bool is_doubted;
     bool has_failed_early_check; /* and nothing has arrived since */
     bool owes_cancels;           /* a CANCEL did not fit in the output buffer */

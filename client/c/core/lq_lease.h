@@ -46,7 +46,7 @@ struct lq_lease {
     uint64_t confirmed_ms; /* when the latest confirmed renewal, or the acquire, was sent */
     unsigned n_failures;   /* failed renewals since then */
     uint32_t lease_ms;
-    uint32_t stray_ms; /* shortest lease of any unanswered renewal, or UINT32_MAX */
+    uint32_t stray_ms; /* shortest lease of any stray (unanswered) renewal, or UINT32_MAX */
     /* While a manual renewal is in progress, the lock counts as lost once this time is reached. The
      * value is LQ_NEVER if no manual renewal is in progress. */
     uint64_t lost_ms;

@@ -71,15 +71,15 @@ struct lq_operation {
      * replace RENEW, and DETAILS may replace WHO. */
     uint8_t op;
     enum lq_phase phase;
-    bool is_given_up;
-    bool is_campaign;
-    bool is_unlimited;
-    bool is_replaced; /* a placeholder whose grant is not released: the next attempt replaces it */
-    bool is_persistent;
-    bool was_held; /* the lease was live when this release began */
+    bool is_given_up;  /* the caller has canceled this acquire */
+    bool is_campaign;  /* an acquire for an election, which is repeated (lq_campaign.h) */
+    bool is_unlimited; /* an acquire whose attempts follow each other, so its wait never ends */
+    bool is_replaced;  /* a placeholder whose grant is not released: the next attempt replaces it */
+    bool is_persistent; /* a release that continues in the background if it stays unanswered */
+    bool was_held;      /* the lease was live when this release began */
     /* The earlier attempts of a release with the parameter `awaits_attempts`. */
     struct {
-        bool are_awaited;
+        bool are_awaited;  /* the release has that parameter */
         bool has_released; /* one of them succeeded */
         bool has_unknown;  /* one of them lost its connection */
         unsigned n_open;   /* number of their placeholders */
@@ -124,8 +124,8 @@ struct lq_operation {
     uint64_t max_hold_ms;
     struct lq_pool_request *pool; /* NULL without a pool; invalid in a placeholder */
     enum lq_list_use list_use;
-    uint8_t count; /* that of the pool, or 0 */
-    bool is_reservation;
+    uint8_t count;         /* that of the pool, or 0 */
+    bool is_reservation;   /* a query whose `index` selects a reservation instead of a holder */
     uint32_t requested_ms; /* the lease requested in the current frame */
     uint16_t limit, index;
     struct lq_holder *holder;   /* receives the lock's holder; NULL if not wanted */

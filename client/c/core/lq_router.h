@@ -108,8 +108,8 @@ void lq_router_suspend(struct lq_core *core, struct lq_connection *connection, e
 void lq_router_resume(struct lq_core *core, struct lq_connection *connection, uint64_t now_ms);
 
 /* Called when `connection` has received something. If that makes it the winner of a race against
- * connections in doubt, closes those with waiting claims, so that their attempts are superseded,
- * and resends the releases of the others. */
+ * connections in doubt (whose servers are silent or not ready), closes those with waiting claims, so
+ * that their attempts are superseded, and resends the releases of the others. */
 void lq_router_leave_doubted(struct lq_core *core, struct lq_connection *connection,
                              uint64_t now_ms);
 

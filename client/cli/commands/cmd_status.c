@@ -108,8 +108,7 @@ static enum lq_exit print_text(const struct lq_status_poll *view)
         lq_out_line("set the trusted CAs with --ca, and the client certificate with --cert and "
                     "--key; see loquet status --help");
     } else if (health->n_answered == 0) {
-        lq_out_line("check --admin or LOQUET_ADMIN; a standalone server of release 0.1.0 has no "
-                    "admin port");
+        lq_out_line("check --admin or LOQUET_ADMIN, and that loquetd is running");
     }
     return lq_out_end();
 }

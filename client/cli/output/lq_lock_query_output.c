@@ -27,9 +27,7 @@ static void explain_no_response(const struct lq_best_node_query *selector,
                    source->call.reason);
         }
     }
-    APPEND(
-        failure,
-        "). Check --admin or LOQUET_ADMIN; a standalone server of release 0.1.0 has no admin port");
+    APPEND(failure, "). Check --admin or LOQUET_ADMIN, and that loquetd is running");
 }
 
 struct lq_report_failure lq_report_explain(const struct lq_best_node_query *selector)

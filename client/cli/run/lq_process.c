@@ -61,7 +61,8 @@ static bool parse_fields(const char *at, struct lq_process *process)
     return state != 'X';
 }
 
-bool lq_process_has_proc(void)
+/* Returns false if /proc is missing, or belongs to another PID namespace. */
+static bool has_proc(void)
 {
     static bool is_confirmed;
     char self[16] = "";
@@ -89,7 +90,7 @@ size_t lq_process_read_file(pid_t pid, const char *name, char *ret_text, size_t 
     char path[48];
 
     (void)snprintf(path, sizeof path, "/proc/%d/%s", pid, name);
-    return read_text(lq_process_has_proc() ? open(path, O_RDONLY | O_CLOEXEC) : -1, ret_text, cap);
+    return read_text(has_proc() ? open(path, O_RDONLY | O_CLOEXEC) : -1, ret_text, cap);
 }
 
 /* Reads the PIDs of /proc/`entry`, from the namespace of /proc down to the process's own. Returns their
@@ -122,7 +123,7 @@ static pid_t local_pid(const char *entry)
     pid_t pids[NAMESPACES_MAX];
     size_t depth;
 
-    if (lq_process_has_proc()) {
+    if (has_proc()) {
         return (pid_t)strtol(entry, NULL, 10);
     }
     depth = read_pids("self", pids);
@@ -134,7 +135,7 @@ bool lq_process_can_list_children(void)
     pid_t pids[NAMESPACES_MAX];
 
     /* If hidepid hides process 1, it can also keep us from translating a child's PID. */
-    return access(CHILDREN, R_OK) == 0 && (lq_process_has_proc() || read_pids("1", pids) > 0);
+    return access(CHILDREN, R_OK) == 0 && (has_proc() || read_pids("1", pids) > 0);
 }
 
 size_t lq_process_list_children(pid_t ret_pids[LQ_PROCESS_CHILDREN_MAX])

@@ -26,9 +26,8 @@ struct lq_process {
 size_t lq_process_list_children(pid_t ret_pids[LQ_PROCESS_CHILDREN_MAX]);
 bool lq_process_can_list_children(void);
 
-/* Returns false if /proc is missing, or belongs to another PID namespace, whose numbers mean other
- * processes. The functions below then find nothing. */
-bool lq_process_has_proc(void);
+/* The functions below find nothing if /proc is missing, or belongs to another PID namespace, whose
+ * numbers mean other processes. */
 
 /* Reads /proc/PID/`name` as a NUL-terminated string, which is empty on failure. Returns its length. */
 size_t lq_process_read_file(pid_t pid, const char *name, char *ret_text, size_t cap);

@@ -16,12 +16,12 @@ struct lq_process_group {
     pid_t id; /* process group ID and leader PID, or 0 if not started */
     bool leader_ended;
     bool has_tty;
-    bool was_shell;  /* lq_process_group_is_shell when the leader exited */
-    bool all_reaped; /* all descendants have been reaped */
-    int wait_status; /* the leader's waitpid status; valid if `leader_ended` is set */
-    int stopped_by;  /* signal that stopped the leader since the last check, or 0 */
-    int exec_fd;     /* becomes readable when exec succeeds or fails; -1 once read */
-    struct lq_witness witness;
+    bool was_shell;            /* lq_process_group_is_shell when the leader exited */
+    bool all_reaped;           /* all descendants have been reaped */
+    int wait_status;           /* the leader's waitpid status; valid if `leader_ended` is set */
+    int stopped_by;            /* signal that stopped the leader since the last check, or 0 */
+    int exec_fd;               /* becomes readable when exec succeeds or fails; -1 once read */
+    struct lq_witness witness; /* an idle process that reports the signals that it receives */
     struct lq_descendants_filter without_term; /* selects the descendants that have had no TERM */
 };
 

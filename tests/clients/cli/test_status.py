@@ -118,7 +118,7 @@ class Status(CliCase):
         status, out, _ = self.loquet("status", "--admin", free_endpoint())
         self.assertEqual(status, 69)
         self.assertIn("0 of 1 answered", out)
-        self.assertIn("a standalone server of release 0.1.0 has no admin port", out)
+        self.assertIn("check --admin or LOQUET_ADMIN, and that loquetd is running", out)
 
     def test_no_leader(self):
         cluster = Cluster(2).start(self)
