@@ -176,7 +176,7 @@ typedef void lq_journal_on_record(void *context, const struct lq_journal_record 
 enum lq_journal_verdict {
     LQ_JOURNAL_BLANK,  /* there are no segments */
     LQ_JOURNAL_CLEAN,  /* every byte is valid */
-    LQ_JOURNAL_TORN,   /* valid except for a partially written, unacknowledged last batch */
+    LQ_JOURNAL_TORN,   /* valid except for an incomplete last batch */
     LQ_JOURNAL_CORRUPT /* the node must not start; struct lq_journal_finding has the details */
 };
 

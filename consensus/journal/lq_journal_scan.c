@@ -10,9 +10,10 @@
  *        |
  *        '--- anything else -------------> corrupt
  *
- * A batch counts as torn only if it cannot have been acknowledged: at least one of its sectors is
+ * A batch counts as torn only if it looks like an interrupted write: at least one of its sectors is
  * zero, every other sector has the correct stamp, and nothing follows it. Neither the seal nor the
- * next segment's header may include the torn batch. */
+ * next segment's header may include the torn batch. An acknowledged last batch looks the same if the
+ * disk has zeroed some of its sectors. */
 #include "lq_check.h"
 #include "lq_journal_impl.h"
 #include "lq_mem.h"

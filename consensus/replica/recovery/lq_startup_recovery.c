@@ -135,7 +135,8 @@ static enum lq_recovery_verdict check_journal(struct lq_recovery *recovery)
         recovery->fault_segment = finding.number;
         set_text(recovery,
                  "the last batch of journal segment %" PRIu64 " at offset %" PRIu64
-                 " is torn: it was in flight and was never acknowledged; continuing without it",
+                 " is torn: either its write was interrupted, or the disk has lost data that may "
+                 "have been acknowledged; continuing without it",
                  finding.number, finding.offset);
         return LQ_RECOVERY_TORN;
     case LQ_JOURNAL_CORRUPT:

@@ -224,6 +224,8 @@ LQ_TEST(a_torn_last_batch_is_discarded)
     ck_assert_uint_eq(lq_recovery_summary(recovery).last_index, 4);
     ck_assert_uint_eq(lq_recovery_summary(recovery).vote, 2);
     ck_assert_ptr_nonnull(strstr(lq_recovery_text(recovery), "torn"));
+    ck_assert_ptr_nonnull(strstr(lq_recovery_text(recovery), "may have been acknowledged"));
+    ck_assert_ptr_nonnull(strstr(lq_recovery_text(recovery), "continuing without it"));
     ck_assert_uint_eq(lq_recovery_fault_segment(recovery), last_write.number);
 }
 
