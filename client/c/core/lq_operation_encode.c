@@ -51,15 +51,20 @@ bool lq_operation_needs_extensions(const struct lq_operation *request)
 unsigned lq_operation_required_level(const struct lq_operation *request)
 {
     bool is_acquiring = request->step == LQ_OP_ACQUIRE || request->step == LQ_OP_EXTEND;
+    bool has_count = is_acquiring && request->count > 1;
+    bool has_pool = is_acquiring && request->pool != NULL;
+    bool has_value = is_acquiring && request->value_len > 0;
 
-    if (request->is_reservation || (is_acquiring && request->count > 1)) {
+    if (request->is_reservation || has_count) {
         return LQ_LEVEL_LISTS;
     }
-    if (request->step == LQ_OP_CHECK || (is_acquiring && request->pool != NULL)) {
+    if (request->step == LQ_OP_CHECK || has_pool) {
         return LQ_LEVEL_POOLS;
     }
-    return request->step == LQ_OP_WATCH || (is_acquiring && request->value_len > 0) ? LQ_LEVEL_WATCH
-                                                                                    : 0;
+    if (request->step == LQ_OP_WATCH) {
+        return LQ_LEVEL_WATCH;
+    }
+    return has_value ? LQ_LEVEL_VALUES : 0;
 }
 
 bool lq_operation_needs_one_instance(const struct lq_operation *request)
