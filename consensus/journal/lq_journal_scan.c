@@ -10,9 +10,10 @@
  *        |
  *        '--- anything else -------------> corrupt
  *
- * A batch counts as torn only if it cannot have been acknowledged: at least one of its sectors is
+ * A batch counts as torn only if it looks like an interrupted write: at least one of its sectors is
  * zero, every other sector has the correct stamp, and nothing follows it. Neither the seal nor the
- * next segment's header may include the torn batch. */
+ * next segment's header may include the torn batch. An acknowledged last batch looks the same if the
+ * disk has zeroed some of its sectors. */
 #include "lq_check.h"
 #include "lq_journal_impl.h"
 #include "lq_mem.h"
@@ -213,7 +214,8 @@ static bool scan_batches(struct lq_journal_scan *scan, const uint8_t *segment)
     enum step step;
     do {
         step = next_batch(scan, segment);
-        if ((step == STEP_BATCH || step == STEP_TORN) && !scan->follows_sealed) {
+        bool has_data = step == STEP_BATCH || step == STEP_TORN;
+        if (has_data && !scan->follows_sealed) {
             return refuse(scan, LQ_JOURNAL_SEAL_MISSING, scan->header.number - 1, 0);
         }
     } while (step == STEP_BATCH);

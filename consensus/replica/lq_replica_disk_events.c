@@ -1,7 +1,6 @@
 /* Handles the completion of the replica's disk operations. Also contains the replica's accessors
  * and its graceful shutdown. */
 #include "lq_check.h"
-#include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 
 /* ---- The journal. */
@@ -68,7 +67,6 @@ static void assign_origin_id(struct lq_replica *replica)
 void lq_replica_written(struct lq_replica *replica)
 {
     uint64_t index = lq_store_written(&replica->store);
-    uint64_t last = lq_raftlog_last(&replica->log).index;
     lq_sync_times_finish(&replica->sync_times, replica->loop_ms);
     if (replica->stop != NULL) {
         return;
@@ -76,9 +74,6 @@ void lq_replica_written(struct lq_replica *replica)
     assign_origin_id(replica);
     lq_peers_release_held(replica);
     lq_snapshotter_durable(replica);
-    if (index > last && LQ_PLANTED(LQ_PLANT_STALE_WRITE)) {
-        index = last;
-    }
     if (index > replica->log.base.index) {
         lq_engine_stored(replica->engine, index);
     }
@@ -104,7 +99,7 @@ static bool is_fresh(const struct lq_replica *replica)
 /* Returns whether this process has had no part in a grant, and is not about to have one. */
 static bool is_leaderless(const struct lq_replica *replica)
 {
-    return replica->options.level_max >= LQ_LEADERLESS_LEVEL && !replica->has_had_leader &&
+    return replica->options.level_max >= LQ_LEVEL_LEADERLESS && !replica->has_had_leader &&
            !lq_peers_has_quorum(replica, lq_replica_members(replica));
 }
 
@@ -121,7 +116,7 @@ struct lq_hello lq_replica_hello(const struct lq_replica *replica, uint32_t to)
                              .before = replica->boots.latest.before,
                              .since = replica->boots.latest.since,
                              .near = replica->boots.latest.near};
-    return hello.level == 1 ? lq_hello_to_v1(&hello) : hello;
+    return hello.level == LQ_LEVEL_BASE ? lq_hello_to_v1(&hello) : hello;
 }
 
 struct lq_backend *lq_replica_backend(struct lq_replica *replica)

@@ -7,7 +7,6 @@
 #include "lq_feature_level.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 #include "lq_session_hub_impl.h"
 
 #include <string.h>
@@ -150,7 +149,7 @@ void lq_request_free(struct lq_hub *hub, struct lq_request *request)
  * name field. */
 static struct lq_caller *caller_of(const struct lq_session *session)
 {
-    return session->hub->backend->level > 1 ? session->caller : NULL;
+    return session->hub->backend->level >= LQ_LEVEL_NAMES ? session->caller : NULL;
 }
 
 static enum lq_scheduler_kind priority_of(struct lq_hub *hub, const struct lq_request *request)
@@ -263,8 +262,7 @@ struct lq_command lq_request_command(const struct lq_request *request)
 
 struct lq_command lq_request_cancel_command(const struct lq_request *request)
 {
-    bool suspends = request->keeps_position && lq_claim_is_set(&request->claim) &&
-                    !LQ_PLANTED(LQ_PLANT_NEVER_SUSPENDS);
+    bool suspends = request->keeps_position && lq_claim_is_set(&request->claim);
     return (struct lq_command){.type = suspends ? LQ_COMMAND_SUSPEND : LQ_COMMAND_CANCEL,
                                .target = request->seq};
 }

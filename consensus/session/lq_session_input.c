@@ -2,7 +2,6 @@
 #include "lq_check.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 #include "lq_session_hub_impl.h"
 
 #include <string.h>
@@ -42,7 +41,7 @@ static bool take_request(struct lq_session *session, const struct lq_frame *fram
         return lq_session_deny(session, frame);
     }
     hub->backend->has_seen_holder |= lq_op_is_change(frame->op) && frame->token != 0;
-    if (lq_op_level(frame->op) > 1) {
+    if (lq_op_level(frame->op) >= LQ_LEVEL_EXTENSIONS) {
         enum lq_wire_reason fault = validate(hub, frame);
         session->supports_failed = true;
         hub->input_work += frame->list_len / LQ_ITERATION_LIST_BYTES;
@@ -214,9 +213,7 @@ void lq_session_input(struct lq_session *session, const uint8_t *bytes, size_t l
 {
     size_t used;
     LQ_CHECK(len <= LQ_READ_BYTES);
-    if (!LQ_PLANTED(LQ_PLANT_PINGS_IGNORED)) {
-        session->silence.n_checks = 0;
-    }
+    session->silence.n_checks = 0;
     if (session->state != LQ_SESSION_OPEN || session->is_held_back) {
         LQ_CHECK(!session->is_held_back || session->state != LQ_SESSION_OPEN);
         return;
@@ -232,8 +229,9 @@ void lq_session_input(struct lq_session *session, const uint8_t *bytes, size_t l
 void lq_session_resume(struct lq_session *session)
 {
     size_t len, used;
-    if (!session->is_held_back ||
-        (!session->is_broken && session->queue.n > read_ahead_of(session) / 2)) {
+    bool can_resume = session->is_held_back &&
+                      (session->is_broken || session->queue.n <= read_ahead_of(session) / 2);
+    if (!can_resume) {
         return;
     }
     session->is_held_back = false;

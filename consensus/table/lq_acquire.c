@@ -4,7 +4,6 @@
 #include "lq_claims.h"
 #include "lq_frame.h"
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 #include "lq_slots.h"
 
 /* ---- The checks against the lock quota and the table's limits. */
@@ -134,9 +133,11 @@ static void enqueue(struct lq_apply *apply, struct lq_lock *lock, struct lq_orig
 {
     struct lq_table *table = apply->table;
     struct lq_waiter *waiter = lq_malloc(sizeof *waiter);
-    bool has_times = table->level > 1;
+    bool has_times = table->level >= LQ_LEVEL_MILLISECONDS;
     /* Only a forged snapshot can give a record the number of a waiter. */
-    if (table->level >= LQ_CLAIM_LEVEL && (arrival == 0 || lq_queue_has_arrival(lock, arrival))) {
+    bool needs_arrival =
+        table->level >= LQ_LEVEL_CLAIMS && (arrival == 0 || lq_queue_has_arrival(lock, arrival));
+    if (needs_arrival) {
         arrival = ++table->last_arrival;
     }
     *waiter = (struct lq_waiter){.lock = lock,
@@ -166,9 +167,7 @@ static bool is_admitted(const struct lq_table *table, const struct lq_lock *lock
     if (lock == NULL) {
         return (pool == NULL && demand->pool == 0) || lq_slots_admit(table, NULL, pool, 0, demand);
     }
-    return lq_slots_admit(table, lock, pool,
-                          LQ_PLANTED(LQ_PLANT_OVERTAKE) ? 0 : lq_queue_reach_ahead(lock, arrival),
-                          demand);
+    return lq_slots_admit(table, lock, pool, lq_queue_reach_ahead(lock, arrival), demand);
 }
 
 /* Emits BUSY. Below feature level 3 the outcome has no cause, because earlier releases must derive
@@ -179,7 +178,9 @@ static void emit_busy(struct lq_apply *apply, enum lq_wire_reason cause)
                     (struct lq_outcome){.kind = LQ_OUTCOME_BUSY,
                                         .origin = apply->command->origin,
                                         .seq = apply->command->seq,
-                                        .cause = apply->table->level < 3 ? LQ_REASON_NONE : cause});
+                                        .cause = apply->table->level < LQ_LEVEL_BUSY_CAUSE
+                                                     ? LQ_REASON_NONE
+                                                     : cause});
 }
 
 /* Grants, queues or refuses the acquire. `lock` is NULL if the key has no holder or waiter. */
@@ -251,10 +252,9 @@ void lq_acquire(struct lq_apply *apply, struct lq_origin *origin)
     struct lq_claim_state earlier = {0};
     struct lq_grant *unseen;
     if (lq_claim_is_set(claim)) {
-        LQ_CHECK(apply->table->level >= LQ_CLAIM_LEVEL);
+        LQ_CHECK(apply->table->level >= LQ_LEVEL_CLAIMS);
         earlier = lq_claims_find(apply, lock);
-        if ((claim->attempt < earlier.attempt && !LQ_PLANTED(LQ_PLANT_LATE_ATTEMPT)) ||
-            (claim->attempt == earlier.attempt && !LQ_PLANTED(LQ_PLANT_COPY_APPLIED))) {
+        if (claim->attempt <= earlier.attempt) {
             lq_apply_emit(apply, LQ_OUTCOME_SUPERSEDED);
             return;
         }

@@ -1,7 +1,6 @@
 #include "lq_slots.h"
 
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 
 #include <string.h>
 
@@ -58,7 +57,7 @@ void lq_slots_hold(struct lq_table *table, struct lq_sharer *sharer)
     if (slots->use->n_holders++ == 0) {
         lq_tree_set_value(&pool->uses, &slots->use->by_size, LQ_USERS_HOLDERS);
     }
-    for (size_t i = 0; i < (LQ_PLANTED(LQ_PLANT_COUNT_MARKS_ONE) ? 1U : slots->count); i++) {
+    for (size_t i = 0; i < slots->count; i++) {
         lq_slot_set_add(&pool->held, slots->numbers[i]);
     }
     pool->n_holders++;
@@ -126,9 +125,7 @@ static bool choose(const struct lq_pool_state *pool, uint32_t first, struct lq_d
     size_t n = 0;
     first = (uint32_t)lq_later(first, (uint64_t)pool->held.n_full * WORD_BITS);
     for (uint32_t index = first / WORD_BITS; index * WORD_BITS < demand->limit; index++) {
-        uint64_t reserved =
-            LQ_PLANTED(LQ_PLANT_RESERVED_GRANTED) ? 0 : word_of(&pool->reserved, index);
-        uint64_t free = ~(word_of(&pool->held, index) | reserved);
+        uint64_t free = ~(word_of(&pool->held, index) | word_of(&pool->reserved, index));
         if (index == first / WORD_BITS) {
             free &= ~(bit_of(first) - 1);
         }
@@ -137,8 +134,7 @@ static bool choose(const struct lq_pool_state *pool, uint32_t first, struct lq_d
             if (slot >= demand->limit) {
                 return false;
             }
-            demand->slots[n] =
-                (uint16_t)(LQ_PLANTED(LQ_PLANT_SLOT_BY_COUNT) ? pool->n_slots + n : slot);
+            demand->slots[n] = (uint16_t)slot;
             if (++n == demand->count) {
                 return true;
             }
@@ -170,21 +166,20 @@ bool lq_slots_admit(const struct lq_table *table, const struct lq_lock *lock,
     static const struct lq_shared_holders no_holders = {.limit = UINT16_MAX};
     const struct lq_shared_holders *shared = &no_holders;
     pool = pool == NULL ? &no_pool : pool;
-    if (pool->is_key_reserved || (lock != NULL && !lock->is_shared)) {
+    bool is_exclusive = lock != NULL && !lock->is_shared;
+    if (pool->is_key_reserved || is_exclusive) {
         return false;
     }
     shared = lock == NULL ? shared : lock->shared;
-    if (table->level < LQ_LIST_LEVEL) {
-        if (ahead > 0 || shared->count >= demand->limit ||
-            (lock != NULL && shared->count >= lq_slots_smallest_limit(table, lock))) {
+    bool shares_capacity = demand->pool == 0 || shared->count > pool->n_holders;
+    if (table->level < LQ_LEVEL_LISTS) {
+        bool must_wait = ahead > 0 || shared->count >= demand->limit ||
+                         (lock != NULL && shared->count >= lq_slots_smallest_limit(table, lock));
+        if (must_wait) {
             return false;
         }
-    } else if ((demand->pool == 0 || shared->count > pool->n_holders) &&
-               (ahead > 0 || !has_capacity(shared, pool, demand))) {
+    } else if (shares_capacity && (ahead > 0 || !has_capacity(shared, pool, demand))) {
         return false;
-    }
-    if (LQ_PLANTED(LQ_PLANT_PASSING_TAKES) && ahead < demand->limit) {
-        ahead = 0;
     }
     return demand->pool == 0 || choose(pool, ahead, demand);
 }
@@ -204,9 +199,11 @@ bool lq_slots_admit_instead(const struct lq_table *table, const struct lq_grant 
             is_reserved || lq_slot_set_has(&slots->use->owner->reserved, slots->numbers[i]);
         demand->slots[i] = slots->numbers[i];
     }
-    if (slots != NULL && table->level < LQ_LIST_LEVEL && choose(slots->use->owner, 0, demand) &&
-        demand->slots[0] > slots->numbers[0]) {
+    bool is_own_slot_lowest = slots != NULL && table->level < LQ_LEVEL_LISTS &&
+                              choose(slots->use->owner, 0, demand) &&
+                              demand->slots[0] > slots->numbers[0];
+    if (is_own_slot_lowest) {
         demand->slots[0] = slots->numbers[0]; /* level 4 gives the lowest, which may be its own */
     }
-    return !is_reserved || LQ_PLANTED(LQ_PLANT_REPLACEMENT_UNTESTED);
+    return !is_reserved;
 }

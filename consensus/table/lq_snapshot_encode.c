@@ -1,6 +1,5 @@
 /* Encodes the records of a snapshot, in the formats that lq_snapshot.h describes. */
 #include "lq_check.h"
-#include "lq_planted_faults.h"
 #include "lq_snapshot_impl.h"
 
 static void write_instance(const struct lq_instance *instance, struct lq_buffer *out)
@@ -27,7 +26,7 @@ static void write_header(const struct lq_table *table, struct lq_buffer *out)
         n_origins++;
     }
     lq_write_u8(&writer, lq_snapshot_version(table->level));
-    lq_write_u8(&writer, table->level == 1 ? 0 : table->level);
+    lq_write_u8(&writer, table->level == LQ_LEVEL_BASE ? 0 : table->level);
     lq_write_bytes(&writer, (const uint8_t[LQ_SNAPSHOT_RESERVED_LEN]){0}, LQ_SNAPSHOT_RESERVED_LEN);
     lq_write_u64(&writer, table->time_ms);
     lq_write_u64(&writer, table->last_token);
@@ -48,8 +47,7 @@ static void write_origin(const struct lq_origin *origin, struct lq_buffer *out)
 
 static uint64_t count_waiters(const struct lq_lock *lock)
 {
-    uint64_t n_waiters = lock->queue == NULL ? 0 : lock->queue->count;
-    return n_waiters > 0 && LQ_PLANTED(LQ_PLANT_SNAPSHOT_FORGETS) ? n_waiters - 1 : n_waiters;
+    return lock->queue == NULL ? 0 : lock->queue->count;
 }
 
 /* ---- Snapshot format version 1. */
@@ -170,19 +168,19 @@ static void write_lock_2(const struct lq_table *table, const struct lq_lock *loc
 void lq_snapshot_encode_start(const struct lq_table *table, struct lq_buffer *out)
 {
     write_header(table, out);
-    if (table->level >= 3) {
+    if (table->level >= LQ_LEVEL_INSTANCE) {
         write_instance(&table->instance, out);
     }
     for (const struct lq_list *at = table->origins.next; at != &table->origins; at = at->next) {
         write_origin(LQ_CONTAINER(at, const struct lq_origin, in_table), out);
     }
-    if (table->level >= LQ_CLAIM_LEVEL) {
+    if (table->level >= LQ_LEVEL_CLAIMS) {
         lq_snapshot_encode_records(table, out);
     }
-    if (table->level >= LQ_REVOCATION_LEVEL) {
+    if (table->level >= LQ_LEVEL_REVOCATIONS) {
         lq_revocations_put(out, &table->revocations);
     }
-    if (table->level >= LQ_LIST_LEVEL) {
+    if (table->level >= LQ_LEVEL_LISTS) {
         lq_snapshot_encode_pools(table, out);
     }
 }

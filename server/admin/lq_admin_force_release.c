@@ -102,7 +102,8 @@ static void parse_field(struct lq_admin_query *query, const char *name, const js
 const char *lq_admin_force_obstacle(const struct lq_node_view *view)
 {
     /* A standalone server can release locks even while it is not ready to grant them. */
-    if (view->is_stopping || (!view->is_ready && !lq_admin_is_standalone(view))) {
+    bool is_unready = !view->is_ready && !lq_admin_is_standalone(view);
+    if (view->is_stopping || is_unready) {
         return view->not_ready == NULL ? "it is not ready" : view->not_ready;
     }
     return NULL;
@@ -115,7 +116,7 @@ static struct lq_admin_response check_server(const struct lq_admin_request *requ
     if (obstacle != NULL) {
         return unavailable(obstacle);
     }
-    if (request->view->replica.level < 2) {
+    if (request->view->replica.level < LQ_LEVEL_FORCE_RELEASE) {
         return lq_admin_error(LQ_STATUS_CONFLICT, "level",
                               "nothing was released: forced release needs feature level 2, but the "
                               "cluster is at level 1. See: loquet cluster raise");

@@ -92,7 +92,7 @@ static void print_quarantine(const struct lq_disaster_recovery *recovered, FILE 
 
 static void print_revocations(const struct lq_disaster_recovery *recovered, FILE *out)
 {
-    if (recovered->old_level >= LQ_REVOCATION_LEVEL) {
+    if (recovered->old_level >= LQ_LEVEL_REVOCATIONS) {
         (void)fprintf(
             out,
             "Revocations in the recovered state: %" PRIu64
@@ -108,7 +108,7 @@ static void print_revocations(const struct lq_disaster_recovery *recovered, FILE
 
 static void print_reservations(const struct lq_disaster_recovery *recovered, FILE *out)
 {
-    if (recovered->old_level >= LQ_LIST_LEVEL) {
+    if (recovered->old_level >= LQ_LEVEL_RESERVATIONS) {
         (void)fprintf(out,
                       "Reservations in the recovered state: %" PRIu64
                       ". WARNING: any later reservation is gone, and any that was lifted later is "
@@ -226,8 +226,10 @@ static struct lq_recovery *read_survivor(const struct lq_offline_options *option
     int lock_fd = -1;
     lq_random_fill(secret, sizeof secret);
     if (lq_datadir_open_read_only(&dir, options->from)) {
-        if (options->is_durable || (lq_datadir_read_rejoin(&dir, &rejoin) &&
-                                    rejoin.configured == wanted->node && rejoin.node == dir.node)) {
+        bool keeps_stored_id =
+            options->is_durable || (lq_datadir_read_rejoin(&dir, &rejoin) &&
+                                    rejoin.configured == wanted->node && rejoin.node == dir.node);
+        if (keeps_stored_id) {
             wanted->survivor = dir.node;
         }
         dir.text[0] = '\0';

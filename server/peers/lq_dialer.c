@@ -157,7 +157,7 @@ void lq_dialer_unanswered(struct lq_conn *conn, enum lq_end end, const char *why
     struct lq_links_peer *peer = conn->peer;
     struct lq_links_user *user = &conn->links->user;
     bool falls_back = closed_on_v2_hello(conn, end);
-    bool needs_v2_hello = user->level(user->context) > 1;
+    bool needs_v2_hello = user->level(user->context) >= LQ_LEVEL_HELLO_V2;
     char address[LQ_ADDRESS_TEXT_SIZE];
     memcpy(address, conn->address, sizeof address);
     lq_conn_close(conn);
@@ -338,8 +338,9 @@ void lq_dialer_start(struct lq_links_peer *peer)
     struct lq_address address;
     links->user.wake(links->user.context);
     dial->at_ms = LQ_NEVER;
-    if (links->is_closing || !peer->is_member || peer->link != NULL || dial->conn != NULL ||
-        dial->resolving != NULL) {
+    bool needs_dial = !links->is_closing && peer->is_member && peer->link == NULL &&
+                      dial->conn == NULL && dial->resolving == NULL;
+    if (!needs_dial) {
         return;
     }
     if (!links->user.can_send_hello(links->user.context) || lq_clock_ms() < links->dial_from_ms) {

@@ -1,9 +1,9 @@
 /* Runs the protocol handshake on a new connection, and dispatches the frames that the
  * server sends. */
-#include "lq_client_planted_faults.h"
 #include "lq_connection_watches.h"
 #include "lq_core_impl.h"
 #include "lq_dial_race.h"
+#include "lq_feature_level.h"
 #include "lq_instance_conflict.h"
 #include "lq_key_state.h"
 #include "lq_lease.h"
@@ -28,15 +28,12 @@ void lq_core_connected(struct lq_core *core, struct lq_connection *connection, u
     }
     core->now_ms = connection->received_ms = connection->heard_ms = connection->pinged_ms = now_ms;
     lq_connection_send_probes(connection);
+    connection->phase = LQ_CONNECTION_PROBING;
     if (connection->is_secure) {
-        connection->phase = LQ_CONNECTION_PROBING;
         lq_dial_race_progress(core, connection, now_ms);
-    } else if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_GREETING) || connection->is_parked) {
-        connection->phase = LQ_CONNECTION_PROBING;
+    } else {
         connection->due_ms =
             now_ms + (core->selection.n > 1 ? LQ_PROBE_TIMEOUT_MS : LQ_REQUEST_TIMEOUT_MS);
-    } else {
-        open_connection(core, connection);
     }
     lq_router_settle(core, connection, now_ms);
     lq_router_assign(core);
@@ -101,8 +98,9 @@ static void handle_error(struct lq_core *core, struct lq_connection *connection,
      * close the connection, so requests without a response were not executed. */
     fault.is_not_executed =
         connection->level != LQ_SERVER_NO_INFO && fault.why != LQ_WHY_ERROR_FRAME;
-    if (only != NULL && fault.why == LQ_WHY_ERROR_FRAME &&
-        (only->step == LQ_OP_RELEASE || only->step == LQ_OP_RENEW)) {
+    bool is_change_rejected = only != NULL && fault.why == LQ_WHY_ERROR_FRAME &&
+                              (only->step == LQ_OP_RELEASE || only->step == LQ_OP_RENEW);
+    if (is_change_rejected) {
         struct lq_fault own = fault;
         own.why = frame->code == LQ_WIRE_NO_RIGHT ? LQ_WHY_NO_PERMISSION : fault.why;
         lq_connection_remove(only);
@@ -167,20 +165,20 @@ static void handle_failed(struct lq_core *core, struct lq_connection *connection
     bool once = lq_operation_is_single_attempt(request);
     struct lq_fault fault = {
         .why = why_failed(request, reason), .code = reason, .address = connection->address};
+    bool is_unready = fault.why == LQ_WHY_NO_LEADER || fault.why == LQ_WHY_STOPPING ||
+                      fault.why == LQ_WHY_QUARANTINE;
 
     if (!once && lq_operation_tries_each_once(request, fault.why)) {
         lq_router_avoid(core, connection);
         lq_router_drain(core, connection, now_ms);
-    } else if (!once && (fault.why == LQ_WHY_NO_LEADER || fault.why == LQ_WHY_STOPPING ||
-                         fault.why == LQ_WHY_QUARANTINE)) {
+    } else if (!once && is_unready) {
         lq_router_suspend(core, connection, fault.why, now_ms);
     } else if (connection->history == LQ_HISTORY_UNPROVEN) {
         /* The server did respond, so if the connection closes now, that must not count as a failure
          * of its address. */
         connection->history = LQ_HISTORY_PROVEN;
     }
-    if (fault.why == LQ_WHY_SUPERSEDED && request->role != LQ_OPERATION_PLACEHOLDER &&
-        !LQ_PLANTED(LQ_PLANT_CLIENT_SURE_SUPERSEDED)) {
+    if (fault.why == LQ_WHY_SUPERSEDED && request->role != LQ_OPERATION_PLACEHOLDER) {
         lq_operation_lost(core, request, now_ms, &fault);
     } else {
         lq_operation_not_executed(core, request, now_ms, &fault);
@@ -291,8 +289,8 @@ static bool handle_response(struct lq_core *core, struct lq_connection *connecti
         request->outcome.instance = connection->instance;
     }
     request->outcome.may_lack_leader = connection->level == LQ_SERVER_NO_INFO;
-    if (frame->op == LQ_OP_TIMEOUT && connection->level != LQ_SERVER_NO_INFO &&
-        !connection->is_expired && lq_operation_wants_holder(core, request)) {
+    bool can_query = connection->level != LQ_SERVER_NO_INFO && !connection->is_expired;
+    if (frame->op == LQ_OP_TIMEOUT && can_query && lq_operation_wants_holder(core, request)) {
         lq_operation_query_holder(core, request, connection, now_ms);
     } else if (request->role == LQ_OPERATION_WATCH) {
         struct lq_client_watch *watch = request->watch;
@@ -305,10 +303,9 @@ static bool handle_response(struct lq_core *core, struct lq_connection *connecti
     return true;
 }
 
-static enum lq_server_level level_of(const struct lq_frame *info)
+static unsigned level_of(const struct lq_frame *info)
 {
-    return (enum lq_server_level)lq_earlier(lq_later(info->level, LQ_SERVER_LEVEL_1),
-                                            LQ_SERVER_LEVEL_5);
+    return (unsigned)lq_earlier(lq_later(info->level, LQ_LEVEL_BASE), LQ_LEVEL_MAX);
 }
 
 static void handle_info(struct lq_core *core, struct lq_connection *connection,
@@ -324,12 +321,12 @@ static void handle_info(struct lq_core *core, struct lq_connection *connection,
         connection->readiness = LQ_READINESS_READY; /* this frame replaces the earlier one */
     }
     if (frame->ready != 0) {
-        lq_client_watch_set_level(core, connection->level >= LQ_SERVER_LEVEL_3);
+        lq_client_watch_set_level(core, connection->level >= LQ_LEVEL_WATCH);
         lq_router_resume(core, connection, now_ms);
     } else if (connection->phase == LQ_CONNECTION_PROBING &&
-               connection->level >= LQ_SERVER_LEVEL_3) {
+               connection->level >= LQ_LEVEL_QUARANTINE) {
         connection->readiness = LQ_READINESS_UNEXPLAINED;
-    } else if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_REST)) {
+    } else {
         lq_router_suspend(core, connection, LQ_WHY_NO_LEADER, now_ms);
     }
     if (frame->ready == LQ_READY_EXPIRED && connection->phase == LQ_CONNECTION_OPEN) {
@@ -403,8 +400,9 @@ static bool handle_frame(struct lq_core *core, struct lq_connection *connection,
         handle_probe_response(core, connection, now_ms);
         return true;
     }
-    if (connection->handshake == LQ_HANDSHAKE_INQUIRING &&
-        (frame->op == LQ_OP_FAILED || frame->op == LQ_OP_NOT_HELD)) {
+    bool answers_inquiry = connection->handshake == LQ_HANDSHAKE_INQUIRING &&
+                           (frame->op == LQ_OP_FAILED || frame->op == LQ_OP_NOT_HELD);
+    if (answers_inquiry) {
         handle_inquiry_response(core, connection, frame, now_ms);
         return true;
     }

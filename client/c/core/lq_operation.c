@@ -3,9 +3,9 @@
 
 #include "lq_check.h"
 #include "lq_client_limits.h"
-#include "lq_client_planted_faults.h"
 #include "lq_connection.h"
 #include "lq_core_impl.h"
+#include "lq_feature_level.h"
 #include "lq_mem.h"
 
 /* ---- Timers. */
@@ -120,7 +120,7 @@ void lq_operation_prepare(struct lq_core *core, struct lq_operation *request, ui
     if (lq_operation_is_claimed(request)) {
         lq_client_claim_draw(core, &request->claim);
     } else if (request->step == LQ_OP_ACQUIRE && request->is_plain &&
-               request->connection->level < LQ_SERVER_LEVEL_2 &&
+               request->connection->level < LQ_LEVEL_EXTENSIONS &&
                request->deadline_ms > now_ms + LOQUET_WAIT_MAX) {
         /* This is a campaign, which settles for the longest wait that the server supports. */
         request->step_by_ms = request->deadline_ms = now_ms + LOQUET_WAIT_MAX;
@@ -134,7 +134,7 @@ void lq_operation_renumber(struct lq_core *core, struct lq_operation *request)
     if (request->step == LQ_OP_WATCH) {
         request->nonce = ++core->nonce;
     } else if (request->step == LQ_OP_ABANDON || request->step == LQ_OP_CHECK ||
-               (request->step == LQ_OP_ACQUIRE && !LQ_PLANTED(LQ_PLANT_CLIENT_SAME_OWNER))) {
+               request->step == LQ_OP_ACQUIRE) {
         request->outcome.owner = ++core->owner;
     }
 }

@@ -1,7 +1,6 @@
 /* Decides whether to retry a request or report its failure. The decision is needed in two cases: no
  * response will arrive, or the server definitely did not execute the request. */
 #include "lq_client_limits.h"
-#include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
 #include "lq_operation.h"
 #include "lq_router.h"
@@ -43,11 +42,13 @@ static enum loquet_result unanswered(const struct lq_operation *request, uint64_
     if (lq_why_is_refusal(request->outcome.why)) {
         return LOQUET_INVALID;
     }
-    if (request->is_given_up || (request->wait_ms > 0 && now_ms >= request->deadline_ms)) {
+    bool is_wait_over = request->wait_ms > 0 && now_ms >= request->deadline_ms;
+    if (request->is_given_up || is_wait_over) {
         return LOQUET_TIMEOUT;
     }
-    if (request->goal == LQ_GOAL_ACQUIRE &&
-        (has_no_leader(request) || request->outcome.why == LQ_WHY_REFUSED)) {
+    bool is_refused_acquire = request->goal == LQ_GOAL_ACQUIRE &&
+                              (has_no_leader(request) || request->outcome.why == LQ_WHY_REFUSED);
+    if (is_refused_acquire) {
         return LOQUET_BUSY;
     }
     return LOQUET_CLOSED;
@@ -83,9 +84,10 @@ static void record_fault(struct lq_operation *request, const struct lq_fault *fa
 static uint64_t pause_ms(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     enum lq_why why = request->outcome.why;
+    bool needs_backoff = why == LQ_WHY_SUPERSEDED || why == LQ_WHY_SILENT ||
+                         (why == LQ_WHY_REFUSED && request->role == LQ_OPERATION_CLEANUP);
 
-    if (why != LQ_WHY_SUPERSEDED && why != LQ_WHY_SILENT &&
-        (why != LQ_WHY_REFUSED || request->role != LQ_OPERATION_CLEANUP)) {
+    if (!needs_backoff) {
         return 0;
     }
     if (request->retry_backoff_ms == 0 || now_ms >= request->encoded_ms + LQ_BACKOFF_MAX_MS) {
@@ -130,11 +132,8 @@ void lq_operation_refused(struct lq_core *core, struct lq_operation *request, ui
 void lq_operation_lost(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                        const struct lq_fault *fault)
 {
-    bool is_single = request->step == LQ_OP_ACQUIRE ||
-                     (request->is_shortening && !LQ_PLANTED(LQ_PLANT_CLIENT_SHORTEN_TWICE));
-    bool again = !is_single || lq_client_claim_may_supersede(request) ||
-                 (LQ_PLANTED(LQ_PLANT_CLIENT_RESEND) && request->phase == LQ_PHASE_SENT) ||
-                 (LQ_PLANTED(LQ_PLANT_CLIENT_WHOLE_FRAMES) && !request->outcome.maybe_sent);
+    bool is_single = request->step == LQ_OP_ACQUIRE || request->is_shortening;
+    bool again = !is_single || lq_client_claim_may_supersede(request);
 
     record_fault(request, fault);
     request->attempts.has_unknown |= request->attempts.are_awaited;
@@ -189,7 +188,7 @@ void lq_operation_not_executed(struct lq_core *core, struct lq_operation *reques
     }
     record_fault(request, fault);
     lq_client_claim_answered(request);
-    request->outcome.maybe_sent = request->sent_before || LQ_PLANTED(LQ_PLANT_CLIENT_DOUBT_F);
+    request->outcome.maybe_sent = request->sent_before;
     request->outcome.n_stray -= lq_operation_can_shorten(request);
     request->n_refused += lq_operation_tries_each_once(request, fault->why);
     if (is_last_try(core, request, now_ms)) {
@@ -245,9 +244,10 @@ static void await_lookup(struct lq_core *core, struct lq_operation *request, uin
 {
     bool is_unreached =
         request->outcome.why == LQ_WHY_DIAL || request->outcome.why == LQ_WHY_PING_TIMEOUT;
+    bool needs_lookup = is_unreached && !request->awaits_lookup && core->resolved_ms != 0 &&
+                        now_ms >= core->resolved_ms + LQ_LOOKUP_MS;
 
-    if (is_unreached && !request->awaits_lookup && core->resolved_ms != 0 &&
-        now_ms >= core->resolved_ms + LQ_LOOKUP_MS) {
+    if (needs_lookup) {
         request->awaits_lookup = core->wants_lookup = true;
         request->redial_until_ms = now_ms + LQ_LOOKUP_MS;
     }
@@ -290,7 +290,8 @@ static void not_connected(struct lq_core *core, struct lq_operation *request, ui
     if (all_tried && now_ms >= request->redial_until_ms) {
         await_lookup(core, request, now_ms);
     }
-    if (all_tried && (is_hopeless || now_ms >= request->redial_until_ms)) {
+    bool gives_up = all_tried && (is_hopeless || now_ms >= request->redial_until_ms);
+    if (gives_up) {
         lq_router_withdraw(core, request, now_ms);
         lq_operation_fail(core, request, now_ms);
     }

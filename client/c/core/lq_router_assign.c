@@ -9,7 +9,6 @@
  * - A renewal does not wait for the common connection to be dialed if another connection is
  *   open. */
 #include "lq_check.h"
-#include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
 #include "lq_mem.h"
 #include "lq_router.h"
@@ -32,8 +31,7 @@ static bool supports(const struct lq_connection *connection, const struct lq_ope
     if (level > 0) {
         return connection->level >= level;
     }
-    return connection->level != LQ_SERVER_NO_INFO || !lq_operation_needs_extensions(request) ||
-           LQ_PLANTED(LQ_PLANT_CLIENT_S_TO_ALL);
+    return connection->level != LQ_SERVER_NO_INFO || !lq_operation_needs_extensions(request);
 }
 
 /* Returns whether the request must stay queued although the connection has room for it. */
@@ -113,8 +111,8 @@ static struct lq_connection *least_loaded(struct lq_core *core)
 
     for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
         struct lq_connection *connection = LQ_CONTAINER(at, struct lq_connection, link);
-        if (lq_connection_is_usable(connection) && !connection->is_full &&
-            (best == NULL || load_of(connection) < load_of(best))) {
+        bool has_room = lq_connection_is_usable(connection) && !connection->is_full;
+        if (has_room && (best == NULL || load_of(connection) < load_of(best))) {
             best = connection;
         }
     }
@@ -247,9 +245,10 @@ void lq_router_borrow(struct lq_core *core, struct lq_operation *request)
     for (struct lq_list *at = core->open.next; at != &core->open && request->connection == NULL;
          at = at->next) {
         struct lq_connection *connection = LQ_CONTAINER(at, struct lq_connection, link);
-        if (lq_connection_is_usable(connection) && !connection->is_full &&
-            supports(connection, request) && connection->address == core->selection.at &&
-            (best == NULL || connection->heard_ms > best->heard_ms)) {
+        bool is_eligible = lq_connection_is_usable(connection) && !connection->is_full &&
+                           supports(connection, request) &&
+                           connection->address == core->selection.at;
+        if (is_eligible && (best == NULL || connection->heard_ms > best->heard_ms)) {
             best = connection;
         }
     }

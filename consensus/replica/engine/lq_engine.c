@@ -4,7 +4,6 @@
 #include "lq_engine_impl.h"
 #include "lq_journal.h"
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -322,10 +321,11 @@ void lq_engine_forget_leader(struct lq_engine *engine)
 bool lq_engine_campaign(struct lq_engine *engine)
 {
     struct raft_event event = {.type = RAFT_TIMEOUT};
-    if (engine->fault != NULL || lq_libraft_is_leader(&engine->raft) ||
-        !lq_members_is_voter(&engine->members, engine->options.node) ||
-        lq_libraft_is_installing(&engine->raft) ||
-        lq_libraft_last_stored(&engine->raft) < lq_raftlog_last(engine->log).index) {
+    bool can_campaign = engine->fault == NULL && !lq_libraft_is_leader(&engine->raft) &&
+                        lq_members_is_voter(&engine->members, engine->options.node) &&
+                        !lq_libraft_is_installing(&engine->raft) &&
+                        lq_libraft_last_stored(&engine->raft) >= lq_raftlog_last(engine->log).index;
+    if (!can_campaign) {
         return false;
     }
     if (lq_libraft_is_candidate(&engine->raft)) {
@@ -375,8 +375,5 @@ bool lq_engine_submit(struct lq_engine *engine, enum lq_entry_type type, const u
     is_accepted = lq_engine_step(engine, &event, true) == 0;
     engine->given = (struct lq_engine_given){0};
     engine->borrowed = NULL;
-    if (is_accepted && LQ_PLANTED(LQ_PLANT_COMMIT_ALONE)) {
-        engine->commit = lq_raftlog_last(engine->log).index;
-    }
     return is_accepted;
 }

@@ -18,7 +18,6 @@
 #include "lq_expire_before_command.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 
 /* ---- Size limits. */
 
@@ -29,9 +28,6 @@ _Static_assert(LQ_ENTRY_MAX <= LQ_MESSAGE_MAX / 2, "an entry fits into a message
 static size_t entry_max(const struct lq_replica *replica)
 {
     size_t len = lq_journal_entry_max(replica->options.segment_bytes);
-    if (LQ_PLANTED(LQ_PLANT_ENTRY_UNBOUNDED)) {
-        return SIZE_MAX / 2;
-    }
     return len < LQ_ENTRY_MAX ? len : LQ_ENTRY_MAX;
 }
 
@@ -158,8 +154,10 @@ static void record_expired(struct lq_replica *replica)
 {
     struct lq_lead *lead = &replica->lead;
     uint64_t cluster_ms = lq_replica_cluster_ms(replica);
-    if (lead->expire_at_ms == 0 && lead->is_ready && replica->applied >= lead->expires_index &&
-        lq_table_next_deadline(replica->table, LQ_LEASES_ALL) <= cluster_ms) {
+    bool is_expiry_due = lead->expire_at_ms == 0 && lead->is_ready &&
+                         replica->applied >= lead->expires_index &&
+                         lq_table_next_deadline(replica->table, LQ_LEASES_ALL) <= cluster_ms;
+    if (is_expiry_due) {
         lead->expire_at_ms = cluster_ms;
         lead->expire_after = lead->n_queued;
         lead->n_before_expiry = lead->n_queued - lead->n_dequeued;
@@ -173,10 +171,9 @@ static void add_expired(struct draft *draft)
 {
     struct lq_lead *lead = &draft->replica->lead;
     struct leader_segment segment = leader_segment_of(draft);
-    bool is_next = lead->n_before_expiry == 0 || LQ_PLANTED(LQ_PLANT_EXPIRES_FIRST);
     const struct lq_table *table = draft->replica->table;
     size_t cost;
-    if (lead->expire_at_ms == 0 || !is_next) {
+    if (lead->expire_at_ms == 0 || lead->n_before_expiry > 0) {
         return;
     }
     cost =
@@ -241,7 +238,7 @@ static void add_admits(struct draft *draft)
  * them, or returns false if the entry already removes as many as one iteration should. */
 static bool charge_bulk(struct draft *draft, const struct lq_expired *expired)
 {
-    if (expired->n_all <= 1 || lq_table_level(draft->replica->table) >= 3 ||
+    if (expired->n_all <= 1 || lq_table_level(draft->replica->table) >= LQ_LEVEL_KEY_EXPIRY ||
         has_expire(&draft->replica->lead, expired->tokens[0])) {
         return true;
     }
@@ -304,9 +301,10 @@ static bool add_segment(struct draft *draft, struct lq_queued_segment *queued)
     struct lq_commands commands = queued->rest;
     struct lq_command command;
     struct lq_segment_writer at = {0};
-    if (commands.commands_left == commands.segment.n_commands &&
-        lq_expiry_is_idle(&draft->expiry) && lq_drop_budget_is_idle(&draft->drops) &&
-        fits(draft, queued->len)) {
+    bool can_copy_whole = commands.commands_left == commands.segment.n_commands &&
+                          lq_expiry_is_idle(&draft->expiry) &&
+                          lq_drop_budget_is_idle(&draft->drops) && fits(draft, queued->len);
+    if (can_copy_whole) {
         lq_buffer_add(entry, queued->bytes, queued->len);
         lq_entry_count_segment(entry);
         return true;
@@ -344,8 +342,8 @@ static void add_segments(struct draft *draft)
     while (!lq_list_is_empty(&lead->queue)) {
         struct lq_queued_segment *queued = first_segment(lead);
         size_t used = lead->entry.len - begin;
-        if ((used > 0 && used + queued->len > draft->replica->options.entry_bytes) ||
-            !add_segment(draft, queued)) {
+        bool is_entry_full = used > 0 && used + queued->len > draft->replica->options.entry_bytes;
+        if (is_entry_full || !add_segment(draft, queued)) {
             return;
         }
         drop_segment(lead);
@@ -387,9 +385,6 @@ static void fill(struct draft *draft, uint64_t time_ms)
     lead->is_reserved = false;
     memset(lead->expired, 0, sizeof lead->expired);
     lq_drop_budget_init(&draft->drops, draft->replica->table);
-    if (LQ_PLANTED(LQ_PLANT_EXPIRES_FIRST)) {
-        add_expired(draft);
-    }
     if (accepts_clients) {
         add_segments(draft);
     }
@@ -410,8 +405,7 @@ static void propose(struct lq_replica *replica, enum content content)
         return;
     }
     lead->entry.len = 0;
-    lq_entry_begin(&lead->entry, &stamp,
-                   LQ_PLANTED(LQ_PLANT_LEVEL_EARLY) ? 2 : lq_table_level(replica->table));
+    lq_entry_begin(&lead->entry, &stamp, lq_table_level(replica->table));
     if (content == DUE_COMMANDS) {
         fill(&draft, stamp.time_ms);
         lq_entry_end(&lead->entry, &stamp);
@@ -449,8 +443,10 @@ uint64_t lq_lead_next_proposal_ms(const struct lq_replica *replica)
     uint64_t n_in_flight =
         lead->proposed > replica->applied ? lead->proposed - replica->applied : 0;
     uint64_t pause_ms = lead->pause_ms;
-    if (n_in_flight >= LQ_INFLIGHT_SLOW_MAX || replica->applied < lead->barrier_index ||
-        (lead->n_controls == 0 && lq_dead_origins_block_commands(replica))) {
+    bool is_blocked = n_in_flight >= LQ_INFLIGHT_SLOW_MAX ||
+                      replica->applied < lead->barrier_index ||
+                      (lead->n_controls == 0 && lq_dead_origins_block_commands(replica));
+    if (is_blocked) {
         return LQ_NEVER;
     }
     if (n_in_flight >= LQ_INFLIGHT_MAX) {

@@ -12,7 +12,6 @@
 #include "lq_check.h"
 #include "lq_feature_level.h"
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 
 /* An idle leader appends an empty entry at this interval, as long as any lock is held or a
  * quarantine is active. The entry's timestamp saves the cluster time to disk. A restart of all
@@ -54,7 +53,7 @@ static void propose_first(struct lq_replica *replica)
 {
     struct lq_lead *lead = &replica->lead;
     uint64_t token = 0;
-    if (lq_levels_in_log(replica) >= LQ_TOKEN_FLOOR_LEVEL &&
+    if (lq_levels_in_log(replica) >= LQ_LEVEL_TOKEN_FLOOR &&
         !lq_token_floor_read(replica, &token)) {
         return;
     }
@@ -203,8 +202,9 @@ static void request_resend_from_all(struct lq_replica *replica)
 void lq_lead_applied(struct lq_replica *replica)
 {
     struct lq_lead *lead = &replica->lead;
-    if (lead->is_leading && !lead->is_ready && lead->first_index != 0 &&
-        replica->applied >= lead->first_index) {
+    bool becomes_ready = lead->is_leading && !lead->is_ready && lead->first_index != 0 &&
+                         replica->applied >= lead->first_index;
+    if (becomes_ready) {
         lead->is_ready = true;
         lq_lead_restart_pace(replica);
         request_resend_from_all(replica);
@@ -284,7 +284,7 @@ bool lq_lead_submit(struct lq_replica *replica, uint32_t node, const uint8_t *by
         if (!cursor->is_dropped) {
             request_resend(replica, cursor);
         }
-    } else if (last_seq <= cursor->last_seq && !LQ_PLANTED(LQ_PLANT_NO_DEDUPLICATION)) {
+    } else if (last_seq <= cursor->last_seq) {
         repeat_progress(replica, node);
     } else if (lead->queue_bytes + len > LQ_LEADER_QUEUE_BYTES_MAX) {
         cursor->is_dropped = true;
@@ -345,8 +345,11 @@ bool lq_lead_queue_quarantine(struct lq_replica *replica, enum lq_quarantine_act
 void lq_lead_open_origin(struct lq_replica *replica, struct lq_origin_id id)
 {
     struct lq_origin_state former;
-    if (lq_table_level(replica->table) >= 3 && lq_table_origin(replica->table, id.node, &former) &&
-        former.id.incarnation < id.incarnation && former.n_waiters > LQ_ENTRY_DROPS) {
+    bool has_too_many_waiters = lq_table_level(replica->table) >= LQ_LEVEL_GRADUAL_CLOSE &&
+                                lq_table_origin(replica->table, id.node, &former) &&
+                                former.id.incarnation < id.incarnation &&
+                                former.n_waiters > LQ_ENTRY_DROPS;
+    if (has_too_many_waiters) {
         /* ORIGIN_OPEN would drop these waiters all at once. The node will repeat its request. */
         if (former.is_open) {
             (void)queue_control(
@@ -354,9 +357,10 @@ void lq_lead_open_origin(struct lq_replica *replica, struct lq_origin_id id)
         }
         return;
     }
-    if (id.incarnation != 0 && !lq_levels_is_initial_raise_pending(replica) &&
-        lq_quarantine_may_open_origins(replica) &&
-        lq_members_find(&replica->replay.members, id.node) != NULL) {
+    bool may_open = id.incarnation != 0 && !lq_levels_is_initial_raise_pending(replica) &&
+                    lq_quarantine_may_open_origins(replica) &&
+                    lq_members_find(&replica->replay.members, id.node) != NULL;
+    if (may_open) {
         (void)queue_control(replica,
                             (struct lq_command){.type = LQ_COMMAND_ORIGIN_OPEN, .origin = id});
     }
@@ -365,10 +369,10 @@ void lq_lead_open_origin(struct lq_replica *replica, struct lq_origin_id id)
 bool lq_lead_close_origin(struct lq_replica *replica, struct lq_origin_id id)
 {
     struct lq_origin_state state;
-    if (!lq_table_origin(replica->table, id.node, &state) || !state.is_open ||
-        state.id.incarnation != id.incarnation ||
-        !queue_control(replica,
-                       (struct lq_command){.type = LQ_COMMAND_ORIGIN_CLOSE, .origin = id})) {
+    bool is_open = lq_table_origin(replica->table, id.node, &state) && state.is_open &&
+                   state.id.incarnation == id.incarnation;
+    if (!is_open || !queue_control(replica, (struct lq_command){.type = LQ_COMMAND_ORIGIN_CLOSE,
+                                                                .origin = id})) {
         return false;
     }
     if (id.node != replica->options.node) {
@@ -416,15 +420,16 @@ void lq_lead_send_outcomes(struct lq_replica *replica, struct lq_peer *peer)
     if (lq_table_origin(replica->table, peer->node, &state)) {
         bool is_present =
             peer->n_outcomes == 0 || peer->outcomes_incarnation == state.id.incarnation;
-        lq_peer_send(replica, peer,
-                     &(struct lq_message){.kind = lq_table_level(replica->table) > 1
-                                                      ? LQ_MESSAGE_OUTCOMES_2
-                                                      : LQ_MESSAGE_OUTCOMES,
-                                          .term = replica->term,
-                                          .incarnation = state.id.incarnation,
-                                          .through = state.last_seq,
-                                          .count = is_present ? (uint32_t)peer->n_outcomes : 0},
-                     NULL, peer->outcomes, false);
+        lq_peer_send(
+            replica, peer,
+            &(struct lq_message){.kind = lq_table_level(replica->table) >= LQ_LEVEL_MILLISECONDS
+                                             ? LQ_MESSAGE_OUTCOMES_2
+                                             : LQ_MESSAGE_OUTCOMES,
+                                 .term = replica->term,
+                                 .incarnation = state.id.incarnation,
+                                 .through = state.last_seq,
+                                 .count = is_present ? (uint32_t)peer->n_outcomes : 0},
+            NULL, peer->outcomes, false);
     }
     peer->n_outcomes = 0;
     peer->has_progress = false;

@@ -1,7 +1,6 @@
 /* Membership changes. They run one at a time, and each is idempotent. */
 #include "lq_check.h"
 #include "lq_drop_budget.h"
-#include "lq_planted_faults.h"
 #include "lq_repair_advice.h"
 #include "lq_replica_impl.h"
 
@@ -56,7 +55,9 @@ static enum lq_change_result check_list(struct lq_replica *replica,
                                         const struct lq_members *members)
 {
     size_t n_voters = lq_members_n_voters(members);
-    if (n_voters == 0 || (n_voters == 1 && !lq_members_is_voter(members, replica->options.node))) {
+    bool leaves_other_sole_voter =
+        n_voters == 1 && !lq_members_is_voter(members, replica->options.node);
+    if (n_voters == 0 || leaves_other_sole_voter) {
         return LQ_CHANGE_INVALID;
     }
     return is_busy(replica) || !lq_health_has_quorum(replica, members) ? LQ_CHANGE_BUSY
@@ -150,7 +151,7 @@ static enum lq_change_result remove_voter(struct lq_replica *replica, enum lq_ch
     if (replica->removal.node == node && replica->removal.kind == kind) {
         return LQ_CHANGE_STARTED;
     }
-    if (!lq_health_is_member_good(replica, node) || LQ_PLANTED(LQ_PLANT_REMOVAL_UNPROVEN)) {
+    if (!lq_health_is_member_good(replica, node)) {
         return change_list(replica, &members);
     }
     result = check_list(replica, &members);

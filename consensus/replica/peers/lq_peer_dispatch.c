@@ -1,6 +1,5 @@
 /* Validates messages from peers and dispatches them to the parts of the replica. */
 #include "lq_check.h"
-#include "lq_planted_faults.h"
 #include "lq_repair_advice.h"
 #include "lq_replica_impl.h"
 
@@ -56,8 +55,7 @@ static bool verify_entries(struct lq_message message)
     while (lq_message_next_entry(&message, &entry)) {
         index++;
         if (entry.check !=
-                lq_journal_entry_check(index, entry.term, entry.type, entry.bytes, entry.len) &&
-            !LQ_PLANTED(LQ_PLANT_BAD_CHECKSUM)) {
+            lq_journal_entry_check(index, entry.term, entry.type, entry.bytes, entry.len)) {
             return false;
         }
     }
@@ -72,7 +70,7 @@ static void stop_if_too_new(struct lq_replica *replica, struct lq_message messag
     uint8_t level_max = replica->options.level_max;
     struct lq_message_entry entry;
     uint64_t index = message.prev_index;
-    while (level_max > 1 && lq_message_next_entry(&message, &entry)) {
+    while (level_max >= LQ_LEVEL_RAISE && lq_message_next_entry(&message, &entry)) {
         index++;
         if (lq_engine_check_entry(entry.type, entry.bytes, entry.len, level_max) ==
             LQ_ENTRY_TOO_NEW) {
@@ -231,27 +229,29 @@ bool lq_replica_receive(struct lq_replica *replica, uint32_t node, const uint8_t
     struct lq_message message;
     struct lq_peer *peer = lq_peer_find(replica, node);
     bool is_good;
-    if (!LQ_PLANTED(LQ_PLANT_OLD_CLOCK)) {
-        lq_replica_wake(replica, now_ms);
-    }
+    lq_replica_wake(replica, now_ms);
     if (replica->stop != NULL || peer == NULL || !peer->is_linked) {
         return true;
     }
     if (!lq_message_decode(body, len, &message)) {
         return false;
     }
-    if ((message.kind == LQ_MESSAGE_OUTCOMES_2 && replica->options.level_max < 2) ||
-        (message.kind == LQ_MESSAGE_REPORT && replica->options.level_max < LQ_REPORT_LEVEL) ||
+    bool is_unsupported =
+        (message.kind == LQ_MESSAGE_OUTCOMES_2 &&
+         replica->options.level_max < LQ_LEVEL_MILLISECONDS) ||
+        (message.kind == LQ_MESSAGE_REPORT && replica->options.level_max < LQ_LEVEL_REPORTS) ||
         (message.kind == LQ_MESSAGE_LAST_BOOT &&
-         replica->options.level_max < LQ_BOOT_ACTIVE_LEVEL)) {
+         replica->options.level_max < LQ_LEVEL_ACTIVE_BOOTS);
+    if (is_unsupported) {
         return false;
     }
     if (is_removed(replica, peer)) {
         send_removed(replica, peer);
         return true;
     }
-    if (lq_rollback_lost_disk(replica, peer) ||
-        (peer->needs_boot_check && lq_rollback_is_stale(replica, peer))) {
+    bool has_lost_state = lq_rollback_lost_disk(replica, peer) ||
+                          (peer->needs_boot_check && lq_rollback_is_stale(replica, peer));
+    if (has_lost_state) {
         /* The peer's disk was lost or rolled back. Ignore the message; lq_peers_iterate closes the
          * link. */
         return true;

@@ -12,7 +12,6 @@
 #include "lq_check.h"
 #include "lq_entry.h"
 #include "lq_mem.h"
-#include "lq_planted_faults.h"
 #include "lq_repair_advice.h"
 #include "lq_replica_impl.h"
 
@@ -38,9 +37,7 @@ void lq_rollback_stop_reported(struct lq_replica *replica, uint32_t node)
  * history. */
 static bool is_own_boot(const struct lq_replica *replica, uint64_t boot)
 {
-    return LQ_PLANTED(LQ_PLANT_RESTARTS_HIDE_COPY)
-               ? lq_boot_may_include(&replica->boots.latest, boot)
-               : lq_boot_history_has_active(&replica->boots, boot);
+    return lq_boot_history_has_active(&replica->boots, boot);
 }
 
 void lq_rollback_receive_last_boot(struct lq_replica *replica, uint32_t node, uint64_t boot)
@@ -237,9 +234,8 @@ static bool has_refused_boot(const struct lq_replica *replica, const struct lq_p
  * version has no such list, and any node may fall back to it. */
 static bool is_same_boot_on_other_disk(const struct lq_boot *known, const struct lq_boot *info)
 {
-    bool has_history = info->level > 1 || LQ_PLANTED(LQ_PLANT_FALLBACK_IS_COPY);
-    return info->boot == known->boot && known->level > 1 && has_history &&
-           info->since != known->since;
+    return info->boot == known->boot && known->level >= LQ_LEVEL_HELLO_V2 &&
+           info->level >= LQ_LEVEL_HELLO_V2 && info->since != known->since;
 }
 
 /* Returns whether the peer's disk was rolled back, by comparing `info` with the HELLO that the peer
@@ -274,7 +270,7 @@ enum lq_link_verdict lq_rollback_check_hello(struct lq_replica *replica,
                is_rolled_back(replica, peer, &info)) {
         verdict = LQ_LINK_ROLLED_BACK;
     }
-    if (verdict == LQ_LINK_ROLLED_BACK && peer != NULL && hello->level > 1) {
+    if (verdict == LQ_LINK_ROLLED_BACK && peer != NULL && hello->level >= LQ_LEVEL_HELLO_V2) {
         peer->rolled_back_boot = info.boot;
     }
     return verdict;
@@ -291,11 +287,11 @@ void lq_rollback_linked(struct lq_replica *replica, struct lq_peer *peer,
     }
     /* A version 1 HELLO does not list the peer's earlier boots. If the peer has not restarted, keep
      * the list that is already known. */
-    if (hello->level > 1 || hello->boot != peer->boot_info.boot) {
+    if (hello->level >= LQ_LEVEL_HELLO_V2 || hello->boot != peer->boot_info.boot) {
         peer->boot_info = lq_boot_of(hello);
     }
-    if (message.boot != 0 && hello->level >= LQ_BOOT_ACTIVE_LEVEL &&
-        replica->options.level_max >= LQ_BOOT_ACTIVE_LEVEL) {
+    if (message.boot != 0 && hello->level >= LQ_LEVEL_ACTIVE_BOOTS &&
+        replica->options.level_max >= LQ_LEVEL_ACTIVE_BOOTS) {
         lq_peer_send(replica, peer, &message, NULL, NULL, false);
     }
 }
@@ -307,9 +303,10 @@ void lq_rollback_linked(struct lq_replica *replica, struct lq_peer *peer,
 bool lq_rollback_check_result(struct lq_replica *replica, struct lq_peer *peer,
                               const struct lq_message *result)
 {
-    if (!replica->lead.is_leading || result->rejected == 0 || result->term != replica->term ||
-        peer->acknowledged.term != replica->term ||
-        result->last_index >= peer->acknowledged.index) {
+    bool has_lost_entries =
+        replica->lead.is_leading && result->rejected != 0 && result->term == replica->term &&
+        peer->acknowledged.term == replica->term && result->last_index < peer->acknowledged.index;
+    if (!has_lost_entries) {
         return true;
     }
     peer->rolled_back_boot = peer->boot; /* the refusal of its next HELLO stops the peer */
