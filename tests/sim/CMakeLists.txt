@@ -32,9 +32,11 @@ target_include_directories(test_table_model PRIVATE ../unit/support)
 target_link_libraries(test_table_model PRIVATE lq_table lq_test)
 loquet_add_test(table table_model)
 
-# Tests that the simulated world behaves realistically.
-add_executable(test_sim_world test_sim_world.c)
-target_link_libraries(test_sim_world PRIVATE lq_sim)
-loquet_add_test(sim sim_world)
+# Tests that the simulated world behaves realistically, and that corrupted replicas fail its checks.
+foreach(name sim_world sim_invariants)
+    add_executable(test_${name} test_${name}.c)
+    target_link_libraries(test_${name} PRIVATE lq_sim)
+    loquet_add_test(sim ${name})
+endforeach()
 
 # loquet_sim is not registered with CTest. tests/run.sh runs it in the parts whose names start with sim.

@@ -143,7 +143,6 @@ void sim_nodes_check_iteration(struct sim_observed_node *node)
         node->level_us = sim_now(node->checks->sim);
     }
     check_memory(node, &status);
-    sim_nodes_check_durability(node);
     if (++node->n_iterations % RECOMPUTE_EVERY == 0 &&
         !sim_log_is_corrupted(node->checks, node->node)) {
         check_digest(node);

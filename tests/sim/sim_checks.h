@@ -17,7 +17,8 @@
  *   progress   sim_check_progress.c     lost grants and frozen waiters do not block a key
  *              sim_check_dead_waiters.c keys do not go to waiters that are known to be gone
  *   nodes      sim_check_nodes.c        one leader per term; clock rates; memory limits
- *   durability sim_check_durability.c   entries reported as durable really are */
+ *
+ * sim_invariants.h has the checks that inspect the internal state of replicas. */
 #ifndef SIM_CHECKS_H
 #define SIM_CHECKS_H
 

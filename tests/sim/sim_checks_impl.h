@@ -387,9 +387,6 @@ void sim_nodes_installed(struct sim_observed_node *node, uint64_t index);
 
 void sim_nodes_check_iteration(struct sim_observed_node *node);
 
-/* Checks the durable index that the node reports (sim_check_durability.c). */
-void sim_nodes_check_durability(const struct sim_observed_node *node);
-
 /* Returns whether a quorum of any running node's configuration is running. */
 bool sim_nodes_is_quorum_running(const struct sim_checks *checks);
 

@@ -55,6 +55,7 @@ static void send_one(struct sim *sim, uint32_t from, uint32_t to, const uint8_t 
         sim_upgrade_check_message(sim, from, to, body, len);
     }
     sim_rollback_check_message(sim, from, to, body, len);
+    sim_invariants_sent(&sim->nodes[from], to, body, len);
     if (!is_to_rolled_back && occurs(sim, network->loss)) {
         return;
     }

@@ -217,6 +217,7 @@ void sim_node_start(struct sim_node *node)
         lq_recovery_free(recovery);
         return;
     }
+    sim_invariants_recovered(node, recovery);
     node->is_up = true;
     node->started_us = sim->now_us;
     node->now_ms = clock_ms(node);

@@ -108,6 +108,12 @@ struct sim_node {
     struct sim_disk disk;
 };
 
+/* Returns whether an injected fault may have destroyed durable data on the node's disk. */
+static inline bool sim_node_is_damaged(const struct sim_node *node)
+{
+    return node->is_wiped || node->has_flipped_bit;
+}
+
 /* Initializes a stopped node with an empty disk. */
 void sim_node_init(struct sim_node *node, struct sim *sim, uint32_t id);
 void sim_node_done(struct sim_node *node);

@@ -46,6 +46,7 @@ static void handle_disk(struct sim_node *node, const struct sim_input *input)
     } else if (input->disk == LQ_EFFECT_SEGMENT) {
         lq_replica_segment_ready(replica);
     } else if (input->disk == LQ_EFFECT_WRITE) {
+        sim_invariants_written(node);
         lq_replica_written(replica);
     } else if (input->disk == LQ_EFFECT_DELETE) {
         lq_replica_deleted(replica);
@@ -162,6 +163,7 @@ static void handle_inputs(struct sim_node *node)
         struct sim_input *input = LQ_CONTAINER(link, struct sim_input, in_list);
         sim_network_dequeue(node->sim, input);
         handle_input(node, input);
+        sim_invariants_stepped(node);
         lq_free(input);
     }
 }
@@ -355,6 +357,7 @@ void sim_node_iterate(struct sim_node *node, uint64_t now_ms)
     lq_replica_iterate(node->replica);
     lq_hub_iterate(node->hub, now_ms);
     lq_replica_flush(node->replica);
+    sim_invariants_flushed(node);
     if (node->sim->checks != NULL) {
         sim_checks_node_flushed(node->sim->checks, node->id);
     }

@@ -21,16 +21,11 @@
 
 /* ---- Checks. */
 
-static bool is_damaged(const struct sim_node *node)
-{
-    return node->is_wiped || node->has_flipped_bit;
-}
-
 void sim_rollback_check_message(struct sim *sim, uint32_t from, uint32_t to, const uint8_t *body,
                                 size_t len)
 {
     struct lq_message message;
-    if (sim->nodes[from].detected_by[to] && !is_damaged(&sim->nodes[to]) &&
+    if (sim->nodes[from].detected_by[to] && !sim_node_is_damaged(&sim->nodes[to]) &&
         lq_message_decode(body, len, &message) &&
         (message.kind == LQ_MESSAGE_VOTE_RESULT || message.kind == LQ_MESSAGE_APPEND_RESULT)) {
         sim_fail(
@@ -43,7 +38,8 @@ void sim_rollback_check_message(struct sim *sim, uint32_t from, uint32_t to, con
 void sim_rollback_check_refusal(struct sim *sim, uint32_t refuser, const struct lq_hello *hello)
 {
     const struct sim_node *node = &sim->nodes[hello->from];
-    if (node->is_up && !is_damaged(node) && lq_replica_status(node->replica).boot == hello->boot) {
+    if (node->is_up && !sim_node_is_damaged(node) &&
+        lq_replica_status(node->replica).boot == hello->boot) {
         sim_fail(sim, "rollback: node %u refused node %u, whose disk was never rolled back",
                  refuser, node->id);
     }

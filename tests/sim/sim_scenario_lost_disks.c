@@ -47,15 +47,21 @@ static void mount(struct sim *sim, struct sim_node *node)
     sim_node_start_at(node, sim->now_us + sim_between(sim, 1, 300) * SIM_MS);
 }
 
+static void check_no_second_cluster(const struct sim_node *node)
+{
+    if (node->is_unmounted && node->is_up && !lq_replica_hello(node->replica, 0).is_blank) {
+        sim_fail(node->sim, "bootstrap: node %u created a second cluster on an empty disk",
+                 node->id);
+    }
+}
+
 static void on_step(struct sim *sim, void *argument)
 {
     bool is_over = sim->is_calm || sim->now_us >= sim->scenarios.mount_us;
     (void)argument;
     for (uint32_t id = 1; id <= sim->n_initial; id++) {
         struct sim_node *node = &sim->nodes[id];
-        if (node->is_unmounted && node->is_up && !lq_replica_hello(node->replica, 0).is_blank) {
-            sim_fail(sim, "bootstrap: node %u created a second cluster on an empty disk", id);
-        }
+        check_no_second_cluster(node);
         if (node->is_unmounted && is_over) {
             mount(sim, node);
         }

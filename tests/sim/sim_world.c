@@ -154,6 +154,7 @@ void sim_free(struct sim *sim)
     sim_conn_free_all(sim);
     sim_network_done(&sim->network);
     sim_queue_done(&sim->queue);
+    sim_invariants_done(&sim->invariants);
     sim_trace_done(&sim->trace);
     lq_free(sim);
 }
@@ -190,6 +191,7 @@ static struct sim_result run_with_random_faults(const struct sim_options *option
     struct sim_reservers *reservers;
     struct sim_result result;
     sim->checks = sim_checks_new(sim);
+    sim->invariants.is_enabled = true;
     if (!sim_faults_init(sim, options->profile)) {
         sim_fail(sim, "unknown fault profile (see --help)");
     }

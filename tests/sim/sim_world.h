@@ -7,6 +7,7 @@
 #include "sim_disk.h"
 #include "sim_event_queue.h"
 #include "sim_faults.h"
+#include "sim_invariants.h"
 #include "sim_network.h"
 #include "sim_node.h"
 #include "sim_random_options.h"
@@ -49,6 +50,7 @@ struct sim {
     struct sim_upgrade upgrade;
     struct lq_list conns; /* all client connections */
 
+    struct sim_invariants invariants;
     struct sim_checks *checks; /* NULL if the run has no checker and no clients */
     struct sim_clients *clients;
     struct sim_observers *observers;

@@ -273,6 +273,13 @@ LQ_TEST(detects_stalled_cluster_time)
     fails("cluster time: advanced by 900 ms at leader 1, but real time by 11000 ms");
 }
 
+LQ_TEST(detects_applied_index_above_commit_index)
+{
+    replicas[2].status.applied_index = replicas[2].status.commit_index + 1;
+    sim_checks_node_iterated(checks, 2);
+    fails("nodes: 2 applied");
+}
+
 LQ_TEST(detects_two_leaders_in_a_term)
 {
     replicas[3].status.role = LQ_REPLICA_LEADER;

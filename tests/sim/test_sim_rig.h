@@ -106,13 +106,6 @@ bool sim_node_must_serve(const struct sim *sim, uint32_t node)
     return true;
 }
 
-/* A stub that does nothing. The real function inspects replica internals, which the stub replicas
- * do not have. */
-void sim_nodes_check_durability(const struct sim_observed_node *node)
-{
-    (void)node;
-}
-
 /* ---- Stub replicas. */
 
 struct lq_replica {
