@@ -1,12 +1,15 @@
 /* A cluster node without I/O. The replica contains the Raft log, the cluster clock, the lock table,
  * snapshots and membership. The I/O layer (server/, or the simulator) reports events to the replica
- * and executes the effects that it returns, in order.
+ * and executes the effects that it returns, in order. lq_replica_state.h has the invariants.
  *
  * Terms used in this directory:
  *   journal        the write-ahead log on disk
  *   boot           one run of a node's process (lq_boot_number.h)
  *   origin         a node incarnation that may submit commands; opened and closed through the log
  *   link           a connection to a peer that has completed the HELLO handshake
+ *   standby        a member that receives the log, but does not count toward a quorum
+ *   sharer         one holder of a shared lock
+ *   outcome        what the lock table reports when it applies a command
  *   cluster time   the replicated clock that measures leases (lq_cluster_clock.h)
  *
  * One event loop iteration:

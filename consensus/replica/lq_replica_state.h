@@ -1,4 +1,22 @@
-/* Internal state of the replica and its parts. */
+/* Internal state of the replica and its parts.
+ *
+ * Each invariant is stated where its state is declared, with its source and the function in
+ * tests/sim that checks it. "Raft 3.5" is a section of Diego Ongaro's dissertation, "Consensus:
+ * Bridging Theory and Practice", and "decision 0011" is a record in docs/decisions. The five
+ * properties of the dissertation's Figure 3.2 go by their names. The argument has four steps:
+ * - Votes are unique and durable, so a term has at most one leader (lq_engine_impl.h).
+ * - Logs copy their leader's, and later leaders have every committed entry (lq_raftlog.h).
+ * - All nodes therefore apply the same entries (`applied`), and reach the same lock table.
+ * - Each command takes effect once (lq_proposer), and no lease ends early (lq_cluster_clock.h).
+ *
+ * The invariants hold between event loop iterations, through crashes, pauses and partitions, and if
+ * messages are lost, repeated or reordered. They have three exceptions:
+ * - A disk loses durable data unnoticed. Some rollbacks are undetectable (decision 0025), and a
+ *   zeroed end of the journal looks like an unfinished write (decision 0010). Such a node may vote
+ *   twice, or help to elect a leader that lacks committed entries.
+ * - Disaster recovery starts a new cluster, which may lack entries that the old one committed
+ *   (decision 0013). The invariants hold within each cluster, but not across both.
+ * - A node's memory is corrupt. Checksums and `digests` detect some cases, but not at once. */
 #ifndef LQ_REPLICA_STATE_H
 #define LQ_REPLICA_STATE_H
 
@@ -71,7 +89,8 @@ struct lq_report {
     bool is_full, is_hung, is_behind;
 };
 
-/* Timeouts that follow the network and the disks (lq_timeouts.c). */
+/* Timeouts that follow the network and the disks (lq_timeouts.c). Raft needs them for progress, but
+ * not for safety (Raft 3.9). */
 struct lq_timeouts {
     uint64_t contact_ms; /* for a response that needs no disk */
     uint64_t commit_ms;  /* for a step that needs the disks of a quorum */
@@ -95,6 +114,10 @@ enum lq_ballot {
     LQ_BALLOTS,
 };
 
+/* Another node, which need not be a member.
+ *
+ * Invariant (decision 0042): a leader that has set `is_refused` proposes nothing that grants a lock
+ * to one of the peer's waiters, until the peer links again. Check: check_known_dead. */
 struct lq_peer {
     uint32_t node;
     bool is_linked;
@@ -151,6 +174,8 @@ struct lq_peer {
 
 /* ---- Feature levels (lq_feature_levels.c). */
 
+/* Invariant (decision 0024): no node is sent an entry or message, or has a lock table, of a feature
+ * level that it does not support. Check: sim_upgrade_check_message, sim_upgrade_check_state. */
 struct lq_levels {
     uint8_t logged;     /* the latest feature level in the log, even if not yet applied; 0: none */
     uint64_t logged_at; /* index of the latest log entry that sets the feature level */
@@ -165,6 +190,8 @@ struct lq_levels {
 
 /* ---- The revocations in force (lq_revocation_log.h). */
 
+/* Invariant (decision 0048): once the leader reports a change as done, every node whose origin is
+ * open enforces it before it submits a command. Check: check_enforced. */
 struct lq_revocation_log {
     struct lq_revocations set; /* those of the table, with the changes that are not applied yet */
     uint64_t changed_at;       /* no entry after this index changes them */
@@ -178,6 +205,8 @@ struct lq_revocation_log {
 
 /* ---- Demoting or removing a voter (lq_membership_change.c). */
 
+/* Invariant (decision 0015): removing a healthy voter leaves a quorum that worked after the
+ * request, as it has shown by storing a new entry. Check: check_quorum. */
 struct lq_voter_removal {
     uint32_t node; /* 0: none is pending */
     enum lq_change_kind kind;
@@ -186,6 +215,9 @@ struct lq_voter_removal {
 
 /* ---- The token floor (lq_token_floor.c). */
 
+/* Invariant (decision 0025): from feature level 4, fencing tokens increase even if all disks are
+ * rolled back, provided that the wall clocks of a quorum are right. Check: on_grant,
+ * follow_token_floor. */
 struct lq_token_floor {
     uint64_t last_read;
     /* When this process stops waiting for more clocks; 0: it has never waited. */
@@ -194,6 +226,9 @@ struct lq_token_floor {
 
 /* ---- Creating a cluster (lq_cluster_creation.c). */
 
+/* Invariant (decision 0030): an empty node never creates a cluster that it knows to exist already.
+ * If no surviving member reaches any initial member, it cannot know.
+ * Check: check_no_second_cluster. */
 struct lq_creation {
     enum lq_creation_state state;
     bool is_initialized;
@@ -209,6 +244,10 @@ struct lq_creation {
 
 /* ---- Quarantine (lq_quarantine.c). */
 
+/* Invariant (decision 0030): no lock is granted during a quarantine. From feature level 3, it lasts
+ * at least its logged length across restarts and leader changes, unless an operator ends it. The
+ * simulator has no quarantines, so the check is a unit test.
+ * Check: quarantine_survives_restarts_and_leader_changes. */
 struct lq_quarantine {
     uint64_t started_ms; /* when this node started */
     /* Earliest time at which the leader may repeat its proposal to end the quarantine. */
@@ -234,6 +273,12 @@ struct lq_logged_boot {
     uint64_t boot;
 };
 
+/* Invariant (decision 0025): a node sends no vote or acknowledgment to a peer whose log has a boot
+ * that the node's disk lacks. The decision lists the cases that escape detection.
+ * Check: sim_rollback_check_message.
+ *
+ * Invariant (decision 0025): the running process of a node with an intact disk is never refused as
+ * rolled back, except by release 0.2.0. Check: sim_rollback_check_refusal. */
 struct lq_rollback {
     struct lq_logged_boot *at;
     size_t n, cap;
@@ -253,6 +298,10 @@ enum lq_election_state {
     LQ_ELECTION_VOTING,
 };
 
+/* This state and the ballots decide only when to campaign. libraft casts and counts the votes.
+ *
+ * Invariant (Raft 3.9, decision 0015): a healthy, connected quorum elects a leader and commits
+ * within a few election timeouts. Check: sim_stalls_check. */
 struct lq_election {
     enum lq_election_state state;
     uint64_t since_ms;     /* when the state's timeout starts; in VACANT, when it ends */
@@ -278,6 +327,14 @@ struct lq_submission {
 
 enum { LQ_PROPOSER_TIMERS = 3 };
 
+/* Invariant (exactly once, Raft 6.3): a command takes effect at most once, however often it is
+ * resent. It keeps its sequence number, and the lock table accepts only the next number of an open
+ * origin. It is resent until it is applied, unless the origin closes or the process ends. The
+ * request's outcome is then unknown. Check: command_acquire, compare_model.
+ *
+ * Invariant (Raft 6.3 and 6.4, decision 0022): a response reports a grant, release, renewal or
+ * query result only after that request's own command is committed. A numbered request that may
+ * change a lock never fails on a guess. Check: sim_checks_response, sim_checks_who_response. */
 struct lq_proposer {
     /* This node's id and incarnation, under which it submits commands. The incarnation is 0 until
      * the boot number is durable. */
@@ -297,6 +354,8 @@ struct lq_proposer {
     uint64_t resent_ms;   /* when the leader last requested a resend */
     /* The sequence number at which the leader's latest resend request starts; 0: no request yet. */
     uint64_t resent_seq;
+    /* Invariant (Raft 6.3): the outbox has every command after `through`, up to `last_seq`, in
+     * order. Check: check_outbox. */
     struct lq_list outbox; /* list of struct lq_submission */
     /* The last submission, while it is unsent and may still grow. */
     struct lq_submission *submission;
@@ -330,6 +389,8 @@ struct lq_proposer {
 
 /* ---- Leader state (lq_leader.c). */
 
+/* Spares the log duplicates and gaps. Losing a cursor is safe, because the lock table checks the
+ * sequence numbers again. */
 struct lq_cursor {
     struct lq_origin_id id;
     /* Sequence number of the last command from the sender `id` that the leader has queued or put
@@ -338,6 +399,12 @@ struct lq_cursor {
     bool is_dropped; /* commands after `last_seq` were dropped; their sender must resend them */
 };
 
+/* Invariant (Raft 3.6.2 and 6.4): a leader is ready, and queues commands, only after it has applied
+ * an entry of its own term. Its table then includes all that earlier leaders committed.
+ * Check: check_ready_leader.
+ *
+ * Invariant (lq_expire_before_command.h): no acquire, release or query finds a holder whose lease
+ * has ended by the timestamp of its entry. Check: sim_leases_command. */
 struct lq_lead {
     bool is_leading;
     bool is_ready;        /* all entries of earlier terms have been applied */
@@ -411,6 +478,13 @@ struct lq_durable_snapshot {
     struct lq_members members;
 };
 
+/* Invariant (Raft 5.1): a snapshot has the index and term of a committed entry, and exactly the
+ * lock table after that entry, although later entries are applied while it is written.
+ * Check: check_committed_prefix, sim_checks_snapshot, sim_log_compare.
+ *
+ * Invariant (Raft 5.1): the file of `newest` is durable, and log.base.index <= newest.name.index <=
+ * applied. So the log discards only what a snapshot replaces. Check: check_snapshot_file,
+ * check_snapshot_range. */
 struct lq_snapshotter {
     struct lq_snapshot_job taking;
     struct lq_snapshot_receiving receiving;
@@ -471,8 +545,19 @@ struct lq_replica {
     struct lq_boot_history boots; /* this node's current and earlier boots (process runs) */
     uint64_t boot;                /* the current boot number */
     uint64_t boot_position;       /* journal position of the current boot's BOOT record */
-    uint64_t hold_position;       /* Raft messages wait until the journal is durable up to here */
+    /* Invariant (Raft 3.8): a Raft message leaves this node only after the term and vote that it
+     * relies on are durable. A pre-vote names a future term, but promises nothing (Raft 9.6).
+     * Check: check_durable_vote. */
+    uint64_t hold_position; /* Raft messages wait until the journal is durable up to here */
 
+    /* The index of the last entry in `table`. A restart resets it to the snapshot's index.
+     *
+     * Invariant (Raft 3.5): entries are applied in order, and `applied` never exceeds the commit
+     * index. It may exceed what this node has stored, because the quorum need not include this node
+     * (Raft 10.2.1). Check: begin_entry, check_indexes.
+     *
+     * Invariant (State Machine Safety, Raft 3.6.3): no two nodes, or boots of one node, apply
+     * different entries at one index. Check: apply_command. */
     uint64_t applied;
     /* A commit index that the leader reported, and the time at which the report arrived. This node
      * ignores newer reports until it has applied `leader_commit`. */
@@ -484,6 +569,8 @@ struct lq_replica {
     uint64_t n_commands_limit, applied_limit;
     uint64_t removed_ms; /* when this node applied its own removal; 0: still a member */
 
+    /* Invariant (lq_replica_watch_role): `role`, `term` and `leader` equal the engine's, and
+     * `lead.is_leading` and `clock.is_leading` agree with `role`. Check: check_role_copies. */
     enum lq_engine_role role; /* this node's Raft role at the last call to lq_replica_watch_role */
     uint64_t term;
     uint32_t leader;

@@ -34,6 +34,20 @@ struct lq_engine_given {
 };
 
 struct lq_engine {
+    /* libraft's state: the term, the vote, the role, and a leader's match indexes.
+     * lq_replica_state.h explains the citations, and the exceptions to all invariants.
+     *
+     * Invariant (Raft 3.3): the term is at least that of every entry in the log, and never
+     * decreases. A crash may undo a term that is not durable yet. Check: check_term_order.
+     *
+     * Invariant (Raft 3.4): a node sends its vote to at most one candidate per term, across
+     * restarts. Asking for votes counts as voting for itself. Check: check_one_vote.
+     *
+     * Invariant (Election Safety, Raft 3.4): at most one node leads a term. A sole voter needs no
+     * votes, so it raises its term before it leads (decision 0012). Check: check_leader.
+     *
+     * Invariant (Raft 3.5 and 3.8): a follower in the leader's term has durably stored the leader's
+     * log up to its match index, as entries or as a snapshot. Check: check_match_index. */
     struct raft raft;
     struct lq_libraft_ownership ownership;
     struct lq_engine_options options;
@@ -47,7 +61,24 @@ struct lq_engine {
     /* When to send the commit index to the peers that have not received it; 0 if all have. */
     uint64_t announce_ms;
     bool is_heartbeat; /* a heartbeat timeout is being handled, so every peer gets a message */
-    uint64_t commit;   /* highest commit index so far; libraft's own value can decrease */
+    /* The highest commit index of this boot; libraft's own value can decrease. It is not stored.
+     *
+     * Invariant (Raft 3.5): it never decreases. The entries up to it are the same on every node
+     * that has reached it. Each one after entry 1 was durable on a quorum when it was committed.
+     * Check: check_indexes, check_committed_prefix, sim_nodes_committed.
+     *
+     * Invariant (Raft 3.6.2): only a leader commits, and it commits entries of earlier terms only
+     * through one of its own term. Two cases need no such entry: all initial members write the same
+     * entry 1, and nobody can overwrite what a sole voter has stored. Check: check_commit_rule. */
+    uint64_t commit;
+    /* Invariant (Raft 4.1): this is the latest configuration in the log or snapshot, committed or
+     * not. It lags while a snapshot is installed, when the node cannot campaign.
+     * Check: check_latest_configuration.
+     *
+     * Invariant (Raft 4.1): consecutive configurations differ by at most one voter, so their
+     * quorums overlap. A leader appends one only after the previous one is committed. It must also
+     * have committed an entry of its own term (see the dissertation's errata).
+     * Check: check_single_change. */
     struct lq_members members;
     /* These three fields detect that `members` is out of date. When `members` is copied from
      * libraft, they save the address of libraft's server array and its two configuration indexes.

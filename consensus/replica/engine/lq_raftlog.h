@@ -21,6 +21,18 @@ struct lq_raftlog_point {
     uint64_t index, term;
 };
 
+/* In these invariants, a log includes the entries that its snapshot has replaced.
+ * lq_replica_state.h explains the citations and the exceptions.
+ *
+ * Invariant (Leader Append-Only, Raft 3.5): a leader never overwrites or removes an entry of its
+ * log. Check: check_append_only.
+ *
+ * Invariant (Log Matching, Raft 3.5): two logs that have an entry with the same index and term are
+ * equal up to that entry. Check: check_log_matching.
+ *
+ * Invariant (Leader Completeness, Raft 3.6): a leader's log has every entry that was committed in
+ * an earlier term, because voters refuse a candidate whose log is behind theirs (Raft 3.6.1).
+ * Check: check_leader_completeness. */
 struct lq_raftlog {
     struct lq_raftlog_point base;     /* the position before the first entry */
     struct lq_raftlog_entry *entries; /* ring buffer */

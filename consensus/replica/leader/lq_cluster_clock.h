@@ -24,7 +24,18 @@
 #define LQ_AGE_UNKNOWN UINT64_MAX
 
 /* All `own_ms` values are readings of this node's monotonic clock, which keeps running while the
- * machine is suspended. */
+ * machine is suspended.
+ *
+ * Invariant (decision 0011): since the timestamp of any entry in its log, a leader's cluster time
+ * has advanced by no more than a clock that is 1% fast. So no lease ends early by more than that,
+ * provided that all clocks keep within LQ_CLOCK_RATE_PERCENT. Check: end_lease.
+ *
+ * Invariant (decision 0011): cluster time advances with the leader's clock within a term. It may
+ * step back when the leader changes, but the timestamps of committed commands never decrease.
+ * Check: check_clock, sim_leases_entry.
+ *
+ * Invariant (decision 0011): lq_cluster_clock_age underestimates only by drift, rounding and the
+ * time lost in a leader change, so a stale grant is recognized. Check: check_granted. */
 struct lq_cluster_clock {
     /* The basis of this node's estimate: at local time `own_ms`, the leader of `term` had a cluster
      * time of at least `cluster_ms`. */

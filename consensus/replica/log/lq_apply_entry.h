@@ -14,6 +14,8 @@ typedef void lq_replay_on_command(void *context, const struct lq_stamp *stamp,
                                   const struct lq_command *command,
                                   const struct lq_outcomes *outcomes);
 
+/* Invariant (Raft 2.1): the table's replicated state and the outcomes depend only on the entries,
+ * and not on the node's role, clock or options. Check: compare_digest, compare_model. */
 struct lq_replay {
     struct lq_table *table;    /* not owned */
     struct lq_members members; /* the configuration as of the last applied entry */

@@ -29,6 +29,13 @@ struct lq_replaced {
     uint64_t position, index;
 };
 
+/* Invariant (decision 0010): records become durable in order, so n_durable <= n_in_flight <=
+ * n_journal <= n_put. Every change of the Raft log's end is queued at once, so `last_index` equals
+ * its last index. Check: check_store_order.
+ *
+ * Invariant (Raft 3.8): an index counts as stored only if the entry that is now at that index is
+ * durable. The write of an entry that was since replaced does not count.
+ * Check: check_replaced_entries. */
 struct lq_store {
     struct lq_journal journal;
     struct lq_effects *effects;

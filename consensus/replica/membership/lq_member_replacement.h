@@ -9,6 +9,7 @@ struct lq_removed_member {
     bool was_voter;
 };
 
+/* Each step is an ordinary membership change, and obeys the invariants of lq_engine.members. */
 struct lq_replacement {
     uint32_t old_node, new_node; /* `new_node` is 0 if this node is not replacing a member */
     char address[LQ_ADDRESS_MAX + 1];

@@ -18,7 +18,7 @@ struct lq_recovery;
 enum lq_recovery_verdict {
     LQ_RECOVERY_BLANK, /* the disk is empty */
     LQ_RECOVERY_GOOD,
-    LQ_RECOVERY_TORN,    /* valid, except for a last batch that was never acknowledged */
+    LQ_RECOVERY_TORN,    /* valid, except for an incomplete last batch */
     LQ_RECOVERY_CORRUPT, /* do not start; lq_recovery_text has the details and advice */
     LQ_RECOVERY_TOO_NEW, /* do not start; only a later release can read this data */
 };
