@@ -1,0 +1,54 @@
+"""Checks that the functions that the architecture page and the replica's invariants cite exist."""
+
+import collections
+import re
+import sys
+
+from tests.static import tree
+from tests.support import junit
+
+PAGE = "docs/architecture.md"
+# "`f` and `g` in `file.c`", or the table cells "`f`, `g` | `file.c`"
+LOCATION = re.compile(r"((?:`\w+`,? (?:and )?)+)(?:in|\|) `([\w/]+\.c)`")
+DEFINITION = re.compile(r"^\w[\w *]*[ *](\w+)\([^;{]*\n\{", re.MULTILINE)
+INVARIANT = re.compile(r"Invariant\b.*?(?=\n *\*\n|\*/)", re.DOTALL)
+FORM = re.compile(r"Invariant \(.+?\): .+ Check: (\w+(?:, \w+)*)\.")
+
+
+def page_faults() -> list[str]:
+    text = " ".join(tree.read(PAGE).split())
+    locations = LOCATION.findall(text)
+    faults = [] if locations else ["names no function"]
+    for names, path in locations:
+        defined = DEFINITION.findall(tree.read(path)) if (tree.ROOT / path).is_file() else []
+        faults += [f"{path} does not define {name}" for name in re.findall(r"`(\w+)`", names) if name not in defined]
+    return faults + [f"gives no file for {name}" for name in re.findall(r"`([a-z]+_\w+)`", LOCATION.sub("", text))]
+
+
+def invariant_faults(comment: str, checks: collections.Counter[str]) -> list[str]:
+    text = " ".join(word for word in comment.split() if word != "*")
+    if not (match := FORM.fullmatch(text)):
+        return [f"expected 'Invariant (SOURCE): RULE Check: FUNCTION.', but found '{text}'"]
+    return [f"{name} is defined {checks[name]} times, not once" for name in match[1].split(", ") if checks[name] != 1]
+
+
+def main() -> int:
+    checks: collections.Counter[str] = collections.Counter()
+    invariants = {}
+    for path in map(str, tree.with_suffix(".c", ".h")):
+        if path.startswith("tests/sim/sim_"):
+            checks.update(DEFINITION.findall(tree.read(path)))
+        elif path.startswith("tests/unit/"):
+            checks.update(re.findall(r"^LQ_TEST\((\w+)", tree.read(path), re.MULTILINE))
+        elif path.startswith("consensus/replica/") and (comments := INVARIANT.findall(tree.read(path))):
+            invariants[path] = comments
+    report = junit.Report("citations")
+    report.add(PAGE, page_faults())
+    report.add("consensus/replica", [] if invariants else ["states no invariant"])
+    for path, comments in invariants.items():
+        report.add(path, [fault for comment in comments for fault in invariant_faults(comment, checks)])
+    return int(report.close())
+
+
+if __name__ == "__main__":
+    sys.exit(main())
