@@ -1,15 +1,10 @@
 /* Tests that each check of sim_invariants.h fails when the state of a real node is corrupted. */
 #include "lq_engine_impl.h"
-#include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 #include "lq_test.h"
 #include "sim_world.h"
 
 #include <string.h>
-
-#ifdef LOQUET_PLANTED
-int lq_planted; /* no deliberate bug (mutant) is enabled */
-#endif
 
 static struct sim *sim;
 static struct sim_node *leader, *follower;
