@@ -56,7 +56,8 @@ static bool open_segment(struct lq_commands *commands)
 
 bool lq_segment_open(struct lq_commands *ret_commands, const uint8_t *bytes, size_t len)
 {
-    *ret_commands = (struct lq_commands){.reader = lq_reader_of(bytes, len), .level = 1};
+    *ret_commands =
+        (struct lq_commands){.reader = lq_reader_of(bytes, len), .level = LQ_LEVEL_BASE};
     return open_segment(ret_commands);
 }
 
@@ -111,8 +112,9 @@ static void read_lease(struct lq_reader *reader, struct lq_command *command)
 {
     bool may_be_zero = lq_command_is_renewal(command->type);
     command->lease_ms = lq_read_u32(reader);
-    if ((command->lease_ms < LQ_LEASE_MIN_MS && !(may_be_zero && command->lease_ms == 0)) ||
-        command->lease_ms > LQ_LEASE_MAX_MS) {
+    bool is_too_short =
+        command->lease_ms < LQ_LEASE_MIN_MS && !(may_be_zero && command->lease_ms == 0);
+    if (is_too_short || command->lease_ms > LQ_LEASE_MAX_MS) {
         reader->failed = true;
     }
 }

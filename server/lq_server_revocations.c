@@ -185,9 +185,10 @@ static uint32_t find_member(const struct lq_server *server, struct lq_revocation
                 ? server->security->trust->own
                 : lq_links_identity(lq_node_links(server->node), node);
         struct lq_address address;
-        if (lq_identity_has_subject(identity, revocation->subject) ||
-            (lq_address_parse(members->items[i].address, &address) &&
-             strcmp(address.host, revocation->subject) == 0)) {
+        bool covers_member = lq_identity_has_subject(identity, revocation->subject) ||
+                             (lq_address_parse(members->items[i].address, &address) &&
+                              strcmp(address.host, revocation->subject) == 0);
+        if (covers_member) {
             return node;
         }
         revocation->covers_peers = revocation->covers_peers && identity != NULL;
@@ -219,12 +220,12 @@ static enum lq_change_result change_in_cluster(struct lq_server *server,
     if (result != LQ_CHANGE_INVALID) {
         return result;
     }
-    return status.level >= LQ_REVOCATION_LEVEL
+    return status.level >= LQ_LEVEL_REVOCATIONS
                ? refuse_excess(ret_why)
                : refuse(ret_why,
                         "revocations need feature level %d, but the cluster is at level %d. See: "
                         "loquet cluster raise",
-                        LQ_REVOCATION_LEVEL, status.level);
+                        LQ_LEVEL_REVOCATIONS, status.level);
 }
 
 enum lq_change_result lq_server_change_revocation(void *context,

@@ -121,7 +121,7 @@ enum lq_journal_fault {
     LQ_JOURNAL_BATCH_LENGTH = 15,
     LQ_JOURNAL_BATCH_CHECKSUM = 16,
     LQ_JOURNAL_STAMP = 17,
-    LQ_JOURNAL_STRAY = 18,
+    LQ_JOURNAL_STRAY = 18, /* data beyond the last batch */
     LQ_JOURNAL_BATCH_LOST = 19,
     /* Errors in a record. */
     LQ_JOURNAL_BAD_RECORD = 20,
@@ -176,7 +176,7 @@ typedef void lq_journal_on_record(void *context, const struct lq_journal_record 
 enum lq_journal_verdict {
     LQ_JOURNAL_BLANK,  /* there are no segments */
     LQ_JOURNAL_CLEAN,  /* every byte is valid */
-    LQ_JOURNAL_TORN,   /* valid except for a partially written, unacknowledged last batch */
+    LQ_JOURNAL_TORN,   /* valid except for an incomplete last batch */
     LQ_JOURNAL_CORRUPT /* the node must not start; struct lq_journal_finding has the details */
 };
 

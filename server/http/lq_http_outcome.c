@@ -1,6 +1,7 @@
 /* Translates the frames of a session into HTTP responses. The session has at most one request, so
  * every frame other than a status notification belongs to that request. */
 #include "lq_check.h"
+#include "lq_feature_level.h"
 #include "lq_http_impl.h"
 #include "lq_http_json.h"
 
@@ -48,7 +49,8 @@ bool lq_http_fail_for(const struct lq_http_conn *conn, uint8_t reason,
                       struct lq_http_error *ret_error)
 {
     const struct lq_http *http = conn->http;
-    if ((reason == LQ_REASON_STOPPING || reason == LQ_REASON_NO_LEADER) && conn->is_revoked) {
+    bool is_unready = reason == LQ_REASON_STOPPING || reason == LQ_REASON_NO_LEADER;
+    if (is_unready && conn->is_revoked) {
         return lq_http_fail(ret_error, LQ_HTTP_UNAUTHENTICATED,
                             conn->bearer != NULL ? "Authorization" : "",
                             "the client's certificate or bearer token is no longer accepted");
@@ -133,7 +135,7 @@ static void on_checked(struct lq_http_conn *conn, const struct lq_frame *frame)
 /* The permission to lock a key includes the permission to see its holder. */
 static void describe_holder(struct lq_http_conn *conn, const struct lq_frame *timeout)
 {
-    bool has_values = conn->http->backend->level >= 3;
+    bool has_values = conn->http->backend->level >= LQ_LEVEL_VALUES;
     conn->phase = LQ_HTTP_DESCRIBING;
     lq_http_session_send(conn, &(struct lq_frame){.op = has_values ? LQ_OP_WATCH : LQ_OP_WHO,
                                                   .mode = has_values ? LQ_WATCH_ONCE : 0,

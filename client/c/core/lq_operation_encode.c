@@ -1,6 +1,7 @@
 /* Encodes requests as frames. */
 #include "lq_check.h"
 #include "lq_connection.h"
+#include "lq_feature_level.h"
 #include "lq_limits.h"
 #include "lq_operation.h"
 
@@ -50,14 +51,20 @@ bool lq_operation_needs_extensions(const struct lq_operation *request)
 unsigned lq_operation_required_level(const struct lq_operation *request)
 {
     bool is_acquiring = request->step == LQ_OP_ACQUIRE || request->step == LQ_OP_EXTEND;
+    bool has_count = is_acquiring && request->count > 1;
+    bool has_pool = is_acquiring && request->pool != NULL;
+    bool has_value = is_acquiring && request->value_len > 0;
 
-    if (request->is_reservation || (is_acquiring && request->count > 1)) {
-        return LQ_LIST_LEVEL;
+    if (request->is_reservation || has_count) {
+        return LQ_LEVEL_LISTS;
     }
-    if (request->step == LQ_OP_CHECK || (is_acquiring && request->pool != NULL)) {
-        return LQ_POOL_LEVEL;
+    if (request->step == LQ_OP_CHECK || has_pool) {
+        return LQ_LEVEL_POOLS;
     }
-    return request->step == LQ_OP_WATCH || (is_acquiring && request->value_len > 0) ? 3 : 0;
+    if (request->step == LQ_OP_WATCH) {
+        return LQ_LEVEL_WATCH;
+    }
+    return has_value ? LQ_LEVEL_VALUES : 0;
 }
 
 bool lq_operation_needs_one_instance(const struct lq_operation *request)
@@ -67,7 +74,7 @@ bool lq_operation_needs_one_instance(const struct lq_operation *request)
 
 bool lq_operation_is_claimed(const struct lq_operation *request)
 {
-    bool has_claims = request->connection->level >= LQ_SERVER_LEVEL_4;
+    bool has_claims = request->connection->level >= LQ_LEVEL_CLAIMS;
 
     /* A pool never becomes a semaphore, whatever the server has reported since it was queued. */
     return request->step == LQ_OP_ACQUIRE && (has_claims || request->pool != NULL);
@@ -120,23 +127,25 @@ static uint32_t lease_to_request(const struct lq_operation *request)
 static uint8_t op_of(const struct lq_operation *request, uint64_t now_ms)
 {
     /* As with a pool, a level that has dropped since the request was queued changes no meaning. */
-    bool is_level_5 = request->connection->level >= LQ_SERVER_LEVEL_5 || request->is_reservation;
+    bool has_lists = request->connection->level >= LQ_LEVEL_LISTS || request->is_reservation;
 
     if (lq_operation_is_claimed(request)) {
-        return request->pool != NULL && (is_level_5 || request->count > 1) ? LQ_OP_POOL
-                                                                           : LQ_OP_CLAIM;
+        bool needs_pool_frame = request->pool != NULL && (has_lists || request->count > 1);
+        return needs_pool_frame ? LQ_OP_POOL : LQ_OP_CLAIM;
     }
-    if (request->step == LQ_OP_WHO && is_level_5) {
+    if (request->step == LQ_OP_WHO && has_lists) {
         return LQ_OP_DETAILS;
     }
-    if (request->step == LQ_OP_ACQUIRE &&
-        (!request->is_plain || request->deadline_ms > now_ms + LOQUET_WAIT_MAX)) {
+    bool needs_extended_acquire =
+        request->step == LQ_OP_ACQUIRE &&
+        (!request->is_plain || request->deadline_ms > now_ms + LOQUET_WAIT_MAX);
+    if (needs_extended_acquire) {
         return request->value_len > 0 ? LQ_OP_VALUE : LQ_OP_SHARE;
     }
     if (request->step != LQ_OP_RENEW) {
         return (uint8_t)request->step;
     }
-    if (request->connection->level >= LQ_SERVER_LEVEL_3 && !request->is_shortening) {
+    if (request->connection->level >= LQ_LEVEL_EXTEND_ONLY && !request->is_shortening) {
         return LQ_OP_EXTEND_ONLY;
     }
     return lq_operation_needs_extensions(request) ? LQ_OP_EXTEND : LQ_OP_RENEW;

@@ -65,10 +65,12 @@ static struct lq_peer *find_slot(struct lq_replica *replica, bool is_for_member)
             non_member = non_member == NULL || !peer->is_linked ? peer : non_member;
         }
     }
-    if (replica->n_peers < max && (is_for_member || n_non_members < LQ_NON_MEMBERS_MAX)) {
+    bool is_within_limit = is_for_member || n_non_members < LQ_NON_MEMBERS_MAX;
+    if (replica->n_peers < max && is_within_limit) {
         return &replica->peers[replica->n_peers++];
     }
-    if (non_member != NULL && (is_for_member || !non_member->is_linked)) {
+    bool may_evict = non_member != NULL && (is_for_member || !non_member->is_linked);
+    if (may_evict) {
         evict(replica, non_member);
         return non_member;
     }
@@ -148,7 +150,7 @@ static bool is_initial_member(const struct lq_replica *replica, uint32_t node)
  * understands only version 1 of the HELLO format. */
 static struct lq_hello as_read(const struct lq_replica *replica, const struct lq_hello *hello)
 {
-    return replica->options.level_max == 1 ? lq_hello_to_v1(hello) : *hello;
+    return replica->options.level_max == LQ_LEVEL_BASE ? lq_hello_to_v1(hello) : *hello;
 }
 
 uint8_t lq_replica_peer_level(const struct lq_replica *replica)

@@ -135,7 +135,8 @@ static enum lq_recovery_verdict check_journal(struct lq_recovery *recovery)
         recovery->fault_segment = finding.number;
         set_text(recovery,
                  "the last batch of journal segment %" PRIu64 " at offset %" PRIu64
-                 " is torn: it was in flight and was never acknowledged; continuing without it",
+                 " is torn: either its write was interrupted, or the disk has lost data that may "
+                 "have been acknowledged; continuing without it",
                  finding.number, finding.offset);
         return LQ_RECOVERY_TORN;
     case LQ_JOURNAL_CORRUPT:
@@ -208,7 +209,8 @@ static enum lq_recovery_verdict check_entries(struct lq_recovery *recovery,
             (void)snprintf(what, sizeof what, "log entry %" PRIu64, index);
             return refuse_too_new(recovery, what);
         }
-        if (entry_verdict == LQ_ENTRY_INVALID || (index == 1 && entry->type != LQ_ENTRY_MEMBERS)) {
+        bool lacks_first_members = index == 1 && entry->type != LQ_ENTRY_MEMBERS;
+        if (entry_verdict == LQ_ENTRY_INVALID || lacks_first_members) {
             return refuse(recovery, "the log contains an invalid entry");
         }
     }
