@@ -3,16 +3,14 @@
 # Iteration counts and durations are set here; `tests/run.sh --help` lists their variables.
 set -euo pipefail
 
-root=$(cd "$(dirname "$0")/.." && pwd)
-cd "$root"
+# shellcheck source=deploy/deps/environment.sh
+. "$(dirname "$0")/../deploy/deps/environment.sh"
+cd "$top"
 # shellcheck source=tests/support/reports.sh
 . tests/support/reports.sh
-# shellcheck source=deploy/deps/environment.sh
-. deploy/deps/environment.sh
-out=${LQ_BUILD:-$root/build}
 jobs=${LQ_JOBS:-2}
 LQ_SEED=$(tests/support/seed.sh)
-export LQ_SEED GOCACHE=${GOCACHE:-$out/go-cache}
+export LQ_SEED GOCACHE=${GOCACHE:-$builds/go-cache}
 valgrind='valgrind --quiet --error-exitcode=99 --leak-check=full --errors-for-leak-kinds=definite --num-callers=25'
 
 # default_to NAME VALUE: exports NAME unless it is already set.
@@ -37,7 +35,7 @@ each() {
     local command status=0
     for command; do
         # shellcheck disable=SC2086 # split into words
-        "$root/tests/parts.sh" $command || status=1
+        "$top/tests/parts.sh" $command || status=1
     done
     return $status
 }
@@ -77,7 +75,7 @@ packages() {
 
 # Installs tools ahead of the tests that use them. Without micromamba, the tests that need conda-forge report a skip.
 tools() {
-    LQ_BUILD=$out tests/clients/apps/install_frameworks.sh schemathesis
+    LQ_BUILD=$builds tests/clients/apps/install_frameworks.sh schemathesis
     tests/support/conda_tool.sh actionlint jdk-21 containers traefik || [ $? -eq 77 ]
 }
 
@@ -94,7 +92,7 @@ build() {
     case $* in
     release*)
         options+=("-DLOQUET_BENCH=$([ "${2:-}" = bench ] && echo ON || echo OFF)")
-        options+=("-DLOQUET_TEST_LAUNCHER=$root/tests/support/launch.sh")
+        options+=("-DLOQUET_TEST_LAUNCHER=$top/tests/support/launch.sh")
         ;;
     dev) options+=(-DLOQUET_BENCH=ON) ;;
     tsan)
@@ -109,8 +107,8 @@ build() {
     esac
     # A new directory gets Ninja and lld, which are cheaper for hundreds of small programs. The release build stays as users make it.
     [ "$1" = release ] || export CMAKE_GENERATOR=Ninja LDFLAGS="${LDFLAGS:-} -fuse-ld=lld"
-    cmake --log-level=WARNING --preset "$1" -S "$root" -B "$out/$1" "${options[@]}"
-    compiling cmake --build "$out/$1" -j "$jobs" "${targets[@]}"
+    cmake --log-level=WARNING --preset "$1" -S "$top" -B "$builds/$1" "${options[@]}"
+    compiling cmake --build "$builds/$1" -j "$jobs" "${targets[@]}"
 }
 
 # build_quick [tests]: builds what the quickstart does, or adds the quick run's tests to that.
@@ -122,7 +120,7 @@ build_quick() {
 
 # run_ctest PRESET SELECTION: ctest reports on the programs, and each program on its tests.
 run_ctest() {
-    ctest --test-dir "$out/$1" "${@:2}" --output-on-failure --no-tests=error --parallel "$jobs" \
+    ctest --test-dir "$builds/$1" "${@:2}" --output-on-failure --no-tests=error --parallel "$jobs" \
         --output-junit "$(new_report ctest)" --test-output-truncation head --timeout "$ctest_limit" || return 1
 }
 
@@ -166,7 +164,7 @@ client_tsan() {
     local name status=0
     default_to LQ_THREADS 200
     for name in blocking elections fork dns threads uv; do
-        LOQUETD=$out/release/server/loquetd CK_TIMEOUT_MULTIPLIER=5 "$out/tsan/tests/clients/c/test_client_$name" || status=1
+        LOQUETD=$builds/release/server/loquetd CK_TIMEOUT_MULTIPLIER=5 "$builds/tsan/tests/clients/c/test_client_$name" || status=1
     done
     return $status
 }
@@ -174,10 +172,10 @@ client_tsan() {
 # Tests the server's disk, resolver, handshake and reload threads under ThreadSanitizer. Reports are written to files so
 # that a report fails the part even if a test later kills the server on purpose.
 server_tsan() {
-    local reports=$out/tsan/reports status=0
+    local reports=$builds/tsan/reports status=0
     environment
     rm -rf "$reports" && mkdir "$reports"
-    export TSAN_OPTIONS=log_path=$reports/loquetd LOQUETD=$out/tsan/server/loquetd
+    export TSAN_OPTIONS=log_path=$reports/loquetd LOQUETD=$builds/tsan/server/loquetd
     security tsan test_tls_reconfiguration test_certificates test_unauthenticated_floods::Resources \
         test_option_reload::test_new_security_options_apply \
         test_automatic_reload::test_acl_changes_and_lifted_revocations_need_a_reload || status=1
@@ -187,7 +185,7 @@ server_tsan() {
 
 # Checks the spin model of leases, origins and claims.
 model() {
-    tests/sim/model/check.sh "$out/model"
+    tests/sim/model/check.sh "$builds/model"
 }
 
 # ---- The simulator.
@@ -195,7 +193,7 @@ model() {
 # simulate PRESET OPTION...: runs SIM_SEEDS seeds, starting at LQ_SEED.
 simulate() {
     environment
-    "$out/$1/tests/sim/loquet_sim" --seeds "$SIM_SEEDS" --first "$LQ_SEED" --jobs "$jobs" "${@:2}" 2>&1
+    "$builds/$1/tests/sim/loquet_sim" --seeds "$SIM_SEEDS" --first "$LQ_SEED" --jobs "$jobs" "${@:2}" 2>&1
 }
 
 # Like `simulate`, but ends with the first failed check and the command that replays it, which the timelines would bury.
@@ -210,23 +208,23 @@ sim() {
 }
 
 build_assertions() {
-    tests/sim/build_raft_with_assertions.sh "$out/raft"
+    tests/sim/build_raft_with_assertions.sh "$builds/raft"
 }
 
 # with_assertions COMMAND...: runs the release build's programs on the libraft that has assertions.
 with_assertions() {
     local libraries
-    export LD_LIBRARY_PATH=$out/raft
-    libraries=$(ldd "$out/release/tests/sim/loquet_sim")
-    if [[ $libraries != *"$out/raft/libraft.so.0"* ]]; then
-        echo "loquet_sim does not load $out/raft/libraft.so.0"
+    export LD_LIBRARY_PATH=$builds/raft
+    libraries=$(ldd "$builds/release/tests/sim/loquet_sim")
+    if [[ $libraries != *"$builds/raft/libraft.so.0"* ]]; then
+        echo "loquet_sim does not load $builds/raft/libraft.so.0"
         exit 1
     fi
     "$@"
 }
 
 same_timeline() {
-    cmp <("$out/release/tests/sim/loquet_sim" --seed "$1" --verbose) <("$out/dev/tests/sim/loquet_sim" --seed "$1" --verbose) && return
+    cmp <("$builds/release/tests/sim/loquet_sim" --seed "$1" --verbose) <("$builds/dev/tests/sim/loquet_sim" --seed "$1" --verbose) && return
     echo "diff the output of both builds for --seed $1 --verbose, and look for an expression that draws two random numbers"
     return 1
 }
@@ -277,7 +275,7 @@ sim_detects() {
         printf '%s\nseed %s failed, but not in a check\n' "$(tail -n 20 <<<"$found")" "$seed"
         return 1
     fi
-    if ! "$out/planted/tests/sim/loquet_sim" --seed "$seed" >/dev/null; then
+    if ! "$builds/planted/tests/sim/loquet_sim" --seed "$seed" >/dev/null; then
         echo "seed $seed also fails without the mutant"
         return 1
     fi
@@ -287,7 +285,7 @@ sim_detects() {
 # model_detects NUMBER: with that mutant, the lock table must differ from the reference model.
 model_detects() {
     local found
-    found=$(env -u LQ_REPORTS LQ_PLANT="$1" "$out/planted/tests/sim/test_table_model" 2>&1) && return 1
+    found=$(env -u LQ_REPORTS LQ_PLANT="$1" "$builds/planted/tests/sim/test_table_model" 2>&1) && return 1
     grep -m 1 'assertion failed: ' <<<"$found"
 }
 
@@ -304,7 +302,7 @@ sim_planted() {
 # client_detects NUMBER: with that mutant of the client core, the randomized test must fail a check or an assertion.
 # Without it, the same seed must pass. These runs write no reports, since they are meant to fail.
 client_detects() {
-    local found plain seed test=(env -u LQ_REPORTS "$out/planted/tests/unit/test_client_random")
+    local found plain seed test=(env -u LQ_REPORTS "$builds/planted/tests/unit/test_client_random")
     found=$(LQ_PLANT=$1 "${test[@]}" 2>&1) && found="passed: $found"
     seed=$(sed -n 's/^seed \([0-9]*\) .*/\1/p' <<<"$found")
     if ! grep -qE ':[0-9]+:F:|check failed: ' <<<"$found"; then
@@ -332,7 +330,7 @@ random_unit_tests() {
 
 fuzz() {
     default_to FUZZ_SECONDS 2
-    tests/fuzz/run.sh "$out/fuzz"
+    tests/fuzz/run.sh "$builds/fuzz"
 }
 
 # ---- Static checks.
@@ -343,11 +341,11 @@ static() {
 }
 
 layers() {
-    python static.check_layers "$out/release"
+    python static.check_layers "$builds/release"
 }
 
 lint() {
-    python static.check_lint "$out/mypy"
+    python static.check_lint "$builds/mypy"
 }
 
 workflows() {
@@ -359,7 +357,7 @@ tidy() {
     local last_release
     last_release=$(sed -n 's/^ *[0-9.]*=\([0-9a-f]\{40\}\)$/\1/p' tests/cluster/upgrade/build_past_releases.sh | tail -n 1)
     compiling python static.check_tidy ${1:+--since "$last_release" --no-analyzer} \
-        "$out/tidy-stamps" "$out/dev" "$out/fuzz" "$out/planted"
+        "$builds/tidy-stamps" "$builds/dev" "$builds/fuzz" "$builds/planted"
 }
 
 # ---- End-to-end tests. PRESET selects the build, and NAME... selects tests.
@@ -384,15 +382,15 @@ suite() {
     done
     [ -z "${LQ_LONG:-}" ] || options+=(--timeout=0)
     environment
-    LQ_BUILD=$out LOQUETD=${LOQUETD:-$out/release/server/loquetd} run_pytest "${files[@]:-tests/$1}" -k "$names" "${options[@]}"
+    LQ_BUILD=$builds LOQUETD=${LOQUETD:-$builds/release/server/loquetd} run_pytest "${files[@]:-tests/$1}" -k "$names" "${options[@]}"
 }
 
 cli() {
-    LOQUETD=$out/$1/server/loquetd suite clients/cli 4 "${@:2}"
+    LOQUETD=$builds/$1/server/loquetd suite clients/cli 4 "${@:2}"
 }
 
 integration() {
-    LOQUETD=$out/$1/server/loquetd suite server/integration 6 "${@:2}"
+    LOQUETD=$builds/$1/server/loquetd suite server/integration 6 "${@:2}"
 }
 
 # Self-tests of the fault injection library (faults) and the history checker (judge).
@@ -416,7 +414,7 @@ judge_rules() {
 porcupine() {
     environment
     default_to LQ_JUDGE_SEEDS 2
-    LQ_BUILD=$out tests/support/porcupine/check.sh "$@"
+    LQ_BUILD=$builds tests/support/porcupine/check.sh "$@"
 }
 
 # Runs the tests that start real clusters and inject faults into their nodes.
@@ -427,7 +425,7 @@ cluster() {
 
 # Builds the previous releases for the upgrade tests.
 released() {
-    compiling tests/cluster/upgrade/build_past_releases.sh "$out/released"
+    compiling tests/cluster/upgrade/build_past_releases.sh "$builds/released"
 }
 
 # upgrade [older]: tests the last release, raising the level from the one below today's, and the data and configurations
@@ -440,13 +438,13 @@ upgrade() {
 
 # Compares the public API of each library with every earlier release.
 api() {
-    LQ_BUILD=$out tests/cluster/upgrade/api/check.sh
+    LQ_BUILD=$builds tests/cluster/upgrade/api/check.sh
 }
 
 # jepsen_run PRESET SECONDS [OPTION]...: runs tests/cluster/jepsen once, and prints the end of the log if the run fails.
 jepsen_run() {
-    local log=$out/jepsen-$1.log kind why
-    if ! python cluster.jepsen.jepsen --out "$out/jepsen" --with "$1" --time "$2" --rate 300 "${@:3}" >"$log" 2>&1; then
+    local log=$builds/jepsen-$1.log kind why
+    if ! python cluster.jepsen.jepsen --out "$builds/jepsen" --with "$1" --time "$2" --rate 300 "${@:3}" >"$log" 2>&1; then
         tail -50 "$log"
         head -1 "$log"
         return 1
@@ -486,7 +484,7 @@ jepsen_durable() {
 
 # Runs the mutants that real clusters can expose.
 jepsen_planted() {
-    python cluster.jepsen.planted --out "$out/jepsen"
+    python cluster.jepsen.planted --out "$builds/jepsen"
 }
 
 jepsen() {
@@ -511,22 +509,22 @@ embed() {
 
 cluster_matrix() {
     environment
-    LOQUETD=$out/release/server/loquetd python cluster.scenarios.matrix
+    LOQUETD=$builds/release/server/loquetd python cluster.scenarios.matrix
 }
 
 # ---- TLS.
 
 security() {
-    LOQUET=$out/release/client/cli/loquet LOQUETD=$out/$1/server/loquetd suite server/security 3 "${@:2}"
+    LOQUET=$builds/release/client/cli/loquet LOQUETD=$builds/$1/server/loquetd suite server/security 3 "${@:2}"
 }
 
 http() {
-    LOQUET=$out/release/client/cli/loquet LOQUETD=$out/$1/server/loquetd suite server/http 4 --ignore=tests/server/http/generated "${@:2}"
+    LOQUET=$builds/release/client/cli/loquet LOQUETD=$builds/$1/server/loquetd suite server/http 4 --ignore=tests/server/http/generated "${@:2}"
 }
 
 # Generates clients from the OpenAPI description, and runs them.
 http_generated() {
-    LQ_BUILD=$out tests/clients/apps/install_frameworks.sh generator
+    LQ_BUILD=$builds tests/clients/apps/install_frameworks.sh generator
     suite server/http/generated 2
 }
 
@@ -556,7 +554,7 @@ tls_storm() {
 
 client_check() {
     environment
-    LQ_BUILD=$out LOQUETD=$out/release/server/loquetd "client/$1/check.sh" "${@:2}"
+    LQ_BUILD=$builds LOQUETD=$builds/release/server/loquetd "client/$1/check.sh" "${@:2}"
 }
 
 oldest_python() {
@@ -565,7 +563,7 @@ oldest_python() {
 
 conformance() {
     environment
-    LQ_BUILD=$out LOQUETD=$out/release/server/loquetd python "clients.conformance.$1" "${@:2}"
+    LQ_BUILD=$builds LOQUETD=$builds/release/server/loquetd python "clients.conformance.$1" "${@:2}"
 }
 
 # Runs the cases on the drivers of the clients that --only names, or on all if it names anything else.
@@ -589,26 +587,26 @@ go_exhaustive() {
 }
 
 app_frameworks() {
-    LQ_BUILD=$out tests/clients/apps/install_frameworks.sh python node
+    LQ_BUILD=$builds tests/clients/apps/install_frameworks.sh python node
 }
 
 # apps [NAME]...: runs applications on real frameworks, with freshly built client packages. The tests mostly wait.
 apps() {
-    LQ_BUILD=$out tests/clients/apps/install_clients.sh
+    LQ_BUILD=$builds tests/clients/apps/install_clients.sh
     suite clients/apps 4 "$@"
 }
 
 spring_applications() {
-    LQ_BUILD=$out tests/clients/spring/build.sh
+    LQ_BUILD=$builds tests/clients/spring/build.sh
 }
 
 debian_packages() {
-    LQ_BUILD=$out python deploy.packages.prepare
+    LQ_BUILD=$builds python deploy.packages.prepare
 }
 
 # containers containers | helm [NAME]...
 containers() {
-    LQ_BUILD=$out tests/deploy/containers/prepare.sh
+    LQ_BUILD=$builds tests/deploy/containers/prepare.sh
     suite "deploy/$1" 3 "${@:2}"
 }
 
@@ -640,7 +638,7 @@ reduced_builds() {
 }
 
 platform() {
-    LQ_BUILD=$out tests/deploy/platforms/run.sh "$@"
+    LQ_BUILD=$builds tests/deploy/platforms/run.sh "$@"
 }
 
 # ---- Soak tests. The runner sets LQ_SOAK_SECONDS and LQ_SEED.
@@ -668,7 +666,7 @@ soak_units() {
 
 # Each target needs about a second besides its fuzzing time. A time of 0 would mean no limit.
 soak_fuzz() {
-    local targets=("$out"/fuzz/tests/fuzz/fuzz_*.options) seconds
+    local targets=("$builds"/fuzz/tests/fuzz/fuzz_*.options) seconds
     seconds=$((LQ_SOAK_SECONDS / ((${#targets[@]} + jobs - 1) / jobs) - 1))
     FUZZ_SECONDS=$((seconds > 1 ? seconds : 1)) fuzz
 }
