@@ -246,7 +246,7 @@ class Run {
   }
 }
 
-for (const seed of process.env.LQ_SEED ? [Number(process.env.LQ_SEED)] : [1, 2, 3]) {
+for (const seed of [0, 1, 2].map((offset) => Number(process.env.LQ_SEED || 1) + offset)) {
   test(`random operations have the same results as on a real server (LQ_SEED=${seed})`, async (t) => {
     const { endpoints } = await serve(t);
     const { server } = setUp(t);
@@ -255,7 +255,9 @@ for (const seed of process.env.LQ_SEED ? [Number(process.env.LQ_SEED)] : [1, 2, 
     const fake = new Run(names.map((name) => server.client({ name })));
     let state = seed;
     const pick = (...choices) => choices[(state = state * 48_271 % 2_147_483_647) % choices.length];
-    for (let step = 0; step < 150; step++) {
+    const hasEnoughGrants = () => real.calls.filter(({ lock }) => lock).length > 10;
+    for (let step = 0; step < 150 || !hasEnoughGrants(); step++) {
+      assert.ok(step < 1500, 'the sequence granted too few locks');
       const operation = {
         name: pick('acquire', 'acquire', 'acquire', 'release', 'release', 'steal', 'abort', 'renew'),
         client: pick(0, 1, 2),
@@ -270,6 +272,5 @@ for (const seed of process.env.LQ_SEED ? [Number(process.env.LQ_SEED)] : [1, 2, 
       };
       assert.deepEqual(await fake.apply(operation), await real.apply(operation), JSON.stringify({ step, ...operation }));
     }
-    assert.ok(real.calls.filter(({ lock }) => lock).length > 10, 'the sequence granted too few locks');
   });
 }

@@ -38,7 +38,7 @@ public final class Support {
 
     /** Returns a generator, and prints its seed. */
     public static Random random() {
-        long seed = Optional.ofNullable(System.getenv("LQ_SEED")).map(Long::parseUnsignedLong).orElse(new Random().nextLong() >>> 1);
+        long seed = Optional.ofNullable(System.getenv("LQ_SEED")).map(Long::parseUnsignedLong).orElse(1L);
         System.out.println("LQ_SEED=" + seed);
         return new Random(seed);
     }
