@@ -57,7 +57,7 @@ static void log_recovery(const struct lq_node *node, enum lq_recovery_verdict ve
     char cluster[LQ_CONFIG_ID];
     (void)snprintf(cluster, sizeof cluster, "%016" PRIx64, node->cluster);
     if (verdict == LQ_RECOVERY_TORN) {
-        lq_log(LQ_LOG_WARN, "the journal ends in a batch that is incomplete",
+        lq_log(LQ_LOG_WARN, "the journal ends in a batch that was never finished, or is damaged",
                LQ_TEXT("what", node->dir.text));
     } else if (node->dir.text[0] != '\0') {
         lq_log(LQ_LOG_WARN, "a file in the data directory is damaged, and the node can do without",

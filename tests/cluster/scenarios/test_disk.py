@@ -161,7 +161,7 @@ class Stalled(DiskCase):
             node.layer.heal()
             node.layer.power_loss(self.random.getrandbits(32), "each")
             node.start().wait_ready()
-            self.logged(node, "ends in a batch that is incomplete")
+            self.logged(node, "ends in a batch that was never finished, or is damaged")
             for key in keys:
                 self.assertTrue(self.held(node, key))
                 self.assertReleased(c, key, tokens[key])
