@@ -4,7 +4,7 @@
  * replicated state.
  *
  * A log entry of type LQ_ENTRY_LEVEL raises the level, once an operator requests it and all members
- * support the new level (docs/operations.md, "Rolling upgrade"). The entry also raises the last
+ * support the new level (docs/maintenance.md, "Rolling upgrade"). The entry also raises the last
  * fencing token, so that a re-created cluster issues higher tokens than its predecessor. From level
  * 4, each leader repeats the entry for that purpose (consensus/replica/leader/lq_token_floor.c).
  *

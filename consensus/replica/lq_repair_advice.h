@@ -21,7 +21,7 @@
 #define LQ_ADVICE_REPAIR_ALONE                                                                     \
     "Keep the directory. If this node is still the only voter, recover or restore the cluster "    \
     "(docs/disaster-recovery.md); if the cluster has grown, see "                                  \
-    "docs/operations.md#replace-a-dead-node"
+    "docs/membership.md#replace-a-dead-node"
 
 /* For a node that was removed from the cluster. */
 #define LQ_ADVICE_REJOIN                                                                           \

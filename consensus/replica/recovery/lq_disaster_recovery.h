@@ -29,7 +29,7 @@
  *   value that this node id has used, so the next start is a new incarnation.
  * - Locks stay held, and leases resume from the time of the last entry. Downtime does not count, so
  *   leases end late rather than early.
- * - The new cluster is at feature level 3. It stays in quarantine until every lease of the old
+ * - The new cluster is at LQ_LEVEL_MAX. It stays in quarantine until every lease of the old
  *   cluster must have expired, and it probes the addresses of the old members (lq_quarantine.h). */
 #ifndef LQ_DISASTER_RECOVERY_H
 #define LQ_DISASTER_RECOVERY_H
