@@ -20,10 +20,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Software that supports at least this feature level records which of a node's boot numbers may
- * appear in a Raft log. These are the "active" boots; see lq_boot_history.h. */
-#define LQ_BOOT_ACTIVE_LEVEL 3
-
 struct lq_boot {
     uint64_t boot;   /* the boot number; 0: no boot yet */
     uint64_t before; /* the latest boot number below `boot` that may be in a Raft log; 0 if none */
@@ -54,7 +50,7 @@ struct lq_boot lq_boot_of(const struct lq_hello *hello);
 bool lq_boot_may_include(const struct lq_boot *info, uint64_t boot);
 
 /* Like lq_boot_may_include, but for a boot number that was found in a Raft log. A node that
- * supports feature level LQ_BOOT_ACTIVE_LEVEL reports which of its boot numbers can be in a log. If
+ * supports feature level LQ_LEVEL_ACTIVE_BOOTS reports which of its boot numbers can be in a log. If
  * `info` comes from such a node, returns true only for those numbers. */
 bool lq_boot_may_include_logged(const struct lq_boot *info, uint64_t boot);
 
