@@ -317,7 +317,7 @@ client_detects() {
 }
 
 client_planted() {
-    default_to LQ_SEEDS 20
+    default_to LQ_SEEDS 40 # One in three finds the rarest mutant.
     each_mutant client client_detects
 }
 
