@@ -88,9 +88,10 @@ with_tool() {
 # build PRESET [bench | mutants]: builds the targets that the preset's tests need. "bench" adds the load generator, and
 # "mutants" the programs that search for mutants in one process.
 build() {
-    local options=(-DLOQUET_TESTS=ON -DCMAKE_RULE_MESSAGES=OFF -DCMAKE_TARGET_MESSAGES=OFF) targets=() file
+    local options=(-DLOQUET_TESTS=ON) targets=() file
     case $* in
     release*)
+        options+=(-DCMAKE_RULE_MESSAGES=OFF -DCMAKE_TARGET_MESSAGES=OFF)
         options+=("-DLOQUET_BENCH=$([ "${2:-}" = bench ] && echo ON || echo OFF)")
         options+=("-DLOQUET_TEST_LAUNCHER=$top/tests/support/launch.sh")
         ;;
@@ -193,7 +194,7 @@ model() {
 # simulate PRESET OPTION...: runs SIM_SEEDS seeds, starting at LQ_SEED.
 simulate() {
     environment
-    "$builds/$1/tests/sim/loquet_sim" --seeds "$SIM_SEEDS" --first "$LQ_SEED" --jobs "$jobs" "${@:2}" 2>&1
+    "$builds/$1/tests/sim/loquet_sim" --seeds "$SIM_SEEDS" --jobs "$jobs" "${@:2}" 2>&1
 }
 
 # Like `simulate`, but ends with the first failed check and the command that replays it, which the timelines would bury.
@@ -574,7 +575,7 @@ conformance_cases() {
         names+=" ${drivers[$name]:-${drivers[*]}}"
     done
     # shellcheck disable=SC2046 # split into names
-    conformance run $(xargs -n 1 <<<"$names" | sort -u) "$@"
+    conformance run $(xargs -n 1 <<<"$names" | sort -u)
 }
 
 clients_hurt() {

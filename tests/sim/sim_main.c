@@ -2,6 +2,7 @@
  * README.md explains its output. */
 #include "sim_main.h"
 
+#include "lq_test.h"
 #include "sim_progress_run.h"
 
 #include <errno.h>
@@ -12,7 +13,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #define SECONDS_DEFAULT 60
@@ -30,7 +30,7 @@ static const char *const usage =
     "usage: loquet_sim [options]\n"
     "  --seed N          run one seed in this process; print its timeline if it fails\n"
     "  --seeds N         run N seeds in worker processes (default 100)\n"
-    "  --first N         start at seed N (default: derived from the clock)\n"
+    "  --first N         start at seed N (default: LQ_SEED, or else 1)\n"
     "  --jobs N          use N worker processes (default 1)\n"
     "  --until-fail      stop at the first failure; without --seeds, run until then\n"
     "  --quick           do not print the timelines of failures\n"
@@ -301,13 +301,6 @@ static bool parse_option(struct sim_arguments *arguments, int option, const char
     return true;
 }
 
-static uint64_t seed_from_clock(void)
-{
-    struct timespec now;
-    (void)clock_gettime(CLOCK_REALTIME, &now);
-    return ((uint64_t)now.tv_sec << 20 ^ (uint64_t)now.tv_nsec >> 10) % 1000000000000 * 10000;
-}
-
 /* Stops malloc from returning freed memory to the kernel. The run of one seed frees all its memory,
  * and the next run needs about as much. Without this setting, the kernel would zero the same pages
  * for every run. */
@@ -323,7 +316,7 @@ int main(int argc, char **argv)
     struct sim_arguments arguments = {.options = {.seconds = SECONDS_DEFAULT}, .jobs = 1};
     int option;
     keep_freed_memory();
-    arguments.first = seed_from_clock();
+    arguments.first = lq_test_number("LQ_SEED", 1);
     while ((option = getopt_long(argc, argv, "", names, NULL)) != -1) {
         if (option == OPTION_HELP) {
             print_usage(stdout);

@@ -2,7 +2,7 @@
 # Injects random faults into a real cluster and checks the history that its clients observed. Builds the binaries first.
 #
 # usage: tests/cluster/jepsen/run.sh [--runs N] [--nemesis NAME[,NAME...]] [--time S] [--seed N] [--nodes N] [--with PRESET] [...]
-#   --runs N    run up to N times, stopping at the first failure; --seed is incremented for each run
+#   --runs N    run up to N times, stopping at the first failure; the seed is incremented for each run
 #   --list      list the nemeses, and any prerequisites that this machine lacks
 #   --help      list all options
 # Exit status: 0 success, 1 a guarantee was violated, 2 the run itself failed. jepsen.py has the details.
@@ -67,11 +67,10 @@ if [ -z "$build" ]; then
     rm -f "$log"
 fi
 
+seed=${seed:-$(tests/support/seed.sh)}
 for ((i = 0; i < runs; i++)); do
-    repeat=()
-    [ -z "$seed" ] || repeat=(--seed "$((seed + i))")
     # If this script dies, send SIGHUP to the run. The run is wrapped in unshare, which ignores SIGTERM.
-    setpriv --pdeathsig HUP "${jepsen[@]}" "${options[@]}" "${repeat[@]}"
+    setpriv --pdeathsig HUP "${jepsen[@]}" "${options[@]}" --seed "$((seed + i))"
     status=$?
     [ "$status" -eq 0 ] || exit "$status"
 done

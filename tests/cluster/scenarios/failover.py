@@ -23,6 +23,7 @@ import time
 
 from tests.cluster.scenarios.load import NS, Load, previous_holds, second_opinion, verdict
 from tests.support.lqcluster import Cluster
+from tests.support.lqseed import SEED
 
 MIX = "hot=24,churn=16,poll=6,long=4,burst=4,cancel=4,stranger=6"  # 64 clients
 BOUNDS_MS = {"kill": (150, 1500), "freeze": (600, 2500)}  # median, and longest
@@ -121,7 +122,7 @@ def parse_options():
     parser.add_argument("--way", choices=sorted(BOUNDS_MS), default="kill")
     parser.add_argument("--runs", type=int, default=50)
     parser.add_argument("--freeze-s", type=float, default=10)
-    parser.add_argument("--seed", type=int, default=time.time_ns() % (1 << 32))
+    parser.add_argument("--seed", type=int, default=SEED)
     return parser.parse_args()
 
 

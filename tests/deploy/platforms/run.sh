@@ -24,7 +24,7 @@ root=$bare-work
 settings=(LQ_WERROR=ON)
 
 inside() {
-    tests/deploy/platforms/run_in_rootfs.sh "$root" "${settings[@]}" "$@"
+    tests/deploy/platforms/run_in_rootfs.sh "$root" "LQ_SEED=$(tests/support/seed.sh)" "${settings[@]}" "$@"
 }
 
 bootstrap() {
