@@ -40,6 +40,16 @@ class Rules(unittest.TestCase):
                   for time, values in (("end", "86400x40"), ("warning", "0x40"))}
         replay({"fires": series, "fires_at": 1}, "fires", ["LoquetCertificateEnds"])
 
+    def test_the_other_causes_of_an_alert(self):
+        for name, series, bad, step in (("LoquetPeerBehind", 'loquet_peer_healthy{peer="2"}', 0, 10),
+                                        ("LoquetDiskSlow", "loquet_disk_slow", 1, 10),
+                                        ("LoquetBackupFailed", "loquet_backup_failed", 1, 15)):
+            case = {"given": {'1 loquet_peer_up{peer="2"}': "1x40"}, "fires_at": step,
+                    "fires": {f"1 {series}": f"{bad}x40"}, "silent": {f"1 {series}": f"{1 - bad}x40"}}
+            with self.subTest(name):
+                replay(case, "fires", [name])
+                replay(case, "silent", [])
+
     def test_each_stays_silent(self):
         for name in promtool.RULES:
             with self.subTest(name):
