@@ -94,10 +94,16 @@ func TestDeadlineInTheQueue(t *testing.T) {
 func TestCancelAtAnyMomentLeaksNoLock(t *testing.T) {
 	c, _ := setUp(t)
 	ok(t, c.Ping(background))
-	granted := 0
-	for i := 0; i < 400; i++ {
+	granted, calls, delay := 0, 0, time.Duration(0)
+	for i := 0; i < 400 || granted == 0; i++ {
+		if i < 400 {
+			delay = time.Duration(i) * 2 * time.Microsecond
+		} else if delay += delay / 16; delay > time.Second { // A slow machine grants later.
+			t.Fatal("every acquire was canceled before its grant")
+		}
+		calls++
 		ctx, cancel := context.WithCancel(background)
-		time.AfterFunc(time.Duration(i)*2*time.Microsecond, cancel)
+		time.AfterFunc(delay, cancel)
 		lease := []time.Duration{4 * time.Minute, time.Hour}[i/2%2]
 		if lock, err := c.Acquire(ctx, fmt.Sprint(i), Wait(time.Duration(i%2)*time.Minute), Lease(lease)); err == nil {
 			granted++
@@ -106,11 +112,8 @@ func TestCancelAtAnyMomentLeaksNoLock(t *testing.T) {
 			failsWith(t, err, "", context.Canceled)
 		}
 	}
-	for i := 0; i < 400; i++ {
+	for i := 0; i < calls; i++ {
 		waitForCounts(t, c, fmt.Sprint(i), 0, 0)
-	}
-	if granted == 0 {
-		t.Skip("every acquire was canceled before its grant: the machine is too slow")
 	}
 }
 

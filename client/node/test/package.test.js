@@ -59,8 +59,6 @@ test('the types compile; block.mjs runs compiled, and as it is where Node.js can
 
 for (const [name, output] of Object.entries({
   'nightly.mjs': /^working with token \d+\n$/,
-  // The holder query may time out on a busy machine.
-  'errors.cjs': /^'deploy' is held by (rollout .+\. It is held by )?this client; locks are not reentrant\n$/,
   'loss.mjs': /^lock 'import' may no longer be held: no renewal was confirmed in time: this process was blocked for \d/,
   'events.mjs': /^acquired nightly \d+ ms\nreleased nightly \d+ ms\n$/,
   'report.test.mjs': /^(#|ℹ) pass 2$/m,
@@ -68,6 +66,12 @@ for (const [name, output] of Object.entries({
   'gpus.mjs': /^training on gpu0,gpu1\nstill held: true\n$/,
   'handover.mjs': /^released by the worker: true\n$/,
 })) test(name, async (t) => assert.match(await run(t, name, (await serve(t)).endpoints).succeeds(), output));
+
+test('errors.cjs', async (t) => {
+  const output = await run(t, 'errors.cjs', (await serve(t)).endpoints).succeeds();
+  assert.match(output, /^'deploy' is held by (rollout .+\. It is held by )?this client; locks are not reentrant\n$/);
+  if (!output.includes('rollout')) t.skip('the holder query timed out: the machine is too slow');
+});
 
 test('tls.mjs', async (t) => {
   const { endpoints } = await serveTls(t, certify(cwd, '--client', 'web'));

@@ -4,7 +4,7 @@ import signal
 import time
 
 from tests.support import lqwire
-from tests.support.lqcase import EARLY, SLACK, LoquetCase
+from tests.support.lqcase import EARLY, SLACK, LoquetCase, skip_if_past
 from tests.support.lqserver import Server
 
 
@@ -51,10 +51,8 @@ class Quarantine(LoquetCase):
         super().setUp()
         self.started = self.server.spawned_at
 
-    def assertStillQuarantined(self):
-        self.assertLess(
-            time.monotonic(), self.started + self.LENGTH, "this machine was too slow to test within the quarantine"
-        )
+    def require_quarantine(self):
+        skip_if_past(self.started + self.LENGTH, "the quarantine ended before the waiters were queued")
 
     def assertAfterQuarantine(self, when):
         self.assertGreaterEqual(when - self.started, self.LENGTH - EARLY, "granted during the quarantine")
@@ -67,7 +65,7 @@ class Quarantine(LoquetCase):
             owners.append(self.owner())
             w.send(lqwire.acquire_frame(key, owners[-1], 60))
             w.ping()
-        self.assertStillQuarantined()
+        self.require_quarantine()
         token = 0
         for w, owner in zip(waiters, owners):
             got, answer = lqwire.next_answer(waiters)
@@ -86,7 +84,9 @@ class Quarantine(LoquetCase):
             c.ping()
         dying.abort()
         closing.shutdown_write()
+        survivor.ping()
+        self.require_quarantine()
         self.assertEqual(closing.receive_to_end(), [lqwire.timed_out(key, 1)])
-        self.assertStillQuarantined()
+        self.assertLess(closing.when, self.started + self.LENGTH, "the response waited for the end of the quarantine")
         self.assertGrantedTo(survivor, key, 2)
         self.assertAfterQuarantine(survivor.when)

@@ -3,7 +3,7 @@
 import asyncio
 from time import monotonic as now
 
-from tests.clients.conformance.case_fixture import case
+from tests.clients.conformance.case_fixture import Skipped, case
 from tests.clients.conformance.driver_process import need
 from tests.support import frames
 
@@ -131,7 +131,10 @@ async def names(s, name):
 
 @case("Responses may arrive in any order and in fragments of any size", piece=(1, 7, 4096), wait=(0, 20))
 async def any_order(s, piece, wait):
+    was_hurried = False
+
     async def answer_backwards(requests, answer):
+        nonlocal was_hurried
         for conn in {request.conn for request in requests}:
             data = b"".join(answer(request) + frames.info(1) for request in reversed(requests) if request.conn is conn)
             for at in range(0, len(data), piece):
@@ -140,6 +143,8 @@ async def any_order(s, piece, wait):
                 # not retry.
                 if now() < requests[0].at + 0.7:
                     await asyncio.sleep(0.001)
+                elif at + piece < len(data):
+                    was_hurried = True
 
     client = await s.start()
     locks = [client.acquire(wait=wait, lease=lease, limit=9) for lease in (30, 31, 32, 33)]
@@ -150,6 +155,8 @@ async def any_order(s, piece, wait):
     await answer_backwards([await s.next("R") for _ in locks], lambda request: frames.answer(request, "RN"[request.number % 2]))
     for call, word in zip(calls, ("ok", "lost") * 2):
         await call.gives(word)
+    if was_hurried:
+        raise Skipped("some fragments were sent together: the machine is too slow")
 
 
 @case("Requests with the same token but different keys are kept apart")
