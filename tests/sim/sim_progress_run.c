@@ -130,6 +130,8 @@ static struct sim *new_world(const struct sim_options *given, const char *scenar
         options.n_nodes = lq_rand_below(&rand, 3) == 0 ? 5 : 3;
     }
     sim = sim_new(&options);
+    /* The invariants assume that disks keep what they have synced. */
+    sim->invariants.is_enabled = strstr(scenario, "rollback") == NULL;
     /* Each new segment takes several syncs. Tiny ones would overload a slow disk. */
     sim->replica.segment_bytes = UINT64_C(512) << 10;
     sim->replica.snapshot_entries = sim->replica.trailing_entries = 1024;
