@@ -69,7 +69,7 @@ class Storm(ClusterCase):
         time.sleep(max(0, began + KILL_AFTER * lease - time.monotonic()))
         leader.kill()
         released, lost, least_ms = zip(*(map(int, crowd.stdout.readline().split()) for crowd in crowds), strict=True)
-        self.note("%d clients, %s TLS: at least %d ms were left of each %d s lease; reference handshake: %.2f ms; CPU of the other nodes: %s" % (
+        self.note("%d clients, %s TLS: at least %d ms were left of each %d s lease; reference: %.2f ms; CPU of the other nodes: %s" % (
             CLIENTS, "with" if "LOQUET_TLS_CA" in os.environ else "without", min(least_ms), lease, 1000 * handshake_s,
             ", ".join("%.1f s" % node.cpu_seconds() for node in others)))
         self.assertEqual({"released": sum(released), "lost": sum(lost)}, {"released": CLIENTS, "lost": 0})

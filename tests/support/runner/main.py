@@ -147,7 +147,8 @@ def main() -> int:
     settings.logs.mkdir(parents=True, exist_ok=True)
     done = run(parts, settings)
     seeds = "fresh seeds" if options.soak else f"LQ_SEED={SEED}"
-    print(f"Finished in {time.monotonic() - started:.0f} s, with {seeds}." + (" This was the quick run; CI runs --all." if is_quick else ""))
+    hint = " This was the quick run; CI runs --all." if is_quick else ""
+    print(f"Finished in {time.monotonic() - started:.0f} s, with {seeds}.{hint}")
     print("\n".join(results.summary(done)))
     return 1 if any(result.failed for result in done.values()) else 0
 
