@@ -186,13 +186,13 @@ struct lq_request_params {
     size_t key_len;
     uint64_t token;    /* RELEASE, RENEW, CHECK: the lock's fencing token */
     uint64_t instance; /* RELEASE: the cluster instance that granted the lock; 0 if unknown */
+    /* RELEASE: the lease's conservative expiry, or 0. If the release begins before it, NOT_HELD for
+     * a resent attempt counts as RELEASED. */
+    uint64_t ends_ms;
     /* RELEASE: without a definite response, continue in the background. `lease_ms` is then the longest
      * lease that the lock may have, or 0 if that is unknown. */
     bool is_persistent;
     bool is_allowed_while_closing; /* RELEASE: it is sent even after lq_core_shutdown */
-    /* RELEASE: the lease's conservative expiry, or 0. If the release begins before it, NOT_HELD for
-     * a resent attempt counts as RELEASED. */
-    uint64_t ends_ms;
     /* RELEASE, without `ends_ms`: the result is RELEASED if any attempt succeeds, and NOT_HELD only
      * if all are answered. An unanswered attempt keeps its connection open even past the deadline,
      * so this is only for a client that closes afterward. */

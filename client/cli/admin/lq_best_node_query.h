@@ -20,8 +20,8 @@ enum lq_source_state {
 };
 
 struct lq_source {
-    char address[LQ_ENDPOINT_TEXT_MAX];
     enum lq_source_state state;
+    char address[LQ_ENDPOINT_TEXT_MAX];
     bool matches_endpoints; /* confirmed to belong to a server in --endpoints */
     bool was_pinged;        /* an endpoint that it may belong to has responded to the ping */
     /* In the state LQ_SOURCE_ANSWERED, `call.json` is validated and lives until the next query.
