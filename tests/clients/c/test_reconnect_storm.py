@@ -1,8 +1,9 @@
 """Tests a reconnection storm. Clients are connected to the leader, which is killed just before they renew. They all
 reconnect to the other nodes at once, and no lock may be lost.
 
-Handshakes are limited by the CPU, so the lease follows the time that OpenSSL needs for one on this machine. No code of Loquet
-takes part in that measurement, so a slower server or client loses locks. The lease is at least 10 s.
+Handshakes are limited by the CPU, so the lease leaves as much time as OpenSSL needs for one per client, on one core of this
+machine. On two cores, the storm takes about half of that. No code of Loquet takes part in the measurement, so a much slower server
+or client loses locks. The lease is at least 10 s.
 
 Intended for LQ_TLS=1. LQ_STORM_CLIENTS sets the number of clients.
 """
@@ -20,10 +21,9 @@ from tests.support import lqpki, lqprograms
 CLIENTS = int(os.environ.get("LQ_STORM_CLIENTS") or 100)
 IN_A_PROCESS = min(250, 1 + CLIENTS // 8)
 KILL_AFTER = 0.32  # of the lease; just before the renewals, which are due after a third
-HANDSHAKES_PER_CLIENT = 3  # the time allowed: one with each remaining node, and as much as one for sockets and requests
 
 
-def reference_handshake_seconds(folder, rounds=500):
+def reference_handshake_seconds(folder, rounds=300):
     """Times both ends of a mutual TLS handshake, in memory and on one thread."""
     ca = lqpki.Authority(folder)
     client, server = ca.client("reference").context(), ca.node().context(ssl.PROTOCOL_TLS_SERVER)
@@ -57,7 +57,7 @@ class Storm(ClusterCase):
 
     def test_no_lock_is_lost(self):
         handshake_s = reference_handshake_seconds(self.cluster.folder)
-        lease = lease_for(CLIENTS * HANDSHAKES_PER_CLIENT * handshake_s)
+        lease = lease_for(CLIENTS * handshake_s)
         leader, others = self.cluster.wait_for_leader(), self.cluster.followers()
         crowds = [self.gather([leader, *others], min(IN_A_PROCESS, CLIENTS - first)) for first in range(0, CLIENTS, IN_A_PROCESS)]
         self.assertEqual({crowd.stdout.readline() for crowd in crowds}, {"ready\n"})
