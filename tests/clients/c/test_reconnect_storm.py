@@ -2,7 +2,7 @@
 reconnect to the other nodes at once, and no lock may be lost.
 
 Handshakes are limited by the CPU, so the lease leaves as much time as OpenSSL needs for one per client, on one core of this
-machine. On two cores, the storm takes about half of that. No code of Loquet takes part in the measurement, so a much slower server
+machine. On two cores, the storm takes up to half of that. No code of Loquet takes part in the measurement, so a much slower server
 or client loses locks. The lease is at least 10 s.
 
 Intended for LQ_TLS=1. LQ_STORM_CLIENTS sets the number of clients.
