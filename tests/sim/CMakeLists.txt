@@ -38,5 +38,6 @@ foreach(name sim_world sim_invariants)
     target_link_libraries(test_${name} PRIVATE lq_sim)
     loquet_add_test(sim ${name})
 endforeach()
+target_link_libraries(test_sim_invariants PRIVATE lq_libraft) # for the engine's internal header
 
 # loquet_sim is not registered with CTest. tests/run.sh runs it in the parts whose names start with sim.
