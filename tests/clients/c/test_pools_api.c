@@ -123,7 +123,7 @@ LQ_TEST(the_largest_list_is_granted_whole_and_reported_by_name)
 {
     static char names[LOQUET_COUNT_MAX][256];
     static struct loquet_items reported;
-    const char *items[LOQUET_COUNT_MAX];
+    static const char *items[LOQUET_COUNT_MAX];
     struct loquet_lock_request request = request_for(items, LOQUET_COUNT_MAX);
     struct loquet_holder holder = {.size = sizeof holder};
     struct loquet_ticket *ticket;
