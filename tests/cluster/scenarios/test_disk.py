@@ -58,6 +58,13 @@ class Full(DiskCase):
             except lqwire.Ended as end:
                 self.assertEqual(end.how, "eof")
 
+    def wait_for_full_majority(self):
+        """Each node first uses up its preallocated segments. No node is ready during an election either, so readiness
+        alone does not show that commits have stopped."""
+        nodes = self.cluster.nodes.values()
+        wait_until("two disks are full", lambda: sum(node.samples()["loquet_disk_full"] for node in nodes) >= 2)
+        wait_until("nobody is ready", lambda: not any(node.is_ready() for node in nodes))
+
     def test_leader(self):
         self.fill_leader("write allocate", errno.ENOSPC)
 
@@ -84,7 +91,7 @@ class Full(DiskCase):
         """The leader's own disk is well, but nothing can be committed: it does not say that it is ready."""
         rules = [node.layer.fail("write allocate", errno.ENOSPC) for node in self.others]
         ledger = self.ledger(*self.cluster.nodes.values())
-        wait_until("nobody is ready", lambda: not any(node.is_ready() for node in self.cluster.nodes.values()))
+        self.wait_for_full_majority()
         for rule in rules:
             rule.disarm()
         self.cluster.wait_ready()
@@ -96,7 +103,7 @@ class Full(DiskCase):
         nodes = list(self.cluster.nodes.values())
         ledger = self.ledger(*nodes)
         rules = [node.layer.fail("write allocate", errno.ENOSPC) for node in nodes]
-        wait_until("nobody is ready", lambda: not any(node.is_ready() for node in nodes))
+        self.wait_for_full_majority()
         for node in nodes:
             self.assertUnanswered(node)
         for rule in rules:
