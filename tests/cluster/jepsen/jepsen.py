@@ -402,6 +402,7 @@ def main():
     if options.seed is None:
         options.seed = lqseed.SEED
         words += ["--seed", str(options.seed)]
+    os.environ["LQ_SEED"] = str(options.seed)  # for wire.py
     if not options.loopback and not lqnamespaces.is_inside():
         lqnamespaces.enter(words, before_exec=lqtls.discard)
     is_loopback = not lqnamespaces.is_inside()
