@@ -45,7 +45,7 @@ class Verdicts(unittest.TestCase):
             self.assertEqual(len(missed("throughput", data)), count)
 
     def test_release(self):
-        for ours, status in ((95, 0), (94, 1)):
+        for ours, status in ((97, 0), (96, 1)):
             found = show("release", {"loquet/Pipelined": series(run(ours, cpu=12)), "baseline/Pipelined": series(run(100))})
             self.assertEqual(found[0], status)
             self.assertIn("| Pipelined | 100 | 0.%d | 1.20 |" % ours, found[1])
