@@ -18,6 +18,7 @@ releases=(
     0.3.0=1577ab268c530f1496feca9fb506003b11f3b5fa
     0.4.0=1d6a844a8c9fd3acdac1a00810add8643fc942f5
     0.5.0=4debf5b69be0d8f1d5c3dbac54d491b1b4109108
+    0.6.0=a6ecb11cbb07bb67600a045c34a575b1dd97c1ae
 )
 
 die() {

@@ -2,7 +2,7 @@
 
 import os
 
-from tests.cluster.upgrade.upgradecase import RELEASES, SINCE_0_2_0, TODAY, V0_5_0, Held, for_releases
+from tests.cluster.upgrade.upgradecase import RELEASES, SINCE_0_2_0, TODAY, V0_5_0, V0_6_0, Held, for_releases
 from tests.support import lqserver, lqwire
 from tests.support.lqwait import wait_until
 
@@ -33,7 +33,7 @@ class DataOfTheRelease:
                     self.become(node, self.release)
 
 
-@for_releases([V0_5_0])
+@for_releases([V0_5_0, V0_6_0])
 class DurableData:
     n_nodes = 1
 
@@ -43,12 +43,13 @@ class DurableData:
         standalone.program = self.release.loquetd
         standalone.start().kill()
 
-    def test_the_release_opens_it_as_a_node(self):
+    def test_the_release_opens_it(self):
         node = self.cluster[1]
         node.program = TODAY.loquetd
         held = [Held(node.configure_durable().start().wait_ready(), 100)]
         self.assertEqual(self.command(self.release, "status").returncode, 0)
-        for version, configure in ((self.release, node.configure), (TODAY, node.configure_durable)):
+        as_released = node.configure if self.release is V0_5_0 else node.configure_durable  # 0.5.0 can only run it as a node
+        for version, configure in ((self.release, as_released), (TODAY, node.configure_durable)):
             self.become(configure(), version)
             for each in held:
                 self.assertEqual(each.renew(node), [])
