@@ -14,6 +14,10 @@
  * response (the "cancel at the deadline" rule in docs/protocol.md). */
 #define LQ_DEADLINE_MARGIN_MS 1250
 
+/* The slow renewal of a new grant ends this long before the acquire's deadline, so that the grant
+ * can still be delivered with what is left of its lease. */
+#define LQ_DELIVERY_MARGIN_MS 100
+
 /* How long to wait for a response after the caller cancels. It is short because a person may be
  * waiting, and a live server responds in milliseconds. */
 #define LQ_CANCEL_MARGIN_MS 500
@@ -144,14 +148,8 @@
 /* TCP connect timeout. It allows for one lost SYN, which the kernel retransmits after 1 s. */
 #define LQ_DIAL_TIMEOUT_MS 2000
 
-/* Timeout for the handshake PING on a new connection, if there are other addresses to try. A live
- * server responds in milliseconds. The timeout allows for two TCP retransmissions, after 200 ms and
- * a further 400 ms. */
-#define LQ_PROBE_TIMEOUT_MS 1000
-
-/* If a release or renewal gets no response within a third of its timeout, it is resent on another
- * connection. The client waits at least this long before resending, because one lost packet delays
- * a response by at least 200 ms. */
+/* The shortest wait for a response or a pong before a request is hedged (lq_hedge.h), because one
+ * lost packet delays either by at least 200 ms. */
 #define LQ_RESPONSE_TIMEOUT_MIN_MS 500
 
 /* Bounds of the exponential backoff after all addresses have failed. The minimum is short enough to

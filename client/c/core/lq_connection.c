@@ -136,7 +136,7 @@ static void count(struct lq_connection *connection, const struct lq_operation *r
     }
     if (request->step == LQ_OP_RELEASE && request->role != LQ_OPERATION_PLACEHOLDER) {
         connection->n_releases += (size_t)change;
-    } else if (request->attempts.are_awaited) {
+    } else if (request->hedge.request != NULL) {
         connection->n_awaited += (size_t)change;
     }
 }
@@ -179,9 +179,9 @@ struct lq_operation *lq_connection_leave_placeholder(struct lq_operation *reques
     placeholder->role = LQ_OPERATION_PLACEHOLDER;
     placeholder->timer.place = LQ_HEAP_OUT;
     lq_list_init(&placeholder->all);
+    lq_list_init(&placeholder->hedge.attempts);
     lq_list_append(&request->link, &placeholder->link); /* insert just before the request */
     count(request->connection, placeholder, 1);
-    request->attempts.n_open += request->attempts.are_awaited;
     lq_connection_remove(request);
     return placeholder;
 }

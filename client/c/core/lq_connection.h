@@ -159,7 +159,7 @@ struct lq_connection {
     size_t n_sent_acquires;  /* number of acquires in `sent`, including placeholders */
     size_t n_waiting_claims; /* number of waiting CLAIMs in `sent`, excluding placeholders */
     size_t n_releases;       /* number of releases in `sent`, excluding placeholders */
-    size_t n_awaited;        /* number of placeholders in `sent` whose response a release awaits */
+    size_t n_awaited;        /* number of placeholders in `sent` whose response a request awaits */
     struct lq_list sent[LQ_CONNECTION_BUCKETS];
 
     struct lq_list watches[LQ_CONNECTION_BUCKETS]; /* the live watches (lq_connection_watches.h) */
@@ -287,6 +287,9 @@ bool lq_connection_pong(struct lq_connection *connection, uint64_t nonce);
 /* Returns when to ping a silent server or, if a PING is pending, when to declare the server dead.
  * Returns LQ_NEVER if no response or event is expected. */
 uint64_t lq_connection_silence_ms(const struct lq_connection *connection);
+
+/* Returns whether the server is not ready or is late with a pong, and so is not merely slow. */
+bool lq_connection_is_failing(const struct lq_connection *connection, uint64_t now_ms);
 
 /* The rest implements the "ping while you wait" rule.
  *

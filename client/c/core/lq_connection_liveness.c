@@ -82,7 +82,7 @@ bool lq_connection_pong(struct lq_connection *connection, uint64_t nonce)
 
 uint64_t lq_connection_silence_ms(const struct lq_connection *connection)
 {
-    if (connection->n_sent + connection->n_watches == 0) {
+    if (connection->n_sent + connection->n_awaited + connection->n_watches == 0) {
         return LQ_NEVER;
     }
     if (connection->liveness != LQ_LIVENESS_LIVE) {
@@ -93,14 +93,22 @@ uint64_t lq_connection_silence_ms(const struct lq_connection *connection)
     return connection->received_ms + LQ_PING_AFTER_MS;
 }
 
-/* ---- Waiting claims and releases. */
-
 /* Returns when the pending PING is overdue. A server that still sends other frames is not frozen. */
 static uint64_t overdue_ms(const struct lq_connection *connection, uint64_t patience_ms)
 {
     return lq_later(connection->pinged_ms, connection->heard_ms) +
            lq_later(patience_ms, LQ_DOUBT_ROUND_TRIPS * connection->probe_ms);
 }
+
+bool lq_connection_is_failing(const struct lq_connection *connection, uint64_t now_ms)
+{
+    bool is_silent = connection->liveness != LQ_LIVENESS_LIVE &&
+                     now_ms >= overdue_ms(connection, LQ_RESPONSE_TIMEOUT_MIN_MS);
+
+    return is_silent || connection->readiness == LQ_READINESS_UNREADY;
+}
+
+/* ---- Waiting claims and releases. */
 
 uint64_t lq_connection_early_check_ms(const struct lq_connection *connection)
 {

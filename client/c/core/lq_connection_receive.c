@@ -4,6 +4,7 @@
 #include "lq_core_impl.h"
 #include "lq_dial_race.h"
 #include "lq_feature_level.h"
+#include "lq_hedge.h"
 #include "lq_instance_conflict.h"
 #include "lq_key_state.h"
 #include "lq_lease.h"
@@ -32,8 +33,7 @@ void lq_core_connected(struct lq_core *core, struct lq_connection *connection, u
     if (connection->is_secure) {
         lq_dial_race_progress(core, connection, now_ms);
     } else {
-        connection->due_ms =
-            now_ms + (core->selection.n > 1 ? LQ_PROBE_TIMEOUT_MS : LQ_REQUEST_TIMEOUT_MS);
+        connection->due_ms = now_ms + LQ_PING_TIMEOUT_MS;
     }
     lq_router_settle(core, connection, now_ms);
     lq_router_assign(core);
@@ -284,6 +284,9 @@ static bool handle_response(struct lq_core *core, struct lq_connection *connecti
         handle_failed(core, connection, request, frame->code, now_ms);
         return true;
     }
+    lq_hedge_record_response(core, connection, request, now_ms);
+    request = lq_hedge_resolve(core, request, frame, now_ms);
+    request->outcome.address = connection->address;
     lq_client_claim_answered(request);
     if (lq_op_is_grant(frame->op) || request->goal == LQ_GOAL_RENEW) {
         request->outcome.instance = connection->instance;

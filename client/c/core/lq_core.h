@@ -194,8 +194,7 @@ struct lq_request_params {
     bool is_persistent;
     bool is_allowed_while_closing; /* RELEASE: it is sent even after lq_core_shutdown */
     /* RELEASE, without `ends_ms`: the result is RELEASED if any attempt succeeds, and NOT_HELD only
-     * if all are answered. An unanswered attempt keeps its connection open even past the deadline,
-     * so this is only for a client that closes afterward. */
+     * if all are answered. */
     bool awaits_attempts;
     uint64_t max_hold_ms; /* ACQUIRE: determines the outcome's `hold_until_ms`; 0 for no limit */
     /* ACQUIRE, RENEW: 1,000 to LQ_LEASE_MAX_MS. RENEW also accepts 0, which keeps the lease's

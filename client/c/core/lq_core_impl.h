@@ -12,7 +12,7 @@
  *   Policy
  *     lq_campaign.c             acquires that are repeated until they succeed
  *     lq_lock_set.c             acquires of several keys
- *     lq_operation_deadline.c   deadlines, cancellation and failover of slow requests
+ *     lq_operation_deadline.c   deadlines and cancellation
  *     lq_router_failure.c       lost, silent, unready and outdated servers
  *     lq_dial_race.c            setting slow connection attempts aside to try other servers
  *     lq_retry.c                whether an unanswered or failed request is retried
@@ -22,6 +22,7 @@
  *     lq_client_watch.c         observers, and early notice of a loss
  *   Mechanism
  *     lq_operation_submit.c     creation of requests, and queueing of their steps
+ *     lq_hedge.c                further attempts of late requests
  *     lq_router_assign.c        assignment of requests to connections
  *     lq_router.c               the lists and timers of connections, and dialing
  *     lq_first_contact.c        why no server has been ready yet

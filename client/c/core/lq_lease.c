@@ -169,12 +169,13 @@ static void renew(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms)
                                        .lease_ms = lease->lease_ms,
                                        .extends_only = true,
                                        .deadline_ms = until_ms,
-                                       .redial_until_ms = until_ms};
+                                       .redial_until_ms = kill_ms(lease)};
 
     lq_core_set_timer(&core->due_leases, &lease->turn, LQ_NEVER);
     core->n_renewals++;
     lease->renewal = lq_operation_begin(core, &params, LQ_OPERATION_LEASE, now_ms);
     lease->renewal->lease = lease;
+    lease->renewal->overtime_ms = kill_ms(lease);
     lease->renewal->is_capped = lease->is_capped;
     lease->began_ms = now_ms;
     lease->hinted_ms = LQ_NEVER;
@@ -263,7 +264,8 @@ void lq_lease_renewal_done(struct lq_core *core, struct lq_lease *lease,
          * feature level 3 accept it even if that length exceeds their maximum. */
         bool is_capped = outcome->why == LQ_WHY_RANGE && !lease->is_capped;
         lease->is_capped |= is_capped;
-        lq_renewal_plan_retry(&lease->plan, is_capped ? 0 : lease->lease_ms, now_ms);
+        lq_renewal_plan_retry(&lease->plan, is_capped ? 0 : lease->lease_ms, lease->began_ms,
+                              now_ms);
     }
     lq_heap_move(&core->leases, &lease->timer, due_ms(lease));
 }

@@ -6,6 +6,9 @@
  * expires (lq_renewal_plan_kill_ms), the lock counts as possibly lost. A lost lock is not renewed
  * again.
  *
+ * A renewal fails after LQ_REQUEST_TIMEOUT_MS only if no server has an attempt of it, so an outage
+ * is reported early, and a slow response counts until the loss.
+ *
  * A renewal that is due waits in `due_leases` while LQ_RENEWALS_MAX others are in progress. The lease
  * that is closest to its loss goes first. Without that bound, the renewals of many locks would delay
  * each other until a healthy server seemed slow.

@@ -93,15 +93,15 @@ void lq_operation_resume(struct lq_core *core, struct lq_operation *request)
 
 void lq_operation_free(struct lq_core *core, struct lq_operation *request)
 {
-    LQ_CHECK(request->connection == NULL);
+    LQ_CHECK(request->connection == NULL && lq_list_is_empty(&request->hedge.attempts));
     lq_core_set_timer(&core->operations, &request->timer, LQ_NEVER);
     if (request->role != LQ_OPERATION_PLACEHOLDER) {
-        lq_list_remove(&request->all);
         core->n_requests--;
         core->n_abandons -= request->step == LQ_OP_ABANDON;
         core->n_cleanups -= request->role == LQ_OPERATION_CLEANUP;
         core->n_started_releases -= request->is_started_release;
     }
+    lq_list_remove(&request->all);
     lq_list_remove(&request->link);
     lq_free(request);
 }
@@ -139,13 +139,12 @@ void lq_operation_renumber(struct lq_core *core, struct lq_operation *request)
     }
 }
 
-uint64_t lq_operation_failover_ms(const struct lq_operation *request, uint64_t now_ms)
+/* Returns from when the response to an idempotent frame is late. */
+static uint64_t late_ms(const struct lq_operation *request)
 {
-    /* Cleanup has a whole lease, but is worth the most at its start. */
-    uint64_t max_ms = request->role == LQ_OPERATION_CLEANUP ? LQ_REQUEST_TIMEOUT_MS : LQ_NEVER;
-    uint64_t third_ms = lq_earlier(request->step_by_ms - now_ms, max_ms) / 3;
+    uint64_t left_ms = lq_earlier(request->step_by_ms - request->encoded_ms, LQ_REQUEST_TIMEOUT_MS);
 
-    return now_ms + (third_ms < LQ_RESPONSE_TIMEOUT_MIN_MS ? LQ_RESPONSE_TIMEOUT_MIN_MS : third_ms);
+    return request->encoded_ms + lq_later(left_ms / 3, LQ_RESPONSE_TIMEOUT_MIN_MS);
 }
 
 void lq_operation_sent(struct lq_core *core, struct lq_operation *request)
@@ -174,7 +173,7 @@ void lq_operation_sent(struct lq_core *core, struct lq_operation *request)
                request->role == LQ_OPERATION_WATCH) {
         request->failover_ms = LQ_NEVER;
     } else {
-        request->failover_ms = lq_operation_failover_ms(request, request->encoded_ms);
+        request->failover_ms = late_ms(request);
     }
     lq_operation_set_timer(core, request);
 }

@@ -10,7 +10,7 @@
  *
  * If a request is given up or moved to another connection while its frame is unanswered, a
  * placeholder takes its place to match the late response. That response is ignored, except that a
- * late grant is released, and that a release with `awaits_attempts` counts it.
+ * late grant is released, and that a hedged request takes it (lq_hedge.h).
  *
  * A request is "detached" when it is in no queue and on no connection. */
 #ifndef LQ_OPERATION_H
@@ -52,7 +52,7 @@ enum lq_list_use {
 
 struct lq_operation {
     struct lq_list link;       /* in a queue, a connection's `sent` list, or the `done` list */
-    struct lq_list all;        /* in the core's list of all requests */
+    struct lq_list all;        /* in the core's list of all requests, or in `hedge.attempts` */
     struct lq_heap_node timer; /* in the core's heap while the request has a deadline */
     /* the connection on which the request is queued or was sent, or NULL */
     struct lq_connection *connection;
@@ -60,7 +60,13 @@ struct lq_operation {
     struct lq_client_watch *watch; /* set for the role LQ_OPERATION_WATCH */
     struct lq_lock_set *lock_set;
     struct lq_operation *awaited_by; /* the paused request that awaits this cleanup release */
-    unsigned n_awaited;              /* number of releases that this paused request awaits */
+    struct {
+        struct lq_list attempts;      /* the earlier attempts that still count, oldest first */
+        struct lq_operation *request; /* in such an attempt, its request */
+        bool awaits_all;              /* the parameter `awaits_attempts` */
+        bool has_unknown;             /* an attempt has ended without a response */
+    } hedge;
+    unsigned n_awaited; /* number of releases that this paused request awaits */
     enum lq_operation_role role;
     enum lq_goal goal;
     /* The type of frame that the request is sending, or whose response it awaits: ACQUIRE, RELEASE,
@@ -75,15 +81,8 @@ struct lq_operation {
     bool is_campaign;  /* an acquire for an election, which is repeated (lq_campaign.h) */
     bool is_unlimited; /* an acquire whose attempts follow each other, so its wait never ends */
     bool is_replaced;  /* a placeholder whose grant is not released: the next attempt replaces it */
-    bool is_persistent; /* a release that continues in the background if it stays unanswered */
-    bool was_held;      /* the lease was live when this release began */
-    /* The earlier attempts of a release with the parameter `awaits_attempts`. */
-    struct {
-        bool are_awaited;  /* the release has that parameter */
-        bool has_released; /* one of them succeeded */
-        bool has_unknown;  /* one of them lost its connection */
-        unsigned n_open;   /* number of their placeholders */
-    } attempts;
+    bool is_persistent;      /* a release that continues in the background if it stays unanswered */
+    bool was_held;           /* the lease was live when this release began */
     bool is_started_release; /* the request counts toward LQ_RELEASES_MAX */
     bool is_unsupported;     /* the server that would get the queued request cannot execute it */
     bool has_paused;         /* the current attempt has been PAUSED */
@@ -110,7 +109,9 @@ struct lq_operation {
     struct lq_client_claim claim; /* of an acquire, or the one that an abandon ends */
     uint64_t redial_until_ms;
     uint64_t step_by_ms; /* deadline for the response to the current frame, or to CANCEL */
-    /* When to resend an unanswered idempotent frame on another connection, or to continue an
+    /* Until this time, `step_by_ms` is postponed while a server may still respond. 0 for never. */
+    uint64_t overtime_ms;
+    /* When to check an unanswered idempotent frame (lq_hedge_tick), or to continue an
      * unlimited wait with its next attempt. */
     uint64_t failover_ms;
     uint64_t encoded_ms; /* when the current frame was last encoded */
@@ -167,9 +168,6 @@ void lq_operation_renumber(struct lq_core *core, struct lq_operation *request);
 
 /* Records that the first byte of the request's frame was written to its connection. */
 void lq_operation_sent(struct lq_core *core, struct lq_operation *request);
-
-/* Returns when an unanswered release, renewal or ping should move to another connection. */
-uint64_t lq_operation_failover_ms(const struct lq_operation *request, uint64_t now_ms);
 
 /* Returns whether the rejection is permanent, so that retrying on another server is pointless. */
 bool lq_why_is_refusal(enum lq_why why);
@@ -265,11 +263,6 @@ void lq_operation_disown(struct lq_core *core, struct lq_operation *request);
 void lq_operation_finish(struct lq_core *core, struct lq_operation *request,
                          enum loquet_result result, uint64_t now_ms);
 
-/* Frees a detached placeholder. For a release, `result` is what became of its attempt: RELEASED,
- * INDETERMINATE, or NOT_HELD if it had no effect. */
-void lq_operation_end_placeholder(struct lq_core *core, struct lq_operation *placeholder,
-                                  enum loquet_result result, uint64_t now_ms);
-
 /* Handles the response to a request, which must already be removed from its connection. */
 void lq_operation_handle_response(struct lq_core *core, struct lq_operation *request,
                                   const struct lq_frame *frame, uint64_t now_ms);
@@ -312,7 +305,7 @@ struct lq_denied lq_denied_of(const uint8_t *key, uint16_t key_len);
 
 /* Completes a request that will get no response, because its deadline has passed or no connection
  * can be made. The request must not be in any queue or connection, but its `phase` must still show
- * whether its frame was sent. */
+ * whether its frame was sent. While an earlier attempt may still succeed, it is retried instead. */
 void lq_operation_fail(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
 /* Returns whether the request is a non-waiting acquire that has not been granted yet. Such a
@@ -350,6 +343,10 @@ void lq_operation_notify_queued(struct lq_core *core, const struct lq_fault *fau
 void lq_operation_note_silence(struct lq_core *core, size_t address);
 
 /* ---- Deadlines (lq_operation_deadline.c). */
+
+/* Returns whether a request may keep waiting for an attempt that it has sent. That may postpone
+ * `step_by_ms`, so the caller must set the request's timer. */
+bool lq_operation_prolong(struct lq_operation *request, uint64_t now_ms);
 
 /* Shortens the request's current deadline to `by_ms`, because the client is closing. Must not be
  * called for acquires. */

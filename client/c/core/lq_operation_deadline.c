@@ -1,21 +1,12 @@
-/* Handles request deadlines, slow responses and cancellation by the caller. */
+/* Handles request deadlines and cancellation by the caller. */
 #include "lq_check.h"
 #include "lq_client_limits.h"
 #include "lq_core_impl.h"
+#include "lq_hedge.h"
 #include "lq_operation.h"
 #include "lq_router.h"
 
 /* ---- Cancellation. */
-
-/* Removes a sent request from its connection, and leaves a placeholder to absorb its late
- * response. */
-static void detach(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
-{
-    struct lq_connection *connection = request->connection;
-
-    (void)lq_connection_leave_placeholder(request);
-    lq_router_settle(core, connection, now_ms);
-}
 
 /* Sends CANCEL for an acquire that was already sent, and waits until `until_ms` for the response.
  * Used when the acquire reaches its deadline or the caller cancels it. See the "cancel at the
@@ -32,9 +23,10 @@ static void cancel(struct lq_core *core, struct lq_operation *request, uint64_t 
 }
 
 /* Completes a canceled acquire that has no ACQUIRE frame in flight: the frame is either unsent or
- * already answered. The request must not be in any queue or connection. */
+ * already answered. */
 static void end_given_up(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
+    lq_router_withdraw(core, request, now_ms);
     if (lq_operation_is_querying_holder(request)) {
         lq_operation_end_holder_query(core, request, now_ms);
     } else if (request->step == LQ_OP_RENEW) {
@@ -43,12 +35,6 @@ static void end_given_up(struct lq_core *core, struct lq_operation *request, uin
         request->outcome.why = core->is_shut ? LQ_WHY_CLIENT_CLOSING : LQ_WHY_CANCELED;
         lq_operation_finish(core, request, LOQUET_TIMEOUT, now_ms);
     }
-}
-
-static void give_up_queued(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
-{
-    lq_router_withdraw(core, request, now_ms);
-    end_given_up(core, request, now_ms);
 }
 
 void lq_core_cancel_by(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
@@ -61,7 +47,7 @@ void lq_core_cancel_by(struct lq_core *core, struct lq_operation *request, uint6
     request->deadline_ms = lq_earlier(request->deadline_ms, now_ms);
     switch (request->phase) {
     case LQ_PHASE_QUEUED:
-        give_up_queued(core, request, now_ms);
+        end_given_up(core, request, now_ms);
         break;
     case LQ_PHASE_SENT:
         if (request->step == LQ_OP_ACQUIRE) {
@@ -70,7 +56,6 @@ void lq_core_cancel_by(struct lq_core *core, struct lq_operation *request, uint6
             cancel(core, request,
                    request->wait_ms == 0 ? lq_earlier(until_ms, request->step_by_ms) : until_ms);
         } else {
-            detach(core, request, now_ms);
             end_given_up(core, request, now_ms);
         }
         break;
@@ -102,7 +87,7 @@ void lq_operation_limit_deadline(struct lq_core *core, struct lq_operation *requ
     }
 }
 
-/* ---- Deadlines and slow responses. */
+/* ---- Deadlines. */
 
 /* Handles a CANCEL that was not answered in time, by closing the connection. When it closes depends
  * on the case:
@@ -123,42 +108,12 @@ static void end_margin(struct lq_core *core, struct lq_operation *request, uint6
     }
 }
 
-/* Handles a release, renewal, abandon or ping whose response is slow. If the client knows another server
- * address, it resends the request there. If not, it tests the connection with a PING, and
- * reconnects if the PING goes unanswered. A connection that was borrowed from waiting acquires is
- * not closed so soon, because their outcomes would be unknown. The request moves to another one. */
-static void fail_over(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+bool lq_operation_prolong(struct lq_operation *request, uint64_t now_ms)
 {
-    struct lq_connection *connection = request->connection;
-    /* Reconnecting would lose the response that such a release awaits. */
-    bool drains = core->selection.n > 1 || request->attempts.are_awaited;
-
-    bool carries_waits =
-        connection->kind == LQ_CONNECTION_WAITING && connection->n_sent_acquires > 0;
-    if (drains || carries_waits) {
-        (void)lq_connection_leave_placeholder(request);
-        request->phase = LQ_PHASE_QUEUED;
-        request->outcome.why = LQ_WHY_RESPONSE_TIMEOUT;
-        request->failures_seen = core->selection.failures;
-        lq_operation_renumber(core, request);
-        lq_operation_set_timer(core, request);
-        if (drains) {
-            lq_router_avoid(core, connection);
-            lq_router_drain(core, connection, now_ms);
-        }
-        lq_router_enqueue(core, request);
-        return;
+    if (now_ms >= request->step_by_ms && now_ms < request->overtime_ms) {
+        request->step_by_ms = lq_earlier(now_ms + LQ_REQUEST_TIMEOUT_MS, request->overtime_ms);
     }
-    if (connection->received_ms <= request->encoded_ms &&
-        connection->liveness != LQ_LIVENESS_LIVE &&
-        now_ms >= connection->pinged_ms + LQ_RESPONSE_TIMEOUT_MIN_MS) {
-        lq_router_lose(core, connection, (struct lq_fault){.why = LQ_WHY_PING_TIMEOUT}, now_ms);
-        return;
-    }
-    lq_connection_ping(core, connection, now_ms);
-    request->failover_ms = lq_operation_failover_ms(request, now_ms);
-    lq_operation_set_timer(core, request);
-    lq_router_settle(core, connection, now_ms);
+    return now_ms < request->step_by_ms;
 }
 
 /* Queues the next attempt of an unlimited wait. It stays on its connection, because the earlier
@@ -196,11 +151,13 @@ static void end_sent(struct lq_core *core, struct lq_operation *request, uint64_
     } else if (request->step == LQ_OP_ACQUIRE) {
         /* This acquire has a wait of 0, and the server did not respond in time. Disconnect. */
         lq_router_lose(core, connection, (struct lq_fault){.why = LQ_WHY_RESPONSE_TIMEOUT}, now_ms);
+    } else if (lq_operation_prolong(request, now_ms)) {
+        lq_operation_set_timer(core, request);
     } else {
         /* The server counts as slow only if it had enough time to respond. */
         bool is_slow = now_ms >= request->encoded_ms + LQ_RESPONSE_TIMEOUT_MIN_MS;
         request->outcome.why = LQ_WHY_RESPONSE_TIMEOUT;
-        detach(core, request, now_ms);
+        lq_router_withdraw(core, request, now_ms);
         if (is_slow) {
             lq_router_avoid(core, connection);
             lq_router_drain(core, connection, now_ms);
@@ -233,7 +190,7 @@ void lq_operation_tick(struct lq_core *core, struct lq_operation *request, uint6
         } else if (now_ms >= request->failover_ms && request->step == LQ_OP_ACQUIRE) {
             continue_wait(core, request, now_ms);
         } else if (now_ms >= request->failover_ms) {
-            fail_over(core, request, now_ms);
+            lq_hedge_tick(core, request, now_ms);
         }
         break;
     case LQ_PHASE_CANCELING:
@@ -243,6 +200,7 @@ void lq_operation_tick(struct lq_core *core, struct lq_operation *request, uint6
         break;
     case LQ_PHASE_PAUSED:
         if (over) {
+            lq_hedge_drop_attempts(core, request);
             lq_operation_resume(core, request);
         }
         break;

@@ -4,6 +4,7 @@
 #include "lq_check.h"
 #include "lq_client_limits.h"
 #include "lq_core_impl.h"
+#include "lq_hedge.h"
 #include "lq_key_state.h"
 #include "lq_lease.h"
 #include "lq_operation.h"
@@ -15,44 +16,20 @@
 /* Returns whether an earlier attempt can still change the result of a finished release. */
 static bool awaits_attempt(const struct lq_operation *request)
 {
-    return request->attempts.n_open > 0 && !request->attempts.has_released &&
+    return request->hedge.awaits_all && lq_hedge_has_attempts(request) &&
            request->outcome.result != LOQUET_RELEASED;
 }
 
-void lq_operation_end_placeholder(struct lq_core *core, struct lq_operation *placeholder,
-                                  enum loquet_result result, uint64_t now_ms)
-{
-    for (struct lq_list *at = core->all.next; placeholder->attempts.are_awaited && at != &core->all;
-         at = at->next) {
-        struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, all);
-        if (request->number != placeholder->number || request->phase == LQ_PHASE_DONE) {
-            continue;
-        }
-        request->attempts.n_open--;
-        request->attempts.has_released |= result == LOQUET_RELEASED;
-        request->attempts.has_unknown |= result == LOQUET_INDETERMINATE;
-        bool is_decided = result == LOQUET_RELEASED ||
-                          (request->phase == LQ_PHASE_PAUSED && !awaits_attempt(request));
-        if (is_decided) {
-            request->step_by_ms = now_ms; /* the next tick ends the request, in any phase */
-            lq_operation_set_timer(core, request);
-        }
-    }
-    lq_operation_free(core, placeholder);
-}
-
-/* Corrects the result of a release's last attempt, because an earlier one may have freed the key. */
+/* Corrects the result of one attempt of a release, because another one may have freed the key. */
 static void conclude_release(struct lq_operation *request)
 {
     struct lq_operation_outcome *outcome = &request->outcome;
     bool is_ambiguous = outcome->result == LOQUET_NOT_HELD && outcome->repeated;
-    bool has_unanswered = request->attempts.has_unknown || request->attempts.n_open > 0;
-    bool counts_as_released = request->attempts.has_released || (is_ambiguous && request->was_held);
 
-    if (counts_as_released) {
+    if (is_ambiguous && request->was_held) {
         outcome->result = LOQUET_RELEASED;
         outcome->why = LQ_WHY_NOTHING;
-    } else if (is_ambiguous && has_unanswered) {
+    } else if (is_ambiguous && request->hedge.awaits_all && request->hedge.has_unknown) {
         outcome->result = LOQUET_INDETERMINATE;
     }
 }
@@ -66,14 +43,15 @@ void lq_operation_finish(struct lq_core *core, struct lq_operation *request,
     if (result != LOQUET_ACQUIRED && result != LOQUET_RENEWED && result != LOQUET_ALIVE) {
         request->outcome.ends_ms = 0;
     }
+    if (awaits_attempt(request) && now_ms < request->step_by_ms) {
+        request->phase = LQ_PHASE_DONE;
+        lq_operation_pause(core, request, request->step_by_ms);
+        return;
+    }
+    lq_hedge_drop_attempts(core, request);
     switch (request->role) {
     case LQ_OPERATION_CALLER:
-        if (awaits_attempt(request) && now_ms < request->step_by_ms) {
-            request->phase = LQ_PHASE_DONE;
-            lq_operation_pause(core, request, request->step_by_ms);
-        } else {
-            lq_operation_deliver(core, request, result);
-        }
+        lq_operation_deliver(core, request, result);
         return;
     case LQ_OPERATION_LEASE:
         lq_lease_renewal_done(core, request->lease, &request->outcome, now_ms);
@@ -134,15 +112,30 @@ static uint64_t lease_end(const struct lq_operation *request)
     return request->encoded_ms + lq_renewal_plan_safe_ms(request->requested_ms);
 }
 
-/* Queues the renewal that restarts or extends the lease of a grant that has just arrived. */
-static void renew_grant(struct lq_core *core, struct lq_operation *request, uint64_t max_ms,
+/* Queues the renewal that restarts or extends the lease of a grant that has just arrived. It gets
+ * `min_ms`, or a third of the granted lease, so that it may be as slow as the later renewals. */
+static void renew_grant(struct lq_core *core, struct lq_operation *request, uint64_t min_ms,
                         uint64_t now_ms)
 {
-    uint64_t by_ms = lq_earlier(now_ms + max_ms, request->deadline_ms);
+    uint64_t left_ms = request->deadline_ms - now_ms;
+    uint64_t slow_ms =
+        lq_earlier(request->requested_ms / 3, left_ms - lq_earlier(left_ms, LQ_DELIVERY_MARGIN_MS));
+    uint64_t by_ms = now_ms + lq_later(lq_earlier(min_ms, left_ms), slow_ms);
 
     request->redial_until_ms = is_long(request) ? by_ms : 0;
     lq_operation_start(core, request, LQ_OP_RENEW, by_ms);
     lq_router_borrow(core, request);
+}
+
+/* Returns whether too little of a new grant's lease is certain. `loquet run` stops its job after
+ * two thirds of a lease, and its first renewal may take a quarter. So a grant is renewed from two
+ * fifths on, unless that could make it late. */
+static bool is_aged(const struct lq_operation *request, uint64_t now_ms)
+{
+    bool has_time = now_ms + LQ_DEADLINE_MARGIN_MS + LQ_DELIVERY_MARGIN_MS <= request->deadline_ms;
+
+    return now_ms - request->encoded_ms >
+           (has_time ? request->lease_ms / 5 * 2 : request->lease_ms / 2);
 }
 
 static void granted(struct lq_core *core, struct lq_operation *request,
@@ -165,7 +158,7 @@ static void granted(struct lq_core *core, struct lq_operation *request,
     lq_client_claim_accepted(&request->claim);
     if (request->lease_ms > request->requested_ms) {
         renew_grant(core, request, LQ_REQUEST_TIMEOUT_MS, now_ms);
-    } else if (now_ms - request->encoded_ms > request->lease_ms / 2) {
+    } else if (is_aged(request, now_ms)) {
         /* The lease may have started at any time since the request was sent. After a long wait,
          * that is too imprecise, so restart the lease at a known time by renewing it. */
         renew_grant(core, request, LQ_DEADLINE_MARGIN_MS, now_ms);
@@ -176,6 +169,7 @@ static void granted(struct lq_core *core, struct lq_operation *request,
 
 void lq_operation_unconfirmed(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
+    lq_hedge_drop_attempts(core, request);
     if (!is_in_time(request, now_ms)) {
         lq_operation_reject_late_grant(core, request, now_ms);
     } else if (is_long(request)) {
@@ -347,9 +341,11 @@ void lq_operation_handle_response(struct lq_core *core, struct lq_operation *req
         if (lq_op_is_grant(frame->op) && !request->is_replaced) {
             release_grant(core, request, frame->token, now_ms);
         }
-        lq_operation_end_placeholder(
-            core, request, frame->op == LQ_OP_RELEASE ? LOQUET_RELEASED : LOQUET_NOT_HELD, now_ms);
+        lq_hedge_end_placeholder(core, request, LOQUET_NOT_HELD);
         return;
+    }
+    if (!request->hedge.awaits_all) {
+        lq_hedge_drop_attempts(core, request); /* they must not answer the request's next step */
     }
     if (request->step == LQ_OP_EXTEND) {
         lease_allowed(core, request);

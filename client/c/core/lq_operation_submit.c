@@ -3,6 +3,7 @@
 #include "lq_check.h"
 #include "lq_client_limits.h"
 #include "lq_core_impl.h"
+#include "lq_hedge.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
 #include "lq_operation.h"
@@ -88,7 +89,7 @@ static void init(struct lq_core *core, struct lq_operation *request,
         .is_unlimited = params->is_unlimited,
         .is_persistent = params->is_persistent,
         .was_held = params->goal == LQ_GOAL_RELEASE && core->now_ms < params->ends_ms,
-        .attempts.are_awaited = params->awaits_attempts,
+        .hedge.awaits_all = params->awaits_attempts,
         .max_hold_ms = params->max_hold_ms,
         .must_shorten =
             params->goal == LQ_GOAL_RENEW && params->lease_ms > 0 && !params->extends_only,
@@ -113,6 +114,7 @@ static void init(struct lq_core *core, struct lq_operation *request,
         memcpy(request->key, params->key, params->key_len);
     }
     lq_list_init(&request->link);
+    lq_list_init(&request->hedge.attempts);
     lq_list_append(&core->all, &request->all);
     core->n_requests++;
     core->n_cleanups += role == LQ_OPERATION_CLEANUP;
@@ -200,6 +202,7 @@ void lq_operation_restart(struct lq_core *core, struct lq_operation *request, co
 void lq_operation_disown(struct lq_core *core, struct lq_operation *request)
 {
     request->lease = NULL;
+    lq_hedge_drop_attempts(core, request);
     if (request->phase == LQ_PHASE_SENT) {
         lq_list_remove(&request->all);
         core->n_requests--;

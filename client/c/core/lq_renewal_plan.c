@@ -43,9 +43,10 @@ void lq_renewal_plan_init(struct lq_renewal_plan *plan, uint32_t lease_ms, uint6
     lq_renewal_plan_renewed(plan, lease_ms, sent_ms, ends_ms);
 }
 
-void lq_renewal_plan_retry(struct lq_renewal_plan *plan, uint32_t lease_ms, uint64_t now_ms)
+void lq_renewal_plan_retry(struct lq_renewal_plan *plan, uint32_t lease_ms, uint64_t began_ms,
+                           uint64_t now_ms)
 {
-    plan->renew_ms = now_ms + lq_earlier(lease_ms / 10, LQ_RENEW_RETRY_MAX_MS);
+    plan->renew_ms = lq_later(now_ms, began_ms + lq_earlier(lease_ms / 10, LQ_RENEW_RETRY_MAX_MS));
 }
 
 void lq_renewal_plan_end(struct lq_renewal_plan *plan, uint64_t now_ms, uint64_t delay_ms,

@@ -58,8 +58,9 @@ void lq_renewal_plan_init(struct lq_renewal_plan *plan, uint32_t lease_ms, uint6
 void lq_renewal_plan_renewed(struct lq_renewal_plan *plan, uint32_t lease_ms, uint64_t sent_ms,
                              uint64_t ends_ms);
 
-/* Schedules the next attempt after a failed renewal. */
-void lq_renewal_plan_retry(struct lq_renewal_plan *plan, uint32_t lease_ms, uint64_t now_ms);
+/* Schedules the next attempt after a failed renewal, whose duration counts toward the pause. */
+void lq_renewal_plan_retry(struct lq_renewal_plan *plan, uint32_t lease_ms, uint64_t began_ms,
+                           uint64_t now_ms);
 
 /* Schedules termination of the work: TERM after `delay_ms`, and KILL `grace_ms` after that. If
  * this is called more than once, the earliest times apply. */

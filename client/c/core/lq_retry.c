@@ -2,6 +2,7 @@
  * response will arrive, or the server definitely did not execute the request. */
 #include "lq_client_limits.h"
 #include "lq_core_impl.h"
+#include "lq_hedge.h"
 #include "lq_operation.h"
 #include "lq_router.h"
 
@@ -54,9 +55,28 @@ static enum loquet_result unanswered(const struct lq_operation *request, uint64_
     return LOQUET_CLOSED;
 }
 
+/* Queues a detached request to be sent again after `delay_ms`. */
+static void retry_after(struct lq_core *core, struct lq_operation *request, uint64_t delay_ms,
+                        uint64_t now_ms)
+{
+    lq_operation_renumber(core, request);
+    request->phase = LQ_PHASE_QUEUED;
+    request->retry_ms = delay_ms == 0 ? 0 : now_ms + delay_ms;
+    lq_operation_set_timer(core, request);
+    if (delay_ms == 0) {
+        lq_router_enqueue(core, request);
+    }
+}
+
 void lq_operation_fail(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
-    if (lq_operation_is_querying_holder(request)) {
+    bool may_succeed = lq_hedge_has_attempts(request) && !lq_why_is_refusal(request->outcome.why);
+
+    if (may_succeed && lq_operation_prolong(request, now_ms)) {
+        retry_after(core, request,
+                    lq_server_selection_backoff(&core->selection, &request->retry_backoff_ms),
+                    now_ms);
+    } else if (lq_operation_is_querying_holder(request)) {
         lq_operation_end_holder_query(core, request, now_ms);
     } else if (request->goal == LQ_GOAL_ACQUIRE && request->step == LQ_OP_RENEW) {
         lq_operation_unconfirmed(core, request, now_ms);
@@ -101,18 +121,10 @@ static uint64_t pause_ms(struct lq_core *core, struct lq_operation *request, uin
 static void queue_again(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                         const struct lq_fault *fault)
 {
-    uint64_t delay_ms = pause_ms(core, request, now_ms);
-
     if (!fault->is_counted) {
         request->failures_seen = core->selection.failures;
     }
-    lq_operation_renumber(core, request);
-    request->phase = LQ_PHASE_QUEUED;
-    request->retry_ms = delay_ms == 0 ? 0 : now_ms + delay_ms;
-    lq_operation_set_timer(core, request);
-    if (delay_ms == 0) {
-        lq_router_enqueue(core, request);
-    }
+    retry_after(core, request, pause_ms(core, request, now_ms), now_ms);
 }
 
 void lq_operation_refused(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
@@ -136,7 +148,7 @@ void lq_operation_lost(struct lq_core *core, struct lq_operation *request, uint6
     bool again = !is_single || lq_client_claim_may_supersede(request);
 
     record_fault(request, fault);
-    request->attempts.has_unknown |= request->attempts.are_awaited;
+    request->hedge.has_unknown = true;
     /* An acquire may already have been executed, so unless it can be superseded, it fails instead of being sent again (the
      * "never resend an acquire" rule). */
     if (!again || lq_operation_is_querying_holder(request) || now_ms >= request->step_by_ms) {
@@ -183,7 +195,7 @@ void lq_operation_not_executed(struct lq_core *core, struct lq_operation *reques
                                const struct lq_fault *fault)
 {
     if (request->role == LQ_OPERATION_PLACEHOLDER) {
-        lq_operation_end_placeholder(core, request, LOQUET_NOT_HELD, now_ms);
+        lq_hedge_end_placeholder(core, request, LOQUET_NOT_HELD);
         return;
     }
     record_fault(request, fault);

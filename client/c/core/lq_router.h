@@ -19,7 +19,8 @@
  * connection if one has room. */
 void lq_router_enqueue(struct lq_core *core, struct lq_operation *request);
 
-/* Removes a request from its queue or connection, if it is in one. */
+/* Removes a request from its queue or connection, if it is in one. A sent request leaves a
+ * placeholder to absorb its late response. */
 void lq_router_withdraw(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
 /* Assigns queued requests to connections that have room. */

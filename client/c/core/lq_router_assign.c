@@ -316,7 +316,11 @@ void lq_router_withdraw(struct lq_core *core, struct lq_operation *request, uint
     struct lq_connection *connection = request->connection;
 
     if (connection != NULL) {
-        lq_connection_remove(request);
+        if (request->phase == LQ_PHASE_SENT) {
+            (void)lq_connection_leave_placeholder(request);
+        } else {
+            lq_connection_remove(request);
+        }
         lq_router_settle(core, connection, now_ms);
     } else if (!lq_list_is_empty(&request->link)) {
         lq_list_remove(&request->link);

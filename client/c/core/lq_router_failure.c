@@ -3,6 +3,7 @@
 #include "lq_check.h"
 #include "lq_core_impl.h"
 #include "lq_dial_race.h"
+#include "lq_hedge.h"
 #include "lq_router.h"
 
 /* Returns whether an idle connection turned out to be dead when it was reused. It may have died
@@ -56,7 +57,7 @@ static void lose_sent(struct lq_core *core, struct lq_connection *connection,
             if (fault->is_not_executed) {
                 lq_operation_not_executed(core, request, now_ms, fault);
             } else if (request->role == LQ_OPERATION_PLACEHOLDER) {
-                lq_operation_end_placeholder(core, request, LOQUET_INDETERMINATE, now_ms);
+                lq_hedge_end_placeholder(core, request, LOQUET_INDETERMINATE);
             } else {
                 lq_operation_lost(core, request, now_ms, fault);
             }

@@ -3,6 +3,8 @@
 #include "lq_check.h"
 #include "lq_client_limits.h"
 
+#include <string.h>
+
 void lq_server_selection_init(struct lq_server_selection *selection, size_t n_addresses,
                               uint64_t random)
 {
@@ -27,6 +29,7 @@ static void begin_attempt(struct lq_server_selection *selection, size_t at)
 void lq_server_selection_set(struct lq_server_selection *selection, size_t n_addresses, size_t at)
 {
     LQ_CHECK(n_addresses > 0 && n_addresses <= LQ_ADDRESSES_MAX);
+    memset(selection->response_ms, 0, sizeof selection->response_ms);
     selection->n = n_addresses;
     selection->failed = 0;
     if (at == SIZE_MAX) {

@@ -21,12 +21,13 @@
 #include <stdint.h>
 
 struct lq_server_selection {
-    size_t n;                             /* number of addresses, indexed from 0 */
-    size_t at;                            /* the current address, in use or next to be tried */
-    size_t failed;                        /* failures in the current pass over the addresses */
-    uint64_t failures;                    /* total number of failures */
-    uint64_t failed_in[LQ_ADDRESSES_MAX]; /* value of `failures` at each address's last failure */
-    uint64_t attempt;                     /* increases with each new attempt to connect */
+    size_t n;                               /* number of addresses, indexed from 0 */
+    size_t at;                              /* the current address, in use or next to be tried */
+    size_t failed;                          /* failures in the current pass over the addresses */
+    uint64_t failures;                      /* total number of failures */
+    uint64_t failed_in[LQ_ADDRESSES_MAX];   /* value of `failures` at each address's last failure */
+    uint64_t response_ms[LQ_ADDRESSES_MAX]; /* how long each address took for its last response */
+    uint64_t attempt;                       /* increases with each new attempt to connect */
     bool is_proven;         /* a connection to the current address has become usable */
     int direction;          /* order of trying addresses: negative is backwards, 0 is undecided */
     uint64_t not_before_ms; /* when the current backoff ends */

@@ -42,8 +42,8 @@ LQ_LOOP_TEST(requests_wait_for_the_handshake_response, 0, 2)
     frame = written(connection, 1500);
     ck_assert_int_eq(frame.op, 'A');
     ck_assert_uint_eq(frame.owner, last_owner);
-    /* the PING was answered, so its timeout has no effect */
-    lq_core_tick(core, 1000 + LQ_PROBE_TIMEOUT_MS);
+    /* the PING was answered, so the end of the stagger has no effect */
+    lq_core_tick(core, 2000);
     answer(connection, frame, 'A', 2001);
     expect(LOQUET_ACQUIRED, 2001);
 }
@@ -57,12 +57,11 @@ LQ_TEST(silent_server_is_abandoned)
     silent = connect_probing(1010);
     address = silent->address;
     (void)expect_ping(silent, 1010);
-    lq_core_tick(core, 1009 + LQ_PROBE_TIMEOUT_MS);
-    ck_assert(lq_core_is_open(silent));
-    lq_core_tick(core, 1010 + LQ_PROBE_TIMEOUT_MS);
-    ck_assert_uint_eq(closed(), 1);
+    lq_core_tick(core, 2010);
+    ck_assert(lq_core_is_open(silent)); /* it may only be far away */
     expect_nothing(2010);
     other = connect_now(2010);
+    ck_assert_uint_eq(closed(), 1);
     ck_assert_uint_ne(other->address, address);
     frame = written(other, 2010);
     ck_assert_int_eq(frame.op, 'A');
@@ -87,14 +86,15 @@ LQ_TEST(acquire_fails_if_no_server_answers_the_handshake)
         seen[connection->address] = true;
         (void)expect_ping(connection, now_ms);
         expect_nothing(now_ms);
-        now_ms += LQ_PROBE_TIMEOUT_MS;
+        now_ms += LQ_STAGGER_MAX_MS;
         lq_core_tick(core, now_ms);
     }
+    now_ms = 1000 + LQ_REQUEST_TIMEOUT_MS;
+    lq_core_tick(core, now_ms);
     expect(LOQUET_CLOSED, now_ms);
     ck_assert_int_eq(outcome.why, LQ_WHY_PING_TIMEOUT);
     ck_assert(!outcome.maybe_sent);
     ck_assert(lq_core_wants_lookup(core));
-    ck_assert_uint_gt(core->selection.not_before_ms, now_ms);
 }
 
 /* The handshake fails if the server is shutting down, closes the connection, or sends a wrong

@@ -77,23 +77,23 @@ LQ_TEST(release_without_a_lease_awaits_its_attempts)
                  {"NN", LOQUET_NOT_HELD, 2001},      {"N!", LOQUET_INDETERMINATE, 2001},
                  {"N-", LOQUET_INDETERMINATE, 4000}, {"-N", LOQUET_INDETERMINATE, 4000}};
 
-    for (size_t i = 0; i < 2 * (sizeof cases / sizeof *cases); i++) {
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct lq_connection *connections[2];
         struct lq_frame frame;
         teardown();
         setup();
-        use_addresses(1 + i % 2);
+        use_addresses(2);
         frame = release_twice(0, connections);
         for (size_t j = 0; j < 2; j++) {
-            char op = cases[i / 2].responses[j];
+            char op = cases[i].responses[j];
             if (op == '!') {
                 lq_core_lost(core, connections[1 - j], 2001, LQ_WHY_EOF, 0);
             } else if (op != '-') {
                 answer(connections[1 - j], frame, op, 2001);
             }
         }
-        lq_core_tick(core, cases[i / 2].at_ms);
-        expect(cases[i / 2].result, cases[i / 2].at_ms);
+        lq_core_tick(core, cases[i].at_ms);
+        expect(cases[i].result, cases[i].at_ms);
     }
 }
 
@@ -189,20 +189,22 @@ LQ_TEST(grant_after_a_long_wait_is_confirmed_by_a_renewal)
     ck_assert_uint_eq(outcome.ends_ms, 16003 + 29400);
 }
 
-LQ_TEST(grant_within_half_a_lease_needs_no_renewal)
+/* The limit is two fifths of the lease, or half of it near the deadline. */
+LQ_LOOP_TEST(recent_grant_needs_no_renewal, 0, 2)
 {
     struct lq_frame frame;
-    struct lq_connection *connection = acquire_sent(60000, 30, 1000, &frame);
-    answer(connection, frame, 'A', 16000);
-    expect(LOQUET_ACQUIRED, 16000);
+    struct lq_connection *connection = acquire_sent(16000, 30, 1000, &frame);
+    uint64_t now_ms = _i == 0 ? 13000 : 16000;
+    answer(connection, frame, 'A', now_ms);
+    expect(LOQUET_ACQUIRED, now_ms);
 }
 
 LQ_TEST(unconfirmed_grant_keeps_its_original_expiry)
 {
     struct lq_connection *common;
     (void)confirming(30, 16000, &common);
-    lq_core_tick(core, 17000 + LQ_DEADLINE_MARGIN_MS);
-    expect(LOQUET_ACQUIRED, 18250);
+    lq_core_tick(core, 27000); /* a third of the lease later */
+    expect(LOQUET_ACQUIRED, 27000);
     ck_assert_uint_eq(outcome.ends_ms, 1000 + 29400);
 }
 

@@ -235,7 +235,7 @@ LQ_TEST(expired_grant_is_not_delivered)
 {
     struct lq_frame frame;
     struct lq_connection *connection = acquire_sent(100000, 1, 1000, &frame);
-    answer(connection, frame, 'A', 1500);
+    answer(connection, frame, 'A', 1400);
     expect_late(1980);
 }
 

@@ -33,6 +33,9 @@
  * while, and some support only the 0.1.0 protocol. The last third has neither, and the strictest
  * checks.
  *
+ * Separate rounds have slow commits or links. There, a lock is kept if responses take up to a quarter of
+ * its lease, and a release is confirmed if they take less than its timeout.
+ *
  * LQ_SEEDS sets the number of rounds, in hundreds, and LQ_SEED sets the seed. In builds with
  * LOQUET_PLANTED, LQ_PLANT selects a mutant (tests/mutants/client). */
 #include "lq_error_text.h"
@@ -55,7 +58,7 @@ static void hold(struct call *call, const struct lq_operation_outcome *outcome)
     call->told = true;
     call->stray_ms = outcome->n_stray > 0 ? call->params.lease_ms : UINT32_MAX;
     call->next_ms = model.now_ms + below(2000);
-    if (chance(3) && !shut) {
+    if ((chance(3) || model.commit_ms > 0) && !shut) {
         struct lq_request_params lock = call->params;
         lock.token = call->token;
         lq_core_start_auto_renewal(
@@ -340,6 +343,8 @@ static void reset(uint64_t round)
     memset(model.unready_ms, 0, sizeof model.unready_ms);
     memset(model.ready_from_ms, 0, sizeof model.ready_from_ms);
     memset(model.by_owner, 0, sizeof model.by_owner);
+    memset(model.is_hung, 0, sizeof model.is_hung);
+    model.round_trip_ms = model.commit_ms = model.n_renewals = 0;
     model.n_outages = 0;
     model.outage_ms = 0;
     model.level = 1 + (uint8_t)below(5);
@@ -407,4 +412,93 @@ LQ_TEST(rounds)
     MUST(model.n_states > 0, "no observer reported a state");
     MUST(model.n_continued > 0, "no unlimited wait was continued");
     MUST(model.n_superseded > 0 && model.n_abandoned > 0, "no attempt was superseded or abandoned");
+}
+
+/* ---- Slow commits and links. */
+
+static void step(void)
+{
+    serve_all();
+    turn();
+    pass_time();
+}
+
+static void await(const struct call *call, enum loquet_result result)
+{
+    while (!call->done) {
+        step();
+    }
+    MUST(call->result == result, "a call failed although its commits were in time");
+}
+
+static struct call *begin_holder(uint32_t lease_ms)
+{
+    struct call *call = new_call(LQ_GOAL_ACQUIRE);
+
+    call->params.key = model_keys[0];
+    call->params.key_len = strlen(model_keys[0]);
+    call->params.lease_ms = lease_ms;
+    call->params.wait_ms = 3 * lease_ms;
+    call->deadline_ms = call->params.redial_until_ms = model.now_ms + call->params.wait_ms;
+    submit(call);
+    return call;
+}
+
+/* Checks the deadline of `loquet run`, which precedes that of the libraries. */
+static void keep_for(const struct call *holder, uint64_t duration_ms)
+{
+    for (uint64_t end_ms = model.now_ms + duration_ms; model.now_ms < end_ms; step()) {
+        MUST(holder->lease.state == LQ_LEASE_AUTO_RENEWED &&
+                 !lq_renewal_plan_is_lease_over(&holder->lease.plan, model.now_ms),
+             "a job lost its lock although a server confirmed its renewals");
+    }
+}
+
+static void release(struct call *holder)
+{
+    lq_core_stop_auto_renewal(core, &holder->lease);
+    begin_other(LQ_GOAL_RELEASE, holder);
+}
+
+/* A lock passes to a waiter, which keeps it. The commits are slow from the start, or become slow. */
+static void play_slow_round(uint32_t lease_ms, uint64_t commit_ms)
+{
+    struct call *first, *second;
+
+    model.commit_ms = chance(2) ? commit_ms : 1;
+    await(first = begin_holder(lease_ms), LOQUET_ACQUIRED);
+    second = begin_holder(lease_ms);
+    keep_for(first, below(lease_ms));
+    model.commit_ms = commit_ms;
+    release(first);
+    /* The release may need a new connection. */
+    if (commit_ms + 3 * model.round_trip_ms + LATE_MS < LQ_REQUEST_TIMEOUT_MS) {
+        await(&model.calls[model.n_calls - 1], LOQUET_RELEASED);
+    }
+    await(second, LOQUET_ACQUIRED);
+    keep_for(second, 2 * (uint64_t)lease_ms);
+    model.n_renewals = 0;
+    keep_for(second, lease_ms);
+    MUST(model.n_renewals <= 4, "renewals multiply the load of a slow cluster");
+    if (model.n_addresses > 1 && commit_ms + 3 * model.round_trip_ms < lease_ms / 16) {
+        model.is_hung[core->selection.at] = true;
+        keep_for(second, lease_ms);
+    }
+}
+
+LQ_TEST(slow_rounds)
+{
+    for (uint64_t round = 0, n = 10 * lq_test_number("LQ_SEEDS", 20); round < n; round++) {
+        uint32_t lease_ms;
+
+        reset(3 * round + 1); /* a round without faults or outages */
+        lease_ms = (uint32_t[]){5000, 12000, 30000}[below(3)];
+        model.round_trip_ms = lease_ms == 30000 && chance(2) ? below(1201) : 0;
+        play_slow_round(lease_ms, 1 + below(lease_ms / 4 - model.round_trip_ms - 100));
+        for (shut_down(); !lq_core_is_idle(core);) {
+            step();
+        }
+        drain();
+        lq_core_free(core);
+    }
 }

@@ -316,12 +316,12 @@ LQ_TEST(slow_release_moves_to_another_address)
     ck_assert_uint_ne(other->address, slow->address);
     again = written(other, 2000);
     ck_assert_uint_eq(again.token, TOKEN);
-    answer(slow, frame, 'R', 2001); /* the late response is matched and ignored */
-    expect_nothing(2001);
-    ck_assert(lq_core_is_open(slow));
+    answer(slow, frame, 'R', 2001); /* the first response counts */
+    expect(LOQUET_RELEASED, 2001);
+    ck_assert(outcome.repeated && outcome.address == slow->address);
     answer(other, again, 'N', 2002);
-    expect(LOQUET_NOT_HELD, 2002);
-    ck_assert(outcome.repeated);
+    expect_nothing(2002);
+    ck_assert(lq_core_is_open(slow) && lq_core_is_open(other));
     answer(slow, zero, 'T', 2003); /* requests sent on the old connection still complete */
     expect(LOQUET_TIMEOUT, 2003);
     ck_assert(!lq_core_is_open(slow));
@@ -353,12 +353,10 @@ LQ_TEST(dead_connection_to_the_only_address)
     lq_core_tick(core, 2000);
     ck_assert_int_eq(written(connection, 2000).op, 'P');
     lq_core_tick(core, 2700);
-    ck_assert(!lq_core_is_open(connection)); /* the PING went unanswered */
-    connection = connect_now(2800);
-    ck_assert_int_eq(written(connection, 2800).op, 'R');
+    ck_assert_int_eq(written(connect_now(2800), 2800).op, 'R'); /* the PING went unanswered */
     lq_core_tick(core, 4000);
     expect(LOQUET_INDETERMINATE, 4000);
-    ck_assert(outcome.repeated);
+    ck_assert(outcome.repeated && !lq_core_is_open(connection));
 }
 
 /* ---- Matching responses. */

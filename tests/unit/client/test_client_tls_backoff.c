@@ -52,7 +52,7 @@ LQ_LOOP_TEST(first_to_answer_is_used, 0, 2)
     struct lq_connection *connections[2];
     (void)acquire(60000, 30, 1000);
     connections[0] = start_handshake(1000);
-    ck_assert_uint_eq(lq_core_due_ms(core), 1000 + LQ_PROBE_TIMEOUT_MS);
+    ck_assert_uint_eq(lq_core_due_ms(core), 1000 + LQ_TLS_STAGGER_MAX_MS);
     lq_core_tick(core, 2000);
     connections[1] = start_handshake(2000);
     ck_assert_uint_ne(connections[0]->address, connections[1]->address);

@@ -46,6 +46,7 @@ void send_frame(struct conn *conn, struct lq_frame frame, uint64_t *ordered_ms)
 {
     uint64_t delay_ms = below(15);
     struct model_answer answer = {.frame = frame};
+    bool needs_commit = frame.op != LQ_OP_PING && ordered_ms != &conn->info_ms;
 
     if (!model.fault_free && chance(60)) {
         delay_ms = below(4000);
@@ -60,7 +61,11 @@ void send_frame(struct conn *conn, struct lq_frame frame, uint64_t *ordered_ms)
     if (conn->is_handshake_lost && frame.op == LQ_OP_PING) {
         return;
     }
-    answer.due_ms = model.now_ms + delay_ms;
+    if (needs_commit && model.is_hung[conn->address]) {
+        return;
+    }
+    answer.due_ms =
+        model.now_ms + delay_ms + model.round_trip_ms + (needs_commit ? model.commit_ms : 0);
     if (ordered_ms != NULL) {
         answer.due_ms = answer.due_ms > *ordered_ms ? answer.due_ms : *ordered_ms;
         *ordered_ms = answer.due_ms;
@@ -294,7 +299,7 @@ void execute_acquire(int index, const struct lq_frame *frame)
         grant(call);
     } else if (index == NO_CONN || (frame->wait_s == 0 && frame->wait_ms == 0)) {
         respond_to_call(call, LQ_OP_TIMEOUT);
-    } else if (chance(10)) {
+    } else if (model.commit_ms == 0 && chance(10)) {
         respond_to_call(call, LQ_OP_BUSY);
     } else {
         call->waiting = true;

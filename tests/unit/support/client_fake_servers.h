@@ -172,8 +172,12 @@ struct model {
     uint64_t outage_ms;    /* when the last outage ends */
     uint64_t fault_rarity; /* average number of simulation loop iterations between faults */
     size_t n_faults;
-    uint64_t faulty_ms; /* when the effects of the last fault end */
+    uint64_t faulty_ms;     /* when the effects of the last fault end */
+    uint64_t round_trip_ms; /* delays every response and dial */
+    uint64_t commit_ms;     /* also delays the responses that need the log */
+    uint64_t n_renewals;    /* number of renewals that were executed */
     size_t n_addresses;
+    bool is_hung[MODEL_ADDRESSES]; /* the server is ready, but responds only to pings */
     uint64_t frozen_ms[MODEL_ADDRESSES], down_ms[MODEL_ADDRESSES];
     bool is_old[MODEL_ADDRESSES];            /* the server supports only the 0.1.0 protocol */
     uint64_t unready_ms[MODEL_ADDRESSES];    /* the server is not ready until this time */

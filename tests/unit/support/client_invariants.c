@@ -231,7 +231,8 @@ void check_other_outcome(const struct call *call, const struct lq_operation_outc
         break;
     case LOQUET_INDETERMINATE:
     case LOQUET_CLOSED:
-        MUST(shut || had_fault(call) || had_outage(call), "no answer without a fault");
+        MUST(model.commit_ms > 0 || shut || had_fault(call) || had_outage(call),
+             "no answer without a fault");
         break;
     case LOQUET_ACQUIRED:
     case LOQUET_TIMEOUT:

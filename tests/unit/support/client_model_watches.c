@@ -86,7 +86,7 @@ void notify_watches(void)
 
 void maybe_force(struct call *call)
 {
-    if (call->lease.state == LQ_LEASE_AUTO_RENEWED && chance(8)) {
+    if (call->lease.state == LQ_LEASE_AUTO_RENEWED && model.commit_ms == 0 && chance(8)) {
         call->released = true;
         call->forced_ms = model.now_ms;
         mark_due(call->key, LQ_WATCH_FORCED);

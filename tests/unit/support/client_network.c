@@ -262,7 +262,7 @@ static void open_conn(struct lq_connection *connection, size_t address)
     model.conns[i] = (struct conn){.number = ++model.numbers,
                                    .connection = connection,
                                    .address = address,
-                                   .ready_ms = model.now_ms + below(10)};
+                                   .ready_ms = model.now_ms + model.round_trip_ms + below(10)};
     if (!model.fault_free && chance(20)) {
         model.conns[i].ready_ms = UINT64_MAX;
         fault(LQ_DIAL_TIMEOUT_MS);
