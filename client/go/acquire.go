@@ -304,6 +304,7 @@ func (a *acquisition) confirm(ctx context.Context, r *request) (leaseValidity, *
 	if !a.isLong() {
 		maximum = deadlineMargin
 	}
+	maximum = max(maximum, min(r.lease/3, time.Until(a.deadline)-deliveryMargin)) // It may be as slow as the later renewals.
 	q := request{requestFrame: extension(a.key, r.response.token, a.lease), deadline: a.deadline, timeout: maximum}
 	got := a.router.retryIdempotent(ctx, &q)
 	if got.op == opNotHeld {

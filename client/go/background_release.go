@@ -128,8 +128,14 @@ func (rt *router) persist(release *pendingRelease) *Error {
 	if r == nil {
 		r = release.submit(0)
 	}
-	for pauses := (backoff{}); ; r = release.submit(r.tries + 1) {
-		if rt.awaitIdempotent(rt.lifetime, r, time.Until(release.deadline)); !rt.shouldResend(r) {
+	h, unused := hedge{router: rt}, &outcome{}
+	defer h.giveUp(unused)
+	for tries, pauses := 0, (backoff{}); ; r = release.submit(tries) {
+		tries++
+		if r = h.await(rt.lifetime, r, time.Until(release.deadline), unused); r == nil {
+			continue
+		}
+		if !rt.shouldResend(r) {
 			return r.err
 		}
 		if errors.Is(r.err, errOtherInstance) {
@@ -146,13 +152,13 @@ func (rt *router) persist(release *pendingRelease) *Error {
 }
 
 // shouldResend reports whether another attempt should follow r, which runs in the background. Close does not wait for a
-// failure that is likely to last, such as a server of another cluster instance. The caller must not hold rt.mu.
+// failure that is likely to last, such as a server of another cluster instance.
 func (rt *router) shouldResend(r *request) bool {
 	isSettled := r.err == nil || r.err.Kind == ErrDenied || r.err.Kind == ErrInvalid
 	if isSettled || rt.lifetime.Err() != nil {
 		return false
 	}
-	return (r.retry || !rt.isClosing()) && rt.hasTimeLeft(r)
+	return (r.retry || !rt.isClosing()) && time.Now().Before(r.deadline)
 }
 
 // dialUnconnected looks for a cluster instance among the servers to which the router has no connection. The caller must

@@ -121,6 +121,11 @@ func (c *connection) pongOverdue(now time.Time, timeout time.Duration) bool {
 	return !c.pinged.IsZero() && c.router.running.left(now, c.pingedRun, timeout) <= 0 && !c.hasBacklog()
 }
 
+// isFailing reports whether the server is not ready or is late with a pong, and so is not merely slow.
+func (c *connection) isFailing(now time.Time) bool {
+	return !c.ready || !c.pinged.IsZero() && c.timeForPong(now, minResponseTimeout) <= 0
+}
+
 // hasBacklog reports whether this process is behind with reading or writing, as happens when thousands of goroutines
 // compete for little CPU time. A missing response is then not the server's fault.
 func (c *connection) hasBacklog() bool {

@@ -107,7 +107,13 @@ func (c *connection) match(a *response) *request {
 }
 
 func (c *connection) handleResponse(a *response) {
-	switch r := c.match(a); {
+	r := c.match(a)
+	if r != nil && a.op != opFailed {
+		if took := c.router.running.read(c.received) - r.sentRun; r.wait == 0 || took < c.server.responseTime {
+			c.server.responseTime = took
+		}
+	}
+	switch {
 	case r == nil:
 		c.closeFailed(c.mismatchError())
 	case r.givenUp && r.mayLeaveGrant():

@@ -22,6 +22,12 @@ type outcome struct {
 
 func (o *outcome) isRenewed() bool { return o.op == opRenew || o.op == opExtendOnly }
 
+// recordUnanswered accounts for a completed attempt whose response, if any, is not the outcome.
+func (o *outcome) recordUnanswered(r *request) {
+	o.unanswered = o.unanswered || r.sent && r.changes()
+	o.mayShorten = o.mayShorten || r.sent && r.canShorten()
+}
+
 // isTransient reports whether the request has failed, but may succeed later.
 func (o *outcome) isTransient() bool {
 	return o.err != nil && o.err.Kind != ErrDenied && o.err.Kind != ErrInvalid
@@ -49,31 +55,12 @@ func (rt *router) retryIdempotent(ctx context.Context, q *request) outcome {
 	if got.err = checkContext(ctx); got.err != nil {
 		return got
 	}
-	for ; ; q.tries++ {
-		r := *q
-		rt.awaitIdempotent(ctx, &r, rt.submit(&r))
-		q.beganRun = r.beganRun
-		got.response, got.sentAt, got.err, got.server = r.response, r.sentAt, r.err, r.server()
-		if r.err == nil && r.response.op == opExtendOnly && q.mustShorten {
-			q.extend, q.noResend = 0, true
-			continue
-		}
-		if r.err == nil {
-			got.origin = r.origin
-			return got
-		}
-		if r.err == errInstanceConflict {
-			if got.err = rt.checkInstances(func() bool { return ctx.Err() != nil || !rt.hasTimeLeft(&r) }); got.err != nil {
-				break
-			}
-			continue
-		}
-		got.unanswered = got.unanswered || r.sent && q.changes()
-		got.mayShorten = got.mayShorten || r.sent && r.canShorten()
-		isFinal := !r.retry || r.noResend && r.sent
-		if isFinal || ctx.Err() != nil || !rt.hasTimeLeft(&r) {
-			break
-		}
+	h := hedge{router: rt}
+	for rt.attemptIdempotent(ctx, q, &h, &got) {
+		q.tries++
+	}
+	if h.giveUp(&got); got.err == nil {
+		return got
 	}
 	if got.unanswered {
 		got.err = got.err.as(ErrUnknown, "it is unknown whether the request for %s was executed", quote(q.key))
@@ -82,14 +69,35 @@ func (rt *router) retryIdempotent(ctx context.Context, q *request) outcome {
 	return got
 }
 
-// awaitIdempotent waits until r, which was submitted with the given time left, completes or is given up.
-func (rt *router) awaitIdempotent(ctx context.Context, r *request, left time.Duration) {
-	timeout := max(min(left, requestTimeout)/3, minResponseTimeout)
-	for pause := min(left, sweepInterval); !r.await(pause, ctx.Done(), nil); {
-		if pause = rt.checkProgress(r, timeout); pause <= 0 || ctx.Err() != nil {
-			rt.giveUp(r)
+// attemptIdempotent sends one copy of q, updates got, and reports whether another attempt should follow.
+func (rt *router) attemptIdempotent(ctx context.Context, q *request, h *hedge, got *outcome) bool {
+	latest := *q
+	defer func() { q.beganRun, q.timeout = latest.beganRun, latest.timeout }()
+	r := h.await(ctx, &latest, rt.submit(&latest), got)
+	if r == nil {
+		return true
+	}
+	if r.err != nil && r.err != errInstanceConflict {
+		if got.recordUnanswered(r); !r.retry && r.err.Kind == ErrUnavailable {
+			r = h.awaitEarlier(ctx, r, got)
 		}
 	}
+	got.response, got.sentAt, got.err, got.server = r.response, r.sentAt, r.err, r.server()
+	isOver := func() bool { return ctx.Err() != nil || h.timeLeft(r) <= 0 }
+	switch {
+	case r.err == nil && r.response.op == opExtendOnly && q.mustShorten:
+		h.giveUp(got)
+		q.extend, q.noResend = 0, true
+		return true
+	case r.err == nil:
+		got.origin = r.origin
+		return false
+	case r.err == errInstanceConflict:
+		got.err = rt.checkInstances(isOver)
+		return got.err == nil
+	}
+	isFinal := !r.retry || r.noResend && r.sent
+	return !isFinal && !isOver()
 }
 
 // deadlineOf returns the earlier of two times: the deadline of ctx, and now plus maximum.

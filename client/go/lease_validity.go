@@ -47,7 +47,7 @@ func (t *leaseValidity) recordRenewal(lease time.Duration, got *outcome) {
 	}
 }
 
-// postpone schedules the next attempt after a failed renewal.
-func (t *leaseValidity) postpone(now time.Duration) {
-	t.renewAt = now + min(t.lease/10, t.unanswered/10, maxRenewRetry)
+// postpone schedules the next attempt after a failed renewal, whose duration counts toward the pause.
+func (t *leaseValidity) postpone(began time.Duration) {
+	t.renewAt = began + min(t.lease/10, t.unanswered/10, maxRenewRetry)
 }

@@ -28,6 +28,7 @@ const (
 const (
 	requestTimeout = 5 * time.Second         // timeout of every call that does not wait in a queue
 	deadlineMargin = 1250 * time.Millisecond // how long to wait for a response after canceling an acquire at its deadline
+	deliveryMargin = 100 * time.Millisecond  // the slow renewal of a new grant ends this long before the acquire's deadline
 	cancelMargin   = 500 * time.Millisecond  // how long to wait for a response after the caller cancels an acquire
 	// minimum wait for a response before trying another server; a lost packet costs 200 ms or more
 	minResponseTimeout = 500 * time.Millisecond

@@ -17,12 +17,10 @@ func (l *Lock) Renew(ctx context.Context, lease time.Duration) error {
 	if err := checkLease(lease); err != nil {
 		return err.withKey(l.key)
 	}
-	select {
-	case l.renewalSlot <- struct{}{}:
-		defer func() { <-l.renewalSlot }()
-	case <-ctx.Done():
-		return checkContext(ctx).withKey(l.key)
+	if err := l.takeRenewalSlot(ctx); err != nil {
+		return err.withKey(l.key)
 	}
+	defer func() { <-l.renewalSlot }()
 	if err := l.Err(); err != nil {
 		return err
 	}
@@ -40,6 +38,27 @@ func (l *Lock) Renew(ctx context.Context, lease time.Duration) error {
 		return err.withKey(l.key)
 	}
 	return l.Err()
+}
+
+// takeRenewalSlot waits for the renewals in progress. An automatic one may last for most of the lease, which is too long.
+func (l *lockState) takeRenewalSlot(ctx context.Context) *Error {
+	ticker := time.NewTicker(requestTimeout)
+	defer ticker.Stop()
+	for {
+		select {
+		case l.renewalSlot <- struct{}{}:
+			return nil
+		case <-ctx.Done():
+			return checkContext(ctx)
+		case <-ticker.C:
+		}
+		l.mu.Lock()
+		isAutomatic := l.autoRenewing
+		l.mu.Unlock()
+		if isAutomatic {
+			return fail(ErrUnavailable, "%s was not renewed: its automatic renewal still awaits a response", quote(l.key))
+		}
+	}
 }
 
 // extension builds a renewal that is sent as extend-only to servers that support it, so that a delayed duplicate cannot

@@ -22,6 +22,7 @@ type request struct {
 	requestFrame
 	deadline time.Time     // the request is not sent after this time, and an acquire stops waiting at this time
 	timeout  time.Duration // if nonzero, all attempts of an idempotent request are also limited to this much running time
+	overtime time.Time     // until this time, the timeout starts again while a server may still respond
 	once     bool          // try each server only once, instead of retrying until the deadline
 	// An extend-only renewal may leave a longer lease than requested. If that happens and mustShorten is set, the
 	// client sends a second renewal, of the kind that can shorten a lease.
@@ -38,8 +39,9 @@ type request struct {
 	beganRun time.Duration // when the first attempt was submitted, in running time
 
 	done    chan struct{}
-	due     time.Time // the deadline, or the end of the timeout if that is earlier and the process does not stall
-	since   uint64    // router.failures (the count of server failures) when the request was submitted
+	notify  chan<- struct{} // if set, it is also signaled when the request is done
+	due     time.Time       // the deadline, or the end of the timeout if that is earlier and the process does not stall
+	since   uint64          // router.failures (the count of server failures) when the request was submitted
 	conn    *connection
 	givenUp bool
 	sent    bool          // a server may have executed the request, or may execute it later
@@ -108,6 +110,10 @@ func isClosed(signal <-chan struct{}) bool {
 func (r *request) finish(err *Error) {
 	r.err = err
 	close(r.done)
+	select {
+	case r.notify <- struct{}{}:
+	default:
+	}
 	if r.watch != nil {
 		r.watch.interrupted(err, r.retry)
 	}
@@ -155,13 +161,6 @@ func (rt *router) timeLeft(r *request, now time.Time) time.Duration {
 		return r.deadline.Sub(now)
 	}
 	return min(r.deadline.Sub(now), rt.running.left(now, r.beganRun, r.timeout))
-}
-
-// hasTimeLeft reports whether another attempt may follow r.
-func (rt *router) hasTimeLeft(r *request) bool {
-	rt.mu.Lock()
-	defer rt.mu.Unlock()
-	return rt.timeLeft(r, time.Now()) > 0
 }
 
 // submitTo sends r on c, or fails r if c is draining or closed.
@@ -222,32 +221,4 @@ func (rt *router) giveUp(r *request) {
 	if r.acquires() { // The server did not respond to the cancellation in time, so stop using it.
 		rt.drainServer(r.conn.server)
 	}
-}
-
-// checkProgress checks a pending idempotent request, and returns the delay until the next check. The delay is not
-// positive if r has no time left. If there has been no response within timeout in running time, checkProgress gives up
-// the request so that another server can be tried. If there is no other server, it keeps the request and sends a ping
-// to find out whether the connection is dead.
-func (rt *router) checkProgress(r *request, timeout time.Duration) time.Duration {
-	rt.mu.Lock()
-	defer rt.unlock()
-	now := time.Now()
-	pause := min(rt.timeLeft(r, now), sweepInterval)
-	if r.isDone() || !r.sent || r.noResend {
-		return pause
-	}
-	switch c, left := r.conn, rt.running.left(now, r.sentRun, timeout); {
-	case left > 0:
-		return min(pause, left)
-	case c.hasBacklog():
-	case len(rt.servers) > 1:
-		r.retry = true
-		c.giveUp(r)
-		rt.drainServer(c.server)
-	case c.pongOverdue(now, minResponseTimeout):
-		c.closeUnresponsive()
-	case now.Sub(c.received) >= minResponseTimeout:
-		c.ping(now)
-	}
-	return pause
 }

@@ -24,6 +24,8 @@ type server struct {
 	resumeAt time.Time
 	failure  uint64 // value of the counter router.failures when this server last failed
 	why      *Error // the last failure; reset to nil when the server becomes ready
+
+	responseTime time.Duration // how long its latest response took; a waiting acquire only lowers this
 }
 
 func (s *server) refusesTLS() bool { return s.why != nil && s.why.Kind == ErrTLS }

@@ -10,11 +10,13 @@ const { randomBytes } = require('./builtins').builtins().crypto;
 const { Backoff, now, pause, stalledTime } = require('./clock');
 const { BusyError, UnknownError } = require('./errors');
 const failures = require('./failures');
-const { anyAborted, sendIdempotent, errorOf, renew, retryPolicy } = require('./idempotent-request');
+const { anyAborted } = require('./hedge');
+const { sendIdempotent, errorOf, renew, retryPolicy } = require('./idempotent-request');
 const { checkInstances } = require('./instance-conflict');
 const { Lease } = require('./lease');
 const {
-  BACKOFF_MAX_MS, DEADLINE_MARGIN_MS, FIRST_LEASE_MS, LEASE_DIRECT_MAX_MS, REQUEST_TIMEOUT_MS, RESPONSE_TIMEOUT_MIN_MS,
+  BACKOFF_MAX_MS, DEADLINE_MARGIN_MS, DELIVERY_MARGIN_MS, FIRST_LEASE_MS, LEASE_DIRECT_MAX_MS, REQUEST_TIMEOUT_MS,
+  RESPONSE_TIMEOUT_MIN_MS,
 } = require('./limits');
 const { endOfLease } = require('./loss');
 const { Request } = require('./request');
@@ -332,7 +334,9 @@ class Acquisition {
    */
   async #renew(token, sentAt) {
     const { key, lease } = this.#params;
-    const deadline = Math.min(this.#deadline, now() + (this.#isLong ? REQUEST_TIMEOUT_MS : DEADLINE_MARGIN_MS));
+    const earliest = Math.min(this.#deadline, now() + (this.#isLong ? REQUEST_TIMEOUT_MS : DEADLINE_MARGIN_MS));
+    const slow = (this.#isLong ? FIRST_LEASE_MS : lease) / 3; // It may be as slow as the later renewals.
+    const deadline = Math.max(earliest, Math.min(now() + slow, this.#deadline - DELIVERY_MARGIN_MS));
     const result = await renew(this.#router, { key, token, lease }, { deadline, signals: this.#signals });
     this.#throwIfAborted();
     this.#mayShorten = result.mayShorten;

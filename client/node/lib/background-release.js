@@ -10,7 +10,8 @@
 const { Backoff, now, pause, sleep } = require('./clock');
 const { withoutContext } = require('./context');
 const { ClosedError, TlsError, UnavailableError } = require('./errors');
-const { anyAborted, errorOf, sendIdempotent } = require('./idempotent-request');
+const { anyAborted } = require('./hedge');
+const { errorOf, sendIdempotent } = require('./idempotent-request');
 const {
   ABANDONS_MAX, BACKOFF_MIN_MS, CLOSE_TIMEOUT_MS, RELEASES_MAX, RELEASE_GRACE_MS, REQUEST_TIMEOUT_MS,
 } = require('./limits');

@@ -146,6 +146,11 @@ class Connection {
     return this.state === 'open' && this.ready;
   }
 
+  /** Whether the server is not ready or is late with a pong, and so is not merely slow. */
+  get isFailing() {
+    return !this.ready || runningTime() >= this.#pongDueAt(limits.RESPONSE_TIMEOUT_MIN_MS);
+  }
+
   /** Whether anything is expected from the server. */
   get #isBusy() {
     return this.awaited.size > 0 || this.#watches.size > 0;
@@ -537,6 +542,8 @@ class Connection {
       response = { op: Op.TIMEOUT, id: response.id, text: response.text };
     }
     if (response.op !== Op.FAILED || (wire.ACQUIRES.has(frame.op) && failures.LIMITS.has(response.reason))) {
+      const took = this.#quietSince - request.sentAtRunning;
+      if (request.kind !== 'wait' || took < this.server.responseTime) this.server.responseTime = took;
       this.hasResponded = true;
       this.#router.onResponse(this);
       request.settle(response.op === Op.MISMATCH ? { failure: failures.poolMismatch(response.name) } : { response });

@@ -2,10 +2,11 @@
 'use strict';
 
 const { now, runningTime } = require('./clock');
-const { UnknownError } = require('./errors');
+const { UnavailableError, UnknownError } = require('./errors');
 const failures = require('./failures');
+const { Hedge } = require('./hedge');
 const { checkInstances } = require('./instance-conflict');
-const { REQUEST_TIMEOUT_MS, RESPONSE_TIMEOUT_MIN_MS } = require('./limits');
+const { REQUEST_TIMEOUT_MS } = require('./limits');
 const { Request } = require('./request');
 const { LEVEL_EXTEND_ONLY, Op, renewFrame } = require('./wire');
 
@@ -14,7 +15,6 @@ const { LEVEL_EXTEND_ONLY, Op, renewFrame } = require('./wire');
  * @import {Connection} from './connection'
  * @import {Failure} from './failures'
  * @import {Router} from './router'
- * @import {Outcome} from './request'
  * @import {Response, Frame} from './wire'
  */
 
@@ -26,9 +26,6 @@ const { LEVEL_EXTEND_ONLY, Op, renewFrame } = require('./wire');
  *   | {response?: undefined, failure: Failure})
  *   & {server: string | undefined, uncertain: boolean, mayShorten: boolean}} Result
  */
-
-/** @param {AbortSignal[]} signals */
-const anyAborted = (signals) => signals.some((signal) => signal.aborted);
 
 /**
  * Returns a function that decides whether one call may retry after a failure.
@@ -47,71 +44,11 @@ function retryPolicy(router) {
 
 /**
  * `deadline` is a real time, by default REQUEST_TIMEOUT_MS from now. `timeout` is a further limit, in running time.
+ * Until the real time `overtime`, that timeout starts again while a server may still respond.
  * `onFailure` is called for each attempt that fails or cannot be sent in time. `first` is already submitted.
  * @typedef {{deadline?: number, timeout?: number, signals?: AbortSignal[], onFailure?: (failure: Failure) => void,
- *   first?: FirstAttempt}} Limits
+ *   overtime?: number, first?: FirstAttempt}} Limits
  */
-
-/**
- * Returns whether a request has had no response for too long. Stalls do not count, unless they are using up the time in
- * which another server could still be tried.
- * @param {Request} request
- * @param {number} timeout
- * @param {number} readAt a time after which the socket was read
- */
-function isOverdue({ sentAt, sentAtRunning, deadline }, timeout, readAt) {
-  const silence = runningTime() - sentAtRunning;
-  return silence >= timeout
-    || (silence >= RESPONSE_TIMEOUT_MIN_MS / 2 && readAt - sentAt >= Math.max(timeout, (deadline - sentAt) / 3));
-}
-
-/**
- * Sends a request once. The response timeout is a third of the time left. If the client has only one server, it keeps
- * waiting past that timeout for as long as the server responds to pings.
- * @param {Router} router
- * @param {Request} request
- * @param {{giveUpAt: number, signals: AbortSignal[], resend: boolean, onFailure: Limits['onFailure'],
- *   first: Limits['first']}} options `giveUpAt` is a running time. If `resend` is false, there is no response timeout.
- * @returns {Promise<Outcome>}
- */
-async function attempt(router, request, { giveUpAt, signals, resend, onFailure, first }) {
-  const { deadline } = request;
-  let time = now();
-  const began = first?.startedAtRunning ?? runningTime(time);
-  const left = Math.min(deadline - (first?.startedAt ?? time), giveUpAt - began);
-  const timeout = !resend ? Infinity : Math.max(RESPONSE_TIMEOUT_MIN_MS, Math.min(left, REQUEST_TIMEOUT_MS) / 3);
-  let checkAt = began + timeout;
-  let pingedAt = 0;
-  if (!first) {
-    request.wantedBy = time + left;
-    router.submit(request);
-  }
-  for (;; time = now()) {
-    const wakeAt = Math.min(deadline, time + Math.min(checkAt, giveUpAt) - runningTime(time));
-    const readAt = await request.until(wakeAt, signals, { keepsProcess: request.purpose !== 'hint' });
-    const { outcome, connection, sentAtRunning } = request;
-    if (outcome) return outcome;
-    const running = runningTime();
-    const over = readAt >= deadline || running >= giveUpAt || anyAborted(signals);
-    const isPongOverdue = connection && running >= checkAt && connection.receivedAt < pingedAt;
-    if (!connection) {
-      if (over) return { failure: router.withdraw(request) };
-      if (running < checkAt) continue;
-      onFailure?.(router.servers.explain());
-      checkAt = running + timeout;
-    } else if (!over && !isOverdue(request, timeout, readAt)) {
-      checkAt = sentAtRunning + timeout;
-    } else if (over || router.servers.count > 1 || isPongOverdue) {
-      if (!over || running - sentAtRunning >= RESPONSE_TIMEOUT_MIN_MS) router.failOver(connection);
-      connection.abandon(request);
-      return { failure: failures.timedOut(connection.label), uncertain: true };
-    } else if (running >= checkAt || pingedAt === 0) {
-      pingedAt = now();
-      checkAt = running + timeout;
-      connection.ping();
-    }
-  }
-}
 
 /**
  * Sends a frame, retrying until it gets a response, fails permanently, or times out. Never rejects.
@@ -122,34 +59,49 @@ async function attempt(router, request, { giveUpAt, signals, resend, onFailure, 
  * @returns {Promise<Result>}
  */
 async function sendIdempotent(router, frame, {
-  deadline = now() + REQUEST_TIMEOUT_MS, timeout = Infinity, signals = [], onFailure, first,
+  deadline = now() + REQUEST_TIMEOUT_MS, timeout = Infinity, overtime = -Infinity, signals = [], onFailure, first,
   kind = 'persistent', purpose, resend = true, claim, grantedBy,
 } = {}) {
   const mayRetry = retryPolicy(router);
   const giveUpAt = (first?.startedAtRunning ?? runningTime()) + timeout;
-  let uncertain = false;
-  let mayShorten = false;
+  const hedge = new Hedge(router, { giveUpAt, overtime, signals, resend, onFailure });
   for (;; first = undefined) {
     const request = first?.request ?? new Request((_, level) => (typeof frame === 'function' ? frame(level) : frame),
       deadline, kind, purpose);
     request.claim = claim;
     request.grantedBy = grantedBy;
-    const outcome = await attempt(router, request, { giveUpAt, signals, resend, onFailure, first });
-    const { connection, sentAt } = request;
-    const server = connection?.label;
-    if (outcome.response) return { response: outcome.response, sentAt, connection, server, uncertain, mayShorten };
-    if (outcome.failure === failures.INSTANCE_CONFLICT) {
-      const failure = await checkInstances(router, () => now() >= deadline);
-      if (failure) return { failure, server, uncertain, mayShorten };
+    const failure = await hedge.attempt(request, first);
+    if (!failure || hedge.answered) return resultOf(hedge, request);
+    if (failure === failures.INSTANCE_CONFLICT) {
+      const conflict = await checkInstances(router, () => now() >= deadline);
+      if (conflict || hedge.answered) return resultOf(hedge, request, conflict);
       continue;
     }
-    onFailure?.(outcome.failure);
-    if (outcome.uncertain) uncertain = true;
-    if (outcome.uncertain && request.frame?.lease && request.frame.op !== Op.EXTEND_ONLY) mayShorten = true;
-    const over = anyAborted(signals) || (uncertain && !resend) || runningTime() >= giveUpAt;
-    if (over || !mayRetry(request, outcome.failure)) return { failure: outcome.failure, server, uncertain, mayShorten };
-    if (outcome.failure.leaderless) kind = 'persistent'; // Elections are short, so keep trying.
+    onFailure?.(failure);
+    const mustNotRepeat = !resend && (!request.outcome || request.outcome.uncertain);
+    if (hedge.isOver() || mustNotRepeat) return resultOf(hedge, request, failure);
+    if (!mayRetry(request, failure)) {
+      if (failure.type === UnavailableError) await hedge.awaitRemaining();
+      return resultOf(hedge, request, failure);
+    }
+    if (failure.leaderless) kind = 'persistent'; // Elections are short, so keep trying.
   }
+}
+
+/**
+ * Ends a request.
+ * @param {Hedge} hedge
+ * @param {Request} latest
+ * @param {Failure} [failure] required unless an attempt has a response
+ * @returns {Result}
+ */
+function resultOf(hedge, latest, failure) {
+  hedge.giveUp();
+  const { uncertain, mayShorten } = hedge;
+  const { outcome, connection, sentAt } = hedge.answered ?? latest;
+  const server = connection?.label;
+  if (outcome?.response) return { response: outcome.response, sentAt, connection, server, uncertain, mayShorten };
+  return { failure: /** @type {Failure} */ (failure), server, uncertain, mayShorten };
 }
 
 /** @typedef {{key: string, token: bigint, lease: number, shorten?: boolean, capped?: boolean}} Terms */
@@ -216,4 +168,4 @@ function errorOf(key, done, { failure: { type: Type, text, cause }, uncertain })
   return new Type(`'${key}' was not ${done}: ${text}`, { key, cause });
 }
 
-module.exports = { FirstAttempt, anyAborted, sendIdempotent, errorOf, renew, retryPolicy, unansweredRenewalError };
+module.exports = { FirstAttempt, sendIdempotent, errorOf, renew, retryPolicy, unansweredRenewalError };

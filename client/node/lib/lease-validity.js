@@ -1,7 +1,7 @@
 // How long a lock may be relied on, and when it is due for renewal, given the results of its renewals. Performs no I/O.
 'use strict';
 
-const { now, stalledTime } = require('./clock');
+const { stalledTime } = require('./clock');
 const { InvalidError } = require('./errors');
 const { MANY_LOCKS, RENEW_BATCHES, RENEW_INTERVAL_MAX_MS, RENEW_RETRY_MAX_MS } = require('./limits');
 const { endOfLease, whyExpired } = require('./loss');
@@ -51,8 +51,9 @@ class LeaseValidity {
    * Applies the result of a renewal. Returns false if the server no longer holds the lock.
    * @param {number} lease
    * @param {import('./idempotent-request').Result} result
+   * @param {number} startedAt
    */
-  update(lease, result) {
+  update(lease, result, startedAt) {
     if (result.mayShorten) this.unansweredLease = Math.min(this.unansweredLease, lease);
     if (!result.failure && result.response.op !== Op.NOT_HELD) {
       this.lease = lease;
@@ -63,7 +64,7 @@ class LeaseValidity {
     } else if (result.failure.type === InvalidError && lease === this.lease && !this.#capped) {
       this.#capped = true;
     } else {
-      this.renewAt = this.earliestRenewal = now() + Math.min(lease / 10, this.lease / 10, RENEW_RETRY_MAX_MS);
+      this.renewAt = this.earliestRenewal = startedAt + Math.min(lease / 10, this.lease / 10, RENEW_RETRY_MAX_MS);
     }
     return true;
   }

@@ -5,9 +5,9 @@
 'use strict';
 
 const { checkLease, checkOptions } = require('./arguments');
-const { lastStall, now, onAbort } = require('./clock');
+const { Alarm, lastStall, now, onAbort } = require('./clock');
 const { currentContext } = require('./context');
-const { LostError } = require('./errors');
+const { LostError, UnavailableError } = require('./errors');
 const { CLOSED } = require('./failures');
 const { Entry } = require('./heap');
 const { FirstAttempt, errorOf, renew, unansweredRenewalError } = require('./idempotent-request');
@@ -22,7 +22,7 @@ const { Op } = require('./wire');
 /** @type {typeof Symbol.asyncDispose} Node.js before 18.18 lacks it, so fall back to the symbol that transpilers use */
 const asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
 
-/** @typedef {{done: Promise<unknown>, stop: AbortController, isAwaited?: boolean}} Renewal */
+/** @typedef {{done: Promise<unknown>, stop: AbortController, isAutomatic: boolean, isAwaited?: boolean}} Renewal */
 
 /** Leaks name different keys, so this many are logged per period. */
 const LEAKS_LOGGED = 10;
@@ -131,7 +131,7 @@ class Lease {
   async renew(options = {}) {
     checkOptions(options, ['lease']);
     const lease = options.lease === undefined ? undefined : checkLease(options.lease);
-    for (let pending; (pending = this.#continueRenewal());) await this.#join(pending);
+    for (let pending; (pending = this.#continueRenewal());) await this.#join(pending, 'renewed');
     this.check();
     const result = await this.#renewFor(lease ?? this.#validity.lease);
     this.check();
@@ -154,7 +154,7 @@ class Lease {
 
   async detach() {
     // Wait for a pending renewal, so that it cannot arrive after a renewal by the process that adopts the lock.
-    for (let pending; (pending = this.#continueRenewal());) await this.#join(pending);
+    for (let pending; (pending = this.#continueRenewal());) await this.#join(pending, 'detached');
     this.check();
     // Do not detach if an unanswered renewal may still shorten the lease. The process that adopts the lock would not
     // know about that renewal.
@@ -227,10 +227,22 @@ class Lease {
     if (this.held) this.#lose(certain ? NOT_HELD : this.#validity.whyExpired(this.#renews), { certain });
   }
 
-  /** @param {Renewal} renewal Waits for a renewal, and keeps the next automatic one from overtaking the caller. */
-  #join(renewal) {
+  /**
+   * Waits for a renewal, and keeps the next automatic one from overtaking the caller. An automatic renewal may last for
+   * most of the lease, which is too long for a call.
+   * @param {Renewal} renewal
+   * @param {'renewed' | 'detached'} done
+   */
+  #join(renewal, done) {
+    const { key } = this;
     renewal.isAwaited = true;
-    return renewal.done;
+    if (!renewal.isAutomatic) return renewal.done;
+    return new Promise((resolve, reject) => {
+      const text = `'${key}' was not ${done}: its automatic renewal still awaits a response`;
+      const alarm = new Alarm(() => reject(new UnavailableError(text, { key })));
+      alarm.set(now() + REQUEST_TIMEOUT_MS);
+      renewal.done.then(resolve).then(() => alarm.clear());
+    });
   }
 
   #releaseOnce() {
@@ -381,7 +393,7 @@ class Lease {
     // An explicit renewal has a caller and therefore a deadline. An automatic one outlasts stalls while the lease does.
     const deadline = Math.min(this.#validity.endsAt, first ? Infinity : startedAt + REQUEST_TIMEOUT_MS);
     const onFailure = this.#onFailure(startedAt);
-    const limits = { deadline, timeout: REQUEST_TIMEOUT_MS, signals: [stop.signal], onFailure, first };
+    const limits = { deadline, timeout: REQUEST_TIMEOUT_MS, overtime: deadline, signals: [stop.signal], onFailure, first };
     const done = renew(this.#router, this.#termsFor(lease, !first), limits).then((result) => {
       const isAwaited = !first || this.#renewal?.isAwaited;
       this.#renewal = undefined;
@@ -390,7 +402,7 @@ class Lease {
       if (isAwaited || !this.renewIfDue()) this.#schedule();
       return result;
     });
-    this.#renewal = { done, stop };
+    this.#renewal = { done, stop, isAutomatic: first !== undefined };
     this.#schedule();
     return done;
   }
@@ -400,7 +412,7 @@ class Lease {
     const { events, renewals } = this.#router;
     this.#validity.failure = result.failure;
     // A confirmation counts even if a stall kept it unread past #endsAt: it proves that the lease never expired.
-    if (!this.#ended && !this.#validity.update(lease, result)) this.#lose(NOT_HELD, { certain: true });
+    if (!this.#ended && !this.#validity.update(lease, result, startedAt)) this.#lose(NOT_HELD, { certain: true });
     renewals.leave();
     if (!this.held || result.failure || !events.wanted) return;
     events.emit('renewed', { key: this.key, token: this.token, server: result.server, duration: now() - startedAt });

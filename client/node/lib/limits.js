@@ -24,6 +24,8 @@ module.exports = {
   REQUEST_TIMEOUT_MS: 5000,
   /** How long to wait for the response to a cancel (the "cancel at the deadline" rule). */
   DEADLINE_MARGIN_MS: 1250,
+  /** The slow renewal of a new grant ends this long before the acquire's deadline. */
+  DELIVERY_MARGIN_MS: 100,
   /** Minimum wait before a request is retried on another server. One lost packet costs at least 200 ms. */
   RESPONSE_TIMEOUT_MIN_MS: 500,
   /** Timeout for finding the holder after a failed acquire. A healthy server needs a few ms. */

@@ -23,11 +23,13 @@ const { ADDRESSES_MAX, BACKOFF_MIN_MS, LOOKUP_GAP_MS, LOOKUP_MS, TLS_BACKOFF_MS 
  * @property {number} failureNumber the value of `failureCount` at the last failure
  * @property {number} failedAt the running time of the last failure
  * @property {number} refusedUntil after a TLS failure, the server is not dialed before this time
+ * @property {number} responseTime how long its latest response took; a waiting acquire only lowers this
  * @property {number} [movedAt] the running time at which a known name gained this address, until a race has dialed it
  */
 
 /** @type {(endpoint: Endpoint, address: string) => Server} */
-const newServer = (endpoint, address) => ({ endpoint, address, failureNumber: 0, failedAt: -Infinity, refusedUntil: 0 });
+const newServer = (endpoint, address) => (
+  { endpoint, address, failureNumber: 0, failedAt: -Infinity, refusedUntil: 0, responseTime: 0 });
 
 /** @param {Server[]} servers */
 const anyOf = (servers) => servers[Math.floor(Math.random() * servers.length)];

@@ -2,6 +2,7 @@
 
 REQUEST_TIMEOUT = 5.0  # timeout of a release, a renewal, or an acquire without a wait
 DEADLINE_MARGIN = 1.25  # how long to wait for the response to a cancel
+DELIVERY_MARGIN = 0.1  # The slow renewal of a new grant ends this long before the acquire's deadline.
 RESPONSE_TIMEOUT_MIN = 0.5  # minimum wait before a server counts as slow; a lost packet costs at least 0.2 s
 HOLDER_QUERY_TIMEOUT = 0.25  # timeout for finding out who holds a key after a failed acquire
 ROLLBACK_TIMEOUT = 0.25  # how long a failed acquire of several keys waits for the releases of those that it got
@@ -63,4 +64,4 @@ HOLD_MAX = 366 * DAY  # upper limit of max_hold
 # for FIRST_LEASE_MS and then extended.
 BASIC_MAX_MS = 255_000
 FIRST_LEASE_MS = 60_000  # the initial lease of an acquire that wants more than BASIC_MAX_MS
-RENEW_INTERVAL_MAX, RENEW_RETRY_MAX = 60.0, 10.0  # maximum interval between renewals, and maximum delay after a failed renewal
+RENEW_INTERVAL_MAX, RENEW_RETRY_MAX = 60.0, 10.0  # maximum intervals between renewals, and between failed ones

@@ -195,7 +195,7 @@ class Acquire(Operation):
         """Renews a lock right after it was granted.
 
         This is needed if the lock was granted with a shorter lease than the caller wants. It is also needed after a long
-        wait, because the client then does not know when the lease started.
+        wait, because the client then does not know when the lease started. It may be as slow as the later renewals.
         """
         lease, left = self.lease, self._deadline - self.scheduler.now
         is_long = lease_ms > lease.lease_ms
@@ -203,7 +203,8 @@ class Acquire(Operation):
             if left > 0:
                 call = lease.renewal_request(lease_ms)
                 call.deadline = self._deadline
-                yield from lease.extend(self, call, min(left, limits.REQUEST_TIMEOUT if is_long else limits.DEADLINE_MARGIN))
+                least = min(left, limits.REQUEST_TIMEOUT if is_long else limits.DEADLINE_MARGIN)
+                yield from lease.extend(self, call, max(least, min(lease.lease_ms / 3000, left - limits.DELIVERY_MARGIN)))
         except LoquetError as error:
             if is_long or lease.why_not_held(self.scheduler.now):
                 kind = type(error) if isinstance(error, (Denied, Invalid, Closed)) else Unknown

@@ -227,6 +227,11 @@ class Connection:
         self.ping()
         self.suspect, self.usable = True, False
 
+    def is_failing(self) -> bool:
+        """Returns whether the server is not ready or is late with a pong, and so is not merely slow."""
+        pong_due = self.pinged_at + max(limits.RESPONSE_TIMEOUT_MIN, self._slow_pong)
+        return not self.ready or self._scheduler.running >= pong_due - limits.EPSILON
+
     def has_waiting_claim(self) -> bool:
         return any(each.waits and each.op in wire.ATTEMPTS and not each.abandoned for requests in self._sent.values() for each in requests)
 
@@ -468,7 +473,10 @@ class Connection:
         else:
             if request.unwanted and op == OP_ACQUIRE:
                 self._router.release_unwanted(key, numbers[wire.GRANT_TOKEN], request.lease_ms, self)
-            self.server.backoff = limits.BACKOFF_MIN
+            server, took = self.server, self.silent_since - request.sent_running
+            server.backoff = limits.BACKOFF_MIN
+            if not request.waits or took < server.response_time:
+                server.response_time = took
             request.response = response
             request.is_open = False
             self._scheduler.ready.append(request.operation)

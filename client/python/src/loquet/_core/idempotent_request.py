@@ -1,4 +1,7 @@
-"""Idempotent requests: releases, renewals, abandons, queries and checks. They are retried until a server responds."""
+"""Idempotent requests: releases, renewals, abandons, queries and checks. They are retried until a server responds.
+
+An attempt whose response is late stays open beside the next one, and the first response counts.
+"""
 
 from __future__ import annotations
 
@@ -11,10 +14,11 @@ from .._errors import Unavailable, Unknown
 from .._holder import quoted
 from .._wire import OP_EXTEND, OP_EXTEND_ONLY, OP_RELEASE, OP_RENEW, PLAIN_RENEWALS, Response
 from .claim import Claim
+from .hedge import hedge_delay, response_timeout
 from .instance_conflict import INSTANCE_CONFLICT, OTHER_INSTANCE, check_instances
 from .request import Failure, Request, RetryPolicy
 from .router import Router
-from .scheduler import Operation, Steps
+from .scheduler import Operation
 
 if TYPE_CHECKING:
     from .connection import Connection
@@ -22,15 +26,10 @@ if TYPE_CHECKING:
 _VERBS = {OP_RELEASE: "released", OP_RENEW: "renewed", OP_EXTEND: "renewed"}
 
 
-def response_timeout(seconds: float) -> float:
-    """Returns how long one server gets to respond to a request that may take `seconds` in all."""
-    timeout = (seconds if seconds < limits.REQUEST_TIMEOUT else limits.REQUEST_TIMEOUT) / 3  # min() and max() are slow.
-    return timeout if timeout > limits.RESPONSE_TIMEOUT_MIN else limits.RESPONSE_TIMEOUT_MIN
-
-
 class IdempotentRequest:
     policy = RetryPolicy.UNLESS_DENIED
     deadline = inf  # an additional limit in real time; the timeout given to `run` does not count this process's stalls
+    overtime = -inf  # Until this real time, the timeout starts again while a server may still respond.
     answered: Request  # the attempt that got a response
     # Whether an attempt got no response, so that it may have been executed or may be executed later.
     unanswered = False
@@ -55,9 +54,11 @@ class IdempotentRequest:
         router, scheduler, shortens = self._router, self._router.scheduler, False
         first, timeout = self.first, response_timeout(seconds)
         self._ends = (self.began if first else scheduler.running) + seconds
-        while True:
-            request = first or self._new_attempt(operation)
-            try:
+        self._attempts: list[Request] = []  # those that are not settled, oldest first
+        try:
+            while True:
+                request = first or self._new_attempt(operation)
+                self._attempts.append(request)
                 if first:
                     first = None
                 else:
@@ -65,23 +66,31 @@ class IdempotentRequest:
                     if request.is_open:
                         slow_at = scheduler.now + timeout
                         yield slow_at if slow_at < request.deadline else request.deadline
-                if request.is_open:
-                    yield from self._wait(request, inf if shortens else timeout)
-            finally:
                 if not request.response:
-                    router.withdraw(request)
-                    if request.failure is None or request.failure.error is Unknown:
-                        self.unanswered = True
-                        self.may_shorten |= request.op in PLAIN_RENEWALS and request.lease_ms > 0
-            if request.failure is INSTANCE_CONFLICT:
-                yield from check_instances(scheduler, router.connections, self._real_deadline())
-            elif not request.response:
-                self._check_retry(request.failure or self._too_slow(request), shortens)
-            elif self.must_shorten and request.response.op == OP_EXTEND_ONLY:
-                self._op, self._lease_ms, self.extend_ms, shortens = OP_EXTEND, request.lease_ms, None, True
-            else:
-                self.answered = request
-                return request.response
+                    request = yield from self._wait(request, inf if shortens else timeout)
+                if request.failure is INSTANCE_CONFLICT:
+                    yield from check_instances(scheduler, router.connections, self._real_deadline())
+                elif not request.response:
+                    self._check_retry(request, shortens)
+                else:
+                    self._attempts.remove(request)
+                    if not (self.must_shorten and request.response.op == OP_EXTEND_ONLY):
+                        self.answered = request
+                        return request.response
+                    self._settle(self._attempts)
+                    self._op, self._lease_ms, self.extend_ms, shortens = OP_EXTEND, request.lease_ms, None, True
+        finally:
+            if self._attempts:
+                self._settle(self._attempts)
+
+    def _settle(self, attempts: list[Request]) -> None:
+        """Stops waiting for these attempts, and records whether they may take effect."""
+        for request in list(attempts):
+            self._router.withdraw(request)
+            if request.failure is None or request.failure.error is Unknown:
+                self.unanswered = True
+                self.may_shorten |= request.op in PLAIN_RENEWALS and request.lease_ms > 0
+            self._attempts.remove(request)
 
     def _new_attempt(self, operation: Operation) -> Request:
         request = Request(operation, self._op, self._number, self._key, self._real_deadline())
@@ -93,33 +102,55 @@ class IdempotentRequest:
         deadline = self._ends + self._router.scheduler.stalled
         return deadline if deadline < self.deadline else self.deadline
 
-    def _check_retry(self, failure: Failure, shortens: bool) -> None:
-        """Raises the error for `failure`, unless another attempt should follow."""
+    def _oldest_in_flight(self) -> Request | None:
+        return next((each for each in self._attempts if each.is_open and each.connection), None)
+
+    def _has_time(self) -> bool:
+        scheduler = self._router.scheduler
+        if self._real_deadline() <= scheduler.now < self.overtime - limits.EPSILON and self._oldest_in_flight():
+            self._ends = scheduler.running + min(limits.REQUEST_TIMEOUT, self.overtime - scheduler.now)
+        return scheduler.now < self._real_deadline()
+
+    def _check_retry(self, request: Request, shortens: bool) -> None:
+        """Raises the error for a failed or late attempt, unless another should follow."""
+        self._settle([each for each in self._attempts if each.failure or not each.connection])
+        failure = request.failure or self._too_slow(request)
         if failure is OTHER_INSTANCE:
             raise failure.error(failure.text)
         again = not shortens if failure.error is Unknown else failure.error is Unavailable and self.policy is not RetryPolicy.ONE_ROUND
-        if again and self._router.scheduler.now < self._real_deadline():
+        if again and self._has_time():
             return
+        self._settle(self._attempts)
         if self.unanswered and self._op in _VERBS and self._number:
             raise Unknown(f"it is unknown whether {quoted(self._key)} was {_VERBS[self._op]}: {failure.text}")
         raise Unavailable(failure.text) if failure.error is Unknown else failure.error(failure.text)
 
-    def _wait(self, request: Request, timeout: float) -> Steps:
-        """Waits until the request completes or its deadline passes.
+    def _wait(self, latest: Request, timeout: float) -> Generator[float, None, Request]:
+        """Returns the first attempt that gets a response, or `latest` once it fails, needs a hedge or has no time left."""
+        while not (answered := next((each for each in self._attempts if each.response), None)) and self._has_time():
+            latest.deadline = self._real_deadline()
+            if latest.failure:
+                was_last = self.policy is RetryPolicy.ONE_ROUND and latest.failure.error is Unavailable
+                left = inf if was_last and self._oldest_in_flight() else 0
+            else:
+                left = self._check_progress(latest, timeout)
+            if left <= limits.EPSILON:
+                break
+            yield min(self._router.scheduler.now + left, latest.deadline)
+        return answered or latest
 
-        If there is another server to try, also stops waiting `timeout` after the request was sent.
-        """
-        scheduler = self._router.scheduler
-        while request.is_open and scheduler.now < (deadline := self._real_deadline()):
-            request.deadline = deadline
-            left = min(request.sent_running - scheduler.running, 0) + timeout
-            if request.connection and left <= limits.EPSILON:
-                if len(self._router.servers.rotation) > 1:
-                    return
-                # There is no other server to try, so keep waiting, but ping in case this connection is dead.
-                request.connection.watch(limits.RESPONSE_TIMEOUT_MIN, limits.RESPONSE_TIMEOUT_MIN)
-                left = max((deadline - scheduler.now) / 3, limits.RESPONSE_TIMEOUT_MIN)
-            yield min(scheduler.now + left, deadline)
+    def _check_progress(self, request: Request, timeout: float) -> float:
+        """Returns the time until the next check, or at most 0 if the attempt needs a hedge. Pings a server that is late."""
+        connection, waited = request.connection, max(self._router.scheduler.running - request.sent_running, 0)
+        if not connection or timeout - waited > limits.EPSILON:
+            return timeout - waited
+        age = request.sent_running - (self._oldest_in_flight() or request).sent_running
+        left = hedge_delay(len(self._router.servers.rotation), connection.server.response_time, age,
+                           max(request.deadline, self.overtime) - request.sent_at) - waited
+        if left <= limits.EPSILON or connection.is_failing():
+            return 0
+        connection.watch(limits.RESPONSE_TIMEOUT_MIN - limits.EPSILON, inf)
+        return min(left, limits.RESPONSE_TIMEOUT_MIN)
 
     def _too_slow(self, request: Request) -> Failure:
         connection = request.connection

@@ -5,13 +5,16 @@ from __future__ import annotations
 from math import inf
 
 from .. import _limits as limits
-from .._errors import LoquetError
+from .._errors import LoquetError, Unavailable
+from .._holder import quoted
 from .lease import Lease
 from .scheduler import Operation, Steps
 
 
 class Renewal(Operation):
     """A renewal that the application asked for. `lease_ms` of None keeps the current length."""
+
+    is_automatic = False
 
     def __init__(self, lease: Lease, lease_ms: int | None = None) -> None:
         self.scheduler, self.lease, self._lease_ms = lease.core.scheduler, lease, lease_ms
@@ -23,8 +26,11 @@ class Renewal(Operation):
         lease.core.renewal_queue.take_over(lease)
         # Wait for a pending renewal: cancelling it would leave an unanswered renewal in flight.
         while isinstance(lease.renewal, Renewal) and not lease.renewal.done:
+            until = self._began + limits.REQUEST_TIMEOUT if lease.renewal.is_automatic else inf
+            if self.scheduler.now >= until:
+                raise Unavailable(f"{quoted(lease.key)} was not renewed: its automatic renewal still awaits a response")
             lease.renewal._successors.append(self)
-            yield inf
+            yield until
         lease.renewal = self
         lease.check()
         lease_ms = self._lease_ms or lease.lease_ms

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from .. import _limits as limits
 from .._errors import Invalid, LoquetError
 from .._wire import OP_NOT_HELD
-from .idempotent_request import response_timeout
+from .hedge import response_timeout
 from .lease import RELEASED, Lease, renewal_op
 from .renewal import Renewal
 from .request import Request, RetryPolicy
@@ -41,6 +41,7 @@ class _Retry(Renewal):
     """Continues an automatic renewal from its first attempt."""
 
     delays_close = False
+    is_automatic = True
 
     def __init__(self, lease: Lease, first: Request, timing: _Timing) -> None:
         super().__init__(lease)
@@ -49,7 +50,7 @@ class _Retry(Renewal):
     def steps(self) -> Steps:
         lease, scheduler, timing = self.lease, self.scheduler, self._timing
         call = lease.renewal_request(lease.lease_ms)
-        call.policy, call.deadline = RetryPolicy.ENDLESS, timing.deadline
+        call.policy, call.deadline, call.overtime = RetryPolicy.ENDLESS, timing.deadline, timing.deadline
         call.first, call.began = self._first, timing.began_running
         try:
             yield from lease.extend(self, call, min(limits.REQUEST_TIMEOUT, timing.deadline - timing.began))
@@ -59,7 +60,7 @@ class _Retry(Renewal):
             if isinstance(error, Invalid) and not lease.capped:
                 lease.capped = True
             else:
-                lease.renew_at = scheduler.now + min(lease.lease_ms / 10_000, limits.RENEW_RETRY_MAX)
+                lease.renew_at = timing.began + min(lease.lease_ms / 10_000, limits.RENEW_RETRY_MAX)
             raise
 
     def finish(self, error: LoquetError | None) -> None:

@@ -29,6 +29,7 @@ class Server:
         self.failed_at = self.not_before = -inf
         self.dialed_at = -inf  # by the running clock
         self.backoff = limits.BACKOFF_MIN
+        self.response_time = 0.0  # how long its latest response took; a waiting acquire only lowers this
         self.dials = 0  # the number of dials in progress; for an unresolved name, 1 during its lookup
         self.announced = False  # Whether the last event about this server was "connected".
 

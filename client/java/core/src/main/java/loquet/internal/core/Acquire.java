@@ -244,7 +244,9 @@ public final class Acquire extends Operation<Lease> {
             deliver();
             return;
         }
-        double timeout = Math.min(left, isLong ? Limits.REQUEST_TIMEOUT : Limits.DEADLINE_MARGIN);
+        double least = Math.min(left, isLong ? Limits.REQUEST_TIMEOUT : Limits.DEADLINE_MARGIN);
+        // It may be as slow as the later renewals.
+        double timeout = Math.max(least, Math.min(lease.leaseMs / 3000.0, left - Limits.DELIVERY_MARGIN));
         Extension extension = new Extension(lease, terms.leaseMs(), timeout);
         extension.call.deadline = deadline;
         call(extension, () -> {

@@ -145,6 +145,7 @@ final class BackgroundReleases {
                     char op = route.isAbandon() ? Op.ABANDON : Op.RELEASE;
                     IdempotentRequest call = new IdempotentRequest(core, op, grant.token(), grant.key(), Limits.REQUEST_TIMEOUT);
                     call.retry = Request.Retry.ENDLESS;
+                    call.overtime = grant.goneAt();
                     call.instance = route.instance();
                     call.claim = grant.claim();
                     call.start(() -> conclude(grant, call));

@@ -449,6 +449,8 @@ public final class Connection {
             return;
         }
         forget(request);
+        double took = scheduler.running - request.sentRunning;
+        server.responseTime = request.waits ? Math.min(server.responseTime, took) : took;
         request.complete(frame);
         if (request.unwanted && request.isGranted()) {
             core.releases.add(Grant.of(request.key, frame.token(), instance, request.leaseMs, scheduler.now));

@@ -1,16 +1,24 @@
 package loquet.internal.core;
 
+import java.util.ArrayList;
+import java.util.List;
 import loquet.internal.core.Failure.Kind;
 import loquet.internal.wire.Op;
 import loquet.internal.wire.Protocol;
 import loquet.internal.wire.Text;
 
-/** A release, renewal, abandon or query. It is safe to repeat, so it is retried until it is answered. The result is that request. */
+/**
+ * A release, renewal, abandon or query. It is safe to repeat, so it is retried until it is answered. The result is that request.
+ *
+ * <p>An attempt whose response is late stays open beside the next one, and the first response counts (the "hedge a late request" rule).
+ */
 final class IdempotentRequest extends Operation<Request> {
     // Parameters, which the creator may set before the start.
     Request.Retry retry = Request.Retry.UNLESS_DENIED;
     /** An additional limit in real time. The constructor's timeout does not count stalls of this process. */
     double deadline = Limits.NEVER;
+    /** Until this real time, the timeout starts again while a server may still respond. */
+    double overtime = Limits.LONG_AGO;
     long leaseMs;
     /** See {@link Request#extendMs}. */
     long extendMs;
@@ -28,15 +36,17 @@ final class IdempotentRequest extends Operation<Request> {
     boolean unanswered;
     /** Whether that attempt was a RENEW or EXTEND, which may shorten the lease if it arrives late. */
     boolean mayShorten;
-    /** The latest attempt. */
+    /** The latest attempt, or the one that got the response. */
     Request request;
 
     private final long number;
     private final double seconds;
+    /** The other attempts that still count, oldest first. */
+    private final List<Request> earlier = new ArrayList<>();
     private char op;
     /** The end of the timeout, by the running clock. */
     private double ends;
-    /** How long to wait for one server. */
+    /** After how long a response is late. */
     private double patience;
     private boolean shortening;
 
@@ -61,7 +71,7 @@ final class IdempotentRequest extends Operation<Request> {
 
     @Override
     void cleanUp() {
-        settle();
+        settleAll();
     }
 
     /** Returns whether the finished call has a response, or a refusal that every server of the cluster would repeat. */
@@ -90,31 +100,80 @@ final class IdempotentRequest extends Operation<Request> {
         return Math.min(ends + scheduler.stalled, deadline);
     }
 
-    /** Waits until the request completes, the deadline passes, or the server is slow and there is another one to try. */
+    private boolean isInFlight() {
+        return request.isOpen() && request.connection != null;
+    }
+
+    private boolean hasTime() {
+        boolean mayRestart = scheduler.now < overtime - Limits.EPSILON && (isInFlight() || !earlier.isEmpty());
+        if (mayRestart && scheduler.now >= realDeadline()) {
+            ends = scheduler.running + Math.min(Limits.REQUEST_TIMEOUT, overtime - scheduler.now);
+        }
+        return scheduler.now < realDeadline();
+    }
+
+    /** Waits until an attempt gets a response, or the latest one fails, needs a hedge or has no time left. */
     private void poll() {
-        request.deadline = realDeadline();
-        double left = Math.min(request.sentRunning - scheduler.running, 0) + patience;
-        boolean isSlow = left <= Limits.EPSILON;
-        boolean triesAnother = isSlow && core.router.servers.hasSeveral();
-        if (!request.isOpen() || scheduler.now >= request.deadline || triesAnother) {
+        reviewEarlier();
+        double left = request.response == null && hasTime() ? checkProgress() : 0;
+        if (left <= Limits.EPSILON) {
             conclude();
-            return;
+        } else {
+            request.deadline = realDeadline();
+            await(Math.min(scheduler.now + left, request.deadline), this::poll);
         }
-        if (isSlow) { // There is no other server, so keep waiting, but ping in case this connection is dead.
-            request.connection.liveness.check(Limits.RESPONSE_TIMEOUT_MIN, Limits.RESPONSE_TIMEOUT_MIN);
-            left = Math.max((request.deadline - scheduler.now) / 3, Limits.RESPONSE_TIMEOUT_MIN);
+    }
+
+    /** Drops the earlier attempts that have ended. One with a response takes the place of the latest. */
+    private void reviewEarlier() {
+        for (int i = earlier.size() - 1; i >= 0; i--) {
+            if (earlier.get(i).response != null && request.response == null) {
+                settle(request);
+                request = earlier.remove(i);
+            } else if (!earlier.get(i).isOpen()) {
+                settle(earlier.remove(i));
+            }
         }
-        await(Math.min(scheduler.now + left, request.deadline), this::poll);
+    }
+
+    /** Returns the time until the next check, or at most 0 to stop waiting. Pings a server that is late. */
+    private double checkProgress() {
+        if (request.failure != null) {
+            boolean wasLast = retry == Request.Retry.ONE_ROUND && request.failure.kind() == Kind.UNAVAILABLE;
+            return wasLast && !earlier.isEmpty() ? Limits.NEVER : 0;
+        }
+        double waited = Math.max(scheduler.running - request.sentRunning, 0);
+        if (patience - waited > Limits.EPSILON) {
+            return patience - waited;
+        }
+        double left = hedgeDelay() - waited;
+        if (left <= Limits.EPSILON || request.connection.liveness.isFailing()) {
+            return 0;
+        }
+        request.connection.liveness.check(Limits.RESPONSE_TIMEOUT_MIN - Limits.EPSILON, Limits.NEVER);
+        return Math.min(left, Limits.RESPONSE_TIMEOUT_MIN);
+    }
+
+    /** Returns how long the latest attempt waits alone if its server is ready and responds to pings. */
+    private double hedgeDelay() {
+        // A single address leads to another server only if it is a load balancer.
+        double least = core.router.servers.hasSeveral() ? 0 : Limits.REQUEST_TIMEOUT;
+        double age = earlier.isEmpty() ? 0 : request.sentRunning - earlier.get(0).sentRunning;
+        double backoff = Math.min(2 * age, (Math.max(realDeadline(), overtime) - request.sentAt) / 3);
+        return Math.max(Math.max(least, 1.5 * request.connection.server.responseTime), backoff);
     }
 
     private void conclude() {
         if (request.failure == Failure.INSTANCE_CONFLICT) {
             attemptAfter(new InstanceConflict(core, key, realDeadline()));
+        } else if (isInFlight()) {
+            earlier.add(request);
+            retryOrFail(blameServer());
         } else if (request.response == null) {
-            boolean timedOut = request.isOpen() && request.connection != null;
-            settle();
-            retryOrFail(timedOut ? blameServer() : request.failure);
+            settle(request);
+            retryOrFail(request.failure);
         } else if (mustShorten && request.response.op() == Op.EXTEND_ONLY) {
+            settleAll();
             op = Op.EXTEND;
             leaseMs = request.leaseMs;
             extendMs = 0;
@@ -136,14 +195,21 @@ final class IdempotentRequest extends Operation<Request> {
         });
     }
 
-    /** Stops waiting for the current attempt, and records whether it may still take effect. */
-    private void settle() {
+    /** Stops waiting for an attempt, and records whether it may take effect. */
+    private void settle(Request attempt) {
+        core.router.withdraw(attempt);
+        if (attempt.failure == null || attempt.failure.kind() == Kind.UNKNOWN) {
+            unanswered = true;
+            mayShorten |= (attempt.op == Op.RENEW || attempt.op == Op.EXTEND) && attempt.leaseMs > 0;
+        }
+    }
+
+    private void settleAll() {
         if (request.response == null) {
-            core.router.withdraw(request);
-            if (request.failure == null || request.failure.kind() == Kind.UNKNOWN) {
-                unanswered = true;
-                mayShorten |= (request.op == Op.RENEW || request.op == Op.EXTEND) && request.leaseMs > 0;
-            }
+            settle(request);
+        }
+        while (!earlier.isEmpty()) {
+            settle(earlier.remove(0));
         }
     }
 
@@ -160,9 +226,12 @@ final class IdempotentRequest extends Operation<Request> {
         boolean isUnknown = failure.kind() == Kind.UNKNOWN;
         boolean again = isUnknown ? !shortening : failure.kind() == Kind.UNAVAILABLE && retry != Request.Retry.ONE_ROUND;
         boolean canChangeLock = op != Op.WHO && op != Op.WATCH && number != 0;
-        if (again && scheduler.now < realDeadline()) {
+        if (again && hasTime()) {
             attempt();
-        } else if (unanswered && canChangeLock) {
+            return;
+        }
+        settleAll();
+        if (unanswered && canChangeLock) {
             String verb = op == Op.RELEASE ? "released" : "renewed";
             fail(Failure.of(Kind.UNKNOWN, "it is unknown whether " + Text.quoted(key) + " was " + verb + ": " + failure.text()));
         } else {

@@ -20,6 +20,8 @@ public final class Limits {
     static final double REQUEST_TIMEOUT = 5;
     /** How long to wait for the response to a cancel. */
     static final double DEADLINE_MARGIN = 1.25;
+    /** The slow renewal of a new grant ends this long before the acquire's deadline. */
+    static final double DELIVERY_MARGIN = 0.1;
     /** The minimum wait before a server counts as slow. A lost packet costs at least 0.2 s. */
     static final double RESPONSE_TIMEOUT_MIN = 0.5;
     /** How long a failed acquire waits to learn the holder. */

@@ -84,6 +84,11 @@ final class Liveness {
         return pingedEarly ? pongDueAt(patience) - scheduler.running : Limits.NEVER;
     }
 
+    /** Returns whether the server is not ready or is late with a pong, and so is not merely slow. */
+    boolean isFailing() {
+        return !connection.ready || scheduler.running >= pongDueAt(Limits.RESPONSE_TIMEOUT_MIN) - Limits.EPSILON;
+    }
+
     boolean isPinging() {
         return pingedAt < Limits.NEVER;
     }

@@ -45,10 +45,21 @@ public final class Renewal extends Operation<Void> {
         began = scheduler.now;
         if (lease.renewal != null) { // Wait for it, since canceling it would leave an unanswered renewal in flight.
             lease.successors.add(this);
-            await(Limits.NEVER, this::send);
+            await(began + Limits.REQUEST_TIMEOUT, this::takeTurn);
         } else {
             lease.renewal = this;
             send();
+        }
+    }
+
+    private void takeTurn() {
+        if (lease.renewal == this) {
+            send();
+        } else if (lease.renewal.automatic) {
+            fail(Failure.of(Failure.Kind.UNAVAILABLE,
+                    Text.quoted(key) + " was not renewed: its automatic renewal still awaits a response"));
+        } else {
+            await(Limits.NEVER, this::send);
         }
     }
 
@@ -64,6 +75,7 @@ public final class Renewal extends Operation<Void> {
             extension = new Extension(lease, leaseMs, Math.min(Limits.REQUEST_TIMEOUT, deadline - scheduler.now));
             extension.call.retry = Request.Retry.ENDLESS;
             extension.call.deadline = deadline;
+            extension.call.overtime = deadline;
         } else {
             extension = new Extension(lease, leaseMs, Limits.REQUEST_TIMEOUT);
             extension.call.mustShorten = true;
@@ -96,7 +108,7 @@ public final class Renewal extends Operation<Void> {
         if (failure.kind() == Failure.Kind.INVALID && !lease.capped) {
             lease.capped = true;
         } else {
-            lease.renewAt = scheduler.now + Math.min(lease.leaseMs / 10_000.0, Limits.RENEW_RETRY_MAX);
+            lease.renewAt = began + Math.min(lease.leaseMs / 10_000.0, Limits.RENEW_RETRY_MAX);
         }
     }
 
