@@ -492,9 +492,9 @@ jepsen() {
     jepsen_runs "${LQ_JEPSEN_SECONDS:-60}"
 }
 
-# Runs the scenarios with slow, hung, full and rolled-back disks. They mostly wait, so all run at once.
+# Runs the scenarios with slow, hung, full and rolled-back disks, and slow links. They mostly wait, so all run at once.
 jepsen_disks() {
-    suite cluster/jepsen/disks 10
+    suite cluster/jepsen/disks 11
 }
 
 # Tests the C library against a cluster during faults and planned restarts, and runs the examples.

@@ -1,6 +1,6 @@
 """Slow, hung, full and rolled-back disks under load. The "disk progress" rule (tests/support/judge/rules_disks.py) excuses none of them.
 
-    pytest -n 10 tests/cluster/jepsen/disks
+    pytest -n 11 tests/cluster/jepsen/disks
 
 LOQUETD, LOQUET and LQ_FAULTS_LIB name the programs. LQ_LONG adds sync times and rounds.
 """
@@ -9,12 +9,11 @@ import contextlib
 import errno
 import os
 import shutil
-import subprocess
 import time
 
 from tests.cluster.scenarios.layers import LayeredCase
 from tests.cluster.scenarios.load import Load, second_opinion, verdict
-from tests.support import lqprograms, lqserver
+from tests.support import lqjobs, lqserver
 from tests.support.clustercase import ClusterCase
 from tests.support.judge.rules_disks import pause_max_ms
 from tests.support.lqwait import wait_until
@@ -22,7 +21,6 @@ from tests.support.lqwait import wait_until
 LONG = bool(os.environ.get("LQ_LONG"))
 ROUNDS = 5 if LONG else 1
 GRACE_MS, LATE_MS = 3000, 5000
-JOB_LEASE_S = 30
 UNHEALTHY_S = 8  # by then, the leader must know that a voter does not keep up
 
 
@@ -37,6 +35,9 @@ class UnderLoad(ClusterCase):
         self.addCleanup(load.kill)
         yield load.wait_flowing(4096)
         load.end()
+
+    def jobs(self, **options):
+        return lqjobs.running_jobs(self, self.cluster.nodes.values(), **options)
 
     def check(self, load):
         case = load.judge(grace_ms=GRACE_MS, late_ms=LATE_MS)
@@ -74,25 +75,13 @@ class Slow(Layered):
         leader.kill()
         leader.start()
 
-    def start_job(self):
-        """Returns a `loquet run` that has its lock, and that exits if it loses it."""
-        endpoints = ",".join("%s:%d" % node.client for node in self.cluster.nodes.values())
-        command = [lqprograms.find("LOQUET"), "--config=/dev/null", "--endpoints", endpoints, "run",
-                   "--wait", "10", "--lease", str(JOB_LEASE_S),
-                   self.key(), "--", "sh", "-c", "echo started; exec cat"]  # fmt: skip
-        job = self.enterContext(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=lqserver.environment()))
-        self.addCleanup(job.kill)
-        self.assertEqual(job.stdout.readline(), b"started\n")
-        return job
-
     def keep_lock_through_restart(self, sync_ms):
+        """Whenever the leader restarts, one of the jobs is renewing or about to."""
         for _ in range(ROUNDS):
-            job = self.start_job()
-            with self.slow(sync_ms):
+            with self.jobs(count=5, gap_s=2), self.slow(sync_ms):
                 time.sleep(self.random.uniform(0, 10 if LONG else 3))  # the random moment
                 self.restart_leader(sync_ms)
-                self.outlast_pause(sync_ms, at_least_s=JOB_LEASE_S)
-            self.assertIsNone(job.poll(), "the job has lost its lock")
+                self.outlast_pause(sync_ms, at_least_s=lqjobs.LEASE_S)
 
     def test_restart_of_the_leader_at_300_ms(self):
         self.keep_lock_through_restart(300)
@@ -102,8 +91,8 @@ class Slow(Layered):
 
     def test_no_restart(self):
         for sync_ms in (2000, 100, 600, 1000) if LONG else (2000,):
-            with self.slow(sync_ms):
-                self.outlast_pause(sync_ms)
+            with self.jobs(), self.slow(sync_ms):
+                self.outlast_pause(sync_ms, at_least_s=lqjobs.LEASE_S)
 
     def test_restart_of_the_leader_at_2_s(self):
         for _ in range(ROUNDS):
@@ -119,14 +108,14 @@ class SlowWithLongTimeouts(Layered):
     options = ("--election-ms=5000", "--origin-timeout-ms=30000")
 
     def test_late_grants_are_delivered(self):
-        with self.slow(2000):
+        with self.jobs(), self.slow(2000):
             self.outlast_pause(2000)
 
 
 class OneBadDisk(Layered):
     def test_hung(self):
         for role in ("leader", "follower") * ROUNDS:
-            with self.load() as load:
+            with self.jobs(), self.load() as load:
                 node = self.cluster.wait_for_leader() if role == "leader" else self.random.choice(self.cluster.followers())
                 fault = load.fault("hung disk", node, slow=True, sync_ms=0)
                 node.layer.stall("sync write")
@@ -138,7 +127,7 @@ class OneBadDisk(Layered):
 
     def refuse_changes_beside(self, inject):
         """Without a working voter, the other two would have no quorum."""
-        with self.load() as load:
+        with self.jobs(), self.load() as load:
             bad, good = self.random.sample(self.cluster.followers(), 2)
             fault = load.fault("bad disk", bad, slow=True, sync_ms=0)
             inject(bad.layer)
