@@ -193,7 +193,7 @@ func TestAGrantThatCrossesAContinuationIsIgnored(t *testing.T) {
 	rt := newRouter([]endpoint{{defaultHost, defaultPort}}, "", nil, nil)
 	q := requestFrame{op: opClaim, number: 1, key: "k", wait: day}
 	r := &request{requestFrame: q, claim: &claim{}, done: make(chan struct{}), sent: true, sentAt: rt.leaseClock() - day/2}
-	r.conn = &connection{router: rt, callers: 1, open: map[tag][]*request{{1, "k"}: {r}}}
+	r.conn = &connection{router: rt, server: rt.servers[0], callers: 1, open: map[tag][]*request{{1, "k"}: {r}}}
 	rt.continueIfDue(r)
 	r.conn.handleResponse(&response{op: opAcquire, number: 1, key: "k", token: 7})
 	if r.response.isGrant() || len(rt.releases) > 0 || rt.busy != 1 || r.conn.callers != 0 || len(r.conn.open) > 0 {

@@ -78,7 +78,8 @@ class Hedge {
     const time = first?.startedAt ?? now();
     const began = first?.startedAtRunning ?? runningTime(time);
     const left = Math.min(request.deadline - time, this.#limits.giveUpAt - began);
-    const timeout = this.#limits.resend ? Math.max(RESPONSE_TIMEOUT_MIN_MS, Math.min(left, REQUEST_TIMEOUT_MS) / 3) : Infinity;
+    const third = this.#limits.resend ? Math.min(left, REQUEST_TIMEOUT_MS) / 3 : Infinity;
+    const timeout = Math.max(RESPONSE_TIMEOUT_MIN_MS, third);
     if (this.#attempts.length > 0) this.#drop(({ outcome }) => outcome?.failure !== undefined);
     this.#attempts.push(request);
     if (!first) {

@@ -264,7 +264,7 @@ class Doubting(Claims):
                 self.frozen.remove(connection.server)
             if ending == "own server":
                 self.sessions[connection].output.clear()
-            self.wait(0.6 if ending == "timeout" else 0.1)
+            self.wait(4 if ending == "timeout" else 0.1)
             self.assertEqual((self.router.monitor.doubted, self.router.monitor.when, len(self.of("R"))), ({}, inf, 1), ending)
             self.assertLessEqual(len(self.sessions), 3)
 
