@@ -166,6 +166,7 @@ static void renew(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms)
                                        .key = lease->key,
                                        .key_len = lease->key_len,
                                        .token = lease->token,
+                                       .instance = lease->instance,
                                        .lease_ms = lease->lease_ms,
                                        .extends_only = true,
                                        .deadline_ms = until_ms,

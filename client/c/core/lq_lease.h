@@ -42,6 +42,9 @@ struct lq_lease {
     uint8_t *key;                 /* an allocated copy, valid while the lock is being renewed */
     size_t key_len;
     uint64_t token;
+    /* The only cluster instance that gets the renewals, or 0 for any. The caller may set it after
+     * lq_core_start_auto_renewal. */
+    uint64_t instance;
     uint64_t began_ms;     /* when the latest renewal began */
     uint64_t confirmed_ms; /* when the latest confirmed renewal, or the acquire, was sent */
     unsigned n_failures;   /* failed renewals since then */

@@ -111,7 +111,9 @@ void lq_operation_free(struct lq_core *core, struct lq_operation *request)
 bool lq_operation_is_foreign(const struct lq_operation *request,
                              const struct lq_connection *connection)
 {
-    return request->is_started_release && request->outcome.instance != 0 &&
+    bool is_bound = request->is_started_release || request->role == LQ_OPERATION_LEASE;
+
+    return is_bound && request->outcome.instance != 0 &&
            request->outcome.instance != connection->instance;
 }
 

@@ -189,8 +189,8 @@ void lq_operation_await(struct lq_operation *request, struct lq_operation *relea
 /* Ends a pause, and queues the outcome for delivery. */
 void lq_operation_resume(struct lq_core *core, struct lq_operation *request);
 
-/* Returns whether the request is a background release that must not go to the connection's server,
- * because that may belong to another cluster instance. */
+/* Returns whether the request is a background release or automatic renewal that must not go to the
+ * connection's server, because that may belong to another cluster instance. */
 bool lq_operation_is_foreign(const struct lq_operation *request,
                              const struct lq_connection *connection);
 

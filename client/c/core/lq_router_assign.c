@@ -247,6 +247,7 @@ void lq_router_borrow(struct lq_core *core, struct lq_operation *request)
         struct lq_connection *connection = LQ_CONTAINER(at, struct lq_connection, link);
         bool is_eligible = lq_connection_is_usable(connection) && !connection->is_full &&
                            supports(connection, request) &&
+                           !lq_operation_is_foreign(request, connection) &&
                            connection->address == core->selection.at;
         if (is_eligible && (best == NULL || connection->heard_ms > best->heard_ms)) {
             best = connection;

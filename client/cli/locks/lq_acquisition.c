@@ -76,6 +76,7 @@ static void store_locks(struct lq_held_locks *ret_locks, const struct lq_lock_se
     for (size_t i = 0; i < set->n_members; i++) {
         const struct lq_lock_set_member *member = &set->members[i];
         ret_locks->items[i] = (struct lq_held_lock){.token = member->grant.token,
+                                                    .instance = member->grant.instance,
                                                     .sent_ms = member->grant.sent_ms,
                                                     .ends_ms = member->grant.ends_ms,
                                                     .lease_ms = lease_ms,

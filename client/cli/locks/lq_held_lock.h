@@ -6,6 +6,7 @@
 
 struct lq_held_lock {
     uint64_t token;
+    uint64_t instance; /* the cluster instance that granted it, or 0 if unknown */
     uint64_t sent_ms;  /* earliest possible start of the lease, or 0 if unknown */
     uint64_t ends_ms;  /* conservative expiry time, or 0 if unknown */
     uint32_t lease_ms; /* 0 if unknown */
