@@ -233,24 +233,79 @@ static void append_limits(struct lq_loss_reason *loss, const struct lq_loss_reas
     }
 }
 
+/* ---- Restarts. A node reports its latest start, at the cluster time that its log had reached. */
+
+/* Returns true if the node restarted in the `span_ms` before the cluster time `until_ms`. */
+static bool has_restarted(const struct lq_locks_json_history *history, uint64_t span_ms,
+                          uint64_t until_ms)
+{
+    uint64_t start_ms = between(history->gap_ago_ms, history->as_of.time_ms);
+    bool keeps_locks = history->as_of.node != LQ_LOCKS_JSON_NONE;
+
+    return keeps_locks && history->is_gap_start && span_ms != LQ_LOCKS_JSON_NONE &&
+           start_ms < until_ms && until_ms - start_ms <= span_ms;
+}
+
+/* Names a node that restarted since the start of an expired lease, `age_ms` before `until_ms`. The
+ * holder may have known no other node. Returns false if there is none. */
+static bool append_restart(struct lq_loss_reason *loss, const struct lq_loss_reason_facts *facts,
+                           uint64_t age_ms, uint64_t until_ms)
+{
+    for (size_t i = 0; i < facts->n_histories; i++) {
+        if (has_restarted(&facts->histories[i], age_ms, until_ms)) {
+            APPEND(loss,
+                   "; %s restarted during that lease, and could not renew it while it was down",
+                   lq_format_node(&facts->histories[i].as_of).text);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Says so if all nodes restarted during a grant that did not expire. Its holder may have reported a
+ * loss that the servers never saw. */
+static void append_outage(struct lq_loss_reason *loss, const struct lq_loss_reason_facts *facts,
+                          uint64_t held_ms, uint64_t until_ms)
+{
+    bool have_all = facts->n_histories > 0, is_one = true;
+
+    for (size_t i = 0; i < facts->n_histories; i++) {
+        have_all &= has_restarted(&facts->histories[i], held_ms, until_ms);
+        is_one &= facts->histories[i].as_of.node == facts->histories[0].as_of.node;
+    }
+    if (have_all) {
+        APPEND(loss,
+               "; %s restarted during that grant, so the holder may have been unable to renew it "
+               "in time",
+               is_one ? lq_format_node(&facts->histories[0].as_of).text : "the nodes");
+    }
+}
+
 /* ---- Grants that are still in the table. */
 
 static void append_holder(struct lq_loss_reason *loss, const struct lq_loss_reason_facts *facts)
 {
     const struct lq_locks_json_holder *holder = loss->holder;
+    uint64_t now_ms = facts->lock->as_of.time_ms;
+    bool was_renewed = holder->renewed_ago_ms != LQ_LOCKS_JSON_NONE;
+
     if (holder->left_ms > 0) {
         loss->end = LQ_LOSS_REASON_HELD;
         append_grant(loss, holder->name, holder->address, "still holds", facts->key);
         APPEND(loss, ", with %s of its lease left", lq_format_duration(holder->left_ms).text);
+        append_outage(loss, facts, holder->held_ms, now_ms);
         return;
     }
     loss->end = LQ_LOSS_REASON_LEASE_OVER;
     append_grant(loss, holder->name, holder->address, "has lost", facts->key);
     append_lease(loss, holder->lease_ms);
-    if (holder->renewed_ago_ms != LQ_LOCKS_JSON_NONE) {
+    if (was_renewed) {
         APPEND(loss, ": it was last renewed %s ago",
                lq_format_duration(holder->renewed_ago_ms).text);
-    } else if (holder->held_ms != LQ_LOCKS_JSON_NONE) {
+    }
+    bool is_explained =
+        append_restart(loss, facts, was_renewed ? holder->renewed_ago_ms : holder->held_ms, now_ms);
+    if (!was_renewed && !is_explained && holder->held_ms != LQ_LOCKS_JSON_NONE) {
         APPEND(loss, ": it was never renewed");
     }
     APPEND(loss, "; the lock is listed until it is swept or another client requests it");
@@ -262,16 +317,20 @@ static void append_expiry(struct lq_loss_reason *loss, const struct lq_loss_reas
 {
     const struct lq_locks_json_event *event = loss->event;
     const struct lq_locks_json_event *renewal = find(facts, loss->token, is_renewal).last;
+    bool was_renewed = event->renewed_before_ms != LQ_LOCKS_JSON_NONE;
 
     loss->end = LQ_LOSS_REASON_EXPIRED;
     append_lease(loss, event->lease_ms);
-    if (event->renewed_before_ms != LQ_LOCKS_JSON_NONE) {
+    if (was_renewed) {
         APPEND(loss, ": it was last renewed %s before",
                lq_format_duration(between(lag_ms(event), event->renewed_before_ms)).text);
         if (renewal != NULL && renewal->time_ms + event->renewed_before_ms == event->time_ms) {
             APPEND(loss, ", by %s", lq_format_client(renewal->by, "another client").text);
         }
-    } else if (event->held_ms != LQ_LOCKS_JSON_NONE) {
+    }
+    bool is_explained = append_restart(
+        loss, facts, was_renewed ? event->renewed_before_ms : event->held_ms, event->time_ms);
+    if (!was_renewed && !is_explained && event->held_ms != LQ_LOCKS_JSON_NONE) {
         /* A missing renewal time alone proves nothing, because events at feature level 1 never have
          * one. But those events have no hold time either, and this event has one. So no renewal
          * took place. */
@@ -369,6 +428,9 @@ static void append_end(struct lq_loss_reason *loss, const struct lq_loss_reason_
     if (event->kind != LQ_LOCKS_JSON_EXPIRED && event->overdue_ms != LQ_LOCKS_JSON_NONE) {
         APPEND(loss, ", %s after its lease had expired",
                lq_format_duration(event->overdue_ms).text);
+    }
+    if (event->kind == LQ_LOCKS_JSON_RELEASED && !is_loss(event)) {
+        append_outage(loss, facts, event->held_ms, event->time_ms);
     }
     append_aftermath(loss, facts);
 }

@@ -117,6 +117,46 @@ LQ_TEST(level_1_expiry_omits_renewal_details)
                      "a client lost 'k' (token 7) 60 s ago because its lease expired");
 }
 
+static void restart(size_t node, uint64_t ago_ms)
+{
+    histories[node - 1].as_of.time_ms = NOW;
+    histories[node - 1].gap_ago_ms = ago_ms;
+    histories[node - 1].is_gap_start = true;
+}
+
+LQ_TEST(restart_during_the_expired_lease)
+{
+    struct lq_locks_json_event *expiry;
+    restart(2, 31000);
+    hold(7, 0);
+    assert_contains(LQ_LOSS_REASON_LEASE_OVER, "renewed 31 s ago; node 2 restarted during");
+    expiry = add(LQ_LOCKS_JSON_EXPIRED, 7, 60000);
+    restart(2, 60000); /* the expiry was the last entry of its log */
+    assert_contains(LQ_LOSS_REASON_EXPIRED, "never renewed");
+    restart(2, 105000); /* the grant was */
+    ck_assert_str_eq(explain(LQ_LOSS_REASON_EXPIRED),
+                     LOST "its lease of 30 s expired; node 2 restarted during that lease, and "
+                          "could not renew it while it was down");
+    expiry->renewed_before_ms = 30000;
+    ck_assert_ptr_null(strstr(explain(LQ_LOSS_REASON_EXPIRED), "restarted"));
+    restart(2, 80000);
+    assert_contains(LQ_LOSS_REASON_EXPIRED, "renewed 30 s before; node 2 restarted during");
+    histories[1].is_gap_start = false;
+    ck_assert_ptr_null(strstr(explain(LQ_LOSS_REASON_EXPIRED), "restarted"));
+}
+
+LQ_TEST(restart_that_the_lock_outlived)
+{
+    hold(7, 21000)->held_ms = 45000;
+    restart(2, 5000);
+    ck_assert_ptr_null(strstr(explain(LQ_LOSS_REASON_HELD), "restarted"));
+    restart(1, 5000);
+    assert_contains(LQ_LOSS_REASON_HELD, "; the nodes restarted during that grant");
+    histories[0].as_of.node = 2;
+    add(LQ_LOCKS_JSON_RELEASED, 7, 1000)->by = ANN;
+    assert_contains(LQ_LOSS_REASON_RELEASED, "; node 2 restarted during that grant");
+}
+
 LQ_LOOP_TEST(the_next_holder_is_not_guessed, 0, 2)
 {
     add(LQ_LOCKS_JSON_EXPIRED, 7, 60000);
