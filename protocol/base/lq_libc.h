@@ -11,6 +11,9 @@
 #ifndef SYS_pidfd_open
 #define SYS_pidfd_open 434
 #endif
+#ifndef SYS_close_range
+#define SYS_close_range 436
+#endif
 
 /* Returns the description of an errno value, in English whatever the application's locale. It is
  * thread-safe. The text for an unknown value is valid until the thread's next call. */

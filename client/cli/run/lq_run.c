@@ -20,7 +20,13 @@ struct lq_run_report lq_run_new_report(const struct lq_run *run)
     return report;
 }
 
-void lq_run_detach_stdio(void)
+bool lq_run_is_unanswered(const struct lq_run_report *report, size_t index)
+{
+    return report->releases[index] == LOQUET_INDETERMINATE ||
+           report->releases[index] == LOQUET_CLOSED;
+}
+
+bool lq_run_detach_stdio(void)
 {
     int fd = open("/dev/null", O_RDWR | O_CLOEXEC);
     if (fd >= 0) {
@@ -28,6 +34,7 @@ void lq_run_detach_stdio(void)
         (void)dup2(fd, STDOUT_FILENO);
         (void)close(fd);
     }
+    return fd >= 0;
 }
 
 void lq_run_set_title(const struct lq_run *run, const char *name, const char *key)

@@ -76,11 +76,12 @@ struct lq_run_signaled {
 struct lq_run_report {
     enum lq_run_end end;
     int number;
-    bool lost;               /* the lock was lost, or about to expire, during the run */
-    bool killed;             /* the supervisor had to terminate the command */
-    bool continued_unlocked; /* the command kept running after the loss (--on-lost) */
-    bool has_stray;          /* an unacknowledged renewal may still shorten the lease */
-    uint64_t held_until_ms;  /* when --keep-at-least ends; 0 if the lock was not left held */
+    bool lost;                   /* the lock was lost, or about to expire, during the run */
+    bool killed;                 /* the supervisor had to terminate the command */
+    bool continued_unlocked;     /* the command kept running after the loss (--on-lost) */
+    bool has_stray;              /* an unacknowledged renewal may still shorten the lease */
+    bool releases_in_background; /* a detached process repeats the unanswered releases */
+    uint64_t held_until_ms;      /* when --keep-at-least ends; 0 if the lock was not left held */
     uint64_t n_signals; /* how many signals the frontend had forwarded before the command exited */
     /* result of releasing each lock; LOQUET_RENEWED if the lock was left held instead */
     enum loquet_result releases[LOQUET_KEYS_MAX];
@@ -112,10 +113,13 @@ struct lq_run_message {
 /* Returns a report in which nothing has happened to the locks yet. */
 struct lq_run_report lq_run_new_report(const struct lq_run *run);
 
+/* Returns true if no server confirmed or refused the final release or renewal of a lock. */
+bool lq_run_is_unanswered(const struct lq_run_report *report, size_t index);
+
 /* Redirects this process's standard input and output to /dev/null. If they are pipes, this process
  * would otherwise keep them open, and the other end would not notice when the command closes them.
- */
-void lq_run_detach_stdio(void);
+ * Returns false if /dev/null cannot be opened. */
+bool lq_run_detach_stdio(void);
 
 /* Sets the process title to "NAME KEY", or to NAME if `key` is NULL, so that killing loquet by name
  * does not also kill this process. This overwrites the argument strings. */

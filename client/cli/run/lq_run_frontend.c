@@ -312,7 +312,7 @@ bool lq_run_frontend_run(struct lq_run *run, struct lq_run_report *ret_report)
     lq_driver_drop(run->driver);    /* the supervisor owns the connections now */
     (void)signal(SIGPIPE, SIG_IGN); /* a broken pipe must not change the exit code */
     frontend.link_fd = fds[0];
-    lq_run_detach_stdio();
+    (void)lq_run_detach_stdio();
     handle_events(&frontend);
     lq_tty_take_back(&run->tty);
     (void)waitpid(frontend.supervisor, NULL, 0);

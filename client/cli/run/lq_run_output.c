@@ -131,11 +131,14 @@ static void describe_release(const struct lq_run *run, const struct lq_run_repor
     } else if (release != (is_kept ? LOQUET_RENEWED : LOQUET_RELEASED) &&
                release != LOQUET_NOT_HELD && !(report->lost && is_subject)) {
         uint32_t left_ms = lq_min_hold_left_ms(&run->min_hold, lq_time_now_ms());
+        bool is_continued = report->releases_in_background && lq_run_is_unanswered(report, index);
         lq_duration_text(lease, sizeof lease, lq_later(run->cli->lease_ms, left_ms));
-        (void)snprintf(ret_text, MESSAGE_MAX,
-                       "the %s of '%s' is not confirmed%s%s. The lock " LQ_OUT_MAY_STAY_HELD,
-                       is_kept ? "shorter lease" : "release", key, is_subject ? ": " : "",
-                       is_subject ? report->why : "", lease);
+        (void)snprintf(
+            ret_text, MESSAGE_MAX,
+            "the %s of '%s' is not confirmed%s%s. The lock " LQ_OUT_MAY_STAY_HELD "%s",
+            is_kept ? "shorter lease" : "release", key, is_subject ? ": " : "",
+            is_subject ? report->why : "", lease,
+            is_continued ? ", unless loquet's background process (lq-keeper) can release it" : "");
     }
 }
 

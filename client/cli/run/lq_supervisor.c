@@ -269,7 +269,7 @@ void lq_supervisor_main(struct lq_run *run, int link_fd)
         _exit(LQ_EXIT_SYSTEM); /* the frontend detects the closed socket */
     }
     start(&supervisor);
-    lq_run_detach_stdio();
+    (void)lq_run_detach_stdio();
     lq_run_set_title(run, "lq-keeper", run->locks.items[run->locks.index_of[0]].key);
     if (supervisor.group.id == 0) {
         lq_supervisor_release(&supervisor);
@@ -281,6 +281,7 @@ void lq_supervisor_main(struct lq_run *run, int link_fd)
     }
     lq_witness_stop(&supervisor.group.witness);
     lq_supervisor_pass_signals(&supervisor); /* such as the Ctrl-C that ended the command */
+    lq_supervisor_release_in_background(&supervisor);
     lq_supervisor_notify(&supervisor, LQ_RUN_REPORT, 0);
     _exit(LQ_EXIT_OK);
 }

@@ -3,6 +3,7 @@
  * A file calls only files listed below it, which tests/static/check_layers.py enforces.
  *
  *     lq_supervisor.c          the event loop: the frontend, the command, and when to terminate it
+ *     lq_supervisor_detach.c   finishing releases after `loquet` has exited
  *     lq_supervisor_release.c  releasing the locks
  *     lq_supervisor_lock.c     renewing and losing them
  *     lq_supervisor_signals.c  forwarding signals, and messages to the frontend */
@@ -30,7 +31,8 @@ struct lq_supervisor_lock {
     struct lq_renewal_plan plan;     /* the lease that the command relies on */
     uint64_t sent_ms;                /* when the request for that lease was sent */
     struct loquet_why renewal_error; /* why the last renewal failed */
-    bool is_releasing;
+    struct lq_operation *release;    /* the final release or renewal in progress, or NULL */
+    bool is_gone;                    /* a server has responded that the lock is not held */
 };
 
 struct lq_supervisor {
@@ -66,6 +68,9 @@ void lq_supervisor_take_signal(struct lq_supervisor *supervisor, struct lq_signa
 /* Handles the reports of the witness, and forwards the signals that are due. */
 void lq_supervisor_pass_signals(struct lq_supervisor *supervisor);
 
+/* Returns true if the supervisor process itself has ever received the signal. */
+bool lq_supervisor_has_received(int number);
+
 /* Returns true if someone has asked the command to stop. Call this only after its main process has
  * exited, because it may stop the witness to get its last reports. */
 bool lq_supervisor_is_canceled(struct lq_supervisor *supervisor);
@@ -90,7 +95,8 @@ void lq_supervisor_explain_expiry(struct lq_supervisor *supervisor, char *ret_te
 /* Marks a lock as lost, which ends the renewal of all. Only the first loss is recorded. */
 void lq_supervisor_mark_lost(struct lq_supervisor *supervisor, size_t index, const char *why);
 
-/* Lets the command keep running after a lock is lost, as --on-lost=signal or warn requests. */
+/* Lets the command keep running after a lock is lost, as --on-lost=signal or warn requests.
+ * Resumes the renewal of all locks that the servers may still hold. */
 void lq_supervisor_continue_unlocked(struct lq_supervisor *supervisor);
 
 /* ---- lq_supervisor_release.c */
@@ -100,5 +106,11 @@ void lq_supervisor_release(struct lq_supervisor *supervisor);
 
 /* Handles the outcomes of the requests that lq_supervisor_release submitted. */
 void lq_supervisor_take_releases(struct lq_supervisor *supervisor);
+
+/* ---- lq_supervisor_detach.c */
+
+/* If a release went unanswered and the lease is long, starts a process that keeps trying. The driver
+ * must have no pending request. */
+void lq_supervisor_release_in_background(struct lq_supervisor *supervisor);
 
 #endif

@@ -7,7 +7,10 @@
  *   that the lock has left anyway.
  *
  * The command's deadline is that of the weakest lease. It precedes the time at which the core gives a
- * lock up, so only a loss that a server has reported is taken from the core. */
+ * lock up, so only a loss that a server has reported is taken from the core.
+ *
+ * Leases stand still while all servers are down, so a lock often outlives that deadline. If --on-lost
+ * lets the command continue, each lock is therefore renewed until a server says that it is not held. */
 #include "lq_blocking_request.h"
 #include "lq_error_text.h"
 #include "lq_limits.h"
@@ -70,6 +73,24 @@ static void record_renewals(struct lq_supervisor *supervisor, const struct lq_le
     }
 }
 
+/* Returns the lease from which the core's renewal of a lock starts. */
+static struct lq_lease_info known_lease(const struct lq_supervisor *supervisor, size_t index,
+                                        uint64_t now_ms)
+{
+    const struct lq_held_lock *held = &supervisor->run->locks.items[index];
+    const struct lq_supervisor_lock *lock = &supervisor->locks[index];
+    /* No renewal is shorter than --lease, so the schedule is that of --lease. */
+    struct lq_lease_info known = {.sent_ms = only_checks(lock) ? lock->plan.ends_ms : lock->sent_ms,
+                                  .ends_ms = lock->plan.ends_ms,
+                                  .stray_ms = held->lease_ms};
+
+    if (supervisor->report.continued_unlocked) {
+        /* Nothing relies on this expiry. When the core gives up, the renewal starts again. */
+        known.ends_ms = now_ms + held->lease_ms;
+    }
+    return known;
+}
+
 /* Makes the core's renewal of a lock follow the lock's plan. */
 static void update_renewal(struct lq_supervisor *supervisor, size_t index, uint64_t now_ms)
 {
@@ -77,18 +98,14 @@ static void update_renewal(struct lq_supervisor *supervisor, size_t index, uint6
     struct lq_supervisor_lock *lock = &supervisor->locks[index];
     struct lq_lease *lease = &lock->lease;
     struct lq_request_params params = lq_blocking_params(LQ_GOAL_RENEW, held, 0);
-    /* No renewal is shorter than --lease, so the schedule is that of --lease. */
-    const struct lq_lease_info known = {.sent_ms =
-                                            only_checks(lock) ? lock->plan.ends_ms : lock->sent_ms,
-                                        .ends_ms = lock->plan.ends_ms,
-                                        .stray_ms = held->lease_ms};
+    const struct lq_lease_info known = known_lease(supervisor, index, now_ms);
     bool is_current;
 
     params.lease_ms = length_ms(supervisor, lock, now_ms);
     params.limit = lq_cli_limit(supervisor->run->cli);
     is_current = lease->state == LQ_LEASE_AUTO_RENEWED && lease->lease_ms == params.lease_ms &&
-                 lease->plan.ends_ms == known.ends_ms;
-    if (is_current || lease->renewal != NULL || lease->state == LQ_LEASE_LOST) {
+                 (lease->plan.ends_ms == known.ends_ms || supervisor->report.continued_unlocked);
+    if (is_current || lease->renewal != NULL || lease->state == LQ_LEASE_LOST || lock->is_gone) {
         return;
     }
     record_renewals(supervisor, lease);
@@ -99,11 +116,16 @@ static void update_renewal(struct lq_supervisor *supervisor, size_t index, uint6
     }
     lq_core_interrupt_auto_renewal(core_of(supervisor), lease);
     lq_core_start_auto_renewal(core_of(supervisor), lease, &params, &known);
+    if (supervisor->report.continued_unlocked) {
+        lease->instance = held->instance; /* another may have given the token to someone else */
+    }
 }
 
 static void update_renewals(struct lq_supervisor *supervisor)
 {
-    bool is_renewing = supervisor->state == LQ_SUPERVISOR_RUNNING && !supervisor->report.lost;
+    bool is_resumed = supervisor->report.continued_unlocked && !supervisor->run->cli->no_renew;
+    bool is_renewing =
+        supervisor->state == LQ_SUPERVISOR_RUNNING && (!supervisor->report.lost || is_resumed);
 
     for (size_t i = 0; is_renewing && i < supervisor->run->locks.n; i++) {
         update_renewal(supervisor, i, lq_time_now_ms());
@@ -132,7 +154,9 @@ static void handle_renewed(struct lq_supervisor *supervisor, struct lq_superviso
     if (sent_ms >= supervisor->stall_end_ms) {
         supervisor->stall_ms = 0;
     }
-    follow_weakest_lease(supervisor);
+    if (!supervisor->report.continued_unlocked) {
+        follow_weakest_lease(supervisor);
+    }
 }
 
 static void on_notice(void *context, const struct lq_notice *notice)
@@ -243,6 +267,7 @@ void lq_supervisor_continue_unlocked(struct lq_supervisor *supervisor)
     lq_renewal_plan_forget_lease(&supervisor->plan);
     lq_supervisor_stop_renewing(supervisor);
     supervisor->report.continued_unlocked = true;
+    update_renewals(supervisor);
     if (supervisor->run->cli->on_lost == LQ_CLI_SIGNAL) {
         lq_process_group_record(&supervisor->group, SIGTERM, 0);
         lq_process_group_end(&supervisor->group, SIGTERM);
@@ -252,11 +277,12 @@ void lq_supervisor_continue_unlocked(struct lq_supervisor *supervisor)
 
 static void handle_not_held(struct lq_supervisor *supervisor, size_t index)
 {
+    supervisor->locks[index].is_gone = true;
     lq_supervisor_mark_lost(supervisor, index,
                             "the server reports that this client no longer holds it");
     if (supervisor->run->cli->on_lost == LQ_CLI_KILL) {
         lq_renewal_plan_end(&supervisor->plan, lq_time_now_ms(), 0, LQ_SUPERVISOR_URGENT_MS);
-    } else {
+    } else if (!supervisor->report.continued_unlocked) {
         lq_supervisor_continue_unlocked(supervisor);
     }
 }
@@ -270,5 +296,8 @@ void lq_supervisor_take_losses(struct lq_supervisor *supervisor)
         if (loss == LOQUET_LOSS_CERTAIN) {
             handle_not_held(supervisor, index_of(supervisor, lease));
         }
+    }
+    if (supervisor->report.continued_unlocked) {
+        update_renewals(supervisor);
     }
 }

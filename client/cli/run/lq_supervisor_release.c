@@ -10,9 +10,13 @@
  * It only has to be long enough for the request to reach a live server. */
 #define LOST_RELEASE_MS 200
 
-static bool is_lost(const struct lq_supervisor *supervisor, size_t index)
+/* Returns true if the lock was lost, and has not been renewed since. */
+static bool is_lost(const struct lq_supervisor *supervisor, size_t index, uint64_t now_ms)
 {
-    return supervisor->report.lost && index == supervisor->report.subject;
+    const struct lq_supervisor_lock *lock = &supervisor->locks[index];
+    bool was_lost = supervisor->report.lost && index == supervisor->report.subject;
+
+    return lock->is_gone || (was_lost && lq_renewal_plan_is_lease_over(&lock->plan, now_ms));
 }
 
 /* Returns the deadline for the final release or renewal of a lock. */
@@ -22,15 +26,18 @@ static uint64_t last_by_ms(const struct lq_supervisor *supervisor, size_t index,
     uint64_t by_ms = now_ms + LQ_REQUEST_TIMEOUT_MS;
     uint64_t ends_ms = supervisor->locks[index].plan.ends_ms;
 
-    if (is_lost(supervisor, index)) {
+    if (is_lost(supervisor, index, now_ms)) {
         return now_ms + LOST_RELEASE_MS;
     }
     /* Use a short timeout, because whoever sent the signal is waiting for loquet to exit. */
     if (report->end == LQ_RUN_INTERRUPTED) {
         return now_ms + LQ_CLEANUP_RELEASE_MS;
     }
-    /* a release is of little use after the lease expires */
-    return lq_earlier(by_ms, lq_later(ends_ms, now_ms + LQ_CLEANUP_RELEASE_MS));
+    /* The outage that cost one lock is about to cost the others. */
+    if (report->lost) {
+        return lq_earlier(by_ms, lq_later(ends_ms, now_ms + LQ_CLEANUP_RELEASE_MS));
+    }
+    return by_ms;
 }
 
 /* Returns true if the user's command actually ran. If it did not, the lock should be released at
@@ -45,7 +52,7 @@ static bool has_run(const struct lq_supervisor *supervisor)
 static void end_if_released(struct lq_supervisor *supervisor)
 {
     for (size_t i = 0; i < supervisor->run->locks.n; i++) {
-        if (supervisor->locks[i].is_releasing) {
+        if (supervisor->locks[i].release != NULL) {
             return;
         }
     }
@@ -75,10 +82,10 @@ void lq_supervisor_release(struct lq_supervisor *supervisor)
         }
         params.lease_ms = hold_ms > 0 ? hold_ms : params.lease_ms;
         params.deadline_ms = params.redial_until_ms = last_by_ms(supervisor, i, now_ms);
-        params.ends_ms = is_lost(supervisor, i) ? 0 : supervisor->locks[i].plan.ends_ms;
+        params.ends_ms = is_lost(supervisor, i, now_ms) ? 0 : supervisor->locks[i].plan.ends_ms;
         params.user = &supervisor->locks[i];
-        supervisor->locks[i].is_releasing = true;
-        LQ_CHECK(lq_driver_submit(run->driver, &params, &unused) != NULL);
+        supervisor->locks[i].release = lq_driver_submit(run->driver, &params, &unused);
+        LQ_CHECK(supervisor->locks[i].release != NULL);
     }
     end_if_released(supervisor);
 }
@@ -90,7 +97,7 @@ static void on_released(struct lq_supervisor *supervisor,
     size_t index = (size_t)(lock - supervisor->locks);
     struct lq_run_report *report = &supervisor->report;
 
-    lock->is_releasing = false;
+    lock->release = NULL;
     report->has_stray |= outcome->n_stray > 0;
     report->releases[index] = outcome->result;
     if (outcome->result == LOQUET_NOT_HELD) {

@@ -1,5 +1,6 @@
 /* Decides in the supervisor process where each signal goes, so that the command and the calling
  * script each get it once. Also sends the messages to the frontend. */
+#include "lq_operation.h"
 #include "lq_supervisor_impl.h"
 #include "lq_time.h"
 
@@ -74,6 +75,19 @@ static void deliver_due(struct lq_supervisor *supervisor)
     }
 }
 
+/* Unlike lq_core_shutdown, this leaves the client usable for releases in the background. */
+static void shorten_releases(struct lq_supervisor *supervisor)
+{
+    struct lq_core *core = supervisor->run->driver->cluster.core;
+    uint64_t by_ms = lq_time_now_ms() + LQ_CANCEL_MARGIN_MS;
+
+    for (size_t i = 0; i < supervisor->run->locks.n; i++) {
+        if (supervisor->locks[i].release != NULL) {
+            lq_operation_limit_deadline(core, supervisor->locks[i].release, by_ms);
+        }
+    }
+}
+
 void lq_supervisor_take_signal(struct lq_supervisor *supervisor, struct lq_signal signal)
 {
     bool is_ending = !is_job_control(signal.number);
@@ -87,7 +101,7 @@ void lq_supervisor_take_signal(struct lq_supervisor *supervisor, struct lq_signa
         supervisor->report.end = LQ_RUN_INTERRUPTED;
         supervisor->report.number = signal.number;
     } else if (supervisor->state == LQ_SUPERVISOR_RELEASING && is_ending) {
-        lq_core_shutdown(supervisor->run->driver->cluster.core, lq_time_now_ms());
+        shorten_releases(supervisor);
     } else {
         supervisor->term_passed_on |= signal.number == SIGTERM;
         supervisor->is_canceled |= signal.number == SIGTERM || signal.number == SIGINT;
@@ -111,7 +125,7 @@ static bool is_for_caller(const struct lq_supervisor *supervisor, struct lq_sign
 }
 
 /* All signals stay blocked in this process, so one that it has ever received is pending. */
-static bool has_received(int number)
+bool lq_supervisor_has_received(int number)
 {
     sigset_t pending;
 
@@ -123,7 +137,7 @@ static bool has_received(int number)
  * be in the command's group. */
 static void record_broadcast(struct lq_supervisor *supervisor)
 {
-    if (supervisor->witness_has_term && has_received(SIGTERM)) {
+    if (supervisor->witness_has_term && lq_supervisor_has_received(SIGTERM)) {
         supervisor->witness_has_term = false;
         lq_process_group_record(&supervisor->group, SIGTERM, 0);
     }
@@ -150,7 +164,8 @@ bool lq_supervisor_is_canceled(struct lq_supervisor *supervisor)
 {
     /* The command may exit before the frontend or the witness has reported its signal. A service
      * manager has signaled this process by then. */
-    supervisor->is_canceled |= has_received(SIGTERM) || has_received(SIGINT);
+    supervisor->is_canceled |=
+        lq_supervisor_has_received(SIGTERM) || lq_supervisor_has_received(SIGINT);
     if (!supervisor->is_canceled) {
         lq_witness_stop(&supervisor->group.witness);
         lq_supervisor_pass_signals(supervisor);

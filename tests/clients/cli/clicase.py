@@ -4,6 +4,7 @@ Every test has a loquetd of its own, or none (`serverless = True`), and a scratc
 ended with it.
 """
 
+import contextlib
 import json
 import os
 import pathlib
@@ -120,15 +121,22 @@ class CliCase(unittest.TestCase):
 
     def end_keepers(self):
         """Ends this test's orphaned keepers, which would keep retrying a release at its stopped server."""
-        mark = b"LQ_TEST_FOLDER=" + self.folder.encode()
+        for pid in self.keepers():
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, KILL)
+
+    def keepers(self):
+        """This test's live keepers, including orphans."""
+        mark, found = b"LQ_TEST_FOLDER=" + self.folder.encode(), []
         for pid in pids():
             try:
                 if name_of(pid) == "lq-keeper":
                     with open("/proc/%d/environ" % pid, "rb") as file:
                         if mark in file.read().split(b"\0"):
-                            os.kill(pid, KILL)
+                            found.append(pid)
             except (FileNotFoundError, ProcessLookupError, PermissionError):
                 pass
+        return found
 
     @staticmethod
     def clean_up(run):
