@@ -36,8 +36,8 @@ class Host(Machine):
         super().__init__(network, 1)
 
     def set_up(self):
-        self.add_unit("server.service", "[Service]\nExecStart=loquetd")
-        self.sh("systemctl start server")
+        self.add_unit("loquetd.service", "[Service]\nExecStart=loquetd")
+        self.sh("systemctl start loquetd")
         self.until("/usr/local/bin/loquet ping")
 
     def write(self, path, text):

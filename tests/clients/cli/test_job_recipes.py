@@ -184,6 +184,16 @@ class Units(SystemdCase):
         self.assertNotIn("1 waits", self.host.sh("systemctl stop other-host; /usr/local/bin/loquet who nightly"))
         self.assertEqual(self.host.sh("systemctl stop nightly; cat /run/notes").split(), ["up", "TERM", "drained"])
 
+    def test_jobs_stop_before_the_server_on_their_machine(self):
+        for unit in ("nightly", "scheduler"):
+            self.host.write("/srv/app/" + unit, "#!/bin/sh\ntrap 'sleep 0.5; loquet ping && echo served >>/run/notes; exit' TERM\n"
+                                                "echo up >>/run/notes; sleep 60 & wait")
+        self.host.add_unit("down.target", "[Unit]\nConflicts={0}\nAfter={0}".format("loquetd.service nightly.service scheduler.service"))
+        for unit in ("nightly", "scheduler"):
+            self.host.sh("rm -f /run/notes; systemctl start loquetd; systemctl start --no-block " + unit)
+            self.host.until("grep -q up /run/notes")
+            self.assertEqual(self.host.sh("systemctl start down.target; cat /run/notes").split(), ["up", "served"], unit)
+
     def test_service(self):
         self.host.write("/srv/app/scheduler", "#!/bin/sh\nSERVICE_JOB=1 exec /srv/app/service 0.2")
         self.host.add_unit("other-host.service", self.units["scheduler.service"])
