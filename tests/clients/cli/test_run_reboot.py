@@ -16,11 +16,11 @@ class Reboot(CliCase):
 
     def setUp(self):
         super().setUp()
-        self.environment["LOQUET_ENDPOINTS"] = free_endpoint()
+        self.endpoint = self.environment["LOQUET_ENDPOINTS"] = free_endpoint()
         self.boot()
 
     def boot(self):
-        self.server = self.enterContext(Single("--durable", "--data-dir", self.folder + "/data", listen=self.environment["LOQUET_ENDPOINTS"]))
+        self.server = self.enterContext(Single("--durable", "--data-dir", self.folder + "/data", listen=self.endpoint))
         self.environment["LOQUET_ADMIN"] = self.server.admin_text()
         self.output("run", "--wait=10", "ready", "true")
 
