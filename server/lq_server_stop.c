@@ -23,7 +23,8 @@
 #include <signal.h>
 
 /* Timeout for resolving pending requests during shutdown. The node that takes over as leader may
- * itself fail at that moment, so the timeout is longer than an election. */
+ * itself fail at that moment, so the timeout is longer than an election. A slow cluster adds
+ * lq_hub_extra_ms. */
 #define RESPOND_MS 2000
 
 /* Time for clients to read their last responses. The value is small, so that a standalone server
@@ -57,7 +58,7 @@ static bool step_timed_out(struct lq_server *server, uint64_t now_ms)
 
 static void start_responding(struct lq_server *server, uint64_t now_ms)
 {
-    begin_step(server, LQ_STOP_RESPONDING, now_ms, RESPOND_MS);
+    begin_step(server, LQ_STOP_RESPONDING, now_ms, RESPOND_MS + lq_hub_extra_ms(server->hub));
     lq_clients_stop_listening(server->clients);
     lq_hub_stop(server->hub);
     if (server->http != NULL) {

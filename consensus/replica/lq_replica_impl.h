@@ -113,13 +113,16 @@ bool lq_report_can_write(const struct lq_report *report);
 /* Resets the timeouts for a node that starts in `term`. */
 void lq_timeouts_start(struct lq_replica *replica, uint64_t term);
 
-/* Updates `replica->timeouts`, and how long a leader may be without a quorum. */
+/* Updates `replica->timeouts`, and suspends or resumes a leader. */
 void lq_timeouts_iterate(struct lq_replica *replica);
 
 /* Returns the time that an election is given. */
 uint64_t lq_timeouts_election_ms(const struct lq_replica *replica);
 
-/* Returns how much longer than usual a submitted request may take because of slow disks. */
+/* Returns the time to allow for the network, given an estimate of the round-trip time. */
+uint64_t lq_timeouts_network_ms(uint64_t rtt_ms);
+
+/* Returns how much longer a submitted request may take because of slow disks or links. */
 uint64_t lq_timeouts_extra_ms(const struct lq_replica *replica);
 
 /* A command, or a follower's log, counts as stalled after this many commit timeouts. */

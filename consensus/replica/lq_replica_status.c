@@ -56,7 +56,8 @@ static bool has_quorum(struct lq_replica *replica)
                                     lq_health_is_responsive(replica, lq_peer_find(replica, node)));
         n_responsive += is_responsive_voter;
     }
-    return n_responsive > lq_members_n_voters(members) / 2;
+    return n_responsive > lq_members_n_voters(members) / 2 &&
+           !lq_engine_is_suspended(replica->engine);
 }
 
 bool lq_proposer_is_stalled(const struct lq_replica *replica)

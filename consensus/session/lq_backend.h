@@ -110,6 +110,7 @@ struct lq_backend {
     uint8_t level;
     uint32_t batch_max; /* the most requests that the hub submits in one event loop iteration */
     uint64_t commit_ms; /* how long a submitted request has recently taken to be applied */
+    uint64_t extra_ms;  /* see lq_hub_extra_ms */
     bool is_ready;      /* whether requests can be committed; `begin` may change this */
     uint64_t instance;  /* cluster instance ID, or 0 if none or unknown; `begin` may set it */
     /* An empty node wants its clients to reveal whether they hold locks of an earlier cluster

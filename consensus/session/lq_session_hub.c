@@ -277,6 +277,11 @@ bool lq_hub_has_stopped(const struct lq_hub *hub)
     return hub->n_responsive == 0;
 }
 
+uint64_t lq_hub_extra_ms(const struct lq_hub *hub)
+{
+    return hub->backend->extra_ms;
+}
+
 bool lq_hub_is_empty(const struct lq_hub *hub)
 {
     return lq_list_is_empty(&hub->sessions) && lq_list_is_empty(&hub->orphans) &&

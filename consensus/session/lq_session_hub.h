@@ -107,6 +107,10 @@ void lq_hub_stop(struct lq_hub *hub);
 /* Returns true once every session has queued its last response. */
 bool lq_hub_has_stopped(const struct lq_hub *hub);
 
+/* Returns the time to add to any timeout that awaits a commit, because disks or links are slow. It is
+ * 0 in a fast cluster, and less than 10 s. */
+uint64_t lq_hub_extra_ms(const struct lq_hub *hub);
+
 /* Returns true once all sessions are closed and all undelivered grants have been released. */
 bool lq_hub_is_empty(const struct lq_hub *hub);
 

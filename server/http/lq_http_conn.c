@@ -56,7 +56,8 @@ static void update_timer(struct lq_http_conn *conn)
     struct lq_http *http = conn->http;
     const uint64_t durations_ms[] = {[LQ_HTTP_TIMER_IDLE] = LQ_HTTP_IDLE_MS,
                                      [LQ_HTTP_TIMER_REQUEST] = LQ_HTTP_REQUEST_MS,
-                                     [LQ_HTTP_TIMER_DESCRIBE] = LQ_HTTP_DESCRIBE_MS,
+                                     [LQ_HTTP_TIMER_DESCRIBE] =
+                                         LQ_HTTP_DESCRIBE_MS + lq_hub_extra_ms(http->hub),
                                      [LQ_HTTP_TIMER_HEARTBEAT] = LQ_HTTP_HEARTBEAT_MS,
                                      [LQ_HTTP_TIMER_WRITE] = http->options.unread_timeout_ms,
                                      [LQ_HTTP_TIMER_ACK] = conn->ack_wait_ms};

@@ -38,7 +38,8 @@
  * long after its request has given up, and will not read the response. */
 #define LQ_HTTP_HALF_CLOSE_MS 100
 
-/* How long the response to a failed acquire waits for the description of the holder. */
+/* How long the response to a failed acquire waits for the description of the holder, plus
+ * lq_hub_extra_ms. */
 #define LQ_HTTP_DESCRIBE_MS 1000
 
 /* A response lists at most this many holders, slots and reservations: all items of a list that the

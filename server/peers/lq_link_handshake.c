@@ -387,6 +387,7 @@ static enum lq_link_policy break_tie(const struct lq_conn *conn, uint64_t now_ms
         .peer = conn->hello.from,
         .boot = conn->hello.boot,
         .waited_ms = now_ms - conn->hello_ms,
+        .round_trip_ms = lq_stream_round_trip_ms(&conn->stream),
         .is_linked = link != NULL,
         .link_boot = link == NULL ? 0 : link->hello.boot,
         .is_link_alive = link != NULL && link->heard_ms >= conn->hello_ms + LQ_LINK_POLICY_ALIVE_MS,

@@ -5,7 +5,8 @@
 
 enum lq_link_policy lq_link_policy_decide(const struct lq_link_policy_state *state)
 {
-    bool waited = state->waited_ms >= LQ_LINK_POLICY_HOLD_MS;
+    bool waited = state->waited_ms >= LQ_LINK_POLICY_HOLD_MS + state->round_trip_ms ||
+                  state->waited_ms >= LQ_LINK_POLICY_HOLD_MAX_MS;
     if (state->is_linked && state->boot == state->link_boot) {
         if (state->is_link_alive) {
             return LQ_LINK_POLICY_DROP;

@@ -8,9 +8,12 @@
 #include <stdint.h>
 
 /* If a peer connects while an older connection to it exists, this node waits up to this long for
- * the older connection to close. The wait exceeds any round-trip time, so a close by the peer is
- * noticed before the wait ends. */
+ * the older connection to close, plus a round trip. Otherwise two distant nodes that dial at once
+ * would each close the connection that the other has chosen. */
 #define LQ_LINK_POLICY_HOLD_MS 1000
+
+/* The wait must end well before the peer gives up on its HELLO. */
+#define LQ_LINK_POLICY_HOLD_MAX_MS 2500
 
 /* When a peer sends a HELLO on a new connection, the existing link to that peer may be dead. The
  * link counts as alive only if data arrives on it this many milliseconds after the HELLO, or later.
@@ -26,11 +29,12 @@ enum lq_link_policy {
 
 /* The inputs for deciding on a new incoming connection whose HELLO has arrived. */
 struct lq_link_policy_state {
-    uint32_t node, peer; /* this node's id and the peer's */
-    uint64_t boot;       /* boot counter in the new connection's HELLO */
-    uint64_t waited_ms;  /* time since the new connection's HELLO arrived */
-    bool is_linked;      /* a link to the peer already exists */
-    uint64_t link_boot;  /* boot counter in the existing link's HELLO */
+    uint32_t node, peer;    /* this node's id and the peer's */
+    uint64_t boot;          /* boot counter in the new connection's HELLO */
+    uint64_t waited_ms;     /* time since the new connection's HELLO arrived */
+    uint64_t round_trip_ms; /* of the new connection; 0 if unknown */
+    bool is_linked;         /* a link to the peer already exists */
+    uint64_t link_boot;     /* boot counter in the existing link's HELLO */
     /* the existing link has received data since the new HELLO; see LQ_LINK_POLICY_ALIVE_MS */
     bool is_link_alive;
     bool awaits_hello_reply; /* this node has dialed the peer and awaits the reply to its HELLO */

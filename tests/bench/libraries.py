@@ -7,9 +7,9 @@ from contextlib import contextmanager
 from typing import Any
 
 from tests.bench import lqbench
-from tests.clients.conformance.driver_process import Client, Driver, Failure, Program, drivers
+from tests.clients.conformance.driver_process import Call, Client, Driver, Failure, Program, drivers
 
-__all__ = ["FIVE", "NAMES", "Client", "Driver", "Program", "build", "build_etcd", "run"]
+__all__ = ["FIVE", "NAMES", "Call", "Client", "Driver", "Program", "build", "build_etcd", "run"]
 
 NAMES = {"c": "C", "python": "Python", "python-asyncio": "Python, asyncio", "node": "Node.js", "go": "Go", "java": "Java"}
 FIVE = ("c", "python", "node", "go", "java")

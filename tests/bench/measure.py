@@ -67,8 +67,8 @@ def parse() -> argparse.Namespace:
     add("--without", choices=OTHERS, action="append", default=[], metavar="SYSTEM", help="leave out " + ", ".join(OTHERS))
     add("--etcd", default=str(root / "build/rivals/etcd"), metavar="PROGRAM", help="the etcd binary (build/rivals/etcd)")
     add("--nats", default=str(root / "build/rivals/nats-server"), metavar="PROGRAM", help="the NATS binary (build/rivals/nats-server)")
-    add("--baseline", default=str(root / "build/baseline/0.5.0/bin/loquetd"), metavar="PROGRAM",
-        help="an optimized loquetd of the previous release (build/baseline/0.5.0/bin/loquetd)")  # fmt: skip
+    add("--baseline", default=str(root / "build/baseline/0.6.0/bin/loquetd"), metavar="PROGRAM",
+        help="an optimized loquetd of the previous release (build/baseline/0.6.0/bin/loquetd)")  # fmt: skip
     add("--client", action="append", metavar="DRIVER", help="measure only this library, named as in tests/clients/conformance (all)")
     add("--rounds", type=int, help="rounds of every measurement (by section); in progress, the number of kills")
     add("--time-factor", type=float, default=1, metavar="X", help="multiplies the duration of every run (1)")

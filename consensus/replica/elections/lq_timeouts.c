@@ -7,7 +7,19 @@
  *   election   also covers this node's own disk, and doubles with each further election that fails
  *
  * A follower therefore detects a silent leader just as quickly on slow disks, but gives the election
- * that follows enough time. */
+ * that follows enough time.
+ *
+ * A leader cannot tell a partition from a jump in latency until the delayed responses arrive. So it
+ * gives up in two steps:
+ *
+ *             no message from a quorum                 no acknowledgment from a quorum
+ *             for an election timeout                  for STEP_DOWN_TIMEOUTS
+ *   LEADING ---------------------------> SUSPENDED -----------------------------------> FOLLOWER
+ *           <---------------------------
+ *                  messages arrive
+ *
+ * To clients and followers, a suspended leader is as good as none: it is not ready, submits no
+ * request and sends no heartbeat. But it resumes without an election. */
 #include "lq_replica_impl.h"
 
 #define CAP_MS 10000
@@ -17,6 +29,9 @@
 #define SYNCS_PER_TIMEOUT 4
 
 #define RTTS_PER_TIMEOUT 3
+
+/* A leader outlasts a jump in the round-trip time of nearly this many configured timeouts. */
+#define STEP_DOWN_TIMEOUTS UINT64_C(6)
 
 /* The timeout backs off only after this many terms without a commit, because a split vote is normal.
  */
@@ -112,19 +127,55 @@ void lq_timeouts_start(struct lq_replica *replica, uint64_t term)
     replica->timeouts.settled_term = term;
 }
 
+static bool hears_quorum(const struct lq_replica *replica, uint64_t within_ms)
+{
+    const struct lq_members *members = lq_replica_members(replica);
+    size_t n = lq_members_is_voter(members, replica->options.node);
+    for (size_t i = 0; i < replica->n_peers; i++) {
+        const struct lq_peer *peer = &replica->peers[i];
+        n += lq_members_is_voter(members, peer->node) &&
+             replica->loop_ms < peer->received_loop + within_ms;
+    }
+    return n > lq_members_n_voters(members) / 2;
+}
+
+/* No delayed response arrives on a closed link. During a transfer, libraft's timeout also decides
+ * when the target is asked again. */
+static void limit_leadership(struct lq_replica *replica)
+{
+    uint64_t timeout_ms = lq_timeouts_election_ms(replica);
+    bool is_leading = replica->lead.is_leading;
+    lq_engine_set_suspended(replica->engine, is_leading && !hears_quorum(replica, timeout_ms));
+    if (is_leading && replica->transfer_to == 0 &&
+        lq_peers_has_quorum(replica, lq_replica_members(replica))) {
+        timeout_ms = lq_later(timeout_ms,
+                              bounded(replica, STEP_DOWN_TIMEOUTS * replica->options.election_ms));
+    }
+    lq_engine_set_quorum_timeout(replica->engine, (uint32_t)timeout_ms);
+}
+
+/* A sample of the round-trip time includes up to one ping interval of waiting. */
+uint64_t lq_timeouts_network_ms(uint64_t rtt_ms)
+{
+    return RTTS_PER_TIMEOUT * (lq_later(rtt_ms, LQ_PING_MS) - LQ_PING_MS);
+}
+
+/* The contact timeout follows only the usual round-trip time, so that a brief delay slows no
+ * failover. The commit timeout must grow before a jump in latency makes the node not ready. */
 void lq_timeouts_iterate(struct lq_replica *replica)
 {
     struct lq_timeouts *timeouts = &replica->timeouts;
-    /* A sample of the round-trip time includes up to one ping interval of waiting. */
-    uint64_t rtt_ms = lq_later(lq_peer_rtt_usual_commit_ms(replica), LQ_PING_MS) - LQ_PING_MS;
+    uint64_t usual_ms = lq_peer_rtt_usual_commit_ms(replica);
+    uint64_t current_ms = lq_later(usual_ms, lq_peer_rtt_commit_ms(replica));
     if (lq_raftlog_term_of(&replica->log, lq_engine_commit(replica->engine)) == replica->term) {
         timeouts->settled_term = replica->term;
     }
-    timeouts->contact_ms = bounded(replica, RTTS_PER_TIMEOUT * rtt_ms);
+    timeouts->contact_ms = bounded(replica, lq_timeouts_network_ms(usual_ms));
     measure_quorum(replica);
-    timeouts->commit_ms = bounded(replica, RTTS_PER_TIMEOUT * rtt_ms +
+    timeouts->commit_ms = bounded(replica, lq_timeouts_network_ms(current_ms) +
                                                SYNCS_PER_TIMEOUT * timeouts->expected_sync_ms);
-    timeouts->extra_until_ms = lq_later(
-        timeouts->extra_until_ms, replica->now_ms + timeouts->commit_ms - timeouts->contact_ms);
-    lq_engine_set_quorum_timeout(replica->engine, (uint32_t)lq_timeouts_election_ms(replica));
+    timeouts->extra_until_ms =
+        lq_later(timeouts->extra_until_ms,
+                 replica->now_ms + timeouts->commit_ms - replica->options.election_ms);
+    limit_leadership(replica);
 }

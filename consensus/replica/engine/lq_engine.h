@@ -94,6 +94,10 @@ void lq_engine_set_time(struct lq_engine *engine, uint64_t now_ms);
  * up. It is `election_ms` at first. */
 void lq_engine_set_quorum_timeout(struct lq_engine *engine, uint32_t timeout_ms);
 
+/* A suspended leader keeps its role, but sends no AppendEntries. */
+void lq_engine_set_suspended(struct lq_engine *engine, bool is_suspended);
+bool lq_engine_is_suspended(const struct lq_engine *engine);
+
 /* Runs a leader's timer if it is due. The election timer is the caller's. */
 void lq_engine_tick(struct lq_engine *engine);
 uint64_t lq_engine_deadline(const struct lq_engine *engine);

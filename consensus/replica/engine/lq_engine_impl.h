@@ -61,6 +61,7 @@ struct lq_engine {
     /* When to send the commit index to the peers that have not received it; 0 if all have. */
     uint64_t announce_ms;
     bool is_heartbeat; /* a heartbeat timeout is being handled, so every peer gets a message */
+    bool is_suspended; /* see lq_engine_set_suspended */
     /* The highest commit index of this boot; libraft's own value can decrease. It is not stored.
      *
      * Invariant (Raft 3.5): it never decreases. The entries up to it are the same on every node

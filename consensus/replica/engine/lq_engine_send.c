@@ -186,7 +186,8 @@ static bool lacks_commit(const struct lq_engine *engine, const struct lq_engine_
 void lq_engine_stream(struct lq_engine *engine)
 {
     bool must_announce = false;
-    for (size_t i = 0; i < engine->n_peers && lq_libraft_is_leader(&engine->raft); i++) {
+    bool may_send = lq_libraft_is_leader(&engine->raft) && !engine->is_suspended;
+    for (size_t i = 0; i < engine->n_peers && may_send; i++) {
         stream(engine, &engine->peers[i]);
         must_announce = must_announce || lacks_commit(engine, &engine->peers[i]);
     }
@@ -215,7 +216,7 @@ void lq_engine_accepted(struct lq_engine *engine, uint32_t node)
     uint64_t match = lq_engine_match(engine, node);
     if (peer->next == 0 && match > 0 && lq_libraft_is_leader(&engine->raft)) {
         peer->next = (match > peer->probe_end ? match : peer->probe_end) + 1;
-        stream(engine, peer);
+        lq_engine_stream(engine);
     }
 }
 
@@ -226,6 +227,19 @@ void lq_engine_refused(struct lq_engine *engine, uint32_t node)
 }
 
 /* ---- Link events. */
+
+void lq_engine_set_suspended(struct lq_engine *engine, bool is_suspended)
+{
+    if (engine->is_suspended != is_suspended) {
+        engine->is_suspended = is_suspended;
+        lq_engine_stream(engine);
+    }
+}
+
+bool lq_engine_is_suspended(const struct lq_engine *engine)
+{
+    return engine->is_suspended;
+}
 
 void lq_engine_peer_full(struct lq_engine *engine, uint32_t node, bool is_full)
 {
@@ -268,7 +282,7 @@ static void send_append(struct lq_engine *engine, uint32_t node,
     bool must_send = engine->is_heartbeat || peer->sent_commit != append->leader_commit;
     if (peer->next != 0) {
         peer->is_due = peer->is_due || must_send; /* lq_engine_stream sends the message later */
-    } else if (append->n_entries > 0 || must_send) {
+    } else if (!engine->is_suspended && (append->n_entries > 0 || must_send)) {
         probe(engine, peer, append);
     }
 }

@@ -3,8 +3,8 @@
 #include "lq_check.h"
 #include "lq_replica_impl.h"
 
-/* The leader waits this long for a node to store a change, plus the time that slow disks add to a
- * commit. It is longer than a snapshot or a busy disk normally delays a healthy node. */
+/* The leader waits this long for a node to store a change, plus the time that slow disks or links
+ * add to a commit. It is longer than a snapshot or a busy disk normally delays a healthy node. */
 #define PATIENCE_MS 2000
 
 /* ---- The revocations in force. */

@@ -27,8 +27,9 @@ bool lq_health_is_responsive(const struct lq_replica *replica, const struct lq_p
 {
     /* The contact timeout follows the nearest quorum, and this peer may be farther away. */
     return peer != NULL && peer->is_linked && peer->echoed_ms != 0 &&
-           replica->now_ms < peer->echoed_ms + replica->timeouts.contact_ms +
-                                 lq_later(LQ_PING_MS, lq_rtt_usual_ms(&peer->rtt));
+           replica->now_ms <
+               peer->echoed_ms + replica->timeouts.contact_ms +
+                   lq_later(LQ_PING_MS, lq_later(peer->rtt.ms, lq_rtt_usual_ms(&peer->rtt)));
 }
 
 static enum lq_member_health reported_health(const struct lq_report *report)

@@ -173,7 +173,7 @@ static void time_out(struct lq_replica *replica, struct lq_request *request)
 }
 
 /* Returns when the first request of a timer's list times out. A request that may have been submitted
- * gets as much extra time as slow disks add to a commit. */
+ * gets as much extra time as slow disks or links add to a commit. */
 static uint64_t first_timeout_ms(const struct lq_replica *replica, int timer)
 {
     const struct lq_list *list = &replica->proposer.timers[timer];
@@ -192,6 +192,7 @@ static void backend_begin(struct lq_backend *backend, uint64_t now_ms)
     LQ_CHECK(now_ms == replica->now_ms);
     backend->level = lq_table_level(replica->table);
     backend->instance = lq_levels_instance(replica);
+    backend->extra_ms = lq_timeouts_extra_ms(replica);
     backend->is_soliciting = lq_creation_is_soliciting(replica);
     if (can_number(replica)) {
         submit_held(replica);

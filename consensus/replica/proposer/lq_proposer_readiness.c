@@ -30,8 +30,9 @@ void lq_proposer_check_ready(struct lq_replica *replica)
 {
     struct lq_proposer *proposer = &replica->proposer;
     const struct lq_peer *leader = lq_peer_find(replica, replica->leader);
-    proposer->can_reach_leader =
-        replica->leader == replica->options.node || (leader != NULL && leader->is_linked);
+    proposer->can_reach_leader = replica->leader == replica->options.node
+                                     ? !lq_engine_is_suspended(replica->engine)
+                                     : leader != NULL && leader->is_linked;
     if (replica->backend.is_ready && replica->now_ms < proposer->checked_ms + CHECK_MS) {
         return;
     }

@@ -17,16 +17,20 @@
 
 static const uint64_t timeout_ms_of[LQ_PROPOSER_TIMERS] = {1000, 5000, 10000};
 
-/* Maximum age of a grant that is passed straight to the client: FRESH_MS, or on slow disks
- * COMMIT_SYNCS sync times, but at most a quarter of the lease. An older grant is renewed first. */
+/* Maximum age of a grant that is passed straight to the client: FRESH_MS or a quarter of the
+ * lease, whichever is less, unless the cluster is slow. An older grant is renewed first. */
 #define FRESH_MS 500
 
 /* A commit takes two syncs if it has to wait for a write in flight. The third is a margin. */
 #define COMMIT_SYNCS 3
 
-/* Upper bound on a normal round-trip time. Anything longer is attributed to a fault rather than to
- * network distance. */
-#define SLOW_MS 500
+/* To a follower, an outcome looks two round trips old: one for the commit, half for the delivery, and
+ * half because it knows the leader's time no better. The third is a margin. */
+#define COMMIT_RTTS 3
+
+/* Slow commits alone excuse this age, or a quarter of the lease. Unlike round trips, they are
+ * measured only on demand, so the measurement may date from a fault that is over. */
+#define SLOW_COMMIT_MS 1500
 
 void lq_proposer_answer(struct lq_replica *replica, struct lq_request *request,
                         enum lq_answer_kind kind, uint64_t token)
@@ -180,33 +184,43 @@ void lq_proposer_give_up(struct lq_replica *replica, struct lq_request *request)
 
 /* ---- Handling the outcomes of applied commands. */
 
+/* Returns the age that outcomes normally stay below in this cluster. The commit time matters if the
+ * leader is near this node but far from the other voters. */
+static uint64_t normal_age_ms(struct lq_replica *replica, uint64_t lease_ms)
+{
+    uint64_t disk_ms = COMMIT_SYNCS * replica->timeouts.usual_sync_ms;
+    uint64_t commit_ms = lq_rtt_usual_ms(&replica->proposer.apply_rtt) * 3 / 2;
+    return lq_later(COMMIT_RTTS * lq_peer_rtt_usual_commit_ms(replica) + disk_ms,
+                    lq_earlier(commit_ms, lq_later(SLOW_COMMIT_MS, lease_ms / 4)));
+}
+
 /* Returns whether the outcome is recent enough to report to the client. The result is always true
  * if the outcome is younger than `limit_ms`.
  *
- * On a slow network, every outcome is older than `limit_ms`, so renewing the lock would not produce
- * a younger outcome. An older outcome is therefore accepted if both of these hold:
- * - At least a quarter of its lease remains.
- * - Its age is normal for this cluster: below three times the usual round-trip time, 1.5 times
- *   the usual commit time, or COMMIT_SYNCS usual sync times. The commit time matters if the leader
- *   is near this node but far from the other voters. */
+ * In a slow cluster, every outcome is older than `limit_ms`, so renewing the lock would not produce
+ * a younger one. An outcome of normal age is therefore accepted while a quarter of its lease
+ * remains. */
 static bool is_recent_enough(struct lq_replica *replica, const struct lq_outcome *outcome,
                              uint64_t limit_ms)
 {
     uint64_t age_ms = lq_cluster_clock_age(&replica->clock, outcome->stamp_ms, replica->now_ms);
-    uint64_t slow_ms;
     if (age_ms < limit_ms) {
         return true;
     }
-    slow_ms = lq_later(lq_peer_rtt_usual_commit_ms(replica),
-                       lq_rtt_usual_ms(&replica->proposer.apply_rtt) / 2);
-    return age_ms < lq_later(3 * lq_earlier(slow_ms, SLOW_MS),
-                             COMMIT_SYNCS * replica->timeouts.usual_sync_ms) &&
+    return age_ms < normal_age_ms(replica, outcome->lease_ms) &&
            age_ms < (uint64_t)outcome->lease_ms * 3 / 4;
 }
 
-static bool is_fresh(struct lq_replica *replica, const struct lq_outcome *outcome)
+/* A jump in latency becomes usual only after LQ_RTT_ROUNDS, and never if it comes and goes. So a grant
+ * that was already renewed once is judged by the current round-trip time. */
+static bool is_fresh(struct lq_replica *replica, const struct lq_request *request,
+                     const struct lq_outcome *outcome)
 {
-    return is_recent_enough(replica, outcome, lq_earlier(outcome->lease_ms / 4, FRESH_MS));
+    uint64_t limit_ms = FRESH_MS;
+    if (request->backend_state == LQ_PROPOSER_CONFIRMING) {
+        limit_ms = lq_later(limit_ms, lq_timeouts_network_ms(lq_peer_rtt_commit_ms(replica)));
+    }
+    return is_recent_enough(replica, outcome, lq_earlier(outcome->lease_ms / 4, limit_ms));
 }
 
 /* Returns whether a renewal's outcome is recent enough to report. The renewed lease must still be
@@ -260,7 +274,7 @@ static void granted(struct lq_replica *replica, struct lq_request *request,
             return;
         }
     }
-    if (!lq_request_can_respond(request) || is_fresh(replica, outcome)) {
+    if (!lq_request_can_respond(request) || is_fresh(replica, request, outcome)) {
         finish(replica, request, LQ_ANSWER_GRANTED, outcome->token);
     } else {
         confirm(replica, request, outcome->token);

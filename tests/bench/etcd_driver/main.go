@@ -1,5 +1,5 @@
 // This is a driver (see tests/clients/conformance) for the mutex of etcd's own Go client. It has only the commands that
-// the benchmark of a contended key needs: open, close, acquire and release.
+// the benchmarks need: open, close, acquire, check and release.
 package main
 
 import (
@@ -34,6 +34,11 @@ var (
 	out             = log.New(os.Stdout, "", 0)
 )
 
+type lock struct {
+	mutex   *concurrency.Mutex
+	session *concurrency.Session
+}
+
 type fields map[string]string
 
 func (f fields) session() *concurrency.Session {
@@ -67,16 +72,27 @@ func acquire(f fields) (token int64, err error) {
 	if err := mutex.Lock(ctx); err != nil {
 		return 0, err
 	}
-	locks.Store(f["lock"], mutex)
+	locks.Store(f["lock"], lock{mutex, f.session()})
 	isOwner := mutex.IsOwner()
 	return isOwner.GetCompare().GetCreateRevision(), nil
 }
 
+// check reports a loss as an application would learn of it: by the end of the lock's session.
+func check(f fields) string {
+	held, _ := locks.Load(f["lock"])
+	select {
+	case <-held.(lock).session.Done():
+		return "lost"
+	default:
+		return "ok"
+	}
+}
+
 func release(f fields) (err error) {
-	mutex, _ := locks.LoadAndDelete(f["lock"])
+	held, _ := locks.LoadAndDelete(f["lock"])
 	for end := time.Now().Add(releaseTimeout); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
 		ctx, cancel := context.WithTimeout(context.Background(), releaseAttempt)
-		err = mutex.(*concurrency.Mutex).Unlock(ctx)
+		err = held.(lock).mutex.Unlock(ctx)
 		if cancel(); err == nil {
 			break
 		}
@@ -94,6 +110,8 @@ func run(command string, f fields) (string, error) {
 	case "acquire":
 		token, err := acquire(f)
 		return fmt.Sprint("ok token=", token), err
+	case "check":
+		return check(f), nil
 	case "release":
 		return "ok", release(f)
 	}

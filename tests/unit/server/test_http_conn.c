@@ -328,16 +328,19 @@ LQ_LOOP_TEST(a_client_that_does_not_read_is_aborted, 0, 2)
     ck_assert_uint_eq(n_keys(), 0);
 }
 
+static const uint64_t extras_ms[] = {0, 8000};
+
 /* The hub does not run after the timeout, so the query for the holder gets no response. */
-LQ_TEST(a_409_does_not_wait_long_for_the_holder)
+LQ_TABLE_TEST(a_409_waits_for_the_holder_only_as_long_as_a_commit_may_take, extras_ms)
 {
     static const char second[] = "POST /v1/acquire" HEADERS "Content-Length: 29\r\n\r\n" LOCK;
+    backend->extra_ms = extras_ms[_i];
     post(a, "acquire", LOCK);
     lq_http_conn_input(b->conn, (const uint8_t *)second, strlen(second), now_ms);
     lq_hub_iterate(hub, now_ms);
     lq_http_conn_advance(b->conn, now_ms);
-    ck_assert_ptr_null(lq_http_take_touched(http, now_ms + LQ_HTTP_DESCRIBE_MS - 1));
-    now_ms += LQ_HTTP_DESCRIBE_MS;
+    now_ms += LQ_HTTP_DESCRIBE_MS + extras_ms[_i];
+    ck_assert_ptr_null(lq_http_take_touched(http, now_ms - 1));
     ck_assert_ptr_eq(lq_http_take_touched(http, now_ms), b);
     lq_http_conn_advance(b->conn, now_ms);
     assert_has(receive(b), "close\r\n\r\n{\"error\":\"held\",\"message\":\"the key is held\"}");

@@ -61,6 +61,16 @@ LQ_TEST(both_sides_keep_the_same_connection)
     ck_assert_int_eq(lq_link_policy_decide(&high), LQ_LINK_POLICY_TAKE);
 }
 
+LQ_TEST(a_distant_peer_gets_time_to_reply_on_the_winning_connection)
+{
+    struct lq_link_policy_state low = {
+        .node = 1, .peer = 2, .awaits_hello_reply = true, .round_trip_ms = 1200, .waited_ms = 1300};
+    ck_assert_int_eq(lq_link_policy_decide(&low), LQ_LINK_POLICY_WAIT);
+    low.round_trip_ms = 60000;
+    low.waited_ms = LQ_LINK_POLICY_HOLD_MAX_MS;
+    ck_assert_int_eq(lq_link_policy_decide(&low), LQ_LINK_POLICY_TAKE);
+}
+
 /* ---- The backoff between connection attempts. */
 
 LQ_TEST(backoff_doubles_up_to_the_maximum)

@@ -3,6 +3,7 @@
 
 #include "fast_assert.h"
 #include "lq_check.h"
+#include "lq_heap.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
 #include "lq_test.h"
@@ -180,14 +181,12 @@ static void make_links(struct lq_nodes *nodes)
 /* Queues a message on `link`, and returns how long it takes to get across. */
 static uint64_t transmit_ms(struct lq_nodes_link *link, size_t len, uint64_t now_ms)
 {
-    if (link->kbit_per_s == 0) {
-        return 0;
+    link->busy_until_us = lq_later(link->busy_until_us, now_ms * 1000);
+    if (link->kbit_per_s != 0) {
+        link->busy_until_us += (uint64_t)len * 8000 / link->kbit_per_s;
     }
-    if (link->busy_until_us < now_ms * 1000) {
-        link->busy_until_us = now_ms * 1000;
-    }
-    link->busy_until_us += (uint64_t)len * 8000 / link->kbit_per_s;
-    return link->busy_until_us / 1000 - now_ms + link->delay_ms;
+    link->arrival_ms = lq_later(link->arrival_ms, link->busy_until_us / 1000 + link->delay_ms);
+    return link->arrival_ms - now_ms;
 }
 
 static void send_one(struct lq_nodes *nodes, uint32_t from, uint32_t to, const uint8_t *body,

@@ -37,6 +37,7 @@ typedef enum lq_nodes_fate lq_nodes_filter(uint32_t from, uint32_t to,
 struct lq_nodes_link {
     uint64_t kbit_per_s, delay_ms;
     uint64_t busy_until_us; /* when the messages that were sent so far have left */
+    uint64_t arrival_ms;    /* of the last one, which no later message overtakes */
 };
 
 struct lq_nodes_file {

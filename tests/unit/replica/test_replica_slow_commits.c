@@ -1,0 +1,124 @@
+/* Tests that a cluster with default timeouts keeps serving when its links or disks turn slow, and that
+ * this tolerance does not prolong a partition. */
+#include "lq_test.h"
+#include "support/replica_slow_disks_fixture.h"
+
+#include <inttypes.h>
+
+#define STEP_MS 10
+
+LQ_FIXTURE(.setup = setup, .teardown = tear_down);
+
+static void set_round_trips(uint64_t rtt_ms)
+{
+    for (uint32_t from = 1; from <= N_NODES; from++) {
+        for (uint32_t to = 1; to <= N_NODES; to++) {
+            nodes.links[from][to].delay_ms = rtt_ms / 2;
+        }
+    }
+}
+
+static bool accepts_clients(uint32_t id)
+{
+    return lq_replica_backend(replica_of(id))->is_ready;
+}
+
+static void step_in_service(uint64_t term)
+{
+    advance(STEP_MS);
+    ck_assert(accepts_clients(1) && accepts_clients(2) && accepts_clients(3) &&
+              lq_nodes_leader(&nodes) == 1 && lq_nodes_status(&nodes, 1).term == term);
+}
+
+/* ---- Slow links and disks. */
+
+/* The delay is on and off for `period_ms` each. */
+static const struct {
+    uint64_t rtt_ms, period_ms, pause_max_ms;
+} jumps[] = {{600, 10000, 1500},
+             {600, 2000, 1500},
+             {600, 500, 1500},
+             {1200, 10000, 3000},
+             {1200, 3000, 3000}};
+
+LQ_TABLE_TEST(a_latency_jump_keeps_the_leader_and_pauses_grants_briefly, jumps)
+{
+    uint64_t term = lq_nodes_status(&nodes, 1).term, granted_ms = 0;
+    for (uint64_t ms = 0; ms < 10000; ms += STEP_MS) {
+        set_round_trips(ms / jumps[_i].period_ms % 2 == 0 ? jumps[_i].rtt_ms : 0);
+        if (ms == granted_ms) {
+            lq_rig_send_text(client, "A 0 30 7 key%" PRIu64, ms);
+        }
+        step_in_service(term);
+        ck_assert_uint_le(ms - granted_ms, jumps[_i].pause_max_ms);
+        if (lq_rig_recv_count(client, LQ_OP_ACQUIRE) > 0) {
+            granted_ms = ms + STEP_MS;
+        }
+    }
+}
+
+static void await_response(const char *expected)
+{
+    uint64_t term = lq_nodes_status(&nodes, 1).term;
+    const char *text = "";
+    for (uint64_t ms = 0; ms < 20000 && text[0] == '\0'; ms += STEP_MS) {
+        step_in_service(term);
+        text = lq_rig_recv_text(client);
+    }
+    ck_assert_str_eq(text, expected);
+}
+
+static const struct {
+    uint64_t rtt_ms, sync_ms;
+    unsigned lease_s;
+} slow_clusters[] = {{800, 0, 30}, {800, 0, 5}, {1200, 0, 30}, {0, 2000, 30}, {1200, 2000, 30}};
+
+/* A follower goes first, while the measurements are still those of a fast cluster. */
+LQ_TABLE_TEST(every_node_of_a_slow_cluster_grants_renews_and_releases, slow_clusters)
+{
+    static const char *const responses[N_NODES][3] = {{"A 1 7 key", "K 1 key", "R 1 key"},
+                                                      {"A 2 7 key", "K 2 key", "R 2 key"},
+                                                      {"A 3 7 key", "K 3 key", "R 3 key"}};
+    uint64_t ms = slow_clusters[_i].sync_ms;
+    set_round_trips(slow_clusters[_i].rtt_ms);
+    set_sync_times(ms, ms, ms);
+    for (unsigned i = 0; i < N_NODES; i++) {
+        client = lq_nodes_connect(&nodes, N_NODES - i);
+        lq_rig_send_text(client, "A 0 %u 7 key", slow_clusters[_i].lease_s);
+        await_response(responses[i][0]);
+        lq_rig_send_text(client, "K %u %u key", slow_clusters[_i].lease_s, i + 1);
+        await_response(responses[i][1]);
+        lq_rig_send_text(client, "R %u key", i + 1);
+        await_response(responses[i][2]);
+    }
+}
+
+LQ_TEST(timeouts_that_await_a_commit_grow_with_the_round_trip)
+{
+    ck_assert_uint_eq(lq_hub_extra_ms(nodes.nodes[2].hub), 0);
+    set_round_trips(1200);
+    advance(10000);
+    ck_assert_uint_ge(lq_hub_extra_ms(nodes.nodes[2].hub), 2400);
+}
+
+/* ---- Partitions. */
+
+LQ_TEST(a_cut_off_leader_turns_clients_away_as_if_it_had_stepped_down_at_once)
+{
+    lq_nodes_partition(&nodes, 1, true);
+    advance(300);
+    ck_assert_str_ne(readiness(1), "ready");
+    lq_rig_send_text(client, "A 0 30 7 key");
+    advance(1500);
+    LQ_RECEIVES(client, "B 7 key"); /* a definite failure, so it was never submitted */
+    ck_assert(!accepts_clients(1));
+    ck_assert_int_ne(lq_nodes_status(&nodes, 1).role, LQ_REPLICA_LEADER);
+}
+
+LQ_TEST(a_leader_that_can_only_send_does_not_hold_up_the_election)
+{
+    work(100);
+    nodes.is_cut[2][1] = nodes.is_cut[3][1] = true;
+    work(900);
+    ck_assert_uint_gt(lq_nodes_leader(&nodes), 1);
+}
