@@ -30,8 +30,8 @@
 
 #define RTTS_PER_TIMEOUT 3
 
-/* A leader outlasts a jump in the round-trip time of nearly this many configured timeouts. */
-#define STEP_DOWN_TIMEOUTS UINT64_C(6)
+/* In configured timeouts. By default, this is as long as a silent link stays open. */
+#define STEP_DOWN_TIMEOUTS UINT64_C(8)
 
 /* The timeout backs off only after this many terms without a commit, because a split vote is normal.
  */
@@ -139,14 +139,14 @@ static bool hears_quorum(const struct lq_replica *replica, uint64_t within_ms)
     return n > lq_members_n_voters(members) / 2;
 }
 
-/* No delayed response arrives on a closed link. During a transfer, libraft's timeout also decides
- * when the target is asked again. */
+/* libraft's timeout is extended only once it is due, because it also paces snapshots and transfers.
+ * Closed links get no extension, since no delayed response arrives on them. */
 static void limit_leadership(struct lq_replica *replica)
 {
     uint64_t timeout_ms = lq_timeouts_election_ms(replica);
     bool is_leading = replica->lead.is_leading;
     lq_engine_set_suspended(replica->engine, is_leading && !hears_quorum(replica, timeout_ms));
-    if (is_leading && replica->transfer_to == 0 &&
+    if (is_leading && replica->now_ms >= lq_engine_contact_ms(replica->engine) + timeout_ms &&
         lq_peers_has_quorum(replica, lq_replica_members(replica))) {
         timeout_ms = lq_later(timeout_ms,
                               bounded(replica, STEP_DOWN_TIMEOUTS * replica->options.election_ms));

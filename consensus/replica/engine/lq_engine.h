@@ -191,7 +191,7 @@ enum lq_engine_role {
 enum lq_engine_role lq_engine_role(const struct lq_engine *engine);
 bool lq_engine_is_pre_voting(const struct lq_engine *engine);
 bool lq_engine_wants_votes(const struct lq_engine *engine); /* a candidate past the pre-vote */
-/* Returns when this node last heard from its leader, voted, campaigned or changed its role. */
+/* Returns when this node last heard from its leader (as the leader, from a quorum), voted, campaigned or changed its role. */
 uint64_t lq_engine_contact_ms(const struct lq_engine *engine);
 uint64_t lq_engine_term(const struct lq_engine *engine);
 uint32_t lq_engine_leader(const struct lq_engine *engine); /* 0 if no leader is known */

@@ -28,7 +28,7 @@
  * fault has delayed barely affects the estimate. */
 #define STEP_MS      100
 #define NEXT_STEP_MS 50
-#define RTT_MAX_MS   1500 /* longer samples measure queuing, not the link */
+#define RTT_MAX_MS   1000 /* longer samples measure queuing, not the link */
 
 /* Groups RTT samples into rounds of about one round trip each, and records the lowest sample of
  * each round. A sample starts a new round if its request was sent after the current round began.

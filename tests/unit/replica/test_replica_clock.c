@@ -55,7 +55,7 @@ LQ_TEST(a_leader_that_steps_down_advances_the_time_as_slowly_as_a_follower)
     uint64_t before_ms;
     form_under_node_1();
     lq_nodes_partition(&nodes, 1, true);
-    lq_nodes_advance(&nodes, 1000);
+    lq_nodes_advance(&nodes, 2500);
     lq_replica_wake(replica_of(1), lq_nodes_local_ms(&nodes, 1));
     before_ms = lq_nodes_status(&nodes, 1).cluster_ms;
     lq_replica_wake(replica_of(1), lq_nodes_local_ms(&nodes, 1) + 1000);

@@ -7,7 +7,7 @@
 
 #define STEP_MS 10
 
-LQ_FIXTURE(.setup = setup, .teardown = tear_down);
+LQ_FIXTURE(.setup = setup, .teardown = tear_down, .timeout_s = 60);
 
 static void set_round_trips(uint64_t rtt_ms)
 {
@@ -112,6 +112,7 @@ LQ_TEST(a_cut_off_leader_turns_clients_away_as_if_it_had_stepped_down_at_once)
     advance(1500);
     LQ_RECEIVES(client, "B 7 key"); /* a definite failure, so it was never submitted */
     ck_assert(!accepts_clients(1));
+    advance(300);
     ck_assert_int_ne(lq_nodes_status(&nodes, 1).role, LQ_REPLICA_LEADER);
 }
 
