@@ -65,6 +65,7 @@ void lq_admin_set_instance(json_t *object, const struct lq_node_view *view)
 {
     lq_admin_set_id(object, "instance_id", view->replica.instance);
     lq_admin_set_id(object, "replaced_by", view->probed_by);
+    lq_json_set_bool(object, "restored", view->quarantine.was_restored);
     lq_json_set_bool(object, "drill", view->quarantine.is_drill);
     lq_json_set_bool(object, "bootstrap", view->has_bootstrap);
     lq_json_set_bool(object, "durable", view->is_durable);
@@ -289,6 +290,9 @@ struct lq_admin_response lq_admin_end_quarantine(const struct lq_admin_request *
                                   body.is_forced ? LQ_QUARANTINE_FORCE_END : LQ_QUARANTINE_END);
     if (result != LQ_CHANGE_INVALID) {
         return lq_admin_result(request, result);
+    }
+    if (request->view->quarantine.existing_address != NULL) {
+        return LQ_ADMIN_INVALID("%s", request->view->not_ready);
     }
     return other != NULL ? LQ_ADMIN_INVALID(
                                "another cluster responds at %s: " LQ_OTHER_INSTANCE_ADVICE, other)

@@ -299,6 +299,9 @@ static struct lq_admin_response read_new_member(const struct lq_admin_request *r
     if (view->is_durable) {
         return refuse_durable(view);
     }
+    if (view->quarantine.existing_address != NULL) { /* a second voter would end the probes */
+        return LQ_ADMIN_INVALID("%s", view->not_ready);
+    }
     return lq_admin_lacks_address(view)
                ? LQ_ADMIN_INVALID(LQ_WARNING_NO_ADDRESS, view->node, view->peer_address)
                : no_error;

@@ -204,7 +204,8 @@ static void check_address(json_t *warnings, const struct lq_node_view *view)
     if (self != NULL) {
         warn(warnings, "address_mismatch", LQ_WARNING_ADDRESS, view->node, view->peer_address,
              self->address, view->node, view->peer_address);
-    } else if (!view->is_durable && lq_admin_lacks_address(view)) {
+    } else if (!view->is_durable && lq_admin_lacks_address(view) &&
+               view->quarantine.existing_address == NULL) {
         warn(warnings, "no_member_address", LQ_WARNING_NO_ADDRESS, view->node, view->peer_address);
     }
 }

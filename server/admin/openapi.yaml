@@ -709,6 +709,7 @@ components:
             bootstrap: {type: boolean, description: The `bootstrap` option is set.}
             durable: {type: boolean, description: The `durable` option is set.}
             alone: {type: boolean, description: The node is the only member and was set up as such.}
+            restored: {type: boolean, description: The cluster began with a restore or a recovery.}
             drill: {type: boolean, description: The cluster was restored with `--drill`.}
             replaced_by: {type: [string, 'null'], description: The ID of a restored cluster that probes this node as a former member.}
             peer: {type: string, description: The `peer` option.}

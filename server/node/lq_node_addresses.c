@@ -26,12 +26,6 @@
 /* How long a hint lasts: enough to run `loquet member update` for every member. */
 #define HINT_MS 600000
 
-/* The receivers of probes. Neither is a member, so a release that does not know probes refuses
- * them. Unlike the probe of a restored cluster (lq_hello_is_probe), they do not alarm other
- * clusters. A requested probe carries the id of the requesting member as its boot number. */
-#define TO_ANY_NODE  (LQ_PROBE_NODE - 1)
-#define TO_REQUESTER (LQ_PROBE_NODE - 2)
-
 static void set_text(char ret_text[LQ_ADDRESS_MAX + 1], const char *text)
 {
     (void)snprintf(ret_text, LQ_ADDRESS_MAX + 1, "%.*s", LQ_ADDRESS_MAX, text);
@@ -56,7 +50,7 @@ static void confirm_own_address(struct lq_node *node)
 
 void lq_node_addresses_on_hello(struct lq_node *node, const struct lq_hello *hello)
 {
-    uint64_t to = hello->to == TO_REQUESTER ? hello->boot : hello->to;
+    uint64_t to = hello->to == LQ_PROBE_TO_REQUESTER ? hello->boot : hello->to;
     if (hello->cluster == node->cluster && to == node->id && !node->addresses.own.has_moved) {
         confirm_own_address(node);
     }
@@ -155,7 +149,7 @@ static struct lq_hello hello(void *context, uint32_t to)
     return (struct lq_hello){.level = LQ_LEVEL_MAX,
                              .cluster = node->cluster,
                              .from = LQ_PROBE_NODE,
-                             .to = is_requested ? TO_REQUESTER : TO_ANY_NODE,
+                             .to = is_requested ? LQ_PROBE_TO_REQUESTER : LQ_PROBE_TO_ANY_NODE,
                              .boot = to,
                              .since = 1};
 }

@@ -73,8 +73,7 @@ struct lq_node {
     struct lq_datadir_rejoin rejoin; /* the id that `loquet member replace` assigned, if any */
     struct lq_node_addresses addresses;
     uint64_t members_hash; /* hash of the configured initial members and cluster name */
-    /* After a restore, these connections check whether the old cluster is still running
-     * (lq_quarantine.h). */
+    /* These connections check whether an earlier cluster is still running (lq_quarantine.h). */
     struct lq_links *probes;
     uint64_t probes_ms; /* when to refresh the list of old-cluster addresses to probe */
     /* A cluster that was restored from a backup contacts (probes) the members of the original
@@ -159,12 +158,21 @@ bool lq_node_has_address_mismatch(const struct lq_node *node);
 
 /* ---- lq_node_old_cluster_probes.c */
 
+/* The receivers of probes. Neither is a member, so a release that does not know probes refuses
+ * them. Unlike the probe of a restored cluster (lq_hello_is_probe), they do not alarm other
+ * clusters. A requested probe carries the id of the requesting member as its boot number. */
+#define LQ_PROBE_TO_ANY_NODE  (LQ_PROBE_NODE - 1)
+#define LQ_PROBE_TO_REQUESTER (LQ_PROBE_NODE - 2)
+
 /* Creates a set of links in probe mode. `user` supplies only `hello` and `probed`. */
 struct lq_links *lq_node_probes_new(struct lq_node *node, uv_loop_t *loop,
                                     struct lq_security *security, struct lq_links_user user);
 
 void lq_node_probes_start(struct lq_node *node, uv_loop_t *loop, struct lq_security *security);
 void lq_node_probes_iterate(struct lq_node *node);
+
+/* Explains in `node->not_ready` why the cluster at `address` keeps this node from serving. */
+const char *lq_node_describe_second_cluster(struct lq_node *node, const char *address);
 
 /* Records and logs that this node was probed by `cluster`, a cluster restored from a backup. This
  * node still holds the state of a different cluster. */

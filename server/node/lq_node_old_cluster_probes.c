@@ -1,9 +1,10 @@
-/* After a restore, probes the former members' addresses to detect whether the old cluster is still
- * running (lq_quarantine.h). The probes use a second, outbound-only set of peer links. In a cluster
- * that was never restored, that set stays empty. */
+/* Probes the addresses of former and initial members to detect whether an earlier cluster is still
+ * running (lq_quarantine.h). The probes use a second, outbound-only set of peer links. That set
+ * stays empty, except after a restore and on a sole voter. */
 #include "lq_feature_level.h"
 #include "lq_log.h"
 #include "lq_node_impl.h"
+#include "lq_warning_texts.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -24,14 +25,18 @@ static bool can_send_hello(void *context)
     return !lq_node_has_failed(context);
 }
 
+/* Only a restored cluster claims to replace the receiver's. The other probes are marked as fresh,
+ * so that an empty node of any release does not conclude that it has lost its disk. */
 static struct lq_hello hello(void *context, uint32_t to)
 {
     const struct lq_node *node = context;
+    bool is_restored = lq_replica_quarantine(node->replica).is_probing;
     (void)to;
-    return (struct lq_hello){.level = LQ_LEVEL_MAX,
+    return (struct lq_hello){.is_fresh = !is_restored,
+                             .level = LQ_LEVEL_MAX,
                              .cluster = node->cluster,
                              .from = LQ_PROBE_NODE,
-                             .to = LQ_PROBE_NODE,
+                             .to = is_restored ? LQ_PROBE_NODE : LQ_PROBE_TO_ANY_NODE,
                              .boot = 1,
                              .since = 1};
 }
@@ -45,7 +50,7 @@ static uint8_t level(void *context)
 static void warn_of_leaderless(struct lq_node *node, const char *address, uint64_t cluster)
 {
     char id[LQ_CONFIG_ID];
-    if (cluster != node->cluster &&
+    if (cluster != node->cluster && lq_replica_quarantine(node->replica).is_probing &&
         lq_limiter_allows(&node->other_cluster_limiter, "leaderless", node->now_ms, OTHER_LOG_MS)) {
         (void)snprintf(id, sizeof id, "%016" PRIx64, cluster);
         lq_log(LQ_LOG_WARN,
@@ -54,6 +59,26 @@ static void warn_of_leaderless(struct lq_node *node, const char *address, uint64
                LQ_TEXT("advice",
                        "stop that node and empty its data directory: if it finds a quorum, "
                        "this cluster goes into quarantine"));
+    }
+}
+
+const char *lq_node_describe_second_cluster(struct lq_node *node, const char *address)
+{
+    (void)snprintf(
+        node->not_ready, sizeof node->not_ready,
+        "another cluster responds at %.200s, which is in initial_cluster. " LQ_ADVICE_REBUILT,
+        address, node->id, node->id);
+    return node->not_ready;
+}
+
+static void log_second_cluster(struct lq_node *node)
+{
+    const char *address = lq_replica_quarantine(node->replica).existing_address;
+    if (address != NULL &&
+        lq_limiter_allows(&node->other_cluster_limiter, "second", node->now_ms, OTHER_LOG_MS)) {
+        lq_log(LQ_LOG_ERROR, "not serving: another cluster responds at an initial member's address",
+               LQ_TEXT("address", address),
+               LQ_TEXT("advice", lq_node_describe_second_cluster(node, address)));
     }
 }
 
@@ -67,6 +92,7 @@ static void on_probed(void *context, const char *address, const struct lq_probe_
         return;
     }
     lq_replica_probe_answered(node->replica, address, cluster);
+    log_second_cluster(node);
     if (cluster != node->cluster && lq_replica_quarantine(node->replica).other_address != NULL &&
         lq_limiter_allows(&node->other_cluster_limiter, address, node->now_ms, OTHER_LOG_MS)) {
         (void)snprintf(id, sizeof id, "%016" PRIx64, cluster);
@@ -105,7 +131,7 @@ void lq_node_probes_iterate(struct lq_node *node)
     node->probes_ms = node->now_ms + REFRESH_MS;
     lq_replica_to_probe(node->replica, &former);
     lq_links_set_members(node->probes, &former);
-    if (lq_replica_quarantine(node->replica).is_probing && lq_links_has_tried_all(node->probes)) {
+    if (lq_links_has_tried_all(node->probes)) {
         lq_replica_probed_all(node->replica);
     }
 }

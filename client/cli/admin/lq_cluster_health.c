@@ -114,6 +114,41 @@ static void report_different(json_t *problems, const struct lq_health_node *node
     }
 }
 
+/* Releases before 0.7.0 report only the addresses that they probe. */
+bool lq_health_was_restored(const struct lq_health_node *node)
+{
+    return lq_json_is_true(node->json, "restored") ||
+           lq_json_number(json_object_get(node->json, "quarantine"), "former_members") > 0;
+}
+
+static bool has_data(const struct lq_health_node *node)
+{
+    return node->json != NULL && strcmp(node->status.role, "waiting") != 0;
+}
+
+/* Looks for a sole member that was never restored, beside another cluster of several members. */
+static void check_second_cluster(struct lq_health *health, const struct lq_health_node *nodes,
+                                 size_t n)
+{
+    const struct lq_health_node *sole = NULL, *other = NULL;
+    for (size_t i = 0; i < n; i++) {
+        if (has_data(&nodes[i]) && nodes[i].status.n_members > 1) {
+            other = &nodes[i];
+        } else if (has_data(&nodes[i]) && !lq_health_was_restored(&nodes[i])) {
+            sole = &nodes[i];
+        }
+    }
+    if (sole != NULL && other != NULL &&
+        strcmp(sole->status.cluster_id, other->status.cluster_id) != 0) {
+        uint32_t id = sole->status.node;
+        json_t *note =
+            json_sprintf("node %" PRIu32 " at %s is a cluster of its own. " LQ_ADVICE_REBUILT, id,
+                         sole->admin, id, id);
+        health->second_cluster = json_string_value(note);
+        (void)json_array_append_new(health->notes, note);
+    }
+}
+
 /* Adds a warning about nodes that still have `bootstrap` set. Once the cluster exists, that option
  * can only do harm. */
 static void check_bootstrap(json_t *notes, const struct lq_health_node *nodes, size_t n)
@@ -427,6 +462,7 @@ struct lq_health lq_health_of(const struct lq_health_node *nodes, size_t n)
         }
     } else if (cluster_id == NULL || instance_id == NULL) {
         report_different(health.problems, nodes, n, cluster_id == NULL ? cluster_of : instance_of);
+        check_second_cluster(&health, nodes, n);
     } else if (cluster_id[0] != '\0') {
         health.cluster_id = cluster_id;
         health.instance_id = instance_id[0] == '\0' ? NULL : instance_id;

@@ -26,6 +26,8 @@ struct lq_health {
      * `level` */
     unsigned highest_level;
     bool has_older_leader; /* the leader does not support `highest_level` */
+    /* Names a sole member beside a larger cluster, and says what to do; or NULL. It is a note. */
+    const char *second_cluster;
     /* An array of problem descriptions, starting with the nodes that returned no status. It is
      * empty if the cluster is healthy. The caller owns it. */
     json_t *problems;
@@ -37,6 +39,9 @@ struct lq_health lq_health_of(const struct lq_health_node *nodes, size_t n);
 /* Returns the first node with this ID that returned a status, or NULL. */
 const struct lq_health_node *lq_health_find(const struct lq_health_node *nodes, size_t n,
                                             uint64_t node);
+
+/* Returns whether the node's cluster began with a restore or a recovery. */
+bool lq_health_was_restored(const struct lq_health_node *node);
 
 /* Adds a formatted line to the problems or notes. */
 __attribute__((format(printf, 2, 3))) void lq_health_add(json_t *lines, const char *format, ...);

@@ -18,6 +18,8 @@
 
 #define PAUSE_MS 200
 
+#define DIFFERENT "the nodes belong to different clusters: "
+
 struct round {
     const struct lq_endpoints *admins;
     uint32_t left_ms;
@@ -143,6 +145,24 @@ static enum step advance(struct round *round, size_t at)
     return strcmp(member->role, "voter") == 0 ? STEP_NONE_NEEDED : promote(round, node);
 }
 
+/* Only a restore shows which of the clusters the operator wants to keep. */
+static enum step refuse_different(struct round *round)
+{
+    for (size_t i = 0; i < round->poll.n; i++) {
+        const struct lq_health_node *node = &round->poll.nodes[i];
+        if (lq_health_was_restored(node)) {
+            return EXPLAIN(round, LQ_MEMBER_REFUSED,
+                           DIFFERENT
+                           "see loquet status. Keep the latest restore. Empty the data directories "
+                           "of the old nodes, and start them without cluster_id and bootstrap");
+        }
+    }
+    return EXPLAIN(
+        round, LQ_MEMBER_REFUSED,
+        DIFFERENT "see loquet status. Only empty nodes without bootstrap can join. Check the "
+                  "addresses, and find out which cluster has your locks before you empty any node");
+}
+
 /* Nothing changes while a node is silent, because it may still belong to the old cluster. */
 static enum step run_round(struct round *round)
 {
@@ -160,16 +180,16 @@ static enum step run_round(struct round *round)
     if (poll->health.n_standalone > 0) {
         return EXPLAIN(round, LQ_MEMBER_REFUSED, "a standalone server has no members");
     }
+    if (poll->health.second_cluster != NULL) {
+        return EXPLAIN(round, LQ_MEMBER_REFUSED, DIFFERENT "%s", poll->health.second_cluster);
+    }
     if (poll->leader == NULL) {
         return EXPLAIN(round, LQ_MEMBER_NO_LEADER,
                        "none of the nodes is a leader. Start the restored node, and pass its admin "
                        "address too");
     }
     if (poll->health.cluster_id == NULL) {
-        return EXPLAIN(
-            round, LQ_MEMBER_REFUSED,
-            "the nodes belong to different clusters: see loquet status. Empty the data directories "
-            "of the old nodes, and start them without cluster_id and bootstrap");
+        return refuse_different(round);
     }
     for (size_t i = 0; i < poll->n && step == STEP_NONE_NEEDED; i++) {
         step = advance(round, i);

@@ -47,6 +47,36 @@ static bool is_probing(const struct lq_replica *replica)
     return lq_instance_is_probing(lq_table_instance(replica->table));
 }
 
+/* FORCE_END clears `is_restored`, but leaves the start of the last quarantine. That of a new cluster
+ * is its first moment, and RESTART sets a later one. */
+static bool has_had_late_quarantine(const struct lq_instance *instance)
+{
+    return instance->quarantine_ms > 0 && instance->quarantine_since_ms >= LQ_QUARANTINE_RESTART_MS;
+}
+
+static bool was_restored(const struct lq_replica *replica)
+{
+    const struct lq_instance *instance = lq_table_instance(replica->table);
+    return instance->is_restored || instance->is_drill || has_had_late_quarantine(instance);
+}
+
+/* Returns whether this node is a sole voter that was never restored, but is configured with peers. */
+static bool may_be_rebuilt(const struct lq_replica *replica)
+{
+    const struct lq_members *members = lq_replica_members(replica);
+    const struct lq_members *configured = &replica->options.configured;
+    const struct lq_member *self = lq_members_find(members, replica->options.node);
+    size_t n_peers = configured->n - (lq_members_find(configured, replica->options.node) != NULL);
+    bool is_sole_voter =
+        self != NULL && self->role == LQ_ROLE_VOTER && lq_members_n_voters(members) == 1;
+    return is_sole_voter && n_peers > 0 && !was_restored(replica);
+}
+
+static bool looks_for_others(const struct lq_replica *replica)
+{
+    return is_probing(replica) || may_be_rebuilt(replica);
+}
+
 /* Lists the addresses at which a conflicting cluster may be running:
  * - The members from before the restore.
  * - The initial members in this node's configuration. After a restore on new machines, each of
@@ -61,19 +91,24 @@ static void former_members(const struct lq_replica *replica, struct lq_members *
         !lq_members_decode(ret_members, instance->former_members, instance->former_len)) {
         ret_members->n = 0;
     }
-    if (is_probing(replica)) {
+    if (looks_for_others(replica)) {
         lq_members_add_addresses(ret_members, configured, own == NULL ? "" : own->address);
     }
 }
 
 static bool sees_other_instance(const struct lq_replica *replica)
 {
-    return is_probing(replica) && replica->now_ms < replica->quarantine.other_until_ms;
+    return replica->now_ms < replica->quarantine.other_until_ms && looks_for_others(replica);
+}
+
+static bool is_second_cluster(const struct lq_replica *replica)
+{
+    return sees_other_instance(replica) && !is_probing(replica);
 }
 
 static bool awaits_probes(const struct lq_replica *replica)
 {
-    return is_probing(replica) && !replica->quarantine.has_probed_all &&
+    return looks_for_others(replica) && !replica->quarantine.has_probed_all &&
            replica->now_ms < replica->quarantine.started_ms + FIRST_ROUND_MS;
 }
 
@@ -84,9 +119,12 @@ struct lq_quarantine_status lq_replica_quarantine(const struct lq_replica *repli
     former_members(replica, &former);
     status.is_drill = lq_table_instance(replica->table)->is_drill;
     status.is_probing = is_probing(replica);
-    status.n_former = former.n;
+    status.was_restored = was_restored(replica);
+    status.n_former = status.is_probing ? former.n : 0;
     status.left_ms = status.is_active ? left_ms(replica) : 0;
-    if (sees_other_instance(replica)) {
+    if (is_second_cluster(replica)) {
+        status.existing_address = replica->quarantine.other_address;
+    } else if (sees_other_instance(replica)) {
         status.other_address = replica->quarantine.other_address;
         status.other_cluster = replica->quarantine.other_cluster;
     }
@@ -98,9 +136,12 @@ struct lq_quarantine_status lq_replica_quarantine(const struct lq_replica *repli
  * - The cluster was created with the `bootstrap` option and is in its initial quarantine. Requests
  *   then wait as if there were no leader, which matches earlier releases. The code recognizes such
  *   a cluster by an instance id that differs from the cluster id.
- * - This node has restarted, and a conflicting cluster may be serving clients. */
+ * - A conflicting cluster may be serving clients, and no quarantine covers that. */
 bool lq_quarantine_may_open_origins(const struct lq_replica *replica)
 {
+    if (is_second_cluster(replica)) {
+        return false;
+    }
     if (lq_quarantine_is_active(replica)) {
         return !lq_levels_is_cluster_unused(replica) ||
                lq_table_instance(replica->table)->id == replica->options.cluster;
@@ -145,13 +186,14 @@ void lq_replica_to_probe(struct lq_replica *replica, struct lq_members *ret_memb
 
 /* `cluster` is 0 if the responding node requires TLS, because such a node does not reveal its
  * cluster id. If `cluster` is 0 and `address` belongs to a current member, that member has
- * presumably just enabled TLS. The response then does not count as a conflicting cluster. */
+ * presumably just enabled TLS. The response then does not count as a conflicting cluster. Without a
+ * restore it never counts, because the empty nodes of a growing cluster send it too. */
 void lq_replica_probe_answered(struct lq_replica *replica, const char *address, uint64_t cluster)
 {
     struct lq_quarantine *quarantine = &replica->quarantine;
     bool is_own_cluster = cluster == replica->options.cluster ||
                           (cluster == 0 && member_at(replica, address) != NULL);
-    if (is_own_cluster) {
+    if (is_own_cluster || (cluster == 0 && !is_probing(replica))) {
         return;
     }
     (void)snprintf(quarantine->other_address, sizeof quarantine->other_address, "%s", address);
@@ -162,7 +204,7 @@ void lq_replica_probe_answered(struct lq_replica *replica, const char *address, 
 
 void lq_replica_probed_all(struct lq_replica *replica)
 {
-    replica->quarantine.has_probed_all = true;
+    replica->quarantine.has_probed_all |= looks_for_others(replica);
 }
 
 /* ---- Quarantine commands on the leader. */
@@ -171,23 +213,27 @@ enum lq_change_result lq_replica_end_quarantine(struct lq_replica *replica,
                                                 enum lq_quarantine_action action)
 {
     bool is_forced = action == LQ_QUARANTINE_FORCE_END;
+    bool stops_probes = is_forced && is_probing(replica);
     if (!replica->lead.is_leading || replica->stop != NULL) {
         return LQ_CHANGE_NOT_LEADER;
     }
-    if (!is_forced && sees_other_instance(replica)) {
+    if (sees_other_instance(replica) && !stops_probes) {
         return LQ_CHANGE_INVALID;
     }
     bool must_wait = !replica->lead.is_ready || lq_levels_is_initial_raise_pending(replica) ||
                      lq_levels_in_log(replica) > lq_table_level(replica->table) ||
-                     (!is_forced && awaits_probes(replica));
+                     (!stops_probes && awaits_probes(replica));
     if (must_wait) {
         return LQ_CHANGE_BUSY;
     }
-    if (!lq_quarantine_is_active(replica) && !(is_forced && is_probing(replica))) {
+    if (!lq_quarantine_is_active(replica) && !stops_probes) {
         return LQ_CHANGE_DONE;
     }
     if (lq_table_level(replica->table) < LQ_LEVEL_QUARANTINE) {
         return LQ_CHANGE_INVALID;
+    }
+    if (stops_probes && !has_had_late_quarantine(lq_table_instance(replica->table))) {
+        (void)lq_lead_queue_quarantine(replica, LQ_QUARANTINE_RESTART); /* for was_restored */
     }
     (void)lq_lead_queue_quarantine(replica, action);
     return LQ_CHANGE_STARTED;
@@ -218,11 +264,23 @@ static void log_change(struct lq_replica *replica)
     }
 }
 
+/* This also drops the waiters, to which an expiry would otherwise grant a lock. */
+static void close_origins(struct lq_replica *replica)
+{
+    struct lq_origin_state origin = {0};
+    while (lq_table_next_origin(replica->table, origin.id.node, &origin)) {
+        (void)lq_lead_close_origin(replica, origin.id);
+    }
+}
+
 void lq_quarantine_iterate(struct lq_replica *replica)
 {
     struct lq_quarantine *quarantine = &replica->quarantine;
     log_change(replica);
-    if (quarantine->is_restart_due && replica->lead.is_ready && sees_other_instance(replica)) {
+    if (is_second_cluster(replica)) {
+        close_origins(replica);
+    } else if (quarantine->is_restart_due && replica->lead.is_ready &&
+               sees_other_instance(replica)) {
         quarantine->is_restart_due = !lq_lead_queue_quarantine(replica, LQ_QUARANTINE_RESTART);
     } else if (expiry_ms(replica) <= replica->now_ms) {
         quarantine->repeat_ms = replica->now_ms + REPEAT_MS;

@@ -6,7 +6,11 @@
  * it replaces, or a second restore of the same backup. The I/O layer therefore probes the addresses
  * of the former members and of the configured initial members. Whenever a conflicting cluster
  * responds, the leader restarts the quarantine, because that cluster may have granted locks until
- * then. A node that reports that it has had no leader since it started does not count. */
+ * then. A node that reports that it has had no leader since it started does not count.
+ *
+ * A sole voter that was never restored probes the configured initial members too, because it may be
+ * one of their cluster's nodes that was set up again. While that cluster responds, it closes all
+ * origins and so serves no request. The table allows it no new quarantine. */
 #ifndef LQ_QUARANTINE_H
 #define LQ_QUARANTINE_H
 
@@ -35,16 +39,18 @@ static inline uint64_t lq_quarantine_for_ms(uint64_t lease_ms)
 struct lq_quarantine_status {
     bool is_active;
     bool is_drill;
-    bool is_probing;
+    bool is_probing; /* as a restored cluster */
+    bool was_restored;
     /* remaining quarantine time, based on this node's estimate of the cluster time */
     uint64_t left_ms;
     const char *other_address; /* where a conflicting cluster recently responded, or NULL */
     uint64_t other_cluster;    /* id of the conflicting cluster; 0 if it did not reveal it */
     size_t n_former;           /* number of addresses probed for a conflicting cluster */
+    /* on a sole voter that was never restored: where another cluster recently responded, or NULL */
+    const char *existing_address;
 };
 
-/* Returns the quarantine status. Its `other_address` field is valid until the next event loop
- * iteration. */
+/* Returns the quarantine status. Its addresses are valid until the next event loop iteration. */
 struct lq_quarantine_status lq_replica_quarantine(const struct lq_replica *replica);
 
 /* Lists the addresses to probe now. This node and the members that it is linked to are excluded. */
@@ -58,8 +64,9 @@ void lq_replica_probe_answered(struct lq_replica *replica, const char *address, 
 void lq_replica_probed_all(struct lq_replica *replica);
 
 /* Ends the quarantine on an operator's request. `action` is LQ_QUARANTINE_END or
- * LQ_QUARANTINE_FORCE_END. Leader only; idempotent. Returns LQ_CHANGE_INVALID in two cases:
+ * LQ_QUARANTINE_FORCE_END. Leader only; idempotent. Returns LQ_CHANGE_INVALID in three cases:
  * - A conflicting cluster is responding to probes, and the action is not forced.
+ * - One is responding, and this cluster was never restored.
  * - This cluster is below feature level 3, where the quarantine is not replicated. */
 enum lq_change_result lq_replica_end_quarantine(struct lq_replica *replica,
                                                 enum lq_quarantine_action action);

@@ -223,6 +223,67 @@ LQ_TEST(an_operator_cannot_end_a_quarantine_below_level_3)
                      LQ_CHANGE_INVALID);
 }
 
+/* ---- A sole voter finds a cluster at the address of an initial member. */
+
+static void start_sole_voter(uint64_t quarantine_ms)
+{
+    lq_nodes_done(&nodes);
+    lq_nodes_init(&nodes, 1);
+    nodes.options.quarantine_ms = quarantine_ms;
+    ck_assert(lq_members_add(&nodes.options.configured, 2, "old:1", LQ_ROLE_VOTER));
+    lq_nodes_start(&nodes, 1);
+    lq_nodes_advance(&nodes, 1000);
+}
+
+LQ_TEST(a_sole_voter_waits_a_limited_time_for_its_first_probes)
+{
+    start_sole_voter(0);
+    ck_assert_ptr_nonnull(lq_replica_not_ready(leader_replica()));
+    lq_replica_probe_answered(leader_replica(), "old:1", 0); /* perhaps an empty node with TLS */
+    lq_nodes_advance(&nodes, 2200);
+    ck_assert_ptr_null(lq_replica_not_ready(leader_replica()));
+}
+
+LQ_LOOP_TEST(a_sole_voter_grants_nothing_while_another_cluster_responds, 0, 2)
+{
+    start_sole_voter(_i == 0 ? 0 : 500);
+    lq_replica_probed_all(leader_replica());
+    lq_nodes_advance(&nodes, 500);
+    lq_rig_send_text(lq_nodes_connect(&nodes, 1), "A 0 1 1 key; A 200 200 2 key");
+    lq_nodes_advance(&nodes, 100);
+    ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 1);
+    other_answers(1000);
+    ck_assert_int_eq(lq_replica_end_quarantine(leader_replica(), LQ_QUARANTINE_FORCE_END),
+                     LQ_CHANGE_INVALID);
+    lq_rig_send_text(lq_nodes_connect(&nodes, 1), "A 200 200 3 key");
+    other_answers(LENGTH_MS);
+    ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 0);
+    ck_assert_str_eq(status().existing_address, "old:1");
+    lq_nodes_advance(&nodes, LQ_QUARANTINE_RESTART_MS);
+    ck_assert_uint_ne(lq_nodes_holder(&nodes, 1, "key"), 0);
+}
+
+LQ_TEST(a_forced_end_stops_the_probes_of_a_restored_sole_voter)
+{
+    struct lq_instance instance;
+    start_sole_voter(LENGTH_MS);
+    instance = *lq_table_instance(lq_replica_table(leader_replica()));
+    instance.is_restored = true;
+    lq_table_set_instance(lq_replica_table(leader_replica()), &instance);
+    (void)lq_replica_end_quarantine(leader_replica(), LQ_QUARANTINE_FORCE_END);
+    lq_nodes_advance(&nodes, 100);
+    other_answers(2000);
+    ck_assert_ptr_null(lq_replica_not_ready(leader_replica()));
+}
+
+LQ_TEST(several_voters_that_were_never_restored_ignore_other_clusters)
+{
+    ck_assert(lq_members_add(&nodes.options.configured, 9, "old:1", LQ_ROLE_VOTER));
+    form_under_node_1();
+    other_answers(1000);
+    ck_assert_ptr_null(lq_replica_not_ready(leader_replica()));
+}
+
 /* ---- What a node of the old cluster reports to a probe. */
 
 static bool is_leaderless(uint32_t id)

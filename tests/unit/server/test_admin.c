@@ -158,7 +158,7 @@ LQ_TEST(status_reports_every_field)
         "'boot': 11, 'incarnation': '18446744073709551615', 'connections': 38, "
         "'security': null, 'revocations': 0, "
         "'pending_restart': [], 'instance_id': null, 'replaced_by': null, "
-        "'drill': false, 'warnings': [], 'drift': [], 'backup_ago_ms': null, "
+        "'restored': false, 'drill': false, 'warnings': [], 'drift': [], 'backup_ago_ms': null, "
         "'backup_failed_ago_ms': null, "
         "'bootstrap': false, 'durable': false, 'alone': false, 'creation': null, "
         "'peer': '', 'address_mismatch': false, 'empty': false, 'replaces': null, "
