@@ -15,6 +15,7 @@
 #include "lq_snapshot_reader.h"
 #include "lq_table.h"
 #include "lq_trust_store.h"
+#include "lq_volume.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -110,6 +111,7 @@ struct lq_node_view {
     const struct lq_reload_status *reload;     /* may be NULL */
     const struct lq_revocations *revocations;  /* may be NULL */
     struct lq_disk_counters disk;
+    struct lq_volume volume;
     struct lq_node_stats record;
     struct lq_loop_stats turns;
     struct lq_table_limits limits;

@@ -111,6 +111,21 @@ static void check_disk(json_t *warnings, const struct lq_node_view *view, const 
     }
 }
 
+static void check_volume(json_t *warnings, const struct lq_volume *volume, const char *who)
+{
+    if (volume->is_in_memory) {
+        warn(warnings, "data_in_memory",
+             "the data directory of %s is in memory (tmpfs), so a reboot erases "
+             "it: " LQ_VOLUME_MEMORY_ADVICE,
+             who);
+    }
+    if (volume->is_nearly_full) {
+        warn(warnings, "low_disk",
+             "the disk of %s is nearly full (%" PRIu64 " MiB free%s): " LQ_VOLUME_FULL_ADVICE, who,
+             volume->free_bytes >> 20, volume->lacks_inodes ? ", but few inodes" : "");
+    }
+}
+
 /* ---- Warnings about the cluster. */
 
 enum lq_member_health lq_admin_member_health(const struct lq_node_view *view, uint32_t node)
@@ -220,6 +235,7 @@ json_t *lq_admin_warnings(const struct lq_node_view *view)
     check_ports(warnings, view, who);
     check_reload(warnings, view, who);
     check_disk(warnings, view, who);
+    check_volume(warnings, &view->volume, who);
     check_address(warnings, view);
     if (lq_admin_is_standalone(view) || !view->is_ready) {
         return warnings; /* a node that is not ready knows too little about the cluster */

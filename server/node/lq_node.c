@@ -51,6 +51,7 @@ void lq_node_begin(struct lq_node *node, uint64_t now_ms)
     lq_node_poll_disk(node);
     lq_replica_iterate(node->replica);
     lq_node_addresses_iterate(node);
+    lq_node_volume_iterate(node);
 }
 
 void lq_node_end(struct lq_node *node)

@@ -60,6 +60,13 @@ struct lq_node_addresses {
     uint64_t refresh_ms; /* when to compare the membership with the dialed addresses next */
 };
 
+struct lq_node_volume {
+    uv_loop_t *loop;
+    struct lq_volume latest;
+    struct statfs measured; /* belongs to the measuring thread while `measure_at_ms` is LQ_NEVER */
+    uint64_t measure_at_ms, log_at_ms;
+};
+
 struct lq_node {
     uint32_t id;
     uint64_t cluster;
@@ -67,6 +74,7 @@ struct lq_node {
     bool is_open; /* `dir` is open */
     struct lq_replica *replica;
     struct lq_disk *disk;
+    struct lq_node_volume volume;
     struct lq_links *links;
     struct lq_datadir_creation creation; /* contents of the `creation` file in the data directory */
     const struct lq_config *config;
@@ -189,6 +197,11 @@ void lq_node_poll_disk(struct lq_node *node);
 
 /* Executes all I/O requests (effects) that the replica has queued. */
 void lq_node_run_effects(struct lq_node *node);
+
+/* ---- lq_node_volume.c */
+
+void lq_node_volume_start(struct lq_node *node, uv_loop_t *loop);
+void lq_node_volume_iterate(struct lq_node *node);
 
 /* ---- lq_node_stats.c */
 

@@ -239,6 +239,7 @@ static bool start(struct lq_node *node, uv_loop_t *loop, const struct lq_config 
     if (!lq_node_identify(node, config) || !make_replica(node, config)) {
         return false;
     }
+    lq_node_volume_start(node, loop);
     node->disk = lq_disk_start(loop, &node->dir);
     if (node->disk == NULL) {
         return false;

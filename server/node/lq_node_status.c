@@ -196,6 +196,7 @@ void lq_node_fill_view(struct lq_node *node, struct lq_node_view *view)
         .members = members,
         .record = node->record,
         .disk = lq_disk_counters(node->disk),
+        .volume = node->volume.latest,
     };
     for (size_t i = 0; i < members->n; i++) {
         add_peer(node, view, members->items[i].node);

@@ -1,0 +1,21 @@
+/* Describes the file system of a data directory, so that a node can warn before it is affected. */
+#ifndef LQ_VOLUME_H
+#define LQ_VOLUME_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/vfs.h>
+
+#define LQ_VOLUME_MEMORY_ADVICE "stop the server, and move the directory to a disk"
+#define LQ_VOLUME_FULL_ADVICE   "free some space, but delete nothing in the data directory"
+
+struct lq_volume {
+    bool is_in_memory; /* tmpfs or ramfs */
+    bool is_nearly_full;
+    bool lacks_inodes; /* implies `is_nearly_full` */
+    uint64_t free_bytes;
+};
+
+struct lq_volume lq_volume_of(const struct statfs *status, uint64_t segment_bytes);
+
+#endif
