@@ -52,12 +52,17 @@ static bool lock(struct lq_datadir *dir, int fd, int kind)
     return error == 0 || lq_datadir_fail_file(dir, LQ_DATADIR_LOCK, "lock", error);
 }
 
-/* Writes the pid to the lock file as a hint for operators. Nothing depends on it. */
+/* Writes the pid to the lock file as a hint for operators. Nothing depends on it, so a file with
+ * other text, which is someone else's, stays as it is. */
 static void write_pid(const struct lq_datadir *dir)
 {
-    char text[PID_TEXT];
+    char text[PID_TEXT], before[PID_TEXT] = "";
+    size_t before_len = 0;
     int len = snprintf(text, sizeof text, "%ld\n", (long)getpid());
-    if (ftruncate(dir->lock_fd, 0) == 0) {
+    bool is_own =
+        lq_file_read(dir->lock_fd, (uint8_t *)before, sizeof before - 1, 0, &before_len) == 0 &&
+        before[strspn(before, "0123456789\n")] == '\0';
+    if (is_own && ftruncate(dir->lock_fd, 0) == 0) {
         (void)lq_file_write(dir->lock_fd, (const uint8_t *)text, (size_t)len, 0);
     }
 }

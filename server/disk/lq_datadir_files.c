@@ -2,6 +2,7 @@
 #include "lq_datadir.h"
 #include "lq_datadir_impl.h"
 #include "lq_file.h"
+#include "lq_ignored_files.h"
 #include "lq_log.h"
 #include "lq_mem.h"
 #include "lq_repair_advice.h"
@@ -21,7 +22,6 @@
 #define REVOCATIONS "revocations" /* see lq_revocation_record.h and lq_standalone_datadir.h */
 #define SEGMENT     "segment-"
 #define SNAPSHOT    "snapshot-"
-#define SPARE       "spare-"
 #define DIGITS      20 /* width of a number in a file name */
 
 /* ---- Error messages. */
@@ -120,6 +120,26 @@ static bool is_canonical(const struct lq_datadir_file *file)
     return file->number != 0 && strcmp(name, file->name) == 0;
 }
 
+/* Returns whether loquetd uses exactly this name for an unfinished file, and so may remove it. */
+static bool is_own_temporary(const char *name)
+{
+    static const char *const names[] = {"identity.tmp", "creation.tmp", "rejoin.tmp",
+                                        "spare-making.tmp", "spare-ready.tmp"};
+    char snapshot[LQ_DATADIR_NAME];
+    lq_datadir_snapshot_name(number_at(name, strlen(SNAPSHOT)),
+                             number_at(name, strlen(SNAPSHOT) + DIGITS + 1), snapshot);
+    if (begins_with(name, snapshot)) {
+        const char *suffix = name + strlen(snapshot);
+        return strcmp(suffix, ".in.tmp") == 0 || strcmp(suffix, ".own.tmp") == 0;
+    }
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        if (strcmp(name, names[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Sets the file's kind and numbers from its name. */
 static void classify(struct lq_datadir_file *file)
 {
@@ -128,12 +148,7 @@ static void classify(struct lq_datadir_file *file)
     if (strcmp(name, LQ_DATADIR_TOKENS LQ_DATADIR_TMP) == 0) {
         file->kind = LQ_DATADIR_IS_TOKENS;
     } else if (is_temporary(name)) {
-        file->kind = is_segment || is_snapshot || begins_with(name, SPARE) ||
-                             strcmp(name, LQ_DATADIR_IDENTITY LQ_DATADIR_TMP) == 0 ||
-                             strcmp(name, LQ_DATADIR_CREATION LQ_DATADIR_TMP) == 0 ||
-                             strcmp(name, LQ_DATADIR_REJOIN LQ_DATADIR_TMP) == 0
-                         ? LQ_DATADIR_IS_UNFINISHED
-                         : LQ_DATADIR_IS_FOREIGN;
+        file->kind = is_own_temporary(name) ? LQ_DATADIR_IS_UNFINISHED : LQ_DATADIR_IS_FOREIGN;
     } else if (is_segment || is_snapshot) {
         file->kind = is_segment ? LQ_DATADIR_IS_SEGMENT : LQ_DATADIR_IS_SNAPSHOT;
         file->number = number_at(name, is_segment ? strlen(SEGMENT) : strlen(SNAPSHOT));
@@ -172,12 +187,6 @@ static int compare(const void *a, const void *b)
     return order != 0 ? order : strcmp(left->name, right->name);
 }
 
-/* Returns whether `name` is an entry that the file system itself creates. */
-static bool is_ignored(const char *name)
-{
-    return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || strcmp(name, "lost+found") == 0;
-}
-
 static void add(struct lq_datadir *dir, struct lq_datadir_files *files, const char *name)
 {
     struct lq_datadir_file *file;
@@ -213,7 +222,7 @@ bool lq_datadir_list(struct lq_datadir *dir, struct lq_datadir_files *ret)
     }
     errno = 0;
     while ((entry = readdir(stream)) != NULL) {
-        if (!is_ignored(entry->d_name)) {
+        if (!lq_is_ignored_file(entry->d_name)) {
             add(dir, ret, entry->d_name);
         }
         errno = 0;

@@ -74,7 +74,11 @@ bool lq_datadir_read_creation(struct lq_datadir *dir, struct lq_datadir_creation
 bool lq_datadir_write_creation(struct lq_datadir *dir, const struct lq_datadir_creation *creation)
 {
     char text[CREATION_TEXT_MAX];
+    struct lq_datadir_creation before;
     int error;
+    if (!lq_datadir_read_creation(dir, &before)) {
+        return false; /* the file may be someone else's */
+    }
     if (creation->record != LQ_CREATION_UNRECORDED) {
         format_creation(creation, text);
         return lq_datadir_write(dir, LQ_DATADIR_CREATION, text);
@@ -137,6 +141,10 @@ static bool remove_file(struct lq_datadir *dir, const char *name)
 bool lq_datadir_write_rejoin(struct lq_datadir *dir, const struct lq_datadir_rejoin *rejoin)
 {
     char text[REJOIN_TEXT_MAX];
+    struct lq_datadir_rejoin before;
+    if (!lq_datadir_read_rejoin(dir, &before)) {
+        return false; /* the file may be someone else's */
+    }
     format_rejoin(rejoin, text);
     return rejoin->node == 0 ? remove_file(dir, LQ_DATADIR_REJOIN)
                              : lq_datadir_write(dir, LQ_DATADIR_REJOIN, text);

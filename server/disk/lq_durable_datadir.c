@@ -59,12 +59,29 @@ static bool create(struct lq_datadir *dir, const struct lq_config *config)
     return is_done;
 }
 
+static bool has_standalone_revocations(const struct lq_datadir *dir)
+{
+    struct lq_revocations set = {0};
+    int error = lq_standalone_revocations_read(dir->path, &set);
+    lq_revocations_done(&set);
+    return error == 0;
+}
+
+/* `create` has read both files, so one that is invalid now is someone else's, and stays. */
 static bool remove_standalone_files(struct lq_datadir *dir)
 {
+    struct lq_tokens tokens;
+    if (!lq_standalone_datadir_read(dir, &tokens)) {
+        if (!dir->is_damaged) {
+            dir->text[0] = '\0';
+        }
+        return !dir->is_damaged;
+    }
     /* An earlier process may have died before it synced the identity. */
     int error = lq_file_sync(dir->fd);
     return (error == 0 || lq_datadir_fail_file(dir, "", "sync", error)) &&
-           lq_datadir_remove_durably(dir, LQ_STANDALONE_REVOCATIONS) &&
+           (!has_standalone_revocations(dir) ||
+            lq_datadir_remove_durably(dir, LQ_STANDALONE_REVOCATIONS)) &&
            lq_datadir_remove_durably(dir, LQ_DATADIR_TOKENS);
 }
 

@@ -26,7 +26,8 @@ bool lq_standalone_datadir_read(struct lq_datadir *dir, struct lq_tokens *ret_to
                            "%s/" LQ_DATADIR_TOKENS
                            ": the file is damaged or from a later version of Loquet, so the last "
                            "issued token is unknown. If this machine's clock is correct, remove "
-                           "the file: tokens then continue from the clock",
+                           "the file: tokens then continue from the clock. If loquetd did not "
+                           "write it, move it elsewhere",
                            dir->path);
 }
 

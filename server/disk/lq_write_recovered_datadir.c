@@ -75,6 +75,13 @@ static bool rename_into_place(struct lq_datadir *dir, const char *to)
                            strerror(error));
 }
 
+static bool is_written_here(const struct lq_datadir_file *file)
+{
+    return file->kind == LQ_DATADIR_IS_SEGMENT || file->kind == LQ_DATADIR_IS_SNAPSHOT ||
+           file->kind == LQ_DATADIR_IS_UNFINISHED || strcmp(file->name, LQ_DATADIR_IDENTITY) == 0 ||
+           strcmp(file->name, LQ_DATADIR_LOCK) == 0;
+}
+
 static void remove_all(struct lq_datadir *dir)
 {
     struct lq_datadir_files files;
@@ -82,7 +89,9 @@ static void remove_all(struct lq_datadir *dir)
     memcpy(text, dir->text, sizeof text);
     if (lq_datadir_list(dir, &files)) {
         for (size_t i = 0; i < files.n; i++) {
-            (void)lq_file_remove(dir->fd, files.items[i].name);
+            if (is_written_here(&files.items[i])) {
+                (void)lq_file_remove(dir->fd, files.items[i].name);
+            }
         }
     }
     lq_datadir_files_done(&files);

@@ -1,6 +1,7 @@
 /* Drops root privileges at startup by switching to the configured user. */
 #include "lq_privileges.h"
 
+#include "lq_ignored_files.h"
 #include "lq_listen_socket.h"
 #include "lq_log.h"
 
@@ -116,8 +117,7 @@ static bool is_empty(const char *path)
         return false;
     }
     while ((entry = readdir(directory)) != NULL) {
-        n += strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
-             strcmp(entry->d_name, "lost+found") != 0;
+        n += !lq_is_ignored_file(entry->d_name);
     }
     (void)closedir(directory);
     return n == 0;

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #define RECORD    "revocations"
 #define TEMPORARY "revocations.new"
@@ -25,7 +26,7 @@ static struct lq_buffer read_record(const struct lq_config *config)
     (void)snprintf(path, sizeof path, "%s/" RECORD, config->data_dir);
     if (config->data_dir[0] == '\0' || lq_file_open(AT_FDCWD, path, O_RDONLY, &fd) != 0 ||
         lq_file_read_all(fd, SIZE_MAX, &record) != 0 || record.len < COUNT_BYTES ||
-        record.bytes[COUNT_BYTES - 1] != '\n') {
+        record.bytes[COUNT_BYTES - 1] != '\n' || record.bytes[0] != '0') {
         record.len = 0;
     }
     lq_file_close(&fd);
@@ -89,6 +90,14 @@ static bool is_recorded(const struct lq_config *config, const struct lq_trust_st
     return is_same;
 }
 
+/* Returns whether another file has the record's name, such as the --revoked file itself. */
+static bool is_foreign(const struct lq_config *config, int dir_fd)
+{
+    struct stat status;
+    return fstatat(dir_fd, RECORD, &status, AT_SYMLINK_NOFOLLOW) == 0 && status.st_size > 0 &&
+           !lq_revocation_record_exists(config);
+}
+
 int lq_revocation_record_write(const struct lq_config *config, const struct lq_trust_store *trust)
 {
     struct lq_buffer record = {0};
@@ -103,6 +112,8 @@ int lq_revocation_record_write(const struct lq_config *config, const struct lq_t
     if (config->revoked[0] == '\0') {
         error = lq_file_remove(dir_fd, RECORD);
         error = error != 0 ? error : lq_file_sync(dir_fd);
+    } else if (is_foreign(config, dir_fd)) {
+        error = EEXIST;
     } else {
         char count[COUNT_BYTES + 1];
         (void)snprintf(count, sizeof count, COUNT_FORMAT, trust->n_revocations);
