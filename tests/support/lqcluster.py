@@ -17,6 +17,7 @@ from tests.support.lqports import free_port
 from tests.support.lqwait import WAIT_SECONDS, TimedOut, wait_until
 
 NO_CREATE_DELAY = "--create-delay-ms=0"  # no earlier cluster can be at these ports
+ON_DISK = "/var/tmp"  # a parent for tests that expect no warning, because /tmp may be on tmpfs
 
 
 class Node(lqadmin.AdminServer):

@@ -20,7 +20,7 @@ interface Status {
   largest_users: { locks: Usage[]; connections: Usage[] } | null;
   security: Security | null; caller?: Caller;
   // A single server has none of these.
-  node?: number; term?: number; members?: Member[]; peers?: Peer[];
+  durable?: boolean; node?: number; term?: number; members?: Member[]; peers?: Peer[];
   creation?: { state: string } | null; quarantine?: { active: boolean };
   health?: string; disk?: Disk; backup_ago_ms?: number | null; backup_failed_ago_ms?: number | null;
 }

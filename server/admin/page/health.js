@@ -16,23 +16,33 @@ function tell(state, tone, trouble) {
 /** @param {Status} status of a server that is not ready @returns {string[]} its state, and advice */
 function describeNotReady(status) {
   if (status.quarantine && status.quarantine.active) {
-    return ["In quarantine", " Only releases succeed, on every node."];
+    return ["In quarantine", ` Only releases succeed${status.alone ? "" : ", on every node"}.`];
   }
   if (status.creation && status.creation.state === "awaits_init") {
     return ["No cluster", " If a cluster existed before, its locks may still be held: see “Disaster recovery” in the documentation."];
   }
-  return ["Not ready", status.role === "single" ? "" : " The data shown may be outdated. Try another node."];
+  return ["Not ready", status.role === "single" || status.alone ? "" : " The data shown may be outdated. Try another node."];
+}
+
+/**
+ * A server that runs alone has no spare, and forgets its backups at each restart. Other sections say so.
+ * @param {Status} status @param {string} code of a warning
+ */
+function isNormal(status, code) {
+  return status.alone && (code === "no_spare_voter" || (code === "no_recent_backup" && status.backup_ago_ms === null));
 }
 
 /** @param {Status} status */
 export function showHealth(status) {
   answeredAt = Date.now();
   const single = status.role === "single";
-  const part = single ? "standalone server" : `node ${status.node}, ${status.role}`;
+  const kind = status.durable ? "durable server" : `node ${status.node}, ${status.role}`;
+  const part = single ? "standalone server" : kind;
   render("identity", status.name && [foreign(status.name), " · "], `${part} · version ${status.version}`);
-  byId("leaders-section").hidden = single;
-  render("warnings", status.warnings.map(({ code, message }) => set(el("li", foreign(message)), { "data-id": code })));
-  if (status.ready && !status.alone && status.warnings.some(({ code }) => code === "no_spare_voter")) {
+  byId("leaders-section").hidden = single || !!status.alone;
+  const warnings = status.warnings.filter(({ code }) => !isNormal(status, code));
+  render("warnings", warnings.map(({ code, message }) => set(el("li", foreign(message)), { "data-id": code })));
+  if (status.ready && warnings.some(({ code }) => code === "no_spare_voter")) {
     tell("No spare voter", "warn", "");
   } else if (status.ready) {
     tell("Ready", "good", "");

@@ -7,6 +7,9 @@ import { DISK_TROUBLE } from "./upkeep.js";
 // Of the time line, so that an election of some milliseconds can be seen in a week.
 const THINNEST_PERCENT = 1;
 
+// The member address of a durable server that has begun to grow.
+const NO_ADDRESS = "0.0.0.0:0";
+
 /** @param {Status} status @param {Member} member @returns {string} what is wrong with another node, or "" */
 function linkTrouble(status, member) {
   const peer = (status.peers || []).find(({ node }) => node === member.node);
@@ -31,7 +34,7 @@ function memberItem(status, member) {
   const item = el("li",
     el("div.bar", el("span", `Node ${member.node}`, self && el("span.quiet", " (this node)")),
       !trouble && !!weakness && el(`span.state.${tone}`, weakness), state),
-    el("small", `${member.role} · `, foreign(member.address)),
+    el("small", `${member.role} · `, member.address === NO_ADDRESS ? "no peer address yet" : foreign(member.address)),
     trouble && el("small", foreign(trouble)));
   return set(item, { "data-id": member.node });
 }
@@ -43,6 +46,8 @@ export function showNodes(status) {
     render("nodes", el("p", "This is a standalone server."), el("p.note", facts));
   } else if (status.members.length === 0 || (status.creation && status.creation.state === "awaits_init")) {
     render("nodes", el("p", "This node is not part of a cluster yet."), el("p.note", facts));
+  } else if (status.durable) {
+    render("nodes", el("p", "This is a durable server. It runs alone, and keeps its locks across restarts."), el("p.note", facts));
   } else {
     render("nodes", el("ul", status.members.map(member => memberItem(status, member))),
       el("p.note", `As seen by node ${status.node} in term ${status.term}. ${facts}`));

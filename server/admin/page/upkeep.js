@@ -8,6 +8,9 @@ import { bytes, count, duration, foreign } from "./text.js";
 /** @type {Record<string, string[]>} the label and tone of each `health` that concerns a disk */
 export const DISK_TROUBLE = { slow_disk: ["slow disk", "warn"], hung_disk: ["hung disk", "bad"], full_disk: ["full disk", "bad"] };
 
+/** @type {Record<string, string[]>} the same for the warnings about a disk that still works */
+const DISK_WARNINGS = { low_disk: ["nearly full", "warn"], data_in_memory: ["in memory", "warn"] };
+
 /** @param {string} id @param {Content} title @param {string} value @param {string} tone @param {string} remark */
 function item(id, title, value, tone, remark = "") {
   const bar = el("div.bar", el("span", title), el(tone ? `span.state.${tone}` : "span.quiet", value));
@@ -51,16 +54,16 @@ function backup({ backup_ago_ms: savedMs = null, backup_failed_ago_ms: failedMs 
   return item("backup", "Latest backup", age, hasFailed ? "bad" : isDue ? "warn" : "", remark);
 }
 
-/** @param {Disk} disk @param {string} health */
-function diskItem(disk, health) {
-  const [label, tone] = DISK_TROUBLE[health] || ["healthy", ""];
+/** @param {Disk} disk @param {Status} status */
+function diskItem(disk, { health = "", warnings }) {
+  const [label, tone] = DISK_TROUBLE[health] || warnings.map(({ code }) => DISK_WARNINGS[code]).find(Boolean) || ["healthy", ""];
   const sync = health === "hung_disk" ? `A write is pending for ${duration(disk.pending_ms)}` : `A sync takes ${duration(disk.sync_ms)}`;
   return item("disk", "This node's disk", label, tone, `${sync}.${disk.free_bytes === null ? "" : ` ${bytes(disk.free_bytes)} free.`}`);
 }
 
 /** @param {Status} status */
 export function showUpkeep(status) {
-  const items = [...certificates(status), ...status.disk ? [backup(status), diskItem(status.disk, status.health || "")] : []];
+  const items = [...certificates(status), ...status.disk ? [backup(status), diskItem(status.disk, status)] : []];
   byId("upkeep-section").hidden = items.length === 0;
   render("upkeep", el("ul", items));
 }

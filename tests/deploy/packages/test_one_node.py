@@ -28,6 +28,14 @@ class OneNode(PackageCase):
         follow(self.first, "From a durable server", 2)
         self.lose_the_first()
 
+    def test_secured(self):
+        first = self.first
+        follow(first, "Make the server durable")
+        held = first.sh("loquet acquire --wait 60 --lease 1h held 2>/dev/null")
+        follow(first, "Secure the durable server")
+        first.until("loquet status")
+        first.sh("systemctl start loquet-backup && loquet-restart && loquet renew --lease 1h held " + held)
+
     def test_from_setup(self):
         """The node is also the operator's machine."""
         follow(self.first, "Set up one secure node")

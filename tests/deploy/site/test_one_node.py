@@ -111,6 +111,23 @@ class OneNode(test_advice.AdviceCase):
         self.shell.section("From a durable server")
         self.lose_the_first()
 
+    @covers(PAGE, "Secure the durable server")
+    @isolated
+    def test_a_durable_server_is_secured_with_its_locks(self):
+        self.create_durable()
+        self.stop(FIRST)
+        etc = pathlib.Path("hosts", FIRST, "etc").resolve()
+        self.shell.type(f"sed -i 's/ listen.*//' {etc}/loquet/loquetd.conf; unset LOQUET_ENDPOINTS LOQUET_ADMIN")
+        self.shell.filled = {"loquet-certificates": "deploy/certificates.sh", "-g loquet-admin": "", "-g loquet": "", "/etc/": f"{etc}/",
+                             "systemctl": ":"}
+        self.shell.section("Secure the durable server")
+        self.shell.filled = {}
+        self.start_durable()
+        self.shell.until(f"loquet run --endpoints {FIRST} --ca certificates/ca.pem --cert certificates/worker/cert.pem "
+                         "--key certificates/worker/key.pem job -- true")
+        self.shell.type(f"! loquet who kept && export LOQUET_CONFIG={etc}/loquet/loquet.conf && loquet snapshot save backup")
+        self.assertKept()
+
     def end_quarantine(self):
         self.shell.type(self.await_advice("end the quarantine now: (.*)"))
         self.shell.until("loquet status")

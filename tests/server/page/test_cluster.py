@@ -4,7 +4,7 @@ import re
 
 from tests.server.page.pagecase import PageCase
 from tests.server.page.reverse_proxy import Proxy
-from tests.support.lqcluster import Cluster
+from tests.support.lqcluster import ON_DISK, Cluster
 
 
 class NewCluster(PageCase):
@@ -21,6 +21,19 @@ class NewCluster(PageCase):
         self.see("#health", "In quarantine")
         self.see("[role=alert]", "for another", "Only releases")
         self.see("#nodes", "Node 1")
+
+    def test_a_durable_server_is_normal_until_it_begins_to_grow(self):
+        cluster = Cluster(1, parent=ON_DISK)
+        self.addCleanup(cluster.__exit__)
+        node = cluster[1].configure_durable().start().wait_ready()
+        self.open(node)
+        self.see("#health.good", "Ready")
+        self.see("#nodes", "This is a durable server")
+        self.assertEqual(self.texts("#warnings li"), [])
+        node.stop()
+        node.configure().start()
+        self.see("#nodes", "no peer address yet")
+        self.see("#warnings", "no spare voter", "no backup")
 
 
 class Nodes(PageCase):
