@@ -11,10 +11,11 @@ class ClusterCase(lqcase.LoquetCase):
     starts_server = False
     n_nodes = 3
     options = ()
+    parent = None
 
     def setUp(self):
         super().setUp()
-        self.cluster = Cluster(self.n_nodes, self.options, self.prepare)
+        self.cluster = Cluster(self.n_nodes, self.options, self.prepare, self.parent)
         self.addCleanup(self.cluster.kill)
         self.start_cluster()
 

@@ -100,7 +100,7 @@ class Snapshot(CliCase):
         for words, code, said in (
             (("save", "."), 73, "--keep"), (("save", "link"), 73, "a link"), (("save", "no/file"), 73, "No such file"),
             (("save", "--keep", 1, "backup"), 73, "Not a directory"), (("save", "--keep", 0, "."), 64, "at least 1"),
-            (("save", "--keep", 1, "-"), 64, "stream"), (("restore", "backup"), 64, "loquetd --restore"),
+            (("save", "--keep", 1, "-"), 64, "stream"), (("restore", "backup"), 64, "loquetd --restore FILE --to DIR --durable"),
             (("inspect", "--keep", 1, "backup"), 64, "only to save"),
         ):  # fmt: skip
             self.assertSays(self.loquet("snapshot", *words, cwd=self.folder), code, said)
@@ -200,7 +200,7 @@ class Snapshot(CliCase):
         old, single = admins.Cluster(1).start(self), Single()
         self.addCleanup(single.kill)
         single.start()
-        self.assertSays(self.save("--admin", single.admin_text()), 78, "standalone server")
+        self.assertSays(self.save("--admin", single.admin_text()), 78, "standalone server, which has no snapshots: start it with --durable")
         self.assertSays(self.save("--admin", old.admins), 69, "earlier release")
         self.assertSays(self.save("--admin", "%s:%d," % self.node.admin + old.admins), 78, "a different cluster")
         old.not_ready = {1: "no leader is known"}

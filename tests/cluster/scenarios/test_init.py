@@ -6,7 +6,7 @@ import time
 
 from tests.cluster.scenarios.operatorcase import OperatorCase
 from tests.support import lqprograms, lqwire
-from tests.support.lqcluster import NO_CREATE_DELAY, Cluster
+from tests.support.lqcluster import NO_CREATE_DELAY, ON_DISK, Cluster
 from tests.support.lqwait import wait_until
 
 
@@ -14,6 +14,7 @@ class Case(OperatorCase):
     """Base class with three nodes that have `initial_cluster` set and are not started."""
 
     bootstrap = False
+    parent = ON_DISK
 
     def start_cluster(self):
         self.first = list(self.cluster.nodes.values())
