@@ -186,7 +186,7 @@ static const struct lq_option options[] = {
           "size of a journal (write-ahead log) segment file; must be a multiple of 512"),
     SWITCH("disk-thread", LQ_GROUP_TUNING, false, disk_thread,
            "write the journal from a thread instead of io_uring, as is done automatically where "
-           "io_uring is unavailable"),
+           "io_uring is unavailable or the file system is not ext4 or XFS"),
     BYTES(
         "entry-bytes", LQ_GROUP_TUNING, "64K", 1024, UINT64_C(1) << 20, entry_bytes,
         "maximum size of the batch of commands in one Raft log entry; the leader's value applies"),

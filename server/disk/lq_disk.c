@@ -266,6 +266,7 @@ struct lq_disk *lq_disk_start(uv_loop_t *loop, const struct lq_datadir *dir)
     disk->dir = dir;
     disk->journal.fd = disk->spare.fd = disk->reading.fd = -1;
     disk->parts[0].fd = disk->parts[1].fd = -1;
+    disk->journal.needs_separate_sync = !lq_file_honors_dsync(dir->fd);
     disk->zeros = aligned_alloc(LQ_DISK_BLOCK, LQ_DISK_CHUNK);
     LQ_CHECK(disk->zeros != NULL);
     memset(disk->zeros, 0, LQ_DISK_CHUNK);

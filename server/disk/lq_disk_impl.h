@@ -73,7 +73,7 @@ struct lq_disk_journal {
     uint64_t number, bytes;   /* number and size of the open segment */
     uint64_t n_writes;        /* number of journal writes since an existing segment was reopened */
     bool is_spare_due;        /* preallocation of the next segment has not been requested yet */
-    bool needs_separate_sync; /* the kernel or file system cannot write and sync in one call */
+    bool needs_separate_sync; /* writing and syncing in one call is impossible or not trusted */
 };
 
 /* The spare file: a preallocated file that becomes the next journal segment. Owned by the files

@@ -226,8 +226,14 @@ static void on_ready(uv_poll_t *poll, int status, int events)
 
 void lq_disk_use_uring(struct lq_disk *disk)
 {
-    struct lq_disk_uring *ring = lq_calloc(1, sizeof *ring);
-    int code = io_uring_queue_init(2, &ring->uring, 0);
+    struct lq_disk_uring *ring;
+    int code;
+    if (disk->journal.needs_separate_sync) {
+        log_fallback("the file system is not known to honor O_DSYNC", EOPNOTSUPP);
+        return;
+    }
+    ring = lq_calloc(1, sizeof *ring);
+    code = io_uring_queue_init(2, &ring->uring, 0);
     if (code == 0) {
         code = uv_poll_init(disk->async.loop, &ring->poll, ring->uring.ring_fd);
         if (code != 0) {

@@ -2,9 +2,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <stdio.h>
-#include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
+
+#define XFS_MAGIC 0x58465342 /* missing from old kernel headers */
 
 struct lq_file_calls lq_file_calls = {
     .pread = pread,
@@ -15,6 +18,8 @@ struct lq_file_calls lq_file_calls = {
     .fdatasync = fdatasync,
     .renameat = renameat,
     .unlinkat = unlinkat,
+    .fstat = fstat,
+    .fstatfs = fstatfs,
 };
 
 bool lq_file_is_no_space(int error)
@@ -58,7 +63,7 @@ int lq_file_read_all(int fd, uint64_t max, struct lq_buffer *bytes)
     size_t len;
     int error;
     bytes->len = 0;
-    if (fstat(fd, &status) != 0) {
+    if (lq_file_calls.fstat(fd, &status) != 0) {
         return errno;
     }
     if (!S_ISREG(status.st_mode)) {
@@ -91,6 +96,17 @@ int lq_file_write(int fd, const uint8_t *bytes, size_t len, uint64_t offset)
 static bool is_unavailable(int error)
 {
     return error == EOPNOTSUPP || error == ENOSYS || error == EPERM;
+}
+
+/* The type alone proves nothing, because 9p reports that of its server's file system. A mount
+ * without a block device of its own has the major number 0. */
+bool lq_file_honors_dsync(int fd)
+{
+    struct stat file;
+    struct statfs mount;
+    return lq_file_calls.fstat(fd, &file) == 0 && major(file.st_dev) != 0 &&
+           lq_file_calls.fstatfs(fd, &mount) == 0 &&
+           (mount.f_type == EXT4_SUPER_MAGIC || mount.f_type == XFS_MAGIC);
 }
 
 static int write_and_sync(int fd, const uint8_t *bytes, size_t len, uint64_t offset)

@@ -10,6 +10,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/types.h>
 #include <sys/uio.h>
 
@@ -23,6 +25,8 @@ struct lq_file_calls {
     int (*fdatasync)(int fd);
     int (*renameat)(int from_fd, const char *from, int to_fd, const char *to);
     int (*unlinkat)(int fd, const char *name, int flags);
+    int (*fstat)(int fd, struct stat *ret_status);
+    int (*fstatfs)(int fd, struct statfs *ret_status);
 };
 extern struct lq_file_calls lq_file_calls;
 
@@ -44,10 +48,14 @@ int lq_file_read_all(int fd, uint64_t max, struct lq_buffer *bytes);
 /* Writes all `len` bytes. */
 int lq_file_write(int fd, const uint8_t *bytes, size_t len, uint64_t offset);
 
+/* Returns whether the file system of `fd` is known to sync a write that has O_DSYNC or RWF_DSYNC.
+ * Others may accept these flags and ignore them. */
+bool lq_file_honors_dsync(int fd);
+
 /* Writes all `len` bytes and syncs them, along with the metadata needed to read them back. Tries to
  * do both in one system call. If the kernel or file system does not support that, sets
  * `*needs_separate_sync`, and later calls write and sync separately. The caller initializes that
- * flag to false and keeps it between calls. */
+ * flag to !lq_file_honors_dsync and keeps it between calls. */
 int lq_file_write_durable(int fd, const uint8_t *bytes, size_t len, uint64_t offset,
                           bool *needs_separate_sync);
 

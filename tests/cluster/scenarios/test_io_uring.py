@@ -6,8 +6,9 @@ import fcntl
 import glob
 import os
 import threading
+import unittest
 
-from tests.cluster.scenarios.io_uring_detection import RING, THREAD, has_ring
+from tests.cluster.scenarios.io_uring_detection import RING, THREAD, has_ring, honors_dsync
 from tests.cluster.scenarios.layers import LayeredCase
 from tests.support import lqcase, lqwire
 from tests.support.lqcluster import Cluster
@@ -42,7 +43,7 @@ class WritePaths(lqcase.LoquetCase):
 
             with Cluster(1, prepare=forbid) as cluster, lqwire.Connection(cluster[1].client) as c:
                 self.assertReleased(c, b"k", self.grant(c, b"k", wait=10))
-                cluster[1].logged(THREAD, reason=os.strerror(errno.EPERM))
+                cluster[1].logged(THREAD, reason=os.strerror(errno.EPERM if honors_dsync() else errno.EOPNOTSUPP))
 
     def test_startup_waits_for_a_write_from_the_previous_boot(self):
         node = self.enterContext(Cluster(1))[1]
@@ -64,6 +65,7 @@ class WritePaths(lqcase.LoquetCase):
 class WithFaultInjection(LayeredCase):
     n_nodes = 1
 
+    @unittest.skipUnless(honors_dsync(), "the kernel forbids io_uring, or the file system is not ext4 or XFS")
     def test_a_write_that_the_kernel_does_not_try_goes_to_the_thread(self):
         node = self.cluster[1]
         c = self.to(node)

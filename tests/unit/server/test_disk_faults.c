@@ -68,6 +68,25 @@ LQ_LOOP_TEST(falls_back_to_write_and_sync, 0, 2)
     lq_recovery_free(recover_datadir(LQ_RECOVERY_GOOD));
 }
 
+/* Neither writer may rely on a flag there. The second case is 9p, exported from ext4. */
+LQ_LOOP_TEST(an_unknown_file_system_gets_explicit_syncs, 0, 6)
+{
+    static const struct file_system unknown[] = {
+        {MSDOS_SUPER_MAGIC, 8}, {EXT4_SUPER_MAGIC, 0}, {0, 8}};
+    stop_disk();
+    file_system = unknown[_i / 2];
+    start_disk();
+    if (_i % 2 == 1) {
+        lq_disk_use_uring(disk);
+    }
+    for (uint64_t term = 1; journal.segment.number < 2; term++) {
+        int before = n_syncs;
+        write_term(term);
+        ck_assert_int_gt(n_syncs, before);
+    }
+    ck_assert_uint_eq(n_durable, 0);
+}
+
 LQ_TEST(eintr_is_retried)
 {
     fail_writes = fail_syncs = fail_dir_syncs = fail_durable = fail_reserving = true;

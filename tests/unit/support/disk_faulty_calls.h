@@ -4,8 +4,10 @@
 
 #include "disk_rig.h"
 
+#include <linux/magic.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <sys/sysmacros.h>
 
 /* ---- System calls that fail on demand. The table of calls, lq_file_calls, is set before the disk
  * threads start. The variables below are atomic because they may change while those threads run. */
@@ -119,6 +121,26 @@ static inline int my_unlinkat(int fd, const char *name, int flags)
     return fail_removals && fails() ? -1 : unlinkat(fd, name, flags);
 }
 
+/* The file system that the disk sees when it starts. fstatfs fails if `type` is 0. */
+static struct file_system {
+    int type;
+    unsigned major;
+} file_system = {EXT4_SUPER_MAGIC, 8};
+
+static inline int my_fstat(int fd, struct stat *ret_status)
+{
+    int result = fstat(fd, ret_status);
+    ret_status->st_dev = makedev(file_system.major, 1);
+    return result;
+}
+
+static inline int my_fstatfs(int fd, struct statfs *ret_status)
+{
+    (void)fd;
+    *ret_status = (struct statfs){.f_type = file_system.type};
+    return file_system.type == 0 ? -1 : 0;
+}
+
 static inline void set_up(void)
 {
     lq_file_calls = (struct lq_file_calls){.pread = my_pread,
@@ -128,7 +150,9 @@ static inline void set_up(void)
                                            .fsync = my_fsync,
                                            .fdatasync = my_fdatasync,
                                            .renameat = my_renameat,
-                                           .unlinkat = my_unlinkat};
+                                           .unlinkat = my_unlinkat,
+                                           .fstat = my_fstat,
+                                           .fstatfs = my_fstatfs};
     disk_set_up();
 }
 
