@@ -58,6 +58,7 @@ static int work_offline(const struct lq_config *config)
                                          .segment_bytes = config->segment_bytes,
                                          .quarantine_s = config->quarantine_s,
                                          .is_drill = config->drill,
+                                         .is_salvage = config->salvage,
                                          .is_durable = config->durable};
     if (lq_config_is_given(config, "max_lease")) {
         options.max_lease_s = config->max_lease_s;

@@ -68,8 +68,12 @@ struct lq_batch_head {
 void lq_batch_complete(uint8_t *sectors, size_t len, uint64_t salt, uint64_t seq);
 
 /* Decodes the batch header in a batch's first sector. Returns false if its magic number or its own
- * checksum is wrong. */
+ * checksum is wrong. A `salt` of 0 means that it is unknown, and skips the checksum. */
 bool lq_batch_head_read(const uint8_t *sector, uint64_t salt, struct lq_batch_head *ret_head);
+
+/* Copies a batch with `len` bytes of records into `body`, without the stamps, and returns a reader of
+ * the records. `body` needs LQ_SECTOR_BODY bytes per sector. */
+struct lq_reader lq_batch_gather(const uint8_t *sectors, size_t len, uint8_t *body);
 
 /* Computes the batch header's own checksum, which covers the magic number, the length and the
  * sequence number. */

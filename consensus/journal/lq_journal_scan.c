@@ -18,8 +18,6 @@
 #include "lq_journal_impl.h"
 #include "lq_mem.h"
 
-#include <string.h>
-
 enum step {
     STEP_BATCH, /* a valid batch was consumed; more may follow */
     STEP_END,   /* only zeros remain */
@@ -66,7 +64,8 @@ static enum step refuse_batch(struct lq_journal_scan *scan, enum lq_journal_faul
 
 /* Copies a batch into scan->body without the stamp that ends each sector, and returns its `len`
  * bytes of records. */
-static const uint8_t *gather_body(struct lq_journal_scan *scan, const uint8_t *sectors, size_t len)
+static struct lq_reader gather_body(struct lq_journal_scan *scan, const uint8_t *sectors,
+                                    size_t len)
 {
     size_t n = (size_t)lq_batch_bytes(LQ_BATCH_HEAD + len) / LQ_SECTOR;
     if (scan->body_cap < n * LQ_SECTOR_BODY) {
@@ -74,15 +73,12 @@ static const uint8_t *gather_body(struct lq_journal_scan *scan, const uint8_t *s
         scan->body_cap = n * LQ_SECTOR_BODY;
         scan->body = lq_malloc(scan->body_cap);
     }
-    for (size_t i = 0; i < n; i++) {
-        memcpy(scan->body + i * LQ_SECTOR_BODY, sectors + i * LQ_SECTOR, LQ_SECTOR_BODY);
-    }
-    return scan->body + LQ_BATCH_HEAD;
+    return lq_batch_gather(sectors, len, scan->body);
 }
 
 static enum step scan_records(struct lq_journal_scan *scan, const uint8_t *sectors, size_t len)
 {
-    struct lq_reader reader = lq_reader_of(gather_body(scan, sectors, len), len);
+    struct lq_reader reader = gather_body(scan, sectors, len);
     while (reader.left > 0) {
         struct lq_journal_record record;
         enum lq_journal_fault fault = lq_journal_record_read(&reader, &record);

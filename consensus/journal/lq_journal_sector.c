@@ -86,11 +86,21 @@ bool lq_batch_head_read(const uint8_t *sector, uint64_t salt, struct lq_batch_he
     uint32_t magic = lq_read_u32(&reader);
     head.len = lq_read_u32(&reader);
     head.seq = lq_read_u64(&reader);
-    if (magic != BATCH_MAGIC || lq_read_u32(&reader) != lq_batch_head_check(sector, salt)) {
+    if (magic != BATCH_MAGIC ||
+        (salt != 0 && lq_read_u32(&reader) != lq_batch_head_check(sector, salt))) {
         return false;
     }
     *ret_head = head;
     return true;
+}
+
+struct lq_reader lq_batch_gather(const uint8_t *sectors, size_t len, uint8_t *body)
+{
+    size_t n = (size_t)lq_batch_bytes(LQ_BATCH_HEAD + len) / LQ_SECTOR;
+    for (size_t i = 0; i < n; i++) {
+        memcpy(body + i * LQ_SECTOR_BODY, sectors + i * LQ_SECTOR, LQ_SECTOR_BODY);
+    }
+    return lq_reader_of(body + LQ_BATCH_HEAD, len);
 }
 
 /* ---- Segment headers and seals (trailers). */

@@ -25,6 +25,6 @@ add_library(lq_replica STATIC
     snapshots/lq_snapshot_window.c snapshots/lq_snapfile.c snapshots/lq_snapshot_load.c snapshots/lq_snapshot_sender.c
     snapshots/lq_snapshot_transfer.c snapshots/lq_snapshotter.c
     recovery/lq_boot_history.c recovery/lq_boot_number.c recovery/lq_disaster_recovery.c recovery/lq_quarantine.c
-    recovery/lq_rollback_detection.c recovery/lq_startup_recovery.c)
+    recovery/lq_rollback_detection.c recovery/lq_salvage.c recovery/lq_startup_recovery.c)
 target_include_directories(lq_replica PUBLIC . engine log elections leader proposer peers membership snapshots recovery)
 target_link_libraries(lq_replica PUBLIC lq_session lq_journal PRIVATE lq_libraft PkgConfig::LZ4 PkgConfig::XXHASH)

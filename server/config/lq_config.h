@@ -89,6 +89,7 @@ struct lq_config {
     char to[LQ_CONFIG_TEXT];
     uint64_t reload_pid;
     bool drill;
+    bool salvage;
     bool json;
     bool check_config;
     bool help;

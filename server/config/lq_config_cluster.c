@@ -202,6 +202,9 @@ static bool check_offline(const struct lq_config *config, struct lq_config_error
     if (config->json && config->inspect[0] == '\0') {
         return lq_config_fail(ret_error, "--json requires --inspect");
     }
+    if (config->salvage && config->recover[0] == '\0') {
+        return lq_config_fail(ret_error, "--salvage requires --recover");
+    }
     if (!is_recovery && config->drill) {
         return lq_config_fail(ret_error, "--drill requires --recover or --restore");
     }

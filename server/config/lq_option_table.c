@@ -210,6 +210,9 @@ static const struct lq_option options[] = {
     FLAG("restore", "FILE", LQ_GROUP_OFFLINE, restore,
          "like --recover, but from a backup (a saved snapshot file); - reads standard input"),
     FLAG("to", "DIR", LQ_GROUP_OFFLINE, to, "data directory that --recover or --restore creates"),
+    SWITCH("salvage", LQ_GROUP_OFFLINE, true, salvage,
+           "with --recover, accept a damaged directory: keep its newest intact snapshot and the "
+           "log entries that follow without a gap, and report what may be lost"),
     SWITCH("drill", LQ_GROUP_OFFLINE, true, drill,
            "with --restore or --recover, create a practice cluster that can serve while the old "
            "one is still running; never connect production clients to it"),

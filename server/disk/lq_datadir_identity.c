@@ -46,10 +46,12 @@ static bool parse(struct lq_datadir *dir, const char *text)
     const char *cluster = strstr(text, "\ncluster "), *node = strstr(text, "\nnode ");
     unsigned long version = version_of(text), long_node;
     if (version > LQ_DATADIR_VERSION) {
-        return lq_datadir_fail(dir,
-                               "%s: the directory has layout version %lu, but this program "
-                               "supports only up to %d: use a newer version of Loquet",
-                               dir->path, version, LQ_DATADIR_VERSION);
+        return lq_datadir_fail(
+            dir,
+            "%s: the directory has layout version %lu, but this program "
+            "supports only up to %d: use a newer version of Loquet. If none has ever used the "
+            "directory, its identity file is damaged: make the first line '" MAGIC "%d'",
+            dir->path, version, LQ_DATADIR_VERSION, LQ_DATADIR_VERSION);
     }
     dir->cluster = cluster == NULL ? 0 : strtoull(cluster + strlen("\ncluster "), NULL, 16);
     long_node = node == NULL ? 0 : strtoul(node + strlen("\nnode "), NULL, 10);

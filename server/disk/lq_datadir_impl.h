@@ -108,6 +108,11 @@ bool lq_datadir_read_identity(struct lq_datadir *dir);
 /* Removes a file if it exists, and syncs. On failure, sets dir->text and returns false. */
 bool lq_datadir_remove_durably(struct lq_datadir *dir, const char *name);
 
+/* ---- lq_datadir_recover.c. */
+
+/* Sets dir->text and returns false if a segment or snapshot seems to have been renamed. */
+bool lq_datadir_check_names(struct lq_datadir *dir, const struct lq_datadir_files *files);
+
 /* ---- lq_datadir.c. */
 
 /* Like lq_datadir_open, but also accepts the directory of a standalone server. */

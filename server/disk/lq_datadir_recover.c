@@ -22,16 +22,15 @@ struct reading {
     size_t accepted; /* index in `files` of the accepted snapshot; files.n if none */
 };
 
-static bool check_names(struct reading *reading)
+bool lq_datadir_check_names(struct lq_datadir *dir, const struct lq_datadir_files *files)
 {
-    const struct lq_datadir_file *misnamed =
-        lq_datadir_files_find(&reading->files, LQ_DATADIR_IS_MISNAMED);
+    const struct lq_datadir_file *misnamed = lq_datadir_files_find(files, LQ_DATADIR_IS_MISNAMED);
     return misnamed == NULL ||
            lq_datadir_fail(
-               reading->dir,
+               dir,
                "%s/%s: invalid segment or snapshot file name. If the file is a copy, move it out "
                "of the data directory; if it was renamed, restore its original name",
-               reading->dir->path, misnamed->name);
+               dir->path, misnamed->name);
 }
 
 static bool sync_directory(struct reading *reading)
@@ -162,8 +161,8 @@ static bool read_all(struct reading *reading, enum lq_recovery_verdict *ret_verd
         return false;
     }
     reading->accepted = reading->files.n;
-    if (!check_names(reading) || !sync_directory(reading) || !read_snapshots(reading) ||
-        !read_segments(reading)) {
+    if (!lq_datadir_check_names(dir, &reading->files) || !sync_directory(reading) ||
+        !read_snapshots(reading) || !read_segments(reading)) {
         return false;
     }
     *ret_verdict = lq_recovery_end(reading->recovery);

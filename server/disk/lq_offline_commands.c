@@ -254,7 +254,8 @@ int lq_offline_recover(const struct lq_offline_options *options, FILE *out)
     if (!is_valid(options, out)) {
         return 1;
     }
-    recovery = read_survivor(options, &wanted, out);
+    recovery = options->is_salvage ? lq_offline_salvage(options->from, out)
+                                   : read_survivor(options, &wanted, out);
     if (recovery == NULL) {
         return 1;
     }

@@ -33,6 +33,7 @@ struct lq_offline_options {
     uint64_t max_lease_s;  /* the old cluster's max_lease; 0 if not given */
     uint64_t quarantine_s; /* minimum length of the quarantine */
     bool is_drill;
+    bool is_salvage; /* recover: accept a damaged directory, and any `node` */
     bool is_durable; /* instead of `node` and `address` */
 };
 

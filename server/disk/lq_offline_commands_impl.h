@@ -13,6 +13,10 @@
 struct lq_disaster_recovery_options
 lq_offline_cluster_options(const struct lq_offline_options *options);
 
+/* Reads what is intact in the directory `path` (lq_salvage.h), and prints what is kept and lost. The
+ * caller frees the result. If the directory cannot be read, prints the reason and returns NULL. */
+struct lq_recovery *lq_offline_salvage(const char *path, FILE *out);
+
 /* Durably writes the files in `recovered` into a locked directory, and then its identity. On
  * failure, sets dir->text and returns false. */
 bool lq_offline_fill(struct lq_datadir *dir, const struct lq_disaster_recovery_options *options,

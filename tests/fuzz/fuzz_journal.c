@@ -8,6 +8,7 @@
  *   up to the point where it stopped. */
 #include "lq_check.h"
 #include "lq_journal_impl.h"
+#include "lq_journal_salvage.h"
 #include "lq_mem.h"
 
 #include <string.h>
@@ -391,6 +392,22 @@ static void try_damaged(struct lq_reader *input, struct files *files)
     }
 }
 
+static void check_salvaged(void *context, const struct lq_journal_record *record)
+{
+    (void)context;
+    LQ_CHECK(record == NULL || record->kind != LQ_JOURNAL_ENTRY ||
+             record->check == lq_journal_entry_check(record->index, record->term, record->type,
+                                                     record->bytes, record->len));
+}
+
+static void salvage_files(const struct files *files)
+{
+    struct lq_journal_salvage salvage = {.on_record = check_salvaged};
+    for (size_t i = 0; i < files->n; i++) {
+        lq_journal_salvage_segment(&salvage, files->names[i], files->bytes[i], files->lens[i]);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
     struct lq_reader input = lq_reader_of(bytes, len);
@@ -407,6 +424,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
         try_damaged(&input, &files);
         break;
     }
+    salvage_files(&files);
     free_files(&files);
     return 0;
 }

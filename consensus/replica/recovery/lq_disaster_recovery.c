@@ -286,11 +286,16 @@ static bool may_recover(struct lq_disaster_recovery *result, const struct lq_rec
     const struct lq_journal_header *header = &recovery->scan.header;
     switch (recovery->verdict) {
     case LQ_RECOVERY_BLANK:
-        return refuse(result, "there is no state: the disk is blank");
+        return refuse(result,
+                      recovery->is_salvaged
+                          ? "nothing can be salvaged, because neither a snapshot nor the start of "
+                            "the log is intact. Only a backup or another node's disk can help"
+                          : "there is no state: the disk is blank");
     case LQ_RECOVERY_CORRUPT:
         return refuse(result,
                       "the disk is damaged (%.300s). Use another surviving node. If no other node "
-                      "survived, restore from a snapshot file or a backup",
+                      "survived, add --salvage to keep all that is intact, or restore from a "
+                      "snapshot file or a backup",
                       recovery->text);
     case LQ_RECOVERY_TOO_NEW:
         return refuse(result, "%.300s", recovery->text);
@@ -298,7 +303,8 @@ static bool may_recover(struct lq_disaster_recovery *result, const struct lq_rec
     case LQ_RECOVERY_TORN:
         break;
     }
-    if (header->node != options->node && header->node != options->survivor) {
+    if (!recovery->is_salvaged && header->node != options->node &&
+        header->node != options->survivor) {
         return refuse(result, "this is the disk of node %" PRIu64 ", not of node %" PRIu32,
                       header->node, options->node);
     }
@@ -325,8 +331,8 @@ bool lq_disaster_recovery_recover(struct lq_recovery *recovery,
     old.term = recovery->scan.state.tail.term;
     old.boot = recovery->scan.state.tail.boot;
     old.max_lease_ms = recovery->lease_ms;
-    old.was_standby = !lq_members_is_voter(&old.members, options->survivor != 0 ? options->survivor
-                                                                                : options->node);
+    old.was_standby = recovery->scan.header.node != 0 &&
+                      !lq_members_is_voter(&old.members, (uint32_t)recovery->scan.header.node);
     return build_cluster(ret, &old, options);
 }
 

@@ -88,7 +88,7 @@ struct lq_disaster_recovery {
     char text[512]; /* summary or error message for the operator */
 };
 
-/* Builds the files of a new cluster from `recovery`, after lq_recovery_end. This consumes the
+/* Builds the files of a new cluster from `recovery`, after lq_recovery_end or lq_salvage_end. This consumes the
  * recovered table, so afterwards `recovery` may only be passed to lq_recovery_free. Returns false,
  * with empty files and an error in `text`, if the disk or the options are unsuitable. In either
  * case, free `ret` with lq_disaster_recovery_done. */

@@ -24,7 +24,8 @@ struct lq_recovery {
     /* number of the journal segment that the error message is about; 0 if none */
     uint64_t fault_segment;
     char text[512];
-    bool is_too_new; /* a snapshot has a feature level above `level_max` */
+    bool is_too_new;  /* a snapshot has a feature level above `level_max` */
+    bool is_salvaged; /* see lq_salvage.h; of `scan`, only the ids in the header are set */
     bool has_snapshot;
     struct lq_snapfile_head snapshot;
     uint64_t snapshot_total, snapshot_check;

@@ -89,6 +89,13 @@ static int run_operation(int (*operation)(const struct lq_offline_options *, FIL
     return status;
 }
 
+static int salvage(void)
+{
+    struct lq_offline_options options = options_of(data_path);
+    options.is_salvage = true;
+    return run_operation(lq_offline_recover, options);
+}
+
 /* Counts the entries in `root`, to check that no partial directory is left behind. */
 static int n_directories(void)
 {
@@ -323,6 +330,7 @@ LQ_TEST(a_running_node_is_not_recovered)
     int fd = open(path_of("lock"), O_RDWR);
     ck_assert_int_eq(flock(fd, LOCK_EX), 0);
     refuses(run_operation(lq_offline_recover, options_of(data_path)), "in use by");
+    refuses(salvage(), "in use by");
     (void)close(fd);
     ck_assert_int_eq(unlink(path_of("lock")), 0); /* a copied directory may have no lock file */
     ck_assert_int_eq(run_operation(lq_offline_recover, options_of(data_path)), 0);
@@ -339,6 +347,48 @@ LQ_TEST(damage_is_not_recovered)
     ck_assert_int_eq(unlink(path_of("backup")), 0);
     refuses(run_operation(lq_offline_restore, options_of(backup_path)), "No such file");
     refuses(run_operation(lq_offline_restore, options_of(data_path)), "Invalid argument");
+}
+
+/* ---- Salvaging. Entry N of the old disk is in sector N. */
+
+static int read_error;
+
+static ssize_t read_with_bad_page(int fd, void *bytes, size_t len, off_t offset)
+{
+    errno = read_error;
+    return offset <= 8192 && offset + (off_t)len > 8192 ? -1 : pread(fd, bytes, len, offset);
+}
+
+LQ_TEST(salvage_reads_around_a_bad_sector_but_reports_other_errors)
+{
+    lq_file_calls.pread = read_with_bad_page;
+    read_error = EACCES;
+    refuses(salvage(), "Permission denied");
+    read_error = EIO;
+    refuses(run_operation(lq_offline_recover, options_of(data_path)), "--salvage");
+    ck_assert_int_eq(salvage(), 0);
+    lq_file_calls.pread = pread;
+    check_new_datadir(NODE);
+}
+
+LQ_TEST(salvage_reports_the_loss_and_ignores_a_foreign_snapshot)
+{
+    struct lq_buffer foreign = snapshot_at(6, NEW_CLUSTER);
+    write_file(snapshot_of(6, 2), foreign.bytes, foreign.len);
+    lq_buffer_done(&foreign);
+    flip(segment_of(1), 5 * LQ_SECTOR + 70);
+    ck_assert_int_eq(salvage(), 0);
+    assert_contains(output, "up to log index 4, from a snapshot and 1 log entries");
+    assert_contains(output, "Lost: log entries 5 to at least 6.");
+}
+
+LQ_LOOP_TEST(salvage_overrules_a_well_formed_but_wrong_identity, 0, 2)
+{
+    const char *text = _i == 0 ? "loquet-data 1\ncluster 00000000000000c3\nnode 3\n"
+                               : "loquet-data 1\ncluster 00000000000000c1\nnode 7\n";
+    write_file("identity", (const uint8_t *)text, strlen(text));
+    ck_assert_int_eq(salvage(), 0);
+    check_new_datadir(NODE);
 }
 
 /* ---- Disk errors while the new directory is written. */

@@ -1,0 +1,151 @@
+/* Reads a damaged data directory for --recover --salvage, and reports what remains of it. */
+#include "lq_datadir_impl.h"
+#include "lq_file.h"
+#include "lq_heap.h"
+#include "lq_offline_commands_impl.h"
+#include "lq_random.h"
+#include "lq_salvage.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <string.h>
+
+/* A bad sector makes at least its page unreadable. */
+#define PAGE_BYTES 4096
+
+struct source {
+    struct lq_datadir dir;
+    struct lq_datadir_files files;
+    struct lq_buffer bytes; /* holds one file at a time */
+    struct lq_recovery *recovery;
+    struct lq_salvage salvage;
+    bool has_snapshot;
+};
+
+/* File systems report their own checksum errors and corruption with the last two. */
+static bool is_damage(int error)
+{
+    return error == EIO || error == EBADMSG || error == EUCLEAN;
+}
+
+/* Like lq_datadir_open_read_only, but the identity file may be damaged or missing. */
+static bool open_directory(struct lq_datadir *dir, const char *path)
+{
+    if (lq_datadir_open_read_only(dir, path) || !dir->is_damaged) {
+        return dir->fd >= 0;
+    }
+    dir->cluster = dir->node = 0;
+    dir->fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return dir->fd >= 0 || lq_datadir_fail_file(dir, "", "open", errno);
+}
+
+/* Reads `len` bytes, with zeros in place of damaged pages. */
+static int read_pages(int fd, size_t len, struct lq_buffer *bytes)
+{
+    int error = 0;
+    for (size_t at = 0; at < len && (error == 0 || is_damage(error)); at += PAGE_BYTES) {
+        size_t n = (size_t)lq_earlier(len - at, PAGE_BYTES);
+        error = lq_file_read(fd, memset(lq_buffer_extend(bytes, n), 0, n), n, at, &n);
+    }
+    return error;
+}
+
+/* Fails only if the operator can remove the cause, as with permissions. */
+static bool read_file(struct source *source, const struct lq_datadir_file *file, uint64_t max)
+{
+    int fd = -1, error = lq_file_open(source->dir.fd, file->name, O_RDONLY, &fd);
+    source->bytes.len = 0;
+    if (error == 0) {
+        error = lq_file_read_all(fd, max, &source->bytes);
+    }
+    if (fd >= 0 && is_damage(error)) {
+        error = read_pages(fd, (size_t)lq_earlier(file->bytes, max), &source->bytes);
+    }
+    lq_file_close(&fd);
+    return error == 0 || is_damage(error) ||
+           lq_datadir_fail_file(&source->dir, file->name, "read", error);
+}
+
+/* Reads the files that have these ids, where 0 accepts any. */
+static bool read_files(struct source *source, uint64_t cluster, uint32_t node)
+{
+    const struct lq_datadir_files *files = &source->files;
+    const struct lq_buffer *bytes = &source->bytes;
+    uint8_t secret[16];
+    lq_random_fill(secret, sizeof secret);
+    lq_recovery_free(source->recovery);
+    source->recovery = lq_recovery_new(cluster, node, secret);
+    source->has_snapshot = false;
+    for (size_t i = 0; i < files->n_snapshots && !source->has_snapshot; i++) {
+        if (!read_file(source, &files->items[files->n_segments + i], LQ_DATADIR_SNAPSHOT_MAX)) {
+            return false;
+        }
+        source->has_snapshot = lq_recovery_snapshot(source->recovery, bytes->bytes, bytes->len);
+    }
+    lq_salvage_begin(&source->salvage, source->recovery);
+    for (size_t i = 0; i < files->n_segments; i++) {
+        if (!read_file(source, &files->items[i], LQ_JOURNAL_SEGMENT_MAX)) {
+            return false;
+        }
+        lq_journal_salvage_segment(&source->salvage.journal, files->items[i].number, bytes->bytes,
+                                   bytes->len);
+    }
+    return true;
+}
+
+/* The identity file has no checksum, so each of its ids counts only if another file confirms it. */
+static bool read_directory(struct source *source)
+{
+    struct lq_datadir *dir = &source->dir;
+    return lq_datadir_list(dir, &source->files) && lq_datadir_check_names(dir, &source->files) &&
+           read_files(source, dir->cluster, dir->node) &&
+           (source->salvage.journal.has_header ||
+            read_files(source, source->has_snapshot ? dir->cluster : 0, 0));
+}
+
+static void print_findings(const struct source *source, FILE *out)
+{
+    const struct lq_recovery_summary kept = lq_recovery_summary(source->recovery);
+    const struct lq_datadir_files *files = &source->files;
+    uint64_t known = lq_later(source->salvage.journal.last_index,
+                              files->n_snapshots > 0 ? files->items[files->n_segments].number : 0);
+    (void)fprintf(out,
+                  "Kept: everything up to log index %" PRIu64 ", from %s%" PRIu64 " log entries.\n",
+                  kept.last_index, source->has_snapshot ? "a snapshot and " : "",
+                  kept.last_index - kept.snapshot_index);
+    if (known > kept.last_index) {
+        (void)fprintf(out, "Lost: log entries %" PRIu64 " to at least %" PRIu64 ". They",
+                      kept.last_index + 1, known);
+    } else {
+        (void)fputs("May be lost: later entries, if the end of the journal is damaged or missing. "
+                    "None were found, but they",
+                    out);
+    }
+    (void)fprintf(
+        out,
+        " can hold acknowledged grants, releases, reservations and revocations. If loquet "
+        "snapshot inspect shows an index above %" PRIu64
+        " for a backup of the same cluster, restore that backup instead.\n",
+        kept.last_index);
+}
+
+struct lq_recovery *lq_offline_salvage(const char *path, FILE *out)
+{
+    struct source source = {0};
+    int lock_fd = -1;
+    bool is_read = open_directory(&source.dir, path) &&
+                   lq_datadir_lock_shared(&source.dir, &lock_fd) && read_directory(&source);
+    if (!is_read) {
+        (void)fprintf(out, "%s\n", source.dir.text);
+        lq_recovery_free(source.recovery);
+        source.recovery = NULL;
+    } else if (lq_salvage_end(&source.salvage) == LQ_RECOVERY_GOOD) {
+        print_findings(&source, out);
+    }
+    lq_file_close(&lock_fd);
+    lq_buffer_done(&source.bytes);
+    lq_datadir_files_done(&source.files);
+    lq_datadir_close(&source.dir);
+    return source.recovery;
+}
