@@ -24,6 +24,8 @@ umask 077
 
 # shellcheck source=service.sh
 . "$(dirname "$(realpath "$0")")/service.sh"
+# shellcheck source=settings.sh
+. "$(dirname "$(realpath "$0")")/settings.sh"
 
 # A bundle is a tar archive of these files and their SHA256SUMS. The manifest has one "NAME VALUE" per line. `setup`
 # identifies the operator's directory, and `cluster` is empty until loquet-setup has seen the cluster running.
@@ -144,7 +146,7 @@ check_history() {
 }
 
 check_durable() {
-    [ -z "$(settings_in "$etc/loquetd.conf" durable)" ] ||
+    [ "$(own_settings | value_of durable)" != true ] ||
         refuse "$etc/loquetd.conf sets durable, and the bundle's cluster would not have that server's locks. To keep them, add" \
             "certificates and nodes by hand: see docs/growing.md. To give them up, stop loquetd, move its data away, remove durable" \
             "and data_dir, and give loquet cluster init a --quarantine as long as the longest lease"
@@ -179,9 +181,9 @@ own_lines_of() {
     [ ! -e "$1" ] || cmp -s "$1" /usr/share/loquet/loquetd.conf || sed '/^# BEGIN loquet-install-node/,/^# END loquet-install-node/d' "$1"
 }
 
-# settings_in FILE NAMES: prints those of the settings that the operator's own lines set. NAMES are separated by |.
-settings_in() {
-    own_lines_of "$1" | sed -E 's/"[^"]*"//g; s,(#|//).*,,' | grep -oP "\\b($2)(?=\\s*[=:])" | sort -u | xargs || true
+# Lists the operator's own settings for loquetd. Errors in them are left to loquetd --check-config.
+own_settings() {
+    own_lines_of "$etc/loquetd.conf" | list_all_settings "$etc" || true
 }
 
 # compose NAME: writes $work/NAME from the block on standard input and the operator's own lines.
@@ -190,18 +192,13 @@ compose() {
     block=$(sed "s|\"/|\"$prefix/|")
     [[ ! -e $file || $(grep -c '^# BEGIN loquet-install-node' "$file") == "$(grep -c '^# END loquet-install-node' "$file")" ]] ||
         refuse "the BEGIN or END line of the block in $file is missing: restore it"
-    conflicts=$(settings_in "$file" "$(cut -d' ' -f1 <<<"$block" | paste -sd'|')")
+    conflicts=$(own_lines_of "$file" | list_settings | names_among "$(cut -d' ' -f1 <<<"$block" | paste -sd'|')" || true)
     [[ $conflicts != *http_tokens* ]] ||
         refuse "$file has its own http_tokens, and the bundle replaces that file. To keep the existing tokens, first copy it to the" \
             "operator's machine and run loquet-setup --import-tokens FILE. Then install the new bundle, which serves HTTP at" \
-            "$(grep '^http ' <<<"$block" | cut -d'"' -f2). Before you do, remove these settings: $conflicts"
+            "$(list_settings <<<"$block" | value_of http). Before you do, remove these settings: $conflicts"
     [ -z "$conflicts" ] || refuse "$file has settings that the bundle provides. Remove these: $conflicts"
     { printf '%s\n' "$begin" "$block" "$end" && own_lines_of "$file"; } >"$work/$1"
-}
-
-# Succeeds if one of the files has an initial_cluster of one node.
-lists_one_node() {
-    grep -q '^initial_cluster [^,]*$' "$@"
 }
 
 # Prints the settings for loquetd. initial_cluster and cluster_id matter only to an empty node, so a member keeps the
@@ -213,7 +210,8 @@ server_settings() {
     sed -E -e '/^(initial_cluster|cluster_id) /d' -e "s/^((listen|peer_listen|admin|http) = \").*(:[0-9]+\";)/\\1$address\\3/" "$source"
     if [ -n "$is_new_node" ]; then
         grep -E '^(initial_cluster|cluster_id) ' "$source"
-    elif [ -z "$(settings_in "$etc/loquetd.conf" initial_cluster)" ] && { [ -z "$has_data" ] || lists_one_node {"$new","$etc"}/loquetd.conf; }; then
+    elif [ -z "$(own_settings | names_among initial_cluster)" ] &&
+        { [ -z "$has_data" ] || list_settings <"$source" | lists_one_node || block_of "$etc/loquetd.conf" | list_settings | lists_one_node; }; then
         grep '^initial_cluster ' "$source"
         block_of "$etc/loquetd.conf" | sed -n '/^cluster_id /p'
     else
@@ -227,13 +225,14 @@ build_configuration() {
     is_new_node=''
     [[ $(field "$installed" setup) == "$(field "$new" setup)" &&
         $(block_of "$etc/loquetd.conf" | grep -E "$identity") == "$(grep -E "$identity" "$new/loquetd.conf")" ]] || is_new_node=yes
-    unsafe=$(settings_in "$etc/loquetd.conf" 'plain|bootstrap')
+    unsafe=$(own_settings | names_among 'plain|bootstrap')
     [[ -z $is_new_node || -z $unsafe ]] || refuse "$etc/loquetd.conf has unsafe settings. Remove these: $unsafe"
     server_settings >"$work/block"
     compose loquetd.conf <"$work/block"
     compose loquet.conf <"$new/loquet.conf"
     sed "s|\"$installed/|\"$new/|" "$work/loquetd.conf" >"$work/check.conf"
-    output=$(loquetd --config "$work/check.conf" --check-config 2>&1) ||
+    # loquetd also looks for a relative include in its working directory.
+    output=$({ [ ! -d "$etc" ] || cd "$etc"; } && loquetd --config "$work/check.conf" --check-config 2>&1) ||
         refuse "loquetd would not start: ${output//"$work/check.conf"/$etc/loquetd.conf}"
 }
 
@@ -280,9 +279,9 @@ install_files() {
 # may predate the cluster, and each replacement changes the ID.
 listed_voter() {
     local tls=$new/maintenance
-    loquet member list --json --config /dev/null --admin "$(grep '^admin ' "$new/loquet.conf" | cut -d'"' -f2)" \
+    loquet member list --json --config /dev/null --admin "$(list_settings <"$new/loquet.conf" | value_of admin)" \
         --cert "$tls/cert.pem" --key "$tls/key.pem" --ca "$tls/ca.pem" 2>/dev/null |
-        jq --arg peer "$(grep '^peer ' "$new/loquetd.conf" | cut -d'"' -f2)" \
+        jq --arg peer "$(list_settings <"$new/loquetd.conf" | value_of peer)" \
             'select(.leader == .node).members[]? | select(.address == $peer and .role == "voter").node' || true
 }
 
@@ -291,7 +290,7 @@ print_next_step() {
     next=$(field "$new" next)
     if [[ -z $voter && -n $next && (-n $has_data || $next != *' update '*) ]]; then
         log "next, on the operator's machine: $next"
-    elif [[ -z $has_data && -n $(field "$new" cluster) ]] && lists_one_node "$new/loquetd.conf"; then
+    elif [[ -z $has_data && -n $(field "$new" cluster) ]] && list_settings <"$new/loquetd.conf" | lists_one_node; then
         log "the only node has no data. If it has lost its disk, run here: loquet-reset-node --restore BACKUP"
     elif [[ -z $has_data && -n $voter$(field "$new" cluster) ]]; then
         log "this node has no data. If it has lost its disk, run on the operator's machine: loquet member replace ${voter:-$node}"

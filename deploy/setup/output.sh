@@ -109,7 +109,14 @@ write_files() {
     done
     write_prometheus
     sync --file-system "$dir"
+    find -H "$dir" ! -readable -prune -o -type f -exec sync {} + # FUSE and 9p do not pass on the sync of a file system
     echo "wrote ${#hosts[@]} bundle$([ ${#hosts[@]} -eq 1 ] || echo s) and the files for clients and Prometheus to $dir"
+}
+
+# Succeeds unless the loquet.conf on standard input is certain to name neither servers nor a certificate.
+selects_cluster() {
+    local names
+    ! names=$(list_settings | names_among '@include|endpoints|admin|cert|key|ca') || [ -n "$names" ]
 }
 
 # Makes the operator's configuration the default of loquet, unless the user's or the system's file already selects
@@ -118,10 +125,10 @@ link_user_configuration() {
     local file=${XDG_CONFIG_HOME:-${HOME:-/nonexistent}/.config}/loquet/loquet.conf wanted=$pki/operator/loquet.conf text='' earlier
     is_default=yes
     [ ! -r "$file" ] || text=$(<"$file")
-    earlier=$(sed -n 's|^@include "\(/.*/certificates/operator/loquet.conf\)"$|\1|p' <<<"$text")
+    earlier=$(list_settings <<<"$text" | value_of @include | grep -x '/.*/certificates/operator/loquet.conf' || true)
     [ "$earlier" != "$wanted" ] || return 0
     [[ -z $earlier || -e $earlier ]] || text=$(grep -vxF "@include \"$earlier\"" <<<"$text" || true)
-    if grep -qsE '^[^#]*(@include|\b(endpoints|admin|cert|key|ca)[[:blank:]]*[=:])' - /etc/loquet/loquet.conf <<<"$text" ||
+    if selects_cluster <<<"$text" || { [ -r /etc/loquet/loquet.conf ] && selects_cluster </etc/loquet/loquet.conf; } ||
         ! { mkdir -p "${file%/*}" && printf '%s\n' ${text:+"$text"} "@include \"$wanted\"" >"$file"; } 2>/dev/null; then
         is_default=''
     else

@@ -4,32 +4,93 @@
 # one damaged node among several, run it only there, without options, and then run loquet member replace. A durable
 # server, or a cluster's only node, needs only --restore or --recover.
 #
-# usage: loquet-reset-node [--restore BACKUP | --recover] [--force] [--prefix DIR]
+# usage: loquet-reset-node [--restore BACKUP | --recover [--salvage]] [--force] [--prefix DIR]
 #   --restore BACKUP  create a new cluster from a backup: a file, a directory for its newest one, or - for standard input
 #   --recover         create a new cluster from this node's data
+#   --salvage         with --recover, accept damaged data: keep all that is intact, and report what may be lost
 #   --force           reset the node although it is ready, which means that its cluster works
 #   --prefix DIR      use the files below DIR, as loquet-install-node does; stop and start the node yourself
 #
 # The old data goes to a new directory /var/lib/loquet.old.*, which you can delete once the new cluster is serving.
-# cluster_id and bootstrap are removed from /etc/loquet/loquetd.conf. If a backup is unusable, the node stays stopped with
-# its data.
+# cluster_id and bootstrap are removed from /etc/loquet/loquetd.conf and the files that it includes. If a backup is unusable,
+# the node stays stopped with its data. The backups in a directory are compared by their contents, and damaged ones are skipped
+# with a warning.
 #
 # Exit status: 0 on success, 64 for a usage error, 1 for any other failure.
 set -euo pipefail
 export LC_ALL=C PATH=$PATH:/usr/sbin:/sbin
 umask 077
 
+# shellcheck source=settings.sh
+. "$(dirname "$(realpath "$0")")/settings.sh"
+
+readonly creation_settings='bootstrap|cluster_id'
+readonly marker=unfinished-loquet-reset-node
+
+warn() {
+    printf 'loquet-reset-node: %s\n' "${1//[^[:print:]]/?}" >&2
+}
+
 die() {
-    printf 'loquet-reset-node: %s\n' "${2//[^[:print:]]/?}" >&2
+    warn "$2"
     exit "$1"
 }
 
-action='' backup='' is_forced='' prefix=''
+# Sets $is_durable, $is_alone, $has_quarantine, and $creation_files, which are those that have one of $creation_settings.
+read_configuration() {
+    local settings file
+    [ -r "$conf" ] || die 1 "cannot read $conf"
+    settings=$(list_all_settings "$prefix/etc/loquet" <"$conf") ||
+        die 1 "cannot read the settings in $conf. $(loquetd --config "$conf" --check-config 2>&1)"
+    is_durable='' is_alone='' has_quarantine='' creation_files=()
+    if [ "$(value_of durable <<<"$settings")" = true ]; then is_durable=yes; fi
+    if lists_one_node <<<"$settings"; then is_alone=yes; fi
+    if [[ $(value_of quarantine <<<"$settings") == *[1-9]* ]]; then has_quarantine=yes; fi
+    file=$(value_of data_dir <<<"$settings")
+    [[ -n $is_durable$(value_of initial_cluster <<<"$settings") && $file == /* && $(realpath -m "$file") == "$(realpath -m "$data")" ]] ||
+        die 1 "$conf must have initial_cluster or durable, and the data_dir $data: install the node's bundle, or see docs/disaster-recovery.md"
+    while IFS= read -r file; do
+        [ -n "$(list_settings <"$file" | names_among "$creation_settings")" ] || continue
+        [ -w "$file" ] || die 1 "cannot write to $file: remove bootstrap and cluster_id from it"
+        creation_files+=("$file")
+    done < <(echo "$conf" && value_of @include <<<"$settings")
+}
+
+# Replaces the directory $backup by its newest backup. Names and file times can be wrong, so the contents decide: the last
+# fencing token never decreases, even across a restore, and the log index breaks a tie.
+choose_backup() {
+    local file files=() i found rows='' cluster own
+    for file in "$backup"/*; do
+        if [ -f "$file" ]; then files+=("$file"); fi
+    done
+    [ ${#files[@]} -ne 1 ] || { backup=${files[0]} && return; }
+    hash loquet jq 2>/dev/null || die 1 "comparing the backups in $backup needs loquet and jq: install them, or name a file"
+    for i in "${!files[@]}"; do
+        file=${files[i]}
+        if found=$(env -i PATH="$PATH" loquet snapshot inspect --json --config /dev/null -- "$file" 2>&1); then
+            rows+="$(jq -r '"\(.token) \(.index) \(.cluster_id)"' <<<"$found") $i"$'\n'
+        else
+            warn "WARNING: skipped a file of unknown age: $(jq -r .message <<<"$found" 2>/dev/null || echo "$file: $found")"
+        fi
+    done
+    [ -n "$rows" ] || die 1 "$backup has no usable backup"
+    read -r _ _ cluster i < <(sort -k1,1n -k2,2n <<<"$rows" | tail -1)
+    own=$(sed -n 's/^cluster \([0-9a-f]\{16\}\)$/\1/p' "$data/identity" 2>/dev/null || true)
+    if [[ $own != "$cluster" && $rows == *" $own "* ]]; then
+        die 1 "$backup has backups of this node's cluster, $own, but the newest, ${files[i]}, is of cluster $cluster: name a file"
+    elif grep -qv -e " $cluster " -e '^$' <<<"$rows"; then
+        warn "WARNING: $backup has backups of several clusters, as after an earlier restore. The newest is of cluster $cluster"
+    fi
+    backup=${files[i]}
+}
+
+action='' backup='' salvage='' is_forced='' prefix=''
 while [ $# -gt 0 ]; do
     case $1 in
     -h | --help) sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0" && exit 0 ;;
     --*=*) set -- "${1%%=*}" "${1#*=}" "${@:2}" && continue ;;
     --force) is_forced=yes ;;
+    --salvage) salvage=$1 ;;
     --recover) action+=$1 ;;
     --restore | --prefix)
         [[ -n ${2:-} && $2 != --* ]] || die 64 "$1 needs a value: see --help"
@@ -41,20 +102,17 @@ while [ $# -gt 0 ]; do
     shift
 done
 [[ $action =~ ^(--restore|--recover)?$ ]] || die 64 "give --restore or --recover only once"
+[[ -z $salvage || $action == --recover ]] || die 64 "--salvage requires --recover"
 [[ -n $prefix || $EUID -eq 0 ]] || die 1 "must run as root"
 
 conf=$prefix/etc/loquet/loquetd.conf data=$prefix/var/lib/loquet
-settings=$(sed 's/#.*//' "$conf")
-is_durable='' is_alone=''
-[[ ! ${settings,,} =~ durable[[:space:]]*[=:][[:space:]]*\"?(true|yes|on|1) ]] || is_durable=yes
-[[ ! $settings =~ initial_cluster\ *[=:]\ *\"[^=\"]*=[^=\"]*\"\; ]] || is_alone=yes
-[[ (-n $is_durable || $settings =~ initial_cluster) && $settings =~ data_dir\ *[=:]\ *\""$data"/?\" ]] ||
-    die 1 "$conf must have initial_cluster or durable, and the data_dir $data: install the node's bundle, or see docs/disaster-recovery.md"
-[[ -z $is_durable || -n $action || $settings =~ quarantine[[:space:]]*[=:][[:space:]]*\"?[0.]*[1-9] ]] ||
+read_configuration
+if [[ -n $is_durable && -z $action && -z $has_quarantine ]]; then
     die 1 "an empty durable server would grant locks that are still held: use --recover or --restore, or set quarantine in $conf"
-if [ -d "$backup" ]; then
-    backups=("$backup"/*.snapshot) && backup=${backups[-1]}
+elif [[ -n $salvage && -e $data/$marker ]]; then
+    die 1 "an interrupted reset may have moved files to $data.old.*: put the old data back together in $data, and remove $marker there"
 fi
+if [ -d "$backup" ]; then choose_backup; fi
 [[ $action != --restore || $backup == - || -r $backup ]] || die 1 "cannot read $backup"
 
 if [ -z "$prefix" ]; then
@@ -66,34 +124,39 @@ fi
 mkdir -p "$data"
 work=$(mktemp -d "$data.new.XXXXXX")
 trap 'rm -rf "$work"' EXIT
-sed -E 's/\b(bootstrap|cluster_id) *[=:] *"?\w+"? *[;,]? *//g; T; /^$/d' "$conf" >"$work/conf"
 mkdir "$work/data"
 if [ -n "$action" ]; then
-    loquetd --config "$work/conf" "$action" "${backup:-$data}" --to "$work/data" >"$work/output" ||
+    loquetd --config "$conf" "$action" "${backup:-$data}" ${salvage:+"$salvage"} --to "$work/data" >"$work/output" ||
         die 1 "the node is stopped, and its data is unchanged. $(paste -sd' ' "$work/output")"
     sed "/^What to do next/,\$d; s|$work/data|$data|g" "$work/output"
 fi
 
 # If this script is interrupted, a durable server must not start on the empty directory. An unknown name stops it.
-marker=unfinished-loquet-reset-node
 if [ -n "$is_durable" ]; then
     mkdir -p "$data/$marker"
     sync "$data"
 fi
 
 # The files are moved, and not the directory, because it may be a mount point.
-if [ -n "$(find "$data" -mindepth 1 -maxdepth 1 ! -name lost+found ! -name "$marker")" ]; then
+if [ -n "$(find "$data/" -mindepth 1 -maxdepth 1 ! -name lost+found ! -name "$marker")" ]; then
     old=$(mktemp -d "$data.old.$(date -u +%Y%m%dT%H%M%SZ).XXX")
-    find "$data" -mindepth 1 -maxdepth 1 ! -name lost+found ! -name "$marker" -exec mv -t "$old" {} +
+    find "$data/" -mindepth 1 -maxdepth 1 ! -name lost+found ! -name "$marker" -exec mv -t "$old" {} +
     echo "moved the old data to $old"
 fi
 find "$work/data" -mindepth 1 -maxdepth 1 -exec mv -t "$data" {} +
-cmp -s "$work/conf" "$conf" || cat "$work/conf" >"$conf"
-sync --file-system "$data" "$conf"
+for file in "${creation_files[@]}"; do
+    without_settings "$creation_settings" <"$file" >"$work/conf"
+    cat "$work/conf" >"$file"
+done
+# FUSE and 9p do not pass on the sync of a whole file system, so the new files are also synced one by one.
+sync --file-system "$data" "${data%/*}"
+find "$data/" -maxdepth 1 -type f -exec sync {} +
+sync "$data" "${creation_files[@]}"
 rm -df "$data/$marker"
+sync "$data"
 
 if [ -z "$prefix" ]; then
-    chown -R loquet: "$data"
+    chown -R loquet: "$data/"
     systemctl enable --quiet --now loquetd || die 1 "loquetd did not start: see journalctl -u loquetd"
 fi
 if [[ -n $is_durable || -n $is_alone && -n $action ]]; then

@@ -64,6 +64,8 @@ here=$(dirname "$(realpath "$0")")
 . "$here/nodes.sh"
 # shellcheck source=output.sh
 . "$here/output.sh"
+# shellcheck source=settings.sh
+. "$here/settings.sh"
 
 warn() {
     local text=$*
