@@ -186,7 +186,7 @@ static const struct lq_option options[] = {
           "size of a journal (write-ahead log) segment file; must be a multiple of 512"),
     SWITCH("disk-thread", LQ_GROUP_TUNING, false, disk_thread,
            "write the journal from a thread instead of io_uring, as is done automatically where "
-           "io_uring is unavailable"),
+           "io_uring is unavailable or the file system is not ext4 or XFS"),
     BYTES(
         "entry-bytes", LQ_GROUP_TUNING, "64K", 1024, UINT64_C(1) << 20, entry_bytes,
         "maximum size of the batch of commands in one Raft log entry; the leader's value applies"),
@@ -210,6 +210,9 @@ static const struct lq_option options[] = {
     FLAG("restore", "FILE", LQ_GROUP_OFFLINE, restore,
          "like --recover, but from a backup (a saved snapshot file); - reads standard input"),
     FLAG("to", "DIR", LQ_GROUP_OFFLINE, to, "data directory that --recover or --restore creates"),
+    SWITCH("salvage", LQ_GROUP_OFFLINE, true, salvage,
+           "with --recover, accept a damaged directory: keep its newest intact snapshot and the "
+           "log entries that follow without a gap, and report what may be lost"),
     SWITCH("drill", LQ_GROUP_OFFLINE, true, drill,
            "with --restore or --recover, create a practice cluster that can serve while the old "
            "one is still running; never connect production clients to it"),
