@@ -230,7 +230,7 @@ class Input(SetupCase):
     @isolated
     def test_later_runs(self):
         self.prepare()
-        self.shell.type("mkdir -p .config/loquet && echo 'lease = 60;' >.config/loquet/loquet.conf && " + SETUP + " --client worker")
+        self.shell.type("mkdir -p .config/loquet && echo 'lease = 60; // ca = 1' >.config/loquet/loquet.conf && " + SETUP + " --client worker")
         before = contents("loquet-cluster/certificates")
         self.shell.type("loquet-setup 10.0.0.3,10.0.0.1,10.0.0.2")
         for words, status, why in (("a b c", 64, "use --move"), ("--move a=b", 64, "no node is on a"), ("--add a", 1, "running cluster"),
@@ -238,7 +238,7 @@ class Input(SetupCase):
             self.assertIn(why, self.shell.type("loquet-setup " + words, status))
         self.assertEqual(contents("loquet-cluster/certificates"), before)
         self.assertIn("export LOQUET_CONFIG=", self.shell.type("loquet-setup --dir other a b c"))
-        self.assertRegex(pathlib.Path(".config/loquet/loquet.conf").read_text(), r'^lease = 60;\n@include ".*/loquet-cluster/.*"\n$')
+        self.assertRegex(pathlib.Path(".config/loquet/loquet.conf").read_text(), r'^lease = 60; // ca = 1\n@include ".*/loquet-cluster/.*"\n$')
         self.shell.type("deploy/certificates.sh --dir loquet-cluster/certificates --lifetime 1s --renew --client worker")
         self.assertIn("renewed for 365d: worker\n", self.shell.type("loquet-setup"))
         self.shell.type("loquet-setup --new-ca && loquet-setup --renew && loquet-setup --drop-old-ca --revoke operator --ssh root")
@@ -320,7 +320,7 @@ class Installer(SetupCase):
         self.shell.type(f"loquet-setup 10.0.0.1 10.0.0.2 10.0.0.99 && cp {bundle} old.tar && loquet-setup")
         self.shell.type("loquet-setup --dir other 10.0.0.1 10.0.0.2 10.0.0.3")
         self.assertRefused("loquet-cluster/bundles/10.0.0.99.tar", "the bundle is for 10.0.0.99")
-        self.shell.type(f"{install} {bundle} && echo 'log_level = \"debug\";' >>node/etc/loquet/loquetd.conf")
+        self.shell.type(f"{install} {bundle} && echo 'log_level = \"debug\"; /* durable = true; */' >>node/etc/loquet/loquetd.conf")
         configuration = pathlib.Path("node/etc/loquet/loquetd.conf").read_text()
         self.shell.type(f"{install} <{bundle}")
         self.assertEqual(pathlib.Path("node/etc/loquet/loquetd.conf").read_text(), configuration)
@@ -341,7 +341,7 @@ class Installer(SetupCase):
         self.assertRefused("loquet-cluster/bundles/10.0.0.13.tar", "data of another cluster")
         self.shell.type("loquet-setup --move 10.0.0.13=10.0.0.1 && rm -r node/var/lib/loquet")
         for line, other, why in (("plain = true;", "other/bundles/10.0.0.1.tar", "Remove these: plain"),
-                                 ('listen = "0.0.0.0:1";', bundle, "Remove these: listen"), ("lissen = 1;", bundle, "lissen")):
+                                 ('listen\n= "0.0.0.0:1";', bundle, "Remove these: listen"), ("lissen = 1;", bundle, "lissen")):
             pathlib.Path("node/etc/loquet/loquetd.conf").write_text(configuration + line)
             self.assertRefused(other, why)
 
