@@ -148,7 +148,8 @@ check_history() {
 check_durable() {
     [ "$(own_settings | value_of durable)" != true ] ||
         refuse "$etc/loquetd.conf sets durable, and the bundle's cluster would not have that server's locks. To keep them, add" \
-            "certificates and nodes by hand: see docs/growing.md. To give them up, stop loquetd, move its data away, remove durable" \
+            "certificates and nodes by hand: see docs/install.md and docs/growing.md. To give them up," \
+            "stop loquetd, move its data away, remove durable" \
             "and data_dir, and give loquet cluster init a --quarantine as long as the longest lease"
 }
 
