@@ -22,6 +22,7 @@ import (
 const (
 	sessionSeconds = 30
 	// gRPC allows no shorter interval between pings. Without them, a connection to a frozen node would stay in use.
+	// Idle connections send none, because etcd would close them for it.
 	keepAliveTime    = 10 * time.Second
 	keepAliveTimeout = time.Second
 	// A release is resent after the same time as in Loquet's libraries. etcd itself would wait for 7 s.
@@ -49,7 +50,7 @@ func (f fields) session() *concurrency.Session {
 func open(f fields) error {
 	client, err := etcd.New(etcd.Config{
 		Endpoints: strings.Split(f["endpoints"], ","), Logger: zap.NewNop(),
-		DialKeepAliveTime: keepAliveTime, DialKeepAliveTimeout: keepAliveTimeout, PermitWithoutStream: true,
+		DialKeepAliveTime: keepAliveTime, DialKeepAliveTimeout: keepAliveTimeout,
 	})
 	if err != nil {
 		return err
@@ -82,7 +83,7 @@ func check(f fields) string {
 	held, _ := locks.Load(f["lock"])
 	select {
 	case <-held.(lock).session.Done():
-		return "lost"
+		return "lost text=" + url.PathEscape("the session has ended")
 	default:
 		return "ok"
 	}

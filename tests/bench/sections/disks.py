@@ -47,12 +47,22 @@ def verify_sync_ms(before: tuple[float, float], after: tuple[float, float], sync
     return seen_ms
 
 
+def latest_leader(cluster: clusters.Cluster) -> int:
+    """If etcd elects none, returns its first leader, so that the row still shows the locks that this has cost."""
+    try:
+        return cluster.wait_for("leader", lambda: cluster.leaders(getattr(cluster, "admins", cluster.clients)))[0]
+    except clusters.ClusterTrouble:
+        if cluster.name == "loquet" or any(process.poll() is not None for process in cluster.processes):
+            raise
+        return cluster.leader
+
+
 async def hold(cluster: clusters.Cluster, programs: list[libraries.Program], spread_s: float) -> list[Holder]:
     """Acquires the locks over `spread_s`, so that a fault meets holders at every stage between two renewals."""
     holders = []
-    for number in range(HOLDERS):
-        client = await libraries.Client(programs[number % len(programs)]).open([split(address) for address in cluster.clients])
-        holders.append((client, await client.acquire("held-%d" % number, wait=10, lease=LEASE_S, keep=1).gives("ok")))
+    for index in range(HOLDERS):
+        client = await libraries.Client(programs[index % len(programs)]).open([split(address) for address in cluster.clients])
+        holders.append((client, await client.acquire("held-%d" % index, wait=10, lease=LEASE_S, keep=1).gives("ok")))
         await asyncio.sleep(spread_s / HOLDERS)
     return holders
 
@@ -82,7 +92,7 @@ async def run_phases(harness: Harness, cluster: clusters.Cluster, disk: SlowDisk
         before = sync_totals(cluster)
         slow_ms, slow_lost = await observe(holders)
         seen_ms = verify_sync_ms(before, sync_totals(cluster), sync_ms)
-        leader = cluster.wait_for("leader", lambda: cluster.leaders(getattr(cluster, "admins", cluster.clients)))[0]
+        leader = latest_leader(cluster)
         cluster.kill(leader)
         disk.call(cluster.restart, leader)
         restart_ms, lost = await observe(holders)
