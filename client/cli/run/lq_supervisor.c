@@ -77,7 +77,8 @@ static void start(struct lq_supervisor *supervisor)
     if (supervisor->frontend_gone || supervisor->report.end == LQ_RUN_INTERRUPTED) {
         return;
     }
-    if (lq_renewal_plan_is_lease_over(&supervisor->plan, lq_time_now_ms())) {
+    if (lq_renewal_plan_is_lease_over(&supervisor->plan, lq_time_now_ms()) ||
+        supervisor->locks[supervisor->weakest].lease.state == LQ_LEASE_LOST) {
         supervisor->report.end = LQ_RUN_NOT_STARTED;
         lq_supervisor_mark_lost(supervisor, supervisor->weakest,
                                 "its lease expired before the command could be started");
@@ -231,6 +232,29 @@ static void await_events(struct lq_supervisor *supervisor)
     }
 }
 
+/* A grant near the end of a wait may come with too little lease for one slow renewal. The command
+ * then starts only after that renewal, instead of being terminated in the middle of its work. */
+static void await_usable_lease(struct lq_supervisor *supervisor)
+{
+    const struct lq_cli *cli = supervisor->run->cli;
+    uint64_t by_ms = supervisor->plan.lease_kill_ms, now_ms;
+
+    while ((now_ms = lq_time_now_ms()) < by_ms) {
+        bool is_short =
+            lq_renewal_plan_is_lease_over(&supervisor->plan, now_ms + cli->lease_ms / 4);
+        bool is_renewed = !cli->no_renew && supervisor->locks[supervisor->weakest].lease.state ==
+                                                LQ_LEASE_AUTO_RENEWED;
+        bool is_wanted = !supervisor->frontend_gone && supervisor->report.end != LQ_RUN_INTERRUPTED;
+
+        if (!is_short || !is_renewed || !is_wanted) {
+            return;
+        }
+        await_events(supervisor);
+        read_frontend_messages(supervisor);
+        lq_supervisor_step(supervisor);
+    }
+}
+
 static void run_iteration(struct lq_supervisor *supervisor)
 {
     check_children(supervisor); /* first, so that no signal counts as delivered to a zombie */
@@ -268,6 +292,7 @@ void lq_supervisor_main(struct lq_run *run, int link_fd)
     if (supervisor.signal_fd < 0 || supervisor.alarm_fd < 0) {
         _exit(LQ_EXIT_SYSTEM); /* the frontend detects the closed socket */
     }
+    await_usable_lease(&supervisor);
     start(&supervisor);
     (void)lq_run_detach_stdio();
     lq_run_set_title(run, "lq-keeper", run->locks.items[run->locks.index_of[0]].key);

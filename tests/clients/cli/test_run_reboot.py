@@ -1,7 +1,9 @@
 """`loquet run` through an outage of the only server, which keeps its locks."""
 
+import contextlib
 import os
 import socket
+import threading
 import time
 
 from tests.clients.cli.clicase import KILL, TERM, CliCase, boottime
@@ -139,6 +141,22 @@ class Scripted(CliCase):
         self.instance = 1
         self.peer.sock.shutdown(socket.SHUT_RDWR)
         self.until(lambda: (1, "K") in self.heard, "it renews")
+
+    def test_the_command_starts_only_with_time_for_a_slow_renewal(self):
+        def answer(peer, request):
+            with contextlib.suppress(OSError):
+                peer.answer(request.op, request)
+
+        def script(peer):
+            while (request := peer.request()) is not None:
+                if request.op == "A":
+                    time.sleep(5.2)  # Its renewal is still unconfirmed when the wait ends, and TERM is due at 6.8 s.
+                    peer.grant(request)
+                else:
+                    threading.Timer(1.5 if request.op == "K" else 0, answer, (peer, request)).start()
+
+        with FakeServer(script) as server:
+            self.output("run", "--wait=6.65", "--lease=10", "--endpoints", server.endpoint, "k", "sleep", "0.5")
 
     def test_a_slow_release_is_confirmed_even_after_the_lease(self):
         def script(peer):
