@@ -29,7 +29,9 @@ func (h *hedge) await(ctx context.Context, r *request, left time.Duration, got *
 		if r.isDone() {
 			return r
 		}
-		if left = h.timeLeft(r); left <= 0 || ctx.Err() != nil {
+		if left = h.timeLeft(r); left <= 0 {
+			h.timeOut(r)
+		} else if ctx.Err() != nil {
 			h.router.giveUp(r)
 		} else if pause = min(left, h.checkProgress(r, timeout)); pause <= 0 {
 			return nil
@@ -71,6 +73,19 @@ func (h *hedge) giveUp(got *outcome) {
 		got.recordUnanswered(r)
 	}
 	h.earlier = nil
+}
+
+// timeOut gives up r, and leaves its server if that had time to respond.
+func (h *hedge) timeOut(r *request) {
+	rt := h.router
+	rt.mu.Lock()
+	defer rt.unlock()
+	if rt.withdraw(r) {
+		return
+	}
+	if r.conn.giveUp(r); !r.conn.draining && rt.running.left(time.Now(), r.sentRun, minResponseTimeout) <= 0 {
+		rt.drainServer(r.conn.server)
+	}
 }
 
 // timeLeft returns the time that the latest attempt has left. During its overtime, it may extend its timeout.
@@ -117,12 +132,17 @@ func (h *hedge) checkProgress(r *request, timeout time.Duration) time.Duration {
 
 // delay returns how long r waits alone if its server is ready and responds to pings. The caller must hold router.mu.
 func (h *hedge) delay(r *request, now time.Time) time.Duration {
-	rt, delay := h.router, r.conn.server.responseTime*3/2
+	rt := h.router
+	leftWhenSent := max(rt.timeLeft(r, now), r.overtime.Sub(now)) + rt.running.read(now) - r.sentRun
+	limit := leftWhenSent / 6 * 5 // A slow server may hang too, so a fast one must still have time.
+	if !r.overtime.IsZero() {
+		limit = leftWhenSent / 9 * 5
+	}
+	delay := min(r.conn.server.responseTime*3/2, limit)
 	if len(rt.servers) == 1 { // It leads to another server only if it is a load balancer.
 		delay = max(delay, requestTimeout)
 	}
 	if len(h.earlier) > 0 {
-		leftWhenSent := max(rt.timeLeft(r, now), r.overtime.Sub(now)) + rt.running.read(now) - r.sentRun
 		delay = max(delay, min(2*(r.sentRun-h.earlier[0].sentRun), leftWhenSent/3))
 	}
 	return delay

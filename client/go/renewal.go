@@ -8,7 +8,8 @@ import (
 )
 
 // Renew sets the lease to expire after the given duration from now, which may shorten it. Later automatic renewals use
-// the same duration. Renew tries for at most five seconds, and cannot recover a lost lock.
+// the same duration. Renew waits for a renewal in progress, then tries for at most five seconds. It cannot
+// recover a lost lock.
 //
 // An earlier renewal with a shorter duration may have gone unanswered. The server could still execute that renewal and
 // cut the new lease short. In this case Renew returns [ErrUnknown]. The lock is still held, but only the shorter

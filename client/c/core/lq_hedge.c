@@ -26,10 +26,9 @@ static bool is_among_waits(const struct lq_connection *connection)
 }
 
 /* Returns the delay that spaces out the attempts of a request, as long as it has time to spare. */
-static uint64_t backoff_ms(const struct lq_operation *request)
+static uint64_t backoff_ms(const struct lq_operation *request, uint64_t left_ms)
 {
     const struct lq_operation *oldest;
-    uint64_t left_ms = lq_later(request->step_by_ms, request->overtime_ms) - request->encoded_ms;
 
     if (!lq_hedge_has_attempts(request)) {
         return 0;
@@ -43,11 +42,18 @@ static uint64_t hedge_ms(const struct lq_core *core, const struct lq_operation *
 {
     size_t address = request->connection->address;
     uint64_t usual_ms = address == SIZE_MAX ? 0 : core->selection.response_ms[address];
-    bool has_alternative = core->selection.n > 1 || is_among_waits(request->connection);
-    /* A single address leads to another server only if it is a load balancer. */
+    uint64_t left_ms = lq_later(request->step_by_ms, request->overtime_ms) - request->encoded_ms;
+    /* A slow server may hang too, so a fast one must still have time. For an automatic renewal, the
+     * limit is just over a quarter of the lease. */
+    uint64_t slow_ms =
+        lq_earlier(usual_ms * 3 / 2, left_ms / (request->overtime_ms != 0 ? 9 : 6) * 5);
+    /* A single address leads to another server only if it is a load balancer. That chance is worth
+     * taking early for a release that will not continue in the background. */
+    bool has_alternative =
+        core->selection.n > 1 || is_among_waits(request->connection) || request->hedge.awaits_all;
     uint64_t min_ms = has_alternative ? 0 : LQ_REQUEST_TIMEOUT_MS;
 
-    return request->encoded_ms + lq_later(lq_later(min_ms, usual_ms * 3 / 2), backoff_ms(request));
+    return request->encoded_ms + lq_later(lq_later(min_ms, slow_ms), backoff_ms(request, left_ms));
 }
 
 static void hedge(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)

@@ -157,7 +157,9 @@ class Hedge {
     const least = this.#router.servers.count > 1 ? 0 : REQUEST_TIMEOUT_MS;
     const age = sentAtRunning - (this.#oldestInFlight?.sentAtRunning ?? sentAtRunning);
     const left = Math.min(deadline - sentAt, Math.max(giveUpAt - sentAtRunning, overtime - sentAt));
-    return Math.max(least, 1.5 * server.responseTime, Math.min(2 * age, left / 3));
+    // A slow server may hang too, so a fast one must still have time.
+    const slow = Math.min(1.5 * server.responseTime, left * 5 / (overtime > -Infinity ? 9 : 6));
+    return Math.max(least, slow, Math.min(2 * age, left / 3));
   }
 }
 

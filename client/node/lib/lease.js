@@ -393,7 +393,8 @@ class Lease {
     // An explicit renewal has a caller and therefore a deadline. An automatic one outlasts stalls while the lease does.
     const deadline = Math.min(this.#validity.endsAt, first ? Infinity : startedAt + REQUEST_TIMEOUT_MS);
     const onFailure = this.#onFailure(startedAt);
-    const limits = { deadline, timeout: REQUEST_TIMEOUT_MS, overtime: deadline, signals: [stop.signal], onFailure, first };
+    const overtime = first ? deadline : -Infinity;
+    const limits = { deadline, timeout: REQUEST_TIMEOUT_MS, overtime, signals: [stop.signal], onFailure, first };
     const done = renew(this.#router, this.#termsFor(lease, !first), limits).then((result) => {
       const isAwaited = !first || this.#renewal?.isAwaited;
       this.#renewal = undefined;

@@ -77,23 +77,23 @@ LQ_TEST(release_without_a_lease_awaits_its_attempts)
                  {"NN", LOQUET_NOT_HELD, 2001},      {"N!", LOQUET_INDETERMINATE, 2001},
                  {"N-", LOQUET_INDETERMINATE, 4000}, {"-N", LOQUET_INDETERMINATE, 4000}};
 
-    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+    for (size_t i = 0; i < 2 * (sizeof cases / sizeof *cases); i++) {
         struct lq_connection *connections[2];
         struct lq_frame frame;
         teardown();
         setup();
-        use_addresses(2);
+        use_addresses(1 + i % 2);
         frame = release_twice(0, connections);
         for (size_t j = 0; j < 2; j++) {
-            char op = cases[i].responses[j];
+            char op = cases[i / 2].responses[j];
             if (op == '!') {
                 lq_core_lost(core, connections[1 - j], 2001, LQ_WHY_EOF, 0);
             } else if (op != '-') {
                 answer(connections[1 - j], frame, op, 2001);
             }
         }
-        lq_core_tick(core, cases[i].at_ms);
-        expect(cases[i].result, cases[i].at_ms);
+        lq_core_tick(core, cases[i / 2].at_ms);
+        expect(cases[i / 2].result, cases[i / 2].at_ms);
     }
 }
 

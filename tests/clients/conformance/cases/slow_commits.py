@@ -66,8 +66,7 @@ async def call_succeeds(s, others, kind):
         s.dead_server()
     call = await s.start_call(await s.start(3 if others == "slow" else 1, **LEVEL_4), kind)
     commit_in(s, COMMIT, kind)
-    await call.over
-    need(call.word == "ok", f"{call.verb} gave {call.word}", Late)
+    need((await call).word == "ok", f"{call.verb} gave {call.word}", Late)
 
 
 @case("Once a server is known to be slow, its requests are sent only once")
@@ -79,6 +78,16 @@ async def load_is_not_multiplied(s):
     await sleep_until(s.seen("R")[-1].at + 2.2)  # The next server has responded too.
     await client.release(second).gives("ok")
     need(sum(request.key == b"second" for request in s.seen("R")) == 1, "the second release was resent", Late)
+
+
+@case("A slow server that then hangs is still left in time")
+async def slow_server_hangs(s):
+    commit_in(s, COMMIT, "A")
+    client = await s.start(2, **LEVEL_4)
+    call = client.release(await client.acquire().gives("ok"))
+    await s.next("R")
+    s.serve("R")
+    need((await call).word == "ok", f"release gave {call.word}", Late)
 
 
 @case("A grant after a long wait is delivered once its slow renewal commits", servers=(1, 3))

@@ -11,10 +11,12 @@ def response_timeout(seconds: float) -> float:
     return timeout if timeout > limits.RESPONSE_TIMEOUT_MIN else limits.RESPONSE_TIMEOUT_MIN
 
 
-def hedge_delay(addresses: int, response_time: float, age: float, left: float) -> float:
+def hedge_delay(addresses: int, response_time: float, age: float, left: float, *, has_overtime: bool) -> float:
     """Returns how long an attempt waits alone if its server is ready and responds to pings.
 
     `response_time` is that server's latest. When the attempt was sent, the oldest unanswered one had waited for `age`, and
     the request had `left` to go. A single address leads to another server only if it is a load balancer.
     """
-    return max(0 if addresses > 1 else limits.REQUEST_TIMEOUT, 1.5 * response_time, min(2 * age, left / 3))
+    # A slow server may hang too, so a fast one must still have time.
+    slow = min(1.5 * response_time, left * 5 / (9 if has_overtime else 6))
+    return max(0 if addresses > 1 else limits.REQUEST_TIMEOUT, slow, min(2 * age, left / 3))

@@ -146,7 +146,7 @@ class IdempotentRequest:
             return timeout - waited
         age = request.sent_running - (self._oldest_in_flight() or request).sent_running
         left = hedge_delay(len(self._router.servers.rotation), connection.server.response_time, age,
-                           max(request.deadline, self.overtime) - request.sent_at) - waited
+                           max(request.deadline, self.overtime) - request.sent_at, has_overtime=self.overtime > -inf) - waited
         if left <= limits.EPSILON or connection.is_failing():
             return 0
         connection.watch(limits.RESPONSE_TIMEOUT_MIN - limits.EPSILON, inf)

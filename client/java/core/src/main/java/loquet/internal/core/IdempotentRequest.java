@@ -159,8 +159,10 @@ final class IdempotentRequest extends Operation<Request> {
         // A single address leads to another server only if it is a load balancer.
         double least = core.router.servers.hasSeveral() ? 0 : Limits.REQUEST_TIMEOUT;
         double age = earlier.isEmpty() ? 0 : request.sentRunning - earlier.get(0).sentRunning;
-        double backoff = Math.min(2 * age, (Math.max(realDeadline(), overtime) - request.sentAt) / 3);
-        return Math.max(Math.max(least, 1.5 * request.connection.server.responseTime), backoff);
+        double left = Math.max(realDeadline(), overtime) - request.sentAt;
+        // A slow server may hang too, so a fast one must still have time.
+        double slow = Math.min(1.5 * request.connection.server.responseTime, left * 5 / (overtime > Limits.LONG_AGO ? 9 : 6));
+        return Math.max(Math.max(least, slow), Math.min(2 * age, left / 3));
     }
 
     private void conclude() {
