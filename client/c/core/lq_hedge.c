@@ -10,7 +10,7 @@ void lq_hedge_record_response(struct lq_core *core, const struct lq_connection *
 {
     uint64_t took_ms = now_ms - request->encoded_ms, *usual_ms;
     bool has_waited = request->step == LQ_OP_ACQUIRE && request->wait_ms > 0;
-    bool is_upper_bound = has_waited || lq_core_stall_ms(core, request->encoded_ms) > 0;
+    bool is_upper_bound = has_waited || core->stall_end_ms > request->encoded_ms;
 
     if (connection->address == SIZE_MAX || request->step == LQ_OP_PING) {
         return;

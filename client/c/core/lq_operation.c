@@ -34,6 +34,14 @@ void lq_operation_set_timer(struct lq_core *core, struct lq_operation *request)
     lq_core_set_timer(&core->operations, &request->timer, due_ms(request));
 }
 
+bool lq_operation_prolong(struct lq_operation *request, uint64_t now_ms)
+{
+    if (now_ms >= request->step_by_ms && now_ms < request->overtime_ms) {
+        request->step_by_ms = lq_earlier(now_ms + LQ_REQUEST_TIMEOUT_MS, request->overtime_ms);
+    }
+    return now_ms < request->step_by_ms;
+}
+
 /* ---- Completing requests. */
 
 bool lq_why_is_refusal(enum lq_why why)

@@ -160,6 +160,10 @@ struct lq_fault {
 /* Sets or clears the request's timer according to its phase and deadlines. */
 void lq_operation_set_timer(struct lq_core *core, struct lq_operation *request);
 
+/* Returns whether a request may keep waiting for an attempt that it has sent. That may postpone
+ * `step_by_ms`, so the caller must set the request's timer. */
+bool lq_operation_prolong(struct lq_operation *request, uint64_t now_ms);
+
 /* Adapts a queued request to its connection's server, just before it is encoded. */
 void lq_operation_prepare(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
@@ -343,10 +347,6 @@ void lq_operation_notify_queued(struct lq_core *core, const struct lq_fault *fau
 void lq_operation_note_silence(struct lq_core *core, size_t address);
 
 /* ---- Deadlines (lq_operation_deadline.c). */
-
-/* Returns whether a request may keep waiting for an attempt that it has sent. That may postpone
- * `step_by_ms`, so the caller must set the request's timer. */
-bool lq_operation_prolong(struct lq_operation *request, uint64_t now_ms);
 
 /* Shortens the request's current deadline to `by_ms`, because the client is closing. Must not be
  * called for acquires. */

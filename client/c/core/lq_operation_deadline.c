@@ -108,14 +108,6 @@ static void end_margin(struct lq_core *core, struct lq_operation *request, uint6
     }
 }
 
-bool lq_operation_prolong(struct lq_operation *request, uint64_t now_ms)
-{
-    if (now_ms >= request->step_by_ms && now_ms < request->overtime_ms) {
-        request->step_by_ms = lq_earlier(now_ms + LQ_REQUEST_TIMEOUT_MS, request->overtime_ms);
-    }
-    return now_ms < request->step_by_ms;
-}
-
 /* Queues the next attempt of an unlimited wait. It stays on its connection, because the earlier
  * attempt holds the position in the queue only while its connection is open. If no acquire may be
  * sent there for now, the earlier attempt keeps waiting. */
