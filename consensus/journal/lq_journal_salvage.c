@@ -2,8 +2,8 @@
  * heads, sector by sector, and takes a batch's records up to the first invalid one.
  *
  * Only the segment's salt tells a head from a client's value that imitates one. If the header is
- * damaged, the salt comes from a seal. Without any, the reader cannot search: it follows the
- * batches' lengths from the start of the segment, and stops at the first damage. */
+ * damaged, the salt comes from a seal. Without any, the reader follows the batches' lengths from
+ * the start of the segment, and passes damage only as find_chain allows. */
 #include "lq_journal_salvage.h"
 
 #include "lq_journal_impl.h"
@@ -12,6 +12,7 @@
 struct segment {
     const uint8_t *bytes;
     size_t len;        /* a multiple of LQ_SECTOR */
+    uint64_t full_len; /* according to the header; 0 if unknown */
     uint64_t salt;     /* 0 if unknown */
     uint64_t seq, end; /* of the latest batch found; `end` is 0 while `seq` is unknown */
 };
@@ -35,6 +36,8 @@ static bool read_header(struct lq_journal_salvage *salvage, uint64_t number,
     salvage->cluster = header.cluster;
     salvage->node = header.node;
     salvage->last_index = header.tail.last.index;
+    salvage->has_clean_end = number > 1; /* the first segment is never empty */
+    segment->full_len = header.segment_bytes;
     segment->salt = header.salt;
     segment->seq = header.prev_seq;
     segment->end = LQ_SECTOR;
@@ -93,6 +96,7 @@ static bool read_records(struct lq_journal_salvage *salvage, const uint8_t *sect
         is_intact = lq_journal_record_read(&reader, &record) == LQ_JOURNAL_OK;
         if (is_intact && record.kind == LQ_JOURNAL_ENTRY) {
             salvage->last_index = record.index;
+            salvage->has_clean_end = true;
         }
         salvage->on_record(salvage->context, is_intact ? &record : NULL);
     }
@@ -101,25 +105,91 @@ static bool read_records(struct lq_journal_salvage *salvage, const uint8_t *sect
     return is_intact;
 }
 
+/* Reads the batches from `at` on. Returns the end of the last intact one, or `at`. */
+static size_t read_batches(struct lq_journal_salvage *salvage, struct segment *segment, size_t at)
+{
+    size_t end = at;
+    while (at < segment->len && (at == end || segment->salt != 0)) {
+        const uint8_t *sectors = segment->bytes + at;
+        struct lq_batch_head head;
+        size_t n = find_batch(segment, at, &head);
+        if (n == 0) {
+            at += LQ_SECTOR;
+            continue;
+        }
+        salvage->has_clean_end = at == end && (salvage->has_clean_end || head.seq == 1);
+        segment->seq = head.seq;
+        at += n;
+        segment->end = at;
+        if (!may_be_torn(sectors, n) && read_records(salvage, sectors, &head) &&
+            (segment->salt == 0 || head.checksum == lq_batch_checksum(sectors, n, segment->salt))) {
+            end = at;
+        }
+    }
+    return end;
+}
+
+/* A seal counts as data, because it proves that another segment follows. */
+static bool ends_at(const struct segment *segment, size_t at)
+{
+    return at < segment->len && lq_journal_is_zero(segment->bytes + at, segment->len - at);
+}
+
+struct chain {
+    const struct lq_journal_salvage *salvage;
+    uint64_t index; /* of the latest entry */
+    bool has_anchor, has_gap;
+};
+
+static void check_chain(void *context, const struct lq_journal_record *record)
+{
+    struct chain *chain = context;
+    if (record == NULL) {
+        chain->has_gap = true;
+    } else if (record->kind == LQ_JOURNAL_ENTRY) {
+        chain->has_gap |= chain->index != 0 && record->index > chain->index + 1;
+        chain->has_anchor |= record->index == chain->salvage->anchor.index &&
+                             record->term == chain->salvage->anchor.term;
+        chain->index = record->index;
+    }
+}
+
+/* Returns where to resume without a salt after the damage at `at`, or 0. From the next head on,
+ * batches and entries must be consecutive up to the end of the journal, and include the anchor.
+ * Imitations can then only precede the first real head, and the real anchor overwrites them. */
+static size_t find_chain(const struct lq_journal_salvage *salvage, struct segment segment,
+                         size_t at)
+{
+    struct chain chain = {.salvage = salvage};
+    struct lq_journal_salvage dry_run = {.on_record = check_chain, .context = &chain};
+    struct lq_batch_head head;
+    for (at += LQ_SECTOR; at < segment.len; at += LQ_SECTOR) {
+        if (at >= segment.end && find_batch(&segment, at, &head) > 0) {
+            dry_run.seq = head.seq - 1;
+            size_t end = read_batches(&dry_run, &segment, at);
+            return ends_at(&segment, end) && chain.has_anchor && !chain.has_gap ? at : 0;
+        }
+    }
+    return 0;
+}
+
 void lq_journal_salvage_segment(struct lq_journal_salvage *salvage, uint64_t number,
                                 const uint8_t *bytes, size_t len)
 {
     struct segment segment = {.bytes = bytes, .len = len - len % LQ_SECTOR};
-    bool can_continue = true;
+    size_t end;
+    if (ends_at(&segment, 0)) {
+        return; /* never begun, unless the previous segment has a seal */
+    }
+    salvage->has_clean_end = false;
     if (segment.len == 0 || !read_header(salvage, number, &segment)) {
         return;
     }
     read_seal(salvage, number, &segment);
-    for (size_t at = LQ_SECTOR; at < segment.len && can_continue;) {
-        struct lq_batch_head head;
-        size_t n = find_batch(&segment, at, &head);
-        bool is_intact =
-            n > 0 && !may_be_torn(bytes + at, n) && read_records(salvage, bytes + at, &head);
-        if (n > 0) {
-            segment.seq = head.seq;
-            segment.end = at + n;
-        }
-        at += n > 0 ? n : LQ_SECTOR;
-        can_continue = is_intact || segment.salt != 0;
+    end = read_batches(salvage, &segment, LQ_SECTOR);
+    if (segment.salt == 0 && salvage->anchor.index != 0) {
+        size_t at = find_chain(salvage, segment, end);
+        end = at == 0 ? end : read_batches(salvage, &segment, at);
     }
+    salvage->has_clean_end &= ends_at(&segment, end) && len >= segment.full_len;
 }

@@ -192,13 +192,16 @@ static void print_recovered(const struct lq_offline_options *options,
                             FILE *out)
 {
     (void)fprintf(out, "created %s from %s: %s\n", options->to, options->from, recovered->text);
-    (void)fprintf(out,
-                  "Check that this is the right node to recover from. Among the nodes with a "
-                  "readable disk, use the one whose last log entry has the highest term and, on a "
-                  "tie, the highest index. This node has term %" PRIu64 ", index %" PRIu64
-                  "; run loquetd --inspect on the others to compare. If another node is ahead, "
-                  "remove %s and recover from that node. Never start two recovered nodes.\n",
-                  recovered->last_term, recovered->last_index, options->to);
+    if (!recovered->was_alone) {
+        (void)fprintf(
+            out,
+            "Check that this is the right node to recover from. Among the nodes with a "
+            "readable disk, use the one whose last log entry has the highest term and, on a "
+            "tie, the highest index. This node has term %" PRIu64 ", index %" PRIu64
+            "; run loquetd --inspect on the others to compare. If another node is ahead, "
+            "remove %s and recover from that node. Never start two recovered nodes.\n",
+            recovered->last_term, recovered->last_index, options->to);
+    }
     print_next_steps(options, recovered, cluster, out);
 }
 

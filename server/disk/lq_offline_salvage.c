@@ -110,6 +110,7 @@ static void print_findings(const struct source *source, FILE *out)
     const struct lq_datadir_files *files = &source->files;
     uint64_t known = lq_later(source->salvage.journal.last_index,
                               files->n_snapshots > 0 ? files->items[files->n_segments].number : 0);
+    bool has_clean_end = known <= kept.last_index && source->salvage.journal.has_clean_end;
     (void)fprintf(out,
                   "Kept: everything up to log index %" PRIu64 ", from %s%" PRIu64 " log entries.\n",
                   kept.last_index, source->has_snapshot ? "a snapshot and " : "",
@@ -117,9 +118,14 @@ static void print_findings(const struct source *source, FILE *out)
     if (known > kept.last_index) {
         (void)fprintf(out, "Lost: log entries %" PRIu64 " to at least %" PRIu64 ". They",
                       kept.last_index + 1, known);
+    } else if (!has_clean_end) {
+        (void)fprintf(out,
+                      "Lost: any later entries, because the journal after index %" PRIu64
+                      " is damaged or missing. They",
+                      kept.last_index);
     } else {
-        (void)fputs("May be lost: later entries, if the end of the journal is damaged or missing. "
-                    "None were found, but they",
+        (void)fputs("May be lost: later entries, if they were erased without a trace. The end of "
+                    "the journal looks intact, but such entries",
                     out);
     }
     (void)fprintf(
@@ -128,6 +134,11 @@ static void print_findings(const struct source *source, FILE *out)
         "snapshot inspect shows an index above %" PRIu64
         " for a backup of the same cluster, restore that backup instead.\n",
         kept.last_index);
+    if (!has_clean_end && source->has_snapshot && kept.last_index == LQ_DURABLE_FIRST_INDEX) {
+        (void)fputs("WARNING: no change survived: this is the empty state in which the server was "
+                    "created. Only a backup can help, or another node's disk if it had peers.\n",
+                    out);
+    }
 }
 
 struct lq_recovery *lq_offline_salvage(const char *path, FILE *out)

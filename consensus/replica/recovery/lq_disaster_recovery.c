@@ -243,6 +243,7 @@ static bool build_cluster(struct lq_disaster_recovery *result, const struct old_
     }
     boot = boot_of(old, options->node);
     result->old_cluster = old->cluster;
+    result->was_alone = old->members.n == 1 && !old->was_standby;
     result->last_index = old->last.index;
     result->last_term = old->last.term;
     result->index = old->last.index + 1;
@@ -377,9 +378,8 @@ bool lq_disaster_recovery_create(uint64_t last_token, const struct lq_revocation
 {
     const uint64_t boot = 1;
     struct lq_table *table;
-    /* A snapshot at index 1 would never be sent to a new member. */
     *ret = (struct lq_disaster_recovery){
-        .index = 2,
+        .index = LQ_DURABLE_FIRST_INDEX,
         .term = 1,
         .last_token = lq_later(last_token, lq_level_token(options->wall_us))};
     if (last_token > TOKEN_MAX) {

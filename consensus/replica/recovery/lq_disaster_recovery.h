@@ -47,6 +47,10 @@
  * a million grants per second. */
 #define LQ_DISASTER_RECOVERY_TOKENS (UINT64_C(1) << 40)
 
+/* The index of a durable server's first snapshot. One at index 1 would never be sent to a new
+ * member. */
+#define LQ_DURABLE_FIRST_INDEX 2
+
 struct lq_disaster_recovery_options {
     /* the new cluster's id; must be random, nonzero and different from the old id */
     uint64_t cluster;
@@ -77,6 +81,7 @@ struct lq_disaster_recovery {
     uint64_t reservations;          /* likewise */
     uint64_t last_token;            /* the new cluster's fencing tokens are all greater than this */
     uint8_t old_level;              /* the old cluster's feature level (lq_feature_level.h) */
+    bool was_alone;                 /* the old cluster had no other member */
     uint64_t lease_ms; /* the longest lease that a client of the old cluster may hold */
     /* True if neither the files nor the operator supplied the old cluster's max_lease option. The
      * option's default value was assumed instead. */

@@ -71,6 +71,10 @@ void lq_salvage_begin(struct lq_salvage *salvage, struct lq_recovery *recovery)
                     .node = recovery->node},
         .recovery = recovery,
         .is_alone = head->members.n == 1};
+    if (head->members_index != head->index) { /* a cluster's first snapshot has no entry */
+        salvage->journal.anchor.index = head->index;
+        salvage->journal.anchor.term = head->term;
+    }
     lq_raftlog_restart(&recovery->log, (struct lq_raftlog_point){head->index, head->term});
 }
 

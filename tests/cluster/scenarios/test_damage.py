@@ -11,7 +11,7 @@ from tests.support import lqwire
 from tests.support.clustercase import ClusterCase
 from tests.support.lqwait import wait_until
 
-SECTOR = 512
+SECTOR, PAGE = 512, 4096
 
 
 class Damage(ClusterCase):
@@ -70,6 +70,7 @@ class Salvage(DurableCase):
     def record(self):
         self.node.stop()
         self.files = contents(self.data)
+        self.last_index = json.loads(self.run_offline("--inspect", self.data, "--json")[1])["last_index"]
         self.segments = [name for name in self.files if name.startswith("segment")]
         self.locks_in = {path.name: self.run_cli("snapshot", "inspect", path)["locks"] for path in self.data.glob("snapshot-*[0-9]")}
 
@@ -93,6 +94,8 @@ class Salvage(DurableCase):
                 batches = [used[0], self.random.choice(used), used[-1], data.rfind(b"key-") // SECTOR * SECTOR % len(data)]
                 for at in sorted({0, *batches, len(data) - 2 * SECTOR, len(data) - SECTOR}):
                     yield from self.overwrite(name, at, SECTOR)
+                for at in range(0, len(data), PAGE):
+                    yield from self.overwrite(name, at, PAGE)
 
     def expected(self, files):
         """Returns the fewest and the most locks that may be recovered, or None if no snapshot is intact."""
@@ -125,6 +128,17 @@ class Salvage(DurableCase):
             return self.advice()
         return re.search("`loquetd (.*?)`", line["msg"])[1].split()
 
+    def check_verdict(self, files, said):
+        """A loss may go unreported only if the journal looks as it did at an earlier time."""
+        kept = int(re.search(r"up to log index (\d+)", said)[1])
+        old, new = (each.get(self.segments[-1], b"") for each in (self.files, files))
+        is_traceless = len(new) == len(old) and any(new) and old.startswith(new.rstrip(b"\0")) and new != old
+        if kept < self.last_index and not is_traceless:
+            self.assertRegex(said, f"Lost: (log entries {kept + 1} to|.* after index {kept} is damaged or missing)")
+            self.assertEqual("no change survived" in said, kept == 2, said)
+        elif kept == self.last_index and new == old:
+            self.assertIn("looks intact", said)
+
     def check(self, files):
         """Returns the number of salvaged locks, or None if nothing was salvaged."""
         shutil.rmtree(self.data)
@@ -139,6 +153,7 @@ class Salvage(DurableCase):
             self.assertRegex(said, "Kept: .*\n(Lost|May be lost): " if expected else "Only a backup")
             if not expected:
                 return None
+            self.check_verdict(files, said)
             shutil.rmtree(self.data)
             new.rename(self.data)
         n_locks = json.loads(self.run_offline("--inspect", self.data, "--json")[1])["held_keys"]
@@ -163,6 +178,13 @@ class Salvage(DurableCase):
     def test_a_new_server(self):
         self.fill(4)
         self.check_all()
+
+    def test_the_first_page_of_the_only_segment(self):
+        self.node.options = [option.replace("=8K", "=64K") for option in self.node.options]
+        self.fill(50)
+        self.record()
+        self.assertEqual(self.segments, [SEGMENT])
+        self.assertEqual(self.check(self.files | {SEGMENT: bytes(PAGE) + self.files[SEGMENT][PAGE:]}), 50)
 
     def test_a_server_that_has_deleted_segments(self):
         self.fill(138)

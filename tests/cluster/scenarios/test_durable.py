@@ -266,7 +266,7 @@ class Repair(DurableCase):
         token = self.grant(self.to(self.node), b"k", lease=LEASE_S)
         self.assertAlone()
         for verb, source in (("--restore", self.save(self.node)["file"]), ("--recover", self.data)):
-            self.assertNotIn("0.0.0.0", self.rebuild(verb, source, *place))
+            self.assertNotRegex(self.rebuild(verb, source, *place), r"0\.0\.0\.0|on the others")
             self.assertGreater(self.node.status()["quarantine"]["left_ms"], 3_000_000)
             self.assertEqual(self.to(self.end_quarantine(self.node)).renew(b"k", token), lqwire.renewed(b"k", token))
             self.assertAlone()

@@ -87,10 +87,21 @@ LQ_TEST(misdirected_writes_are_ignored)
     ck_assert_uint_eq(salvaged(&backup, LQ_RECOVERY_GOOD), 6);
 }
 
+LQ_LOOP_TEST(without_a_salt_only_an_unbroken_chain_through_the_snapshot_is_kept, 0, 4)
+{
+    memset(sector(0, 0), 0, (_i == 1 ? 5U : 3U) * LQ_SECTOR);
+    if (_i == 2) { /* imitations, followed by the rest of the batch that holds them */
+        destroy(sector(0, 6));
+    } else if (_i == 3) {
+        memcpy(sector(0, 2), sector(0, 4), LQ_SECTOR);
+    }
+    ck_assert_uint_eq(salvaged(&backup, LQ_RECOVERY_GOOD), _i == 0 ? 6 : 4);
+}
+
 LQ_TEST(searching_needs_the_salt_from_the_header_or_a_seal)
 {
     destroy(sector(0, 0));
-    destroy(sector(0, 1));
+    destroy(sector(0, 4));
     ck_assert_uint_eq(salvaged(&backup, LQ_RECOVERY_GOOD), 4);
     rig_begin_segment(&old);
     destroy(write_entry(7, 2));
