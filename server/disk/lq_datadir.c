@@ -4,6 +4,7 @@
 #include "lq_datadir.h"
 
 #include "lq_datadir_impl.h"
+#include "lq_disaster_recovery.h"
 #include "lq_file.h"
 
 #include <errno.h>
@@ -137,29 +138,36 @@ static bool open_directory(struct lq_datadir *dir)
     return dir->fd >= 0 || lq_datadir_fail_file(dir, "", "open", errno);
 }
 
+static bool check_node_file(struct lq_datadir *dir, const struct lq_datadir_file *file)
+{
+    if (file->kind == LQ_DATADIR_IS_TOKENS) {
+        return lq_datadir_fail(
+            dir,
+            "%s: this is the data directory of a standalone server. Give the node its own "
+            "directory, or, if that server is permanently retired, remove its file %s",
+            dir->path, file->name);
+    }
+    if (file->kind == LQ_DATADIR_IS_FOREIGN) {
+        return lq_datadir_fail(dir,
+                               "%s: contains unknown files (%s) and no identity file: is it "
+                               "the right path? Give the node its own directory",
+                               dir->path, file->name);
+    }
+    return file->kind == LQ_DATADIR_IS_UNFINISHED || file->kind == LQ_DATADIR_IS_METADATA ||
+           lq_datadir_fail_damaged(dir, "",
+                                   "the identity file is missing, so the directory is incomplete");
+}
+
+typedef bool file_check(struct lq_datadir *dir, const struct lq_datadir_file *file);
+
 /* If the identity file is missing, checks that the directory contains nothing but leftovers of an
  * interrupted first start. */
-static bool check_node_files(struct lq_datadir *dir)
+static bool check_files(struct lq_datadir *dir, file_check *check)
 {
     struct lq_datadir_files files;
-    bool is_listed = lq_datadir_list(dir, &files), is_good = is_listed;
+    bool is_good = lq_datadir_list(dir, &files);
     for (size_t i = 0; i < files.n && is_good && !dir->has_identity; i++) {
-        const struct lq_datadir_file *file = &files.items[i];
-        if (file->kind == LQ_DATADIR_IS_TOKENS) {
-            is_good = lq_datadir_fail(
-                dir,
-                "%s: this is the data directory of a standalone server. Give the node its own "
-                "directory, or, if that server is permanently retired, remove its file %s",
-                dir->path, file->name);
-        } else if (file->kind == LQ_DATADIR_IS_FOREIGN) {
-            is_good = lq_datadir_fail(dir,
-                                      "%s: contains unknown files (%s) and no identity file: is it "
-                                      "the right path? Give the node its own directory",
-                                      dir->path, file->name);
-        } else if (file->kind != LQ_DATADIR_IS_UNFINISHED && file->kind != LQ_DATADIR_IS_METADATA) {
-            is_good = lq_datadir_fail_damaged(
-                dir, "", "the identity file is missing, so the directory is incomplete");
-        }
+        is_good = check(dir, &files.items[i]);
     }
     lq_datadir_files_done(&files);
     return is_good;
@@ -186,8 +194,7 @@ static bool fail_to_create(struct lq_datadir *dir, int error)
 }
 
 /* `check` decides whether the directory is of the right kind. */
-static bool open_locked(struct lq_datadir *dir, const char *path,
-                        bool (*check)(struct lq_datadir *))
+static bool open_locked(struct lq_datadir *dir, const char *path, file_check *check)
 {
     bool is_new;
     if (!set_path(dir, path)) {
@@ -199,44 +206,58 @@ static bool open_locked(struct lq_datadir *dir, const char *path,
     }
     /* Read the identity again under the lock, because the previous lock holder may have written it.
      */
-    return done_opening(dir, open_directory(dir) && lq_datadir_read_identity(dir) && check(dir) &&
+    return done_opening(dir, open_directory(dir) && lq_datadir_read_identity(dir) &&
+                                 check_files(dir, check) &&
                                  (dir->has_identity || sync_parent(dir, is_new)) &&
                                  create_lock(dir) && lq_datadir_read_identity(dir));
 }
 
 bool lq_datadir_open(struct lq_datadir *dir, const char *path)
 {
-    return open_locked(dir, path, check_node_files);
+    return open_locked(dir, path, check_node_file);
 }
 
-static bool check_either_files(struct lq_datadir *dir)
+static bool has_tokens(const struct lq_datadir *dir)
 {
-    return faccessat(dir->fd, LQ_DATADIR_TOKENS, F_OK, 0) == 0 ||
-           faccessat(dir->fd, LQ_DATADIR_TOKENS LQ_DATADIR_TMP, F_OK, 0) == 0 ||
-           check_node_files(dir);
+    return faccessat(dir->fd, LQ_DATADIR_TOKENS, F_OK, 0) == 0;
+}
+
+/* Returns whether a server has run on this file. The journal that a durable server creates has only
+ * a header and one sector of records. */
+static bool is_used(const struct lq_datadir *dir, const struct lq_datadir_file *file)
+{
+    static const char zeros[LQ_SECTOR];
+    char start[3 * LQ_SECTOR] = "";
+    size_t len = 0;
+    if (file->kind != LQ_DATADIR_IS_SEGMENT) {
+        return file->kind == LQ_DATADIR_IS_SNAPSHOT && file->number != LQ_DURABLE_FIRST_INDEX;
+    }
+    return file->number != 1 ||
+           lq_datadir_read_text(dir, file->name, start, sizeof start, &len) != 0 ||
+           memcmp(start + 2 * LQ_SECTOR, zeros, sizeof zeros) != 0;
+}
+
+static bool check_either_file(struct lq_datadir *dir, const struct lq_datadir_file *file)
+{
+    return file->kind == LQ_DATADIR_IS_TOKENS || (has_tokens(dir) && !is_used(dir, file)) ||
+           check_node_file(dir, file);
 }
 
 bool lq_datadir_open_either(struct lq_datadir *dir, const char *path)
 {
-    return open_locked(dir, path, check_either_files);
+    return open_locked(dir, path, check_either_file);
 }
 
 /* Checks that a directory without a token file contains no other data. Otherwise the path is
  * probably wrong. */
-static bool check_standalone_files(struct lq_datadir *dir)
+static bool check_standalone_file(struct lq_datadir *dir, const struct lq_datadir_file *file)
 {
-    struct lq_datadir_files files;
-    bool is_good = lq_datadir_list(dir, &files);
-    bool has_file = lq_datadir_files_find(&files, LQ_DATADIR_IS_TOKENS) != NULL;
-    for (size_t i = 0; i < files.n && is_good && !has_file; i++) {
-        is_good = files.items[i].kind == LQ_DATADIR_IS_METADATA ||
-                  lq_datadir_fail(dir,
-                                  "%s: contains files that do not belong to a standalone server "
-                                  "(%s): is it the right path? Give the server its own directory",
-                                  dir->path, files.items[i].name);
-    }
-    lq_datadir_files_done(&files);
-    return is_good;
+    return file->kind == LQ_DATADIR_IS_TOKENS || file->kind == LQ_DATADIR_IS_METADATA ||
+           has_tokens(dir) ||
+           lq_datadir_fail(dir,
+                           "%s: contains files that do not belong to a standalone server "
+                           "(%s): is it the right path? Give the server its own directory",
+                           dir->path, file->name);
 }
 
 static bool has_no_node(struct lq_datadir *dir)
@@ -261,7 +282,7 @@ bool lq_datadir_open_standalone(struct lq_datadir *dir, const char *path)
         return fail_to_create(dir, errno);
     }
     return done_opening(dir, open_directory(dir) && lq_datadir_read_identity(dir) &&
-                                 has_no_node(dir) && check_standalone_files(dir) &&
+                                 has_no_node(dir) && check_files(dir, check_standalone_file) &&
                                  sync_parent(dir, is_new) && create_lock(dir) &&
                                  lq_datadir_read_identity(dir) && has_no_node(dir));
 }
@@ -270,7 +291,7 @@ bool lq_datadir_open_read_only(struct lq_datadir *dir, const char *path)
 {
     return set_path(dir, path) &&
            done_opening(dir, open_directory(dir) && lq_datadir_read_identity(dir) &&
-                                 check_node_files(dir));
+                                 check_files(dir, check_node_file));
 }
 
 void lq_datadir_close(struct lq_datadir *dir)

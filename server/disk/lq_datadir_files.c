@@ -140,12 +140,22 @@ static bool is_own_temporary(const char *name)
     return false;
 }
 
-/* Sets the file's kind and numbers from its name. */
-static void classify(struct lq_datadir_file *file)
+/* An interrupted write leaves the start of the text, or zeros. */
+static bool may_hold_tokens(const struct lq_datadir *dir, const char *name)
+{
+    static const char magic[] = "loquet-tokens ";
+    char text[sizeof magic] = "";
+    size_t len = 0;
+    return lq_datadir_read_text(dir, name, text, sizeof text, &len) == 0 &&
+           begins_with(magic, text);
+}
+
+/* Sets the file's kind and numbers. */
+static void classify(const struct lq_datadir *dir, struct lq_datadir_file *file)
 {
     const char *name = file->name;
     bool is_segment = begins_with(name, SEGMENT), is_snapshot = begins_with(name, SNAPSHOT);
-    if (strcmp(name, LQ_DATADIR_TOKENS LQ_DATADIR_TMP) == 0) {
+    if (strcmp(name, LQ_DATADIR_TOKENS LQ_DATADIR_TMP) == 0 && may_hold_tokens(dir, name)) {
         file->kind = LQ_DATADIR_IS_TOKENS;
     } else if (is_temporary(name)) {
         file->kind = is_own_temporary(name) ? LQ_DATADIR_IS_UNFINISHED : LQ_DATADIR_IS_FOREIGN;
@@ -198,7 +208,7 @@ static void add(struct lq_datadir *dir, struct lq_datadir_files *files, const ch
     file = &files->items[files->n++];
     *file = (struct lq_datadir_file){0};
     memcpy(file->name, name, strnlen(name, sizeof file->name - 1));
-    classify(file);
+    classify(dir, file);
     files->n_segments += file->kind == LQ_DATADIR_IS_SEGMENT;
     files->n_snapshots += file->kind == LQ_DATADIR_IS_SNAPSHOT;
     if (fstatat(dir->fd, file->name, &status, AT_SYMLINK_NOFOLLOW) == 0 && status.st_size > 0) {

@@ -6,8 +6,8 @@
  *   3. write `identity`                    now a node's directory
  *   4. remove the standalone files         `tokens` last
  *
- * Nothing is served before step 4 ends. A journal without an identity is thus unused if `tokens`
- * exists, and is replaced. Without `tokens`, it is a sign of damage. */
+ * Nothing is served before step 4 ends. An unused journal without an identity is thus replaced if
+ * `tokens` exists. Any other is a sign of damage. */
 #ifndef LQ_DURABLE_DATADIR_H
 #define LQ_DURABLE_DATADIR_H
 

@@ -13,7 +13,9 @@
 
 static bool refuse(const char *msg, const struct lq_node *node)
 {
-    lq_log(LQ_LOG_ERROR, msg, LQ_TEXT("data_dir", node->dir.path));
+    char buffer[LQ_DATADIR_TEXT];
+    lq_log(LQ_LOG_ERROR, lq_node_advise(node->config, msg, buffer),
+           LQ_TEXT("data_dir", node->dir.path));
     return false;
 }
 

@@ -90,12 +90,25 @@ static bool is_recorded(const struct lq_config *config, const struct lq_trust_st
     return is_same;
 }
 
+/* Returns whether the record's first line is zeros, as after damage. */
+static bool is_zeroed(int dir_fd)
+{
+    static const uint8_t zeros[COUNT_BYTES];
+    uint8_t line[COUNT_BYTES];
+    size_t len = 0;
+    int fd = -1;
+    bool is_read = lq_file_open(dir_fd, RECORD, O_RDONLY, &fd) == 0 &&
+                   lq_file_read(fd, line, sizeof line, 0, &len) == 0;
+    lq_file_close(&fd);
+    return is_read && memcmp(line, zeros, len) == 0;
+}
+
 /* Returns whether another file has the record's name, such as the --revoked file itself. */
 static bool is_foreign(const struct lq_config *config, int dir_fd)
 {
     struct stat status;
     return fstatat(dir_fd, RECORD, &status, AT_SYMLINK_NOFOLLOW) == 0 && status.st_size > 0 &&
-           !lq_revocation_record_exists(config);
+           !lq_revocation_record_exists(config) && !is_zeroed(dir_fd);
 }
 
 int lq_revocation_record_write(const struct lq_config *config, const struct lq_trust_store *trust)

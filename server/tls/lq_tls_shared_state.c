@@ -6,6 +6,7 @@
 #include "lq_log.h"
 #include "lq_revocation_record.h"
 
+#include <errno.h>
 #include <string.h>
 
 #define DAY_S   86400
@@ -252,8 +253,11 @@ void lq_security_set_revocations(struct lq_security *security, const struct lq_r
 void lq_security_log_record_error(const struct lq_security *security, int error)
 {
     if (error != 0) {
+        const char *reason = error == EEXIST ? "its file `revocations` is damaged, or loquetd did "
+                                               "not write it: move that file elsewhere, and reload"
+                                             : strerror(error);
         lq_log(LQ_LOG_WARN, "cannot record the revocations in the data directory",
-               LQ_TEXT("data_dir", security->config.data_dir), LQ_TEXT("reason", strerror(error)));
+               LQ_TEXT("data_dir", security->config.data_dir), LQ_TEXT("reason", reason));
     }
 }
 

@@ -35,8 +35,35 @@ class ForeignFiles(test_durable.DurableCase):
         self.assertKept(names)
         self.node.stop()
         self.node.configure_durable(*lqpki.Authority(self.cluster.folder).node().flags(), f"--revoked={self.data}/revocations")
-        self.node.start().logged("cannot record the revocations in the data directory")
+        self.assertRegex(self.node.start().logged("cannot record the revocations in the data directory")["reason"], "`revocations`.* move")
         self.assertKept(names)
+
+    def test_a_zeroed_revocation_record_is_rewritten(self):
+        self.write("revocations.pem")
+        (self.data / "revocations").write_bytes(bytes(53))
+        self.node.configure_durable(*lqpki.Authority(self.cluster.folder).node().flags(), f"--revoked={self.data}/revocations.pem")
+        self.node.start().stop()
+        self.assertEqual((self.data / "revocations").read_text(), f"{0:020}\n")
+
+    def test_no_token_file_hides_a_missing_identity(self):
+        names = self.write("tokens.tmp")
+        for server in (self.standalone(), self.node):
+            self.assertIn("(tokens.tmp)", self.refusal(server))
+            self.assertKept(names)
+        shutil.rmtree(self.data)
+        self.standalone().start().stop()
+        valid = (self.data / "tokens").read_text()
+        self.restart().stop()
+        (self.data / "identity").unlink()
+        for name in ("tokens.tmp", "tokens"):
+            for text in (TEXT, "", valid):
+                (self.data / name).write_text(text)
+                self.assertIn("the identity file is missing", self.refusal(self.node, 3))
+
+    def test_a_foreign_creation_file_gets_the_advice_for_a_durable_server(self):
+        self.restart().stop()
+        self.write("creation")
+        self.assertIn("restore the server with --durable", self.refusal(self.node, 3))
 
     def test_a_failed_restore_removes_only_its_own_files(self):
         backup = self.save(self.restart())["file"]
