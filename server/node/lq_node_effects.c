@@ -133,6 +133,9 @@ static void log_closed(const struct lq_node *node, uint64_t incarnation)
     if (node->is_leaving) {
         lq_log(LQ_LOG_INFO, "the cluster knows that this node stops",
                LQ_NUMBER("incarnation", incarnation));
+    } else if (lq_replica_quarantine(node->replica).existing_address != NULL) {
+        lq_log(LQ_LOG_WARN, "disconnecting the clients, because another cluster responds",
+               LQ_NUMBER("incarnation", incarnation));
     } else {
         lq_log(LQ_LOG_WARN,
                "the cluster closed this node's origin, since it was silent too long or is no "

@@ -83,7 +83,8 @@ struct lq_node {
     uint64_t members_hash; /* hash of the configured initial members and cluster name */
     /* These connections check whether an earlier cluster is still running (lq_quarantine.h). */
     struct lq_links *probes;
-    uint64_t probes_ms; /* when to refresh the list of old-cluster addresses to probe */
+    uint64_t probes_ms;  /* when to refresh the list of old-cluster addresses to probe */
+    uint64_t blocked_by; /* the cluster that last kept this sole voter from serving, or 0 */
     /* A cluster that was restored from a backup contacts (probes) the members of the original
      * cluster. `probed_by` is the ID of a restored cluster that recently probed this node. The
      * node's status shows that ID until `probed_until_ms`. */

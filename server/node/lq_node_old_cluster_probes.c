@@ -87,11 +87,15 @@ static void on_probed(void *context, const char *address, const struct lq_probe_
     struct lq_node *node = context;
     char id[LQ_CONFIG_ID];
     uint64_t cluster = response->cluster;
-    if (response->is_leaderless) {
+    if (response->is_leaderless && (cluster == 0 || cluster != node->blocked_by)) {
         warn_of_leaderless(node, address, cluster);
         return;
     }
     lq_replica_probe_answered(node->replica, address, cluster);
+    if (cluster != 0 && cluster != node->cluster &&
+        lq_replica_quarantine(node->replica).existing_address != NULL) {
+        node->blocked_by = cluster; /* its locks stay held even if it loses its leader */
+    }
     log_second_cluster(node);
     if (cluster != node->cluster && lq_replica_quarantine(node->replica).other_address != NULL &&
         lq_limiter_allows(&node->other_cluster_limiter, address, node->now_ms, OTHER_LOG_MS)) {

@@ -1,6 +1,7 @@
 """Tests a first node that is set up again as a cluster of one, although its cluster has grown (decision 0052)."""
 
 import shutil
+import time
 
 from tests.cluster.scenarios import test_durable
 from tests.cluster.scenarios.test_durable import LEASE_S, initial_cluster
@@ -30,6 +31,20 @@ class Rebuilt(test_durable.DurableCase):
         for words in (("member", "add", "3", third.peer_text), ("cluster", "end-quarantine", "--force")):
             self.assertRegex(self.loquet([first], *words, code=78)["message"], "another cluster responds.* correct the addresses")
         self.assertEqual([node.wait_ready().status()["replaced_by"] for node in (second, third)], [None, None])
+
+        second.kill()
+        third.kill()
+        self.restart()
+        second.start()
+        third.start()
+        first.logged("disconnecting the clients, because another cluster responds")
+
+        third.kill()
+        second.kill()
+        second.start()
+        time.sleep(6)  # a response blocks the node for 5 s
+        self.assertEqual(self.to(first).share(b"k", self.owner(), 0, 1000).op, "F", "a leaderless cluster keeps its locks")
+        third.start().wait_ready()
 
         first.configure(initial_cluster(first))  # a cluster that only dials it blocks nothing
         self.restart().logged("refused a node")
