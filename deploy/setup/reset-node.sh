@@ -14,7 +14,7 @@
 # The old data goes to a new directory /var/lib/loquet.old.*, which you can delete once the new cluster is serving.
 # cluster_id and bootstrap are removed from /etc/loquet/loquetd.conf and the files that it includes. If a backup is unusable,
 # the node stays stopped with its data. The backups in a directory are compared by their contents, and damaged ones are skipped
-# with a warning.
+# with a warning. If the newest is of a cluster that was created empty after another, you must name a file.
 #
 # Exit status: 0 on success, 64 for a usage error, 1 for any other failure.
 set -euo pipefail
@@ -36,7 +36,7 @@ die() {
     exit "$1"
 }
 
-# Sets $is_durable, $is_alone, $has_quarantine, and $creation_files, which are those that have one of $creation_settings.
+# Sets $is_durable, $is_alone, $has_quarantine, $conf_files, and $creation_files, which have one of $creation_settings.
 read_configuration() {
     local settings file
     [ -r "$conf" ] || die 1 "cannot read $conf"
@@ -49,39 +49,67 @@ read_configuration() {
     file=$(value_of data_dir <<<"$settings")
     [[ -n $is_durable$(value_of initial_cluster <<<"$settings") && $file == /* && $(realpath -m "$file") == "$(realpath -m "$data")" ]] ||
         die 1 "$conf must have initial_cluster or durable, and the data_dir $data: install the node's bundle, or see docs/disaster-recovery.md"
-    while IFS= read -r file; do
+    mapfile -t conf_files < <(echo "$conf" && value_of @include <<<"$settings")
+    for file in "${conf_files[@]}"; do
         [ -n "$(list_settings <"$file" | names_among "$creation_settings")" ] || continue
         [ -w "$file" ] || die 1 "cannot write to $file: remove bootstrap and cluster_id from it"
         creation_files+=("$file")
-    done < <(echo "$conf" && value_of @include <<<"$settings")
+    done
 }
 
-# Replaces the directory $backup by its newest backup. Names and file times can be wrong, so the contents decide: the last
-# fencing token never decreases, even across a restore, and the log index breaks a tie.
+# Runs loquetd with the configuration that the reset leaves behind.
+run_loquetd() {
+    local file config=$conf
+    if [ ${#creation_files[@]} -gt 0 ]; then
+        config=$work/loquetd.conf
+        for file in "${conf_files[@]}"; do
+            without_settings "$creation_settings|@include" <"$file" | sed '1s/^\xef\xbb\xbf//' && echo
+        done >"$config"
+    fi
+    loquetd --config "$config" "$@"
+}
+
+# Prints "TOKEN INDEX CLUSTER LOCKS MEMBERS_INDEX I" for the newest backup of each cluster among $files, oldest first. Names and
+# file times can be wrong, so the contents decide: the last fencing token never decreases, even across a restore, and the log
+# index breaks a tie.
+newest_backups() {
+    local i found fields='cluster: ([0-9a-f]{16}),.*up to index ([0-9]+) of term [0-9]+'
+    fields+='(.membership: since index ([0-9]+))?.locks: ([0-9]+).last token: ([0-9]+)'
+    for i in "${!files[@]}"; do
+        if found=$(env -i PATH="$PATH" loquet snapshot inspect --config /dev/null -- "${files[i]}" 2>&1) && [[ $found =~ $fields ]]; then
+            set -- "${BASH_REMATCH[@]:1}"
+            echo "$6 $2 $1 $5 ${4:-unknown} $i"
+        else
+            warn "WARNING: skipped a file of unknown age: ${found#loquet: }"
+        fi
+    done | sort -k1,1nr -k2,2nr -k6,6nr | sort -suk3,3 | sort -k1,1n -k2,2n
+}
+
+# Replaces the directory $backup by its newest backup.
 choose_backup() {
-    local file files=() i found rows='' cluster own
-    for file in "$backup"/*; do
-        if [ -f "$file" ]; then files+=("$file"); fi
+    local file files=() i rows cluster own index locks members_index
+    for file in "$backup"/.* "$backup"/*; do
+        if [[ -f $file && (-s $file || ${file##*/} != .*) ]]; then files+=("$file"); fi
     done
     [ ${#files[@]} -ne 1 ] || { backup=${files[0]} && return; }
-    hash loquet jq 2>/dev/null || die 1 "comparing the backups in $backup needs loquet and jq: install them, or name a file"
-    for i in "${!files[@]}"; do
-        file=${files[i]}
-        if found=$(env -i PATH="$PATH" loquet snapshot inspect --json --config /dev/null -- "$file" 2>&1); then
-            rows+="$(jq -r '"\(.token) \(.index) \(.cluster_id)"' <<<"$found") $i"$'\n'
-        else
-            warn "WARNING: skipped a file of unknown age: $(jq -r .message <<<"$found" 2>/dev/null || echo "$file: $found")"
-        fi
-    done
-    [ -n "$rows" ] || die 1 "$backup has no usable backup"
-    read -r _ _ cluster i < <(sort -k1,1n -k2,2n <<<"$rows" | tail -1)
-    own=$(sed -n 's/^cluster \([0-9a-f]\{16\}\)$/\1/p' "$data/identity" 2>/dev/null || true)
-    if [[ $own != "$cluster" && $rows == *" $own "* ]]; then
-        die 1 "$backup has backups of this node's cluster, $own, but the newest, ${files[i]}, is of cluster $cluster: name a file"
-    elif grep -qv -e " $cluster " -e '^$' <<<"$rows"; then
-        warn "WARNING: $backup has backups of several clusters, as after an earlier restore. The newest is of cluster $cluster"
+    if ! hash loquet 2>/dev/null; then
+        warn "WARNING: loquet is not installed, so the backups cannot be compared. Taking the last *.snapshot by name"
+        files=("$backup"/*.snapshot) && backup=${files[-1]} && return
     fi
-    backup=${files[i]}
+    rows=$(newest_backups)
+    [ -n "$rows" ] || die 1 "$backup has no usable backup"
+    if [[ $rows == *$'\n'* ]]; then
+        warn "WARNING: $backup has backups of several clusters. The newest of each, from old to new:"
+        while read -r _ index cluster locks _ i; do
+            warn "  ${files[i]}: cluster $cluster, index $index, $locks locks"
+        done <<<"$rows"
+        read -r _ _ cluster _ members_index _ <<<"${rows##*$'\n'}"
+        own=$(sed -n 's/^cluster \([0-9a-f]\{16\}\)$/\1/p' "$data/identity" 2>/dev/null || true)
+        [[ $own == "$cluster" || $rows != *" $own "* ]] || die 1 "the newest is not of this node's cluster, $own: name a file"
+        # A restored cluster continues the log indexes of its backup.
+        [[ $members_index != [12] ]] || die 1 "cluster $cluster was created empty, so it has nothing of the earlier ones: name a file"
+    fi
+    backup=${files[${rows##* }]}
 }
 
 action='' backup='' salvage='' is_forced='' prefix=''
@@ -115,18 +143,23 @@ fi
 if [ -d "$backup" ]; then choose_backup; fi
 [[ $action != --restore || $backup == - || -r $backup ]] || die 1 "cannot read $backup"
 
+mkdir -p "$data"
+work=$(mktemp -d "$data.new.XXXXXX")
+trap 'rm -rf "$work"' EXIT
+mkdir "$work/data"
+# Unlike --check-config, --inspect validates the settings without reading certificates or the old data.
+if [ -n "$is_durable" ] && ! run_loquetd --inspect "$work/data" >"$work/output" 2>&1; then
+    die 1 "nothing was changed, because $conf is invalid. $(paste -sd' ' "$work/output")"
+fi
+
 if [ -z "$prefix" ]; then
     [[ -n $is_forced || $(systemctl is-active loquetd) != active || $(systemctl show --property=StatusText loquetd) != *": ready"* ]] ||
         die 1 "this node is ready, so its cluster works. To give up that cluster and its locks, add --force"
     systemctl stop loquetd
 fi
 
-mkdir -p "$data"
-work=$(mktemp -d "$data.new.XXXXXX")
-trap 'rm -rf "$work"' EXIT
-mkdir "$work/data"
 if [ -n "$action" ]; then
-    loquetd --config "$conf" "$action" "${backup:-$data}" ${salvage:+"$salvage"} --to "$work/data" >"$work/output" ||
+    run_loquetd "$action" "${backup:-$data}" ${salvage:+"$salvage"} --to "$work/data" >"$work/output" ||
         die 1 "the node is stopped, and its data is unchanged. $(paste -sd' ' "$work/output")"
     sed "/^What to do next/,\$d; s|$work/data|$data|g" "$work/output"
 fi

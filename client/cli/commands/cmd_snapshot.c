@@ -68,6 +68,7 @@ static enum lq_exit print_summary(const char *path, const struct lq_backup *back
         lq_out_line("max_lease: %" PRIu64 " s", (backup->max_lease_ms + 999) / 1000);
     }
     lq_out_line("log: up to index %" PRIu64 " of term %" PRIu64, backup->index, backup->term);
+    lq_out_line("membership: since index %" PRIu64, backup->members_index);
     lq_out_line("locks: %" PRIu64, backup->locks);
     lq_out_line("last token: %" PRIu64, backup->last_token);
     for (size_t i = 0; i < backup->n_members; i++) {

@@ -63,6 +63,7 @@ static bool read_head(struct lq_reader *reader, struct lq_backup *backup)
     (void)snprintf(backup->cluster_id, sizeof backup->cluster_id, "%016" PRIx64, header.cluster);
     backup->index = header.index;
     backup->term = header.term;
+    backup->members_index = header.members_index;
     if (reader->failed || backup->index > INT64_MAX || backup->term > INT64_MAX) {
         return false;
     }

@@ -18,7 +18,8 @@ struct lq_backup {
     uint64_t index, term;  /* the last Raft log entry included */
     uint8_t level;
     uint64_t locks, last_token;
-    uint64_t len, check; /* file size and checksum */
+    uint64_t len, check;    /* file size and checksum */
+    uint64_t members_index; /* the log index at which the members last changed */
     size_t n_members;
     struct lq_backup_member {
         uint32_t node;

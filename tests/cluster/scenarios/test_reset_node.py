@@ -26,9 +26,9 @@ class Reset(DurableCase):
     def configure(self, text):
         (self.etc / "loquetd.conf").write_text("\ufeff" + self.head + text)
 
-    def reset(self, *words, status=0):
+    def reset(self, *words, status=0, path=None):
         self.node.kill()
-        path = os.pathsep.join([*(os.path.dirname(lqprograms.find(name)) for name in ("LOQUETD", "LOQUET")), os.environ["PATH"]])
+        path = path or os.pathsep.join([*(os.path.dirname(lqprograms.find(name)) for name in ("LOQUETD", "LOQUET")), os.environ["PATH"]])
         done = subprocess.run([SCRIPT, "--prefix", self.root, *words], env=os.environ | {"PATH": path}, text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=120)
         self.assertEqual(done.returncode, status, done.stdout)
@@ -52,6 +52,18 @@ class Reset(DurableCase):
             self.configure("durable = true; quarantine = 60;\n" + text)
             self.assertIn(why, self.reset(status=1))
 
+    def test_a_quarantine_that_the_server_rejects_moves_nothing(self):
+        self.configure("durable = true; quarantine = 1h;")
+        (self.data / "identity").touch()
+        self.assertIn("loquetd.conf:2", self.reset(status=1))
+        self.assertEqual(os.listdir(self.data), ["identity"])
+
+    def test_a_durable_server_may_have_leftover_creation_settings(self):
+        self.save(self.restart(), name=self.backups / "a")
+        self.configure('bootstrap = true\n@include "more"\n# the end')
+        (self.etc / "more").write_text('\ufeffdurable = true; cluster_id = "0123456789abcdef";')
+        self.assertRestores("a")
+
     def test_only_the_creation_settings_are_removed(self):
         kept = 'initial_cluster = "1=a:1," // durable = true\r\nname = "bootstrap = true;"\n@include "more"\n'
         self.configure(kept + "bootstrap\t=\ntrue;\r\n")
@@ -60,8 +72,8 @@ class Reset(DurableCase):
         self.assertEqual((self.etc / "loquetd.conf").read_bytes().decode("utf-8-sig"), self.head + kept)
         self.assertEqual((self.etc / "more").read_text(), "node_id = 1;  # why\n")
 
-    def assertRestores(self, name):
-        said = self.reset("--restore", self.backups)
+    def assertRestores(self, name, **how):
+        said = self.reset("--restore", self.backups, **how)
         self.assertIn(f" from {self.backups / name}: ", said)
         return said
 
@@ -85,6 +97,29 @@ class Reset(DurableCase):
         own = self.run_cli("snapshot", "inspect", self.backups / "z old")["cluster_id"]
         (self.data / "identity").write_text(f"loquet-data 1\ncluster {own}\nnode 1\n")
         self.assertIn("name a file", self.reset("--restore", self.backups, status=1))
+
+    def test_a_cluster_that_was_created_empty_is_not_preferred(self):
+        self.grant(self.to(self.restart()), b"k", lease=LEASE_S)
+        self.save(self.node, name=self.backups / "a")
+        self.node.kill()
+        shutil.rmtree(self.data)
+        self.save(self.restart(), name=self.backups / "b")
+        self.assertRegex(self.reset("--restore", self.backups, status=1), "/a: .*index .* 1 locks\n.*/b: .* 0 locks\n.*created empty")
+
+    def test_it_needs_neither_loquet_nor_jq(self):
+        tools = self.root / "bin"
+        tools.mkdir()
+        for name in "cat date dirname env find mkdir mktemp mv paste realpath rm sed sort sync tr xargs".split():
+            (tools / name).symlink_to(shutil.which(name))
+        (tools / "loquetd").symlink_to(lqprograms.find("LOQUETD"))
+        self.save(self.restart(), name=self.backups / ".hidden")
+        self.assertRestores(".hidden", path=tools)
+        for name in ("a.snapshot", "b.snapshot"):
+            shutil.copy(self.backups / ".hidden", self.backups / name)
+        self.assertIn("cannot be compared", self.assertRestores("b.snapshot", path=tools))
+        (tools / "loquet").symlink_to(lqprograms.find("LOQUET"))
+        (self.backups / "b.snapshot").write_text("?")
+        self.assertRestores("a.snapshot", path=tools)
 
     def test_salvage(self):
         self.loquet([self.restart()], "reserve", "gpu", "--reason=broken")
