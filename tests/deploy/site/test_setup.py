@@ -230,7 +230,8 @@ class Input(SetupCase):
     @isolated
     def test_later_runs(self):
         self.prepare()
-        self.shell.type("mkdir -p .config/loquet && echo 'lease = 60; // ca = 1' >.config/loquet/loquet.conf && " + SETUP + " --client worker")
+        self.shell.type("mkdir -p .config/loquet && echo 'lease = 60; // ca = 1' >.config/loquet/loquet.conf && "
+                        + SETUP + " --client worker")
         before = contents("loquet-cluster/certificates")
         self.shell.type("loquet-setup 10.0.0.3,10.0.0.1,10.0.0.2")
         for words, status, why in (("a b c", 64, "use --move"), ("--move a=b", 64, "no node is on a"), ("--add a", 1, "running cluster"),
@@ -238,7 +239,8 @@ class Input(SetupCase):
             self.assertIn(why, self.shell.type("loquet-setup " + words, status))
         self.assertEqual(contents("loquet-cluster/certificates"), before)
         self.assertIn("export LOQUET_CONFIG=", self.shell.type("loquet-setup --dir other a b c"))
-        self.assertRegex(pathlib.Path(".config/loquet/loquet.conf").read_text(), r'^lease = 60; // ca = 1\n@include ".*/loquet-cluster/.*"\n$')
+        self.assertRegex(pathlib.Path(".config/loquet/loquet.conf").read_text(),
+                         r'^lease = 60; // ca = 1\n@include ".*/loquet-cluster/.*"\n$')
         self.shell.type("deploy/certificates.sh --dir loquet-cluster/certificates --lifetime 1s --renew --client worker")
         self.assertIn("renewed for 365d: worker\n", self.shell.type("loquet-setup"))
         self.shell.type("loquet-setup --new-ca && loquet-setup --renew && loquet-setup --drop-old-ca --revoke operator --ssh root")
