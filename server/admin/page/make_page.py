@@ -17,7 +17,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 IMPORT = re.compile(r'^import (\{[\w\s,]+\}) from "\./(\w+)\.js";$', re.M)
 EXPORT = re.compile(r"^export ((?:async function|function|class|const) (\w+))", re.M)
 COMMENT = re.compile(r"^ *(?://[^\n]*|/\*.*?\*/)", re.M | re.S)
-# The page has to stay below 64 KiB, so it loses the blanks around CSS punctuation, and the line ends that a script can do without.
+# The page has to stay below 64 KiB, so it loses the blanks in imports and around CSS punctuation, and needless line ends in scripts.
 CSS_BLANKS = re.compile(r"\s*([{};,>])\s*|(:) ")
 LINE_END = re.compile(r"^((?:(?!//).)*[{}\[(,;])\n", re.M)
 BYTES_PER_LINE = 16
@@ -35,8 +35,8 @@ def modules(name: str) -> dict[str, str]:
     found: dict[str, str] = {}
     for _, needed in IMPORT.findall(text):
         found |= modules(needed)
-    exports = ", ".join(export for _, export in EXPORT.findall(text))
-    body = EXPORT.sub(r"\1", IMPORT.sub(r"const \1 = $\2;", text))
+    exports = ",".join(export for _, export in EXPORT.findall(text))
+    body = EXPORT.sub(r"\1", IMPORT.sub(lambda each: f"const{''.join(each[1].split())}=${each[2]};", text))
     if wrong := re.search(r"^(import|export)\b.*|</script|<!--", body, re.M | re.I):
         sys.exit(f"{name}.js: this cannot go into the page: {wrong.group()}")
     return found | {name: f"const ${name} = (() => {{\n{body}return {{ {exports} }};\n}})();\n"}
