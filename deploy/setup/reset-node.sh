@@ -14,7 +14,7 @@
 # The old data goes to a new directory /var/lib/loquet.old.*, which you can delete once the new cluster is serving.
 # cluster_id and bootstrap are removed from /etc/loquet/loquetd.conf and the files that it includes. If a backup is unusable,
 # the node stays stopped with its data. The backups in a directory are compared by their contents, and damaged ones are skipped
-# with a warning. If the newest is of a cluster that was created empty after another, you must name a file.
+# with a warning. If they are of unrelated clusters, name a file.
 #
 # Exit status: 0 on success, 64 for a usage error, 1 for any other failure.
 set -euo pipefail
@@ -87,14 +87,14 @@ newest_backups() {
 
 # Replaces the directory $backup by its newest backup.
 choose_backup() {
-    local file files=() i rows cluster own index locks members_index
+    local file files=() i rows cluster own index locks members_index doubt='' by_name=("$backup"/*.snapshot) fallback=''
     for file in "$backup"/.* "$backup"/*; do
         if [[ -f $file && (-s $file || ${file##*/} != .*) ]]; then files+=("$file"); fi
     done
     [ ${#files[@]} -ne 1 ] || { backup=${files[0]} && return; }
     if ! hash loquet 2>/dev/null; then
         warn "WARNING: loquet is not installed, so the backups cannot be compared. Taking the last *.snapshot by name"
-        files=("$backup"/*.snapshot) && backup=${files[-1]} && return
+        backup=${by_name[-1]} && return
     fi
     rows=$(newest_backups)
     [ -n "$rows" ] || die 1 "$backup has no usable backup"
@@ -102,14 +102,22 @@ choose_backup() {
         warn "WARNING: $backup has backups of several clusters. The newest of each, from old to new:"
         while read -r _ index cluster locks _ i; do
             warn "  ${files[i]}: cluster $cluster, index $index, $locks locks"
+            if [ "${files[i]}" = "${by_name[-1]}" ]; then fallback=${files[i]}; fi
         done <<<"$rows"
         read -r _ _ cluster _ members_index _ <<<"${rows##*$'\n'}"
         own=$(sed -n 's/^cluster \([0-9a-f]\{16\}\)$/\1/p' "$data/identity" 2>/dev/null || true)
-        [[ $own == "$cluster" || $rows != *" $own "* ]] || die 1 "the newest is not of this node's cluster, $own: name a file"
+        [[ $own == "$cluster" || $rows != *" $own "* ]] || doubt="the newest is not of this node's cluster, $own"
         # A restored cluster continues the log indexes of its backup.
-        [[ $members_index != [12] ]] || die 1 "cluster $cluster was created empty, so it has nothing of the earlier ones: name a file"
+        [[ $members_index != [12] ]] || doubt="cluster $cluster was created empty, so it has nothing of the earlier ones"
     fi
-    backup=${files[${rows##* }]}
+    if [ -z "$doubt" ]; then
+        backup=${files[${rows##* }]}
+    elif [ -n "$fallback" ]; then # Earlier releases chose it, and may have been right.
+        warn "WARNING: $doubt. Taking $fallback, the last by name. If you need another cluster's, run this again with its file"
+        backup=$fallback
+    else
+        die 1 "$doubt: name a file"
+    fi
 }
 
 action='' backup='' salvage='' is_forced='' prefix=''

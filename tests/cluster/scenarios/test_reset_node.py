@@ -105,6 +105,8 @@ class Reset(DurableCase):
         shutil.rmtree(self.data)
         self.save(self.restart(), name=self.backups / "b")
         self.assertRegex(self.reset("--restore", self.backups, status=1), "/a: .*index .* 1 locks\n.*/b: .* 0 locks\n.*created empty")
+        (self.backups / "b").rename(self.backups / "b.snapshot")
+        self.assertRegex(self.assertRestores("b.snapshot"), "WARNING: .*created empty")
 
     def test_it_needs_neither_loquet_nor_jq(self):
         tools = self.root / "bin"
