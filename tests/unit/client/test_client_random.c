@@ -460,6 +460,20 @@ static void release(struct call *holder)
     begin_other(LQ_GOAL_RELEASE, holder);
 }
 
+/* Only the first attempt of a renewal is executed, so a lease that counts from a later one is too
+ * long. The lock may be lost. */
+static void hedge_to_hung_servers(uint32_t lease_ms)
+{
+    for (size_t i = 0; i < model.n_addresses; i++) {
+        model.is_hung[i] = i != core->selection.at;
+    }
+    model.commit_ms = lease_ms / 4;
+    fault(lease_ms);
+    while (model.now_ms < model.faulty_ms) {
+        step();
+    }
+}
+
 /* A lock passes to a waiter, which keeps it. The commits are slow from the start, or become slow. */
 static void play_slow_round(uint32_t lease_ms, uint64_t commit_ms)
 {
@@ -495,6 +509,7 @@ LQ_TEST(slow_rounds)
         lease_ms = (uint32_t[]){5000, 12000, 30000}[below(3)];
         model.round_trip_ms = lease_ms == 30000 && chance(2) ? below(1201) : 0;
         play_slow_round(lease_ms, 1 + below(lease_ms / 4 - model.round_trip_ms - 100));
+        hedge_to_hung_servers(lease_ms);
         for (shut_down(); !lq_core_is_idle(core);) {
             step();
         }

@@ -313,7 +313,7 @@ static void serve_renewal(int index, const struct lq_frame *frame)
 {
     if (delay_request(frame)) {
         model.conns[index].broken = true; /* serve_pipe closes the connection */
-    } else {
+    } else if (!model.is_hung[model.conns[index].address]) {
         respond(&model.conns[index], execute_renewal(frame), frame, frame->token);
     }
 }
