@@ -7,6 +7,7 @@
 #include "lq_web_guard.h"
 
 #include <sys/random.h>
+#include <sys/utsname.h>
 
 static bool is_ready(void *context)
 {
@@ -30,9 +31,11 @@ static bool is_known_host(void *context, const char *host)
                                            ? &no_members
                                            : lq_replica_members(lq_node_replica(server->node));
     struct lq_address own;
+    struct utsname machine;
     return lq_web_host_is_known(host, config->name, members) ||
            lq_web_host_is_listed(host, config->http_hosts) ||
-           (lq_address_parse(config->http, &own) && lq_web_host_is_listed(host, own.host));
+           (lq_address_parse(config->http, &own) && lq_web_host_is_listed(host, own.host)) ||
+           (uname(&machine) == 0 && lq_web_host_is_machine(host, machine.nodename));
 }
 
 static void on_refused(void *context, const char *address, const char *why)

@@ -7,6 +7,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/utsname.h>
 
 /* A client repeats a request to change the cluster until the change is done. To avoid flooding the
  * log, identical requests are logged at most once per this many ms. */
@@ -129,13 +130,15 @@ static struct lq_admin_response dispatch(struct lq_admin *admin, const char *hos
 {
     const struct lq_node_view *view = request->view;
     struct lq_admin_response response;
+    struct utsname machine;
     bool is_foreign = !request->is_encrypted &&
                       !lq_web_host_is_known(host, admin->address.host, view->members) &&
-                      !lq_web_host_is_known(host, view->name, view->members);
+                      !lq_web_host_is_known(host, view->name, view->members) &&
+                      !(uname(&machine) == 0 && lq_web_host_is_machine(host, machine.nodename));
     if (is_foreign && !is_health_probe(request)) {
         return lq_admin_error(LQ_STATUS_FORBIDDEN, "host",
-                              "this server is not known as '%s': use its IP address or the host in "
-                              "its admin or peer address, or start it with this host as --name",
+                              "this server is not known as '%s': use its IP address or its host "
+                              "name, or start it with this host as --name or LOQUETD_NAME",
                               host);
     }
     response = lq_admin_response(request);

@@ -55,6 +55,19 @@ bool lq_web_host_is_known(const char *header, const char *own, const struct lq_m
     return false;
 }
 
+bool lq_web_host_is_machine(const char *header, const char *machine)
+{
+    char host[LQ_HOST_MAX + 1];
+    bool is_bracketed;
+    size_t label_len = strcspn(machine, ".");
+    if (label_len == 0 || !parse_host(header, host, &is_bracketed) ||
+        strncasecmp(host, machine, label_len) != 0) {
+        return false;
+    }
+    return host[label_len] == '\0' || strcasecmp(host + label_len, machine + label_len) == 0 ||
+           strcasecmp(host + label_len, ".local") == 0;
+}
+
 bool lq_web_host_is_listed(const char *header, const char *list)
 {
     char host[LQ_HOST_MAX + 1];

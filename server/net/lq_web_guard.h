@@ -11,6 +11,10 @@
  * rebinding: a foreign site whose name resolves to this server sends its own name as the host. */
 bool lq_web_host_is_known(const char *header, const char *own, const struct lq_members *members);
 
+/* Returns whether a Host header names the machine whose host name is `machine`: in full, by its first
+ * label, or by that label in .local (mDNS). No other domain counts, since anybody can register one. */
+bool lq_web_host_is_machine(const char *header, const char *machine);
+
 /* Returns whether a Host header names one of the comma-separated hosts in `list`. */
 bool lq_web_host_is_listed(const char *header, const char *list);
 

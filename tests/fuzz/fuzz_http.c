@@ -42,7 +42,8 @@ static bool is_known_host(void *context, const char *host)
 {
     static const struct lq_members no_members;
     (void)context;
-    return lq_web_host_is_known(host, "own", &no_members) || lq_web_host_is_listed(host, "h, i");
+    return lq_web_host_is_known(host, "own", &no_members) || lq_web_host_is_listed(host, "h, i") ||
+           lq_web_host_is_machine(host, "m.example");
 }
 
 static void on_refused(void *context, const char *address, const char *why)

@@ -188,7 +188,7 @@ class Input(HttpCase):
             self.assertIn("--http-hosts", response.body["message"])
         self.assertNotIn("access-control", str(c.ask(request("OPTIONS", "/v1/acquire", Origin="http://other.test")).headers).lower())
         self.assertEqual(self.server.status()["table"]["keys"], 0)
-        for host in ("LOCKS.test:80", "proxy.test", "own.test", "localhost", "[::1]:1"):
+        for host in ("LOCKS.test:80", "proxy.test", "own.test", "localhost", "[::1]:1", socket.gethostname()):
             self.assertEqual(c.ask(post(Host=host)).status, 200)
         self.assertEqual(c.ask(request("GET", "/readyz", Host="other.test")).body, {"ready": True})
 

@@ -50,6 +50,29 @@ LQ_TABLE_TEST(only_own_host_names_are_accepted, host_rows)
                      host_rows[_i].is_known);
 }
 
+static const struct {
+    const char *host, *machine;
+    bool is_machine;
+} machine_rows[] = {
+    {"lab:7313", "lab", true},
+    {"Lab.Local", "lab", true},
+    {"lab", "lab.example.org", true},
+    {"LAB.example.org:7313", "lab.example.org", true},
+    {"lab.example.org", "lab", false},
+    {"lab.example", "lab.example.org", false},
+    {"lab.example.org.evil.example", "lab.example.org", false},
+    {"lab.local.evil.example", "lab", false},
+    {"label", "lab", false},
+    {"la", "lab", false},
+    {".local", "", false},
+};
+
+LQ_TABLE_TEST(the_machine_has_no_foreign_domain, machine_rows)
+{
+    ck_assert_int_eq(lq_web_host_is_machine(machine_rows[_i].host, machine_rows[_i].machine),
+                     machine_rows[_i].is_machine);
+}
+
 LQ_TEST(a_host_of_any_length_is_read)
 {
     struct lq_members members = {0};
