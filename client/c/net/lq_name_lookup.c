@@ -130,6 +130,7 @@ void lq_name_lookups_collect(struct lq_name_lookups *lookups, struct lq_endpoint
             continue;
         }
         if (lookup->code != 0) {
+            lookups->code = lookup->code;
             (void)snprintf(lookups->error, sizeof lookups->error, "no address for host '%.80s': %s",
                            lookup->endpoint.host, gai_strerror(lookup->code));
         }

@@ -15,6 +15,7 @@ struct lq_name_lookups {
     struct lq_name_lookup *pending[LQ_ENDPOINTS_MAX]; /* by endpoint; NULL if none is in progress */
     size_t n_pending;
     uint64_t began_ms; /* when the latest lookup began */
+    int code;          /* the result of getaddrinfo for the latest lookup that failed */
     char error[256];   /* the message for the latest lookup that failed */
 };
 

@@ -7,8 +7,8 @@
 
 /* For a command that only reads: finds the admin ports as lq_best_node_query.h does, but keeps the
  * addresses of nodes that are down. Waits up to `wait_ms` for an endpoint to respond. The result's
- * `code` is LQ_EXIT_OK on success. A usage error is already printed, and has no `result`. After
- * any other failure, `ret_admins` has the addresses that were tried. */
+ * `code` is LQ_EXIT_OK on success, and its `message` then has the warning that was printed, if any.
+ * A usage error is already printed, and has no `result`. After any other failure, `ret_admins` has the addresses that were tried. */
 struct lq_report_failure lq_admin_target_find(const struct lq_cli *cli, uint32_t wait_ms,
                                               struct lq_endpoints *ret_admins);
 

@@ -10,6 +10,7 @@
 #include "lq_best_node_query.h"
 
 #include "lq_admin_port_match.h"
+#include "lq_host_cache.h"
 #include "lq_safe_text.h"
 #include "lq_server_addresses.h"
 #include "lq_time.h"
@@ -46,6 +47,7 @@ bool lq_best_node_query_init(struct lq_best_node_query *selector, const struct l
     struct lq_endpoints admins;
 
     *selector = (struct lq_best_node_query){.cli = cli,
+                                            .lookup_ms = LQ_LOOKUP_NEEDED_MS,
                                             .is_guessing = cli->admin.source == LQ_CLI_DEFAULT,
                                             .must_match_endpoints =
                                                 lq_server_addresses_endpoints_override(cli)};
@@ -145,7 +147,13 @@ static size_t count_matching(const struct lq_best_node_query *selector)
     return n;
 }
 
-static void handle_nonce_response(struct lq_source *source, const struct lq_admin_port_match *probe)
+static void set_foreign(struct lq_source *source, const struct lq_admin_port_match *probe)
+{
+    set_state(source, probe->n_pending > 0 ? LQ_SOURCE_ABANDONED : LQ_SOURCE_FOREIGN,
+              "does not belong to any reachable server among the endpoints");
+}
+
+static void handle_nonce(struct lq_source *source, struct lq_admin_port_match *probe)
 {
     const json_t *seen = json_object_get(source->call.json, "seen");
     if (source->call.status != 200 || !json_is_boolean(seen)) {
@@ -153,28 +161,35 @@ static void handle_nonce_response(struct lq_source *source, const struct lq_admi
     } else if (json_is_true(seen)) {
         source->matches_endpoints = true;
     } else {
-        set_state(source, probe->n_pending > 0 ? LQ_SOURCE_ABANDONED : LQ_SOURCE_FOREIGN,
-                  "does not belong to any reachable server among the endpoints");
+        source->has_missed_ping = true;
+        set_foreign(source, probe);
     }
 }
 
-/* For each item without a match, asks the source with the same index whether it has seen the ping. */
-static void query_nonce(const struct lq_best_node_query *selector, struct lq_source *sources,
-                        const struct lq_admin_port_match *probe)
+static void handle_status(struct lq_source *source, struct lq_admin_port_match *probe)
 {
-    struct lq_fetch *http = lq_fetch_new(selector->interrupt);
-    uint64_t until_ms = LQ_NEVER;
-    char path[64];
-
-    for (size_t i = 0; i < selector->n; i++) {
-        const struct lq_admin_port_match_group *group =
-            &probe->groups[selector->is_guessing ? i : 0];
-        if (!selector->items[i].matches_endpoints) {
-            (void)snprintf(path, sizeof path, "/v1/ping?nonce=%" PRIu64, group->nonce);
-            sources[i].was_pinged = group->is_confirmed;
-            begin(http, &sources[i], path, LQ_FETCH_MS);
-        }
+    struct lq_reply_status status;
+    if (source->call.status != 200 || !lq_reply_status(source->call.json, &status)) {
+        lq_best_node_query_record_failure(source);
+    } else if (lq_admin_port_match_has_instance(probe, status.instance_id)) {
+        source->matches_endpoints = true;
+    } else if (!status.is_ready && status.instance_id[0] != '\0' &&
+               strcmp(status.instance_id, status.cluster_id) == 0) {
+        /* A restarted node may report its cluster ID instead, until it has applied its log. */
+        set_state(source, LQ_SOURCE_FAILED,
+                  "is not ready, so it is unknown whether it belongs to the endpoints");
+    } else {
+        set_foreign(source, probe);
     }
+}
+
+/* Handles the responses, and frees `http`. A match leaves the other nodes only a short time. */
+static void collect(const struct lq_best_node_query *selector, struct lq_fetch *http,
+                    struct lq_admin_port_match *probe,
+                    void (*handle)(struct lq_source *source, struct lq_admin_port_match *probe))
+{
+    uint64_t until_ms = LQ_NEVER;
+
     for (;;) {
         struct lq_fetch_call *call;
         until_ms = count_matching(selector) > 0 ? sooner(selector, until_ms, GRACE_MS) : until_ms;
@@ -182,18 +197,57 @@ static void query_nonce(const struct lq_best_node_query *selector, struct lq_sou
         if (call == NULL) {
             break;
         }
-        handle_nonce_response(call->user, probe);
+        handle(call->user, probe);
     }
     lq_fetch_free(http);
 }
 
+/* For each item without a match, asks the source with the same index whether it has seen the ping. */
+static void query_nonce(const struct lq_best_node_query *selector, struct lq_source *sources,
+                        struct lq_admin_port_match *probe)
+{
+    struct lq_fetch *http = lq_fetch_new(selector->interrupt);
+    char path[64];
+
+    for (size_t i = 0; i < selector->n; i++) {
+        const struct lq_admin_port_match_group *group =
+            &probe->groups[selector->is_guessing ? i : 0];
+        sources[i].has_missed_ping = false;
+        if (!selector->items[i].matches_endpoints) {
+            (void)snprintf(path, sizeof path, "/v1/ping?nonce=%" PRIu64, group->nonce);
+            sources[i].was_pinged = group->is_confirmed;
+            begin(http, &sources[i], path, LQ_FETCH_MS);
+        }
+    }
+    collect(selector, http, probe, handle_nonce);
+}
+
+/* Asks those of the `n` sources that have missed the ping for their instance ID. */
+static void query_instance(const struct lq_best_node_query *selector, struct lq_source *sources,
+                           size_t n, struct lq_admin_port_match *probe)
+{
+    struct lq_fetch *http;
+
+    if (!lq_admin_port_match_has_instance(probe, NULL)) {
+        return;
+    }
+    http = lq_fetch_new(selector->interrupt);
+    for (size_t i = 0; i < n; i++) {
+        if (sources[i].has_missed_ping) {
+            begin(http, &sources[i], "/v1/status", LQ_FETCH_MS);
+        }
+    }
+    collect(selector, http, probe, handle_status);
+}
+
 /* By default a server's admin port listens only on loopback. If that port has seen the ping to a host
- * that has no match, it becomes that host's address. */
-static void try_loopback(struct lq_best_node_query *selector,
-                         const struct lq_admin_port_match *probe)
+ * that has no match, it becomes that host's address. The instance ID tells no host, so it counts
+ * only if nothing else matches. Otherwise one node could be listed twice. */
+static void try_loopback(struct lq_best_node_query *selector, struct lq_admin_port_match *probe)
 {
     struct lq_source tries[LQ_ENDPOINTS_MAX] = {0};
     const char *address = selector->cli->admin.text;
+    bool has_match = count_matching(selector) > 0;
 
     for (size_t i = 0; i < selector->n; i++) {
         if (strcmp(selector->items[i].address, address) == 0) {
@@ -202,6 +256,10 @@ static void try_loopback(struct lq_best_node_query *selector,
         (void)snprintf(tries[i].address, sizeof tries[i].address, "%s", address);
     }
     query_nonce(selector, tries, probe);
+    for (size_t i = 0; i < selector->n; i++) {
+        has_match = has_match || tries[i].matches_endpoints;
+    }
+    query_instance(selector, tries, has_match ? 0 : 1, probe);
     for (size_t i = 0; i < selector->n; i++) {
         if (selector->loopback != LQ_SOURCE_ANSWERED) {
             selector->loopback = tries[i].matches_endpoints ? LQ_SOURCE_ANSWERED : tries[i].state;
@@ -216,23 +274,17 @@ static void try_loopback(struct lq_best_node_query *selector,
 
 bool lq_best_node_query_match(struct lq_best_node_query *selector)
 {
-    uint64_t until_ms;
     struct lq_admin_port_match probe;
 
-    if (count_matching(selector) == 0 &&
-        !lq_endpoints_resolve(&selector->endpoints, selector->probe_error,
-                              sizeof selector->probe_error)) {
-        return false;
-    }
-    until_ms = lq_time_now_ms() + LQ_FETCH_MS;
-    lq_admin_port_match_init(&probe, &selector->endpoints, selector->item_of);
+    lq_admin_port_match_init(&probe, &selector->endpoints, selector->item_of, selector->lookup_ms);
     /* Keep waiting for the servers in --endpoints until one of them is matched to an admin address.
      * The only matching server may be the slowest to respond. */
-    while (lq_admin_port_match_next(&probe, until_ms, selector->interrupt)) {
-        uint64_t grace_ms = sooner(selector, until_ms, GRACE_MS);
+    while (lq_admin_port_match_next(&probe, LQ_NEVER, selector->interrupt)) {
+        uint64_t grace_ms = sooner(selector, LQ_NEVER, GRACE_MS);
         while (lq_admin_port_match_next(&probe, grace_ms, selector->interrupt)) {
         }
         query_nonce(selector, selector->items, &probe);
+        query_instance(selector, selector->items, selector->n, &probe);
         if (selector->is_guessing) {
             try_loopback(selector, &probe);
         }

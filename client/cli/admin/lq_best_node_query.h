@@ -24,6 +24,7 @@ struct lq_source {
     char address[LQ_ENDPOINT_TEXT_MAX];
     bool matches_endpoints; /* confirmed to belong to a server in --endpoints */
     bool was_pinged;        /* an endpoint that it may belong to has responded to the ping */
+    bool has_missed_ping;   /* this server has not seen that ping */
     /* In the state LQ_SOURCE_ANSWERED, `call.json` is validated and lives until the next query.
      * Otherwise `call.reason` has the error. */
     struct lq_fetch_call call;
@@ -31,10 +32,11 @@ struct lq_source {
 };
 
 struct lq_best_node_query {
-    /* The caller may set these three fields after init. */
+    /* The caller may set these four fields after init. */
     bool must_match_endpoints;            /* query only the servers in --endpoints */
     bool waits_for_all;                   /* never abandon a slow node */
     const struct lq_interrupt *interrupt; /* may be NULL */
+    uint64_t lookup_ms;                   /* how long the endpoints' names may take to resolve */
 
     const struct lq_cli *cli;
     struct lq_endpoints endpoints;

@@ -12,7 +12,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Default request timeout. The admin API normally responds immediately. */
+/* Default request timeout, which starts after the name lookup. The admin API normally responds
+ * immediately. */
 #define LQ_FETCH_MS 3000
 
 /* Request timeout for lock searches and forced releases. The server itself abandons these requests
@@ -39,7 +40,6 @@ struct lq_fetch_call {
     char *text;                       /* private: the body received so far */
     size_t len;
     void *curl;
-    unsigned n_repeats;
     struct lq_handshake handshake;
 };
 

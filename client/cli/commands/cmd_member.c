@@ -282,12 +282,19 @@ static enum lq_exit run_replace(struct job *job)
     return run_change(job);
 }
 
-/* Sends the same request to all nodes. The caller frees the calls with finish_all. */
+static bool is_from_leader(const struct lq_fetch_call *call)
+{
+    return call->status == 200 &&
+           json_equal(json_object_get(call->json, "node"), json_object_get(call->json, "leader"));
+}
+
+/* Sends the same request to all nodes, of which the leader matters most. The caller frees the calls
+ * with finish_all. */
 static void query_all(const struct job *job, const char *path,
                       struct lq_fetch_call ret_calls[LQ_ENDPOINTS_MAX])
 {
     memset(ret_calls, 0, LQ_ENDPOINTS_MAX * sizeof *ret_calls);
-    lq_fetch_perform(&job->admins, 0, path, ret_calls, job->admins.n);
+    lq_fetch_survey(&job->admins, path, ret_calls, is_from_leader);
 }
 
 static void finish_all(const struct job *job, struct lq_fetch_call *calls)
@@ -456,6 +463,11 @@ static enum lq_exit run(const struct lq_cli *cli, const char *name, char **argum
         if (strcmp(actions[i].name, name) == 0) {
             struct job job = {.cli = cli, .action = &actions[i], .arguments = arguments};
             job.n_arguments = cli->n_arguments - (int)(arguments - cli->arguments);
+            if (actions[i].run != run_list && cli->endpoints.source == LQ_CLI_OPTION) {
+                return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
+                                   "--endpoints applies only to member list: choose the cluster "
+                                   "to change with --admin");
+            }
             if (!read_arguments(&job) ||
                 (actions[i].run != run_list && !lq_admin_target_to_change(cli, &job.admins))) {
                 return LQ_EXIT_USAGE;

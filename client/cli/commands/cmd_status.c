@@ -181,6 +181,9 @@ enum lq_exit lq_cmd_status(const struct lq_cli *cli)
     }
     lq_status_poll_run(&view, &admins);
     lq_limit_report_add(&view.health, view.nodes, view.n);
+    if (cli->json && failure.message[0] != '\0') {
+        lq_health_add(view.health.notes, "%s", failure.message);
+    }
     code = code_of(&view);
     written = cli->json ? print_json(cli, &view, code) : print_text(&view);
     lq_status_poll_done(&view);

@@ -201,20 +201,23 @@ static void run_round(struct run *run)
     }
 }
 
-static uint64_t timeout_ms(const struct lq_cli *cli, enum end end)
+/* Returns when to stop retrying. --wait includes the search for the admin ports. */
+static uint64_t deadline_ms(const struct lq_cli *cli, uint64_t began_ms, enum end end)
 {
     uint64_t usual_ms = end == BUSY ? BUSY_MS : end == UNREADY ? GRACE_MS : 0;
     bool is_transient = usual_ms > 0 || end == SILENT;
-    return is_transient && (cli->used & LQ_CLI_WAIT) != 0 ? cli->wait_ms : usual_ms;
+    return is_transient && (cli->used & LQ_CLI_WAIT) != 0 ? cli->began_ms + cli->wait_ms
+                                                          : began_ms + usual_ms;
 }
 
 enum lq_exit lq_download(const struct lq_cli *cli, const struct lq_endpoints *admins,
                          const struct lq_atomic_file *temp, struct lq_fetched *ret_fetched)
 {
     struct run run = {.admins = admins, .temp = temp, .fetched = ret_fetched};
+    uint64_t began_ms = lq_time_now_ms();
 
     run_round(&run);
-    while (lq_fetch_pause(cli->began_ms + timeout_ms(cli, run.end), PAUSE_MS)) {
+    while (lq_fetch_pause(deadline_ms(cli, began_ms, run.end), PAUSE_MS)) {
         run_round(&run);
     }
     if (run.end == SAVED) {

@@ -98,17 +98,18 @@ static const char configuration[] =
     "addresses in parallel. They prefer the leader, then the first ready node, and\n"
     "then the most up-to-date node, with a warning that the data may be stale.\n"
     "\n"
-    "If only endpoints are configured, these commands try port 7313 on the same\n"
-    "hosts, and on 127.0.0.1. That port could belong to another server, so loquet\n"
-    "checks that each server is one of the endpoints. It exits with 78 if none is,\n"
-    "and with 69 if no endpoint responds. It also checks if you pass --endpoints, or\n"
-    "if you set LOQUET_ENDPOINTS and the admin addresses come from a file.\n"
-    "force-release, reserve and unreserve always check.\n"
+    "Without admin addresses, these commands, status, member list and snapshot save\n"
+    "try port 7313 on the endpoints' hosts and on 127.0.0.1. They then check that the\n"
+    "server belongs to the endpoints, which may be a load balancer, and exit with 78\n"
+    "if it does not. They also check with --endpoints, or if LOQUET_ENDPOINTS is set\n"
+    "and admin comes from a file. force-release, reserve and unreserve always check.\n"
+    "If no endpoint responds, status, member list and snapshot save warn, and use the\n"
+    "configured addresses, or else the hosts of endpoints with port 7311, or else a\n"
+    "node on 127.0.0.1 that has other members. The other commands exit with 69.\n"
     "\n"
-    "status, member list and snapshot save find their servers in the same way. If no\n"
-    "endpoint responds, they warn, and trust the hosts of those with port 7311.\n"
     "Commands that change the cluster use only the admin addresses, and warn if those\n"
-    "do not belong to the endpoints.\n";
+    "do not belong to the endpoints. A DNS lookup gets 12 s before a request's own\n"
+    "timeout starts, or 1 s if the command can do without it.\n";
 
 static const char environment[] =
     "Variables that loquet reads:\n"

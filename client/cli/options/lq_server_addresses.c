@@ -1,6 +1,7 @@
 /* Determines the client endpoints and admin addresses that the CLI connects to. */
 #include "lq_server_addresses.h"
 
+#include "lq_check.h"
 #include "lq_cli_tls.h"
 #include "lq_mem.h"
 #include "lq_output.h"
@@ -66,6 +67,15 @@ bool lq_server_addresses_admins(const struct lq_cli *cli, struct lq_endpoints *r
         return false;
     }
     return check_hosts(cli, origin, ret_admins);
+}
+
+struct lq_endpoint lq_server_addresses_split(const char *address)
+{
+    struct lq_endpoints one;
+    char why[ERROR_MAX];
+
+    LQ_CHECK(lq_endpoints_parse(&one, address, NULL, why, sizeof why));
+    return one.items[0];
 }
 
 bool lq_server_addresses_endpoints_override(const struct lq_cli *cli)

@@ -15,6 +15,9 @@ bool lq_server_addresses_admins(const struct lq_cli *cli, struct lq_endpoints *r
 bool lq_server_addresses_both(const struct lq_cli *cli, struct lq_endpoints *ret_endpoints,
                               struct lq_endpoints *ret_admins);
 
+/* Splits a "HOST:PORT" that lq_endpoints_text has made. */
+struct lq_endpoint lq_server_addresses_split(const char *address);
+
 /* Returns true if the endpoints take precedence over the admin addresses. The endpoints then
  * identify the servers that the user means, and the admin addresses may belong to other servers.
  *

@@ -35,7 +35,6 @@ struct lq_report_failure lq_report_explain(const struct lq_best_node_query *sele
     struct lq_report_failure failure = {"unreachable", LQ_EXIT_UNAVAILABLE, ""};
     const struct lq_source *worst = &selector->items[0];
     const char *endpoints = selector->cli->endpoints.text;
-    bool takes_endpoints = (selector->cli->command->options & LQ_CLI_SERVER) != 0;
 
     for (size_t i = 1; i < selector->n; i++) {
         worst = selector->items[i].state > worst->state ? &selector->items[i] : worst;
@@ -48,17 +47,16 @@ struct lq_report_failure lq_report_explain(const struct lq_best_node_query *sele
     } else if (selector->probe_error[0] != '\0') {
         APPEND(&failure,
                "no server responds at the endpoints %.300s (%s), so it is unknown whether the "
-               "admin address %s belongs to them. Check %s",
+               "admin address %s belongs to them. Check --endpoints or LOQUET_ENDPOINTS%s",
                endpoints, selector->probe_error, worst->address,
-               takes_endpoints ? "--endpoints or LOQUET_ENDPOINTS"
-                               : "LOQUET_ENDPOINTS, or pass --admin to skip this check");
+               selector->cli->command->group == LQ_CLI_CLUSTER ? ", or pass --admin" : "");
     } else if (worst->state == LQ_SOURCE_FOREIGN) {
         failure = (struct lq_report_failure){"other_server", LQ_EXIT_REFUSED, ""};
         APPEND(&failure,
                "the server with the admin address %s is not one of the servers responding at the "
-               "endpoints %.300s. Point --admin and %s at the same server; its log shows "
+               "endpoints %.300s. Point --admin and --endpoints at the same server; its log shows "
                "both addresses",
-               worst->address, endpoints, takes_endpoints ? "--endpoints" : "LOQUET_ENDPOINTS");
+               worst->address, endpoints);
     } else if (worst->state == LQ_SOURCE_UNSUPPORTED) {
         failure.result = "unsupported";
         APPEND(&failure, "the server at %s %s. Upgrade it", worst->address, worst->call.reason);

@@ -62,7 +62,7 @@ class Arguments(CliCase):
             (("transfer", 1, 2), "too many"),
             (("list", "--admin", "h:x"), "--admin"),
             (("list", "--admin", "a/b"), "--admin"),
-            (("list", "--endpoints", "h:1"), "--endpoints"),
+            (("remove", 1, "--endpoints", "h:1"), "--endpoints"),
             (("promote", 1, "--wait", "25h"), "maximum is one day"),
         ):
             with self.subTest(words):

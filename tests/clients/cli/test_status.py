@@ -209,11 +209,11 @@ class Status(CliCase):
 class HostNames(CliCase):
     options = ("--name", "known.example")
 
-    def resolve_by(self, sources):
-        """The name server never answers."""
+    def resolve_by(self, sources, timeout=20):
+        """The name server never answers. The hosts file can stand in for a second one."""
         self.enterContext(socket.socket(type=socket.SOCK_DGRAM)).bind(("127.0.0.1", 53))
-        files = {"resolv.conf": "nameserver 127.0.0.1\noptions timeout:20\n", "nsswitch.conf": f"hosts: {sources}\n",
-                 "hosts": "::1 known.example\n127.0.0.1 known.example\n"}  # fmt: skip
+        files = {"resolv.conf": f"nameserver 127.0.0.1\noptions timeout:{timeout} attempts:1\n", "nsswitch.conf": f"hosts: {sources}\n",
+                 "hosts": "::1 known.example\n127.0.0.1 known.example alias.example\n"}  # fmt: skip
         for name, text in files.items():
             path = pathlib.Path(self.folder, name)
             path.write_text(text)
@@ -221,16 +221,52 @@ class HostNames(CliCase):
         self.environment["RESOLV_MULTI"] = "on"
         return self.server.admin_text().replace("127.0.0.1", "known.example")
 
-    def test_hanging_name_lookup(self):
-        """The time for an answer is over after 3 s."""
-        self.resolve_by("dns")
-        status, out, err = self.loquet("status", "--admin", "host.example", timeout=3 + SLACK)
-        self.assertEqual(status, 69, err)
-        self.assertIn("no response in time", out + err)
-
-    def test_a_hanging_lookup_delays_no_other_node(self):
+    def test_a_hanging_lookup_is_named_and_hides_no_other_node(self):
         known = self.resolve_by("files dns")
-        self.assertIn("1 of 2 answered", self.loquet("status", "--admin", "host.example," + known, timeout=3 + SLACK)[1])
+        status, out, _ = self.loquet("status", "--admin", "host.example," + known, timeout=12 + SLACK)
+        self.assertEqual(status, 77)
+        self.assertRegex(out, "(?s)host.example:7313 +the DNS lookup timed out.*1 of 2 answered")
+
+    def test_a_slow_name_is_looked_up_once(self):
+        """The check of the endpoints, the listing and the release each need the name."""
+        admin = self.resolve_by("dns files", timeout=4)
+        self.assertEqual(self.loquet("acquire", "k")[0], 0)
+        outcome = self.loquet("force-release", "-y", "k", "--admin", admin, "--endpoints", "known.example:%d" % self.server.address[1],
+                              timeout=4 + SLACK)  # fmt: skip
+        self.assertEqual(outcome[0], 0, outcome)
+
+    def test_numeric_admin_addresses_do_not_wait_for_the_endpoints(self):
+        self.resolve_by("dns")
+        file = pathlib.Path(self.folder, "loquet.conf")
+        file.write_text(f'admin = "{self.server.admin_text()}";')
+        self.environment.update(LOQUET_CONFIG=str(file), LOQUET_ADMIN="", LOQUET_ENDPOINTS="one.example,two.example")
+        for words, code in (("status",), 0), (("transfer", 2), 78):  # a standalone server refuses the transfer
+            status, _, err = self.loquet(*words, timeout=1 + SLACK)
+            self.assertEqual((status, "the DNS lookup timed out" in err), (code, True), err)
+
+    def test_a_name_that_the_server_does_not_know(self):
+        """The command falls back to the address, and a browser can use the machine's name."""
+        alias = self.resolve_by("files").replace("known", "alias")
+        self.assertEqual(self.loquet("acquire", "k")[0], 0)
+        outcome = self.loquet("force-release", "-y", "k", "--admin", alias)
+        self.assertEqual(outcome[0], 0, outcome)
+        for host, status in (alias, b"403"), (socket.gethostname(), b"200"):
+            with socket.create_connection(self.server.admin) as connection:
+                connection.sendall(f"GET / HTTP/1.1\r\nHost: {host}\r\n\r\n".encode())
+                self.assertEqual(connection.makefile("rb").readline().split()[1], status)
+
+    def test_a_proxy_gets_no_other_host(self):
+        """It might route the request to another cluster."""
+        self.resolve_by("files")
+        requests = []
+
+        def refuse(peer):
+            requests.append(peer.sock.recv(4096))
+            peer.sock.sendall(http(b'{"error": "host", "message": "not known"}', "403 Forbidden\r\nServer: nginx\r\nConnection: close"))
+
+        with FakeServer(refuse) as proxy:
+            self.assertIn("not known", self.loquet("status", "--admin", proxy.endpoint.replace("127.0.0.1", "alias.example"))[1])
+        self.assertEqual(len(requests), 1)
 
     def test_without_threads(self):
         known, endpoints = self.resolve_by("files"), "host.example,known.example:%d" % self.server.address[1]

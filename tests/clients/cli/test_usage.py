@@ -89,7 +89,7 @@ class Usage(CliCase):
             (("bench", "k"), "takes none"),
             (("ping", "--seconds", "1"), "--seconds"),
             (("status", "x"), "takes none"),
-            (("status", "--endpoints", "h:1"), "--endpoints"),
+            (("transfer", "--endpoints", "h:1"), "--endpoints"),
             (("ping", "--admin", "h:1"), "--admin"),
             (("status", "--admin", ""), "--admin"),
             (("status", "--admin", "h:0"), "--admin"),
