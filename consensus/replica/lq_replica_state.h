@@ -3,11 +3,13 @@
  * Each invariant is stated where its state is declared, with its source and the function in
  * tests/sim that checks it. "Raft 3.5" is a section of Diego Ongaro's dissertation, "Consensus:
  * Bridging Theory and Practice", and "decision 0011" is a record in docs/decisions. The five
- * properties of the dissertation's Figure 3.2 go by their names. The argument has four steps:
+ * properties of the dissertation's Figure 3.2 go by their names. The argument has six steps:
  * - Votes are unique and durable, so a term has at most one leader (lq_engine_impl.h).
  * - Logs copy their leader's, and later leaders have every committed entry (lq_raftlog.h).
  * - All nodes therefore apply the same entries (`applied`), and reach the same lock table.
  * - Each command takes effect once (lq_proposer), and no lease ends early (lq_cluster_clock.h).
+ * - The table gives an exclusive lock to one holder at a time (lq_table_state.h).
+ * - That holder stops relying on the lock before its lease ends (lq_lease.h in the C client).
  *
  * The invariants hold between event loop iterations, through crashes, pauses and partitions, and if
  * messages are lost, repeated or reordered. They have three exceptions:
@@ -246,8 +248,8 @@ struct lq_creation {
 
 /* Invariant (decision 0030): no lock is granted during a quarantine. From feature level 3, it lasts
  * at least its logged length across restarts and leader changes, unless an operator ends it. The
- * simulator has no quarantines, so the check is a unit test.
- * Check: quarantine_survives_restarts_and_leader_changes. */
+ * simulator has no quarantines, so the checks are unit tests.
+ * Check: an_operator_ends_the_quarantine, quarantine_survives_restarts_and_leader_changes. */
 struct lq_quarantine {
     uint64_t started_ms; /* when this node started */
     /* Earliest time at which the leader may repeat its proposal to end the quarantine. */

@@ -1,4 +1,7 @@
-/* The private data structures of the lock table. lq_table_impl.h declares the functions on them. */
+/* The private data structures of the lock table. lq_table_impl.h declares the functions on them.
+ *
+ * The invariants here hold after every command, and continue the safety argument that starts in
+ * lq_replica_state.h. A source such as "protocol, Acquire" is a section of docs/protocol.md. */
 #ifndef LQ_TABLE_STATE_H
 #define LQ_TABLE_STATE_H
 
@@ -40,7 +43,10 @@ static inline void lq_grant_set_length(struct lq_grant *grant, uint16_t length)
     grant->length = length & 0x7fffU;
 }
 
-/* The FIFO queue of a key's waiters. A queue exists only while it has waiters. */
+/* The FIFO queue of a key's waiters. A queue exists only while it has waiters.
+ *
+ * Invariant (guarantees, Queue order): no request is granted before a waiter that arrived earlier,
+ * unless it takes nothing from that waiter, which only pools allow. Check: check_order. */
 struct lq_queue {
     struct lq_list waiters;
     uint64_t count;
@@ -60,7 +66,18 @@ struct lq_queue {
 };
 
 /* A key with holders or waiters. The fields are ordered to minimize padding, since a table may hold
- * millions of locks. */
+ * millions of locks.
+ *
+ * Invariant (protocol, Acquire): a key has at most as many holders as the lowest limit among them,
+ * so an exclusive lock has one holder. A holder counts once for each of its slots. From feature
+ * level 5, holders from pools are limited by the largest of their pools.
+ * Check: check_holder_limits.
+ *
+ * Invariant (protocol, Granting slots): a slot has at most one holder, and lies within that
+ * holder's pool. Check: check_slot.
+ *
+ * Invariant (protocol, Reservations): no key or item is granted while it is reserved. A holder from
+ * before the reservation stays. Check: sim_reservations_granted. */
 struct lq_lock {
     struct lq_list in_order;
     struct lq_map_node by_key;
@@ -226,6 +243,8 @@ struct lq_table {
     struct lq_list in_order;  /* every struct lq_lock, sorted by lq_lock_token */
     struct lq_list origins;   /* struct lq_origin, sorted by node id */
     struct lq_list admits;    /* the wait queues with a waiter that could be granted the lock now */
+    /* Invariant (guarantees, Fencing tokens): each grant gets a new token, which is greater than all
+     * earlier ones. Check: fact_of_acquire, sim_store_believe. */
     uint64_t last_token;
     uint64_t last_arrival; /* the highest arrival number given to a waiter */
     uint64_t time_ms;

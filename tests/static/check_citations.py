@@ -1,4 +1,4 @@
-"""Checks that the functions that the architecture page and the replica's invariants cite exist."""
+"""Checks that the functions that the architecture page and the invariants cite exist."""
 
 import collections
 import re
@@ -40,11 +40,12 @@ def main() -> int:
             checks.update(DEFINITION.findall(tree.read(path)))
         elif path.startswith("tests/unit/"):
             checks.update(re.findall(r"^LQ_TEST\((\w+)", tree.read(path), re.MULTILINE))
-        elif path.startswith("consensus/replica/") and (comments := INVARIANT.findall(tree.read(path))):
+        elif not path.startswith("tests/") and (comments := INVARIANT.findall(tree.read(path))):
             invariants[path] = comments
     report = junit.Report("citations")
     report.add(PAGE, page_faults())
-    report.add("consensus/replica", [] if invariants else ["states no invariant"])
+    for layer in "consensus/replica", "consensus/table", "client/c/core":
+        report.add(layer, [] if any(path.startswith(layer) for path in invariants) else ["states no invariant"])
     for path, comments in invariants.items():
         report.add(path, [fault for comment in comments for fault in invariant_faults(comment, checks)])
     return int(report.close())

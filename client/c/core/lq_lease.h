@@ -32,7 +32,13 @@ enum lq_lease_state {
 
 /* Zero this struct before the first lq_core_start_auto_renewal. Do not move it while it is being
  * renewed. Callers may read `lease_ms` and `plan.ends_ms`, a conservative
- * estimate of when the lease expires. */
+ * estimate of when the lease expires.
+ *
+ * Invariant (protocol, Measuring the lease): `plan.ends_ms` is no later than the expiry on the
+ * server, and the lock is reported as lost by then. So clients that rely on a lock at the same
+ * moment never exceed its limit. The simulator's clients implement the same rule.
+ * Check: sim_store_believe, renewed_lease_starts_when_the_renewal_is_sent,
+ * lock_is_lost_when_renewals_go_unanswered. */
 struct lq_lease {
     struct lq_heap_node timer;
     struct lq_heap_node turn; /* in the core's `due_leases` */
