@@ -4,11 +4,3 @@ add_library(lq_journal STATIC
     lq_journal_salvage.c lq_journal_state.c)
 target_include_directories(lq_journal PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(lq_journal PUBLIC lq_protocol PRIVATE PkgConfig::XXHASH)
-
-# See lq_journal_hash.h.
-include(CheckSymbolExists)
-set(CMAKE_REQUIRED_LIBRARIES PkgConfig::XXHASH)
-check_symbol_exists(XXH3_64bits_withSeed_dispatch xxh_x86dispatch.h LOQUET_HAS_XXH_DISPATCH)
-if(LOQUET_HAS_XXH_DISPATCH)
-    target_compile_definitions(lq_journal PRIVATE LOQUET_HAS_XXH_DISPATCH)
-endif()

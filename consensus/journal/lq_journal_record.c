@@ -1,7 +1,8 @@
 /* Encoding and decoding of journal records. lq_journal_impl.h describes the layout. */
 #include "lq_check.h"
-#include "lq_journal_hash.h"
 #include "lq_journal_impl.h"
+
+#include <xxhash.h>
 
 uint64_t lq_journal_entry_check(uint64_t index, uint64_t term, uint8_t type, const uint8_t *bytes,
                                 size_t len)

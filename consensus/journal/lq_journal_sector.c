@@ -2,10 +2,13 @@
  * its batch, checksums, batch headers, and each segment's header and seal (trailer). A segment
  * header or seal occupies exactly one sector, so it is written atomically. */
 #include "lq_check.h"
-#include "lq_journal_hash.h"
 #include "lq_journal_impl.h"
 
 #include <string.h>
+/* Do not use xxHash's dispatcher (xxh_x86dispatch.h) in the server. On a Skylake Xeon it selects
+ * AVX-512, which seems to lower the core's clock: even kernel code ran slower, and throughput fell
+ * by an eighth. */
+#include <xxhash.h>
 
 #define BATCH_MAGIC  UINT32_C(0x4C514A62)         /* "LQJb" */
 #define HEADER_MAGIC UINT64_C(0x4C6F717565744A0A) /* "LoquetJ\n" */

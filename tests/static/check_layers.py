@@ -45,7 +45,7 @@ BUILT_WITH = {"base": "protocol"}
 PURE_FOLDERS = ("protocol", "consensus", "client/c/core")
 PURE_HEADERS = {
     "endian.h", "inttypes.h", "limits.h", "stdalign.h", "stdatomic.h", "stdbool.h", "stddef.h", "stdint.h", "stdlib.h", "string.h",
-    "unictype.h", "unigbrk.h", "uninorm.h", "unistr.h", "xxhash.h", "xxh_x86dispatch.h", "sodium.h", "sodium/crypto_shorthash.h",
+    "unictype.h", "unigbrk.h", "uninorm.h", "unistr.h", "xxhash.h", "sodium.h", "sodium/crypto_shorthash.h",
 }  # fmt: skip
 # What only the replica may include and call beyond that: raft's engine, but not its I/O on libuv.
 REPLICA_HEADERS = {"raft.h", "lz4frame.h", "stdarg.h", "stdio.h"}  # stdio: snprintf alone, see the symbols
