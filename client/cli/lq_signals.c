@@ -16,8 +16,8 @@ static struct {
 static bool is_ignored(int number)
 {
     struct sigaction action;
-    LQ_CHECK(sigaction(number, NULL, &action) == 0);
-    return action.sa_handler == SIG_IGN;
+    /* An emulator may refuse the real-time signals that it uses itself. */
+    return sigaction(number, NULL, &action) == 0 && action.sa_handler == SIG_IGN;
 }
 
 static void end_at_once(int number)
@@ -31,7 +31,7 @@ void lq_signals_begin(void)
 
     for (const int *number = ending; getpid() == 1 && *number != 0; number++) {
         if (!is_ignored(*number)) {
-            LQ_CHECK(signal(*number, end_at_once) != SIG_ERR);
+            (void)signal(*number, end_at_once);
         }
     }
 }
@@ -80,7 +80,8 @@ void lq_signals_add_job_control(struct lq_signals *signals)
     add(signals, SIGTSTP);
     add(signals, SIGCONT);
     LQ_CHECK(sigprocmask(SIG_BLOCK, &signals->ours, NULL) == 0);
-    LQ_CHECK(signalfd(signals->fd, &signals->ours, 0) == signals->fd);
+    /* Linux returns the descriptor, and gVisor 0. */
+    LQ_CHECK(signalfd(signals->fd, &signals->ours, 0) >= 0);
 }
 
 void lq_signals_add_screen(struct lq_signals *signals)
@@ -93,7 +94,8 @@ void lq_signals_add_screen(struct lq_signals *signals)
 static void act_by_default(int number)
 {
     sigset_t set;
-    LQ_CHECK(sigemptyset(&set) == 0 && sigaddset(&set, number) == 0 && raise(number) == 0);
+    LQ_CHECK(sigemptyset(&set) == 0 && sigaddset(&set, number) == 0);
+    (void)raise(number);
     LQ_CHECK(sigprocmask(SIG_UNBLOCK, &set, NULL) == 0);
     LQ_CHECK(sigprocmask(SIG_BLOCK, &set, NULL) == 0);
 }

@@ -48,7 +48,10 @@ uint64_t lq_clock_wall_us(void)
 
 uint64_t lq_clock_cpu_us(void)
 {
-    return (uint64_t)read_ns(CLOCK_THREAD_CPUTIME_ID) / 1000;
+    struct timespec used = {0};
+
+    (void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used); /* only statistics depend on it */
+    return (uint64_t)used.tv_sec * 1000000 + (uint64_t)used.tv_nsec / 1000;
 }
 
 const char *lq_clock_http_date(void)

@@ -26,7 +26,7 @@ uint64_t lq_clock_wall_us(void);
 /* Returns the wall clock as an HTTP date (RFC 9110, 5.6.7), valid until the thread's next call. */
 const char *lq_clock_http_date(void);
 
-/* Returns the CPU time of the calling thread in microseconds. */
+/* Returns the CPU time of the calling thread in microseconds, or 0 if a sandbox denies that. */
 uint64_t lq_clock_cpu_us(void);
 
 #endif

@@ -66,19 +66,15 @@ enum lq_exit lq_cmd_run(const struct lq_cli *cli)
     struct lq_run run = {.cli = cli, .driver = &driver, .signals = &signals};
     struct lq_run_report report;
     enum lq_exit code = lq_acquisition_open(cli, &driver, &signals);
-    const char *obstacle;
 
     if (code != LQ_EXIT_OK) {
         return code;
     }
-    obstacle = lq_descendants_adopt(); /* the supervisor's children become ours if it dies */
-    if (obstacle != NULL && cli->on_lost != LQ_CLI_WARN) {
-        return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM,
-                           "'%s' was not started, because loquet could not stop all of its "
-                           "processes: %s. If they may outlive the lock, use --on-lost warn",
-                           cli->arguments[1], obstacle);
+    run.warning = lq_descendants_adopt(); /* the supervisor's children become ours if it dies */
+    if (cli->on_lost == LQ_CLI_WARN) {
+        run.warning = NULL; /* the user has accepted that all processes outlive the lock */
     }
-    run.had_children = lq_descendants_exist();
+    run.had_children = lq_descendants_are_adopted() && lq_descendants_exist();
     if (!lq_acquisition_run(cli, &driver, &signals, &run.locks, &code)) {
         return code;
     }
@@ -87,6 +83,9 @@ enum lq_exit lq_cmd_run(const struct lq_cli *cli)
         run.locks.items[i].lease_ms = cli->lease_ms;
     }
     run.argv = cli->arguments + 1;
+    if (run.warning != NULL && !cli->json && lq_out_can_warn()) { /* nothing renews the lock yet */
+        lq_out_warn("%s", run.warning);
+    }
     if (!lq_enclosing_runs_export() || !export_locks(&run) || !lq_run_frontend_run(&run, &report)) {
         int error = errno;
         lq_blocking_release_all(&driver, &run.locks);

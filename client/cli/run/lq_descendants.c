@@ -6,21 +6,31 @@
  *
  * With hidepid, /proc omits even the user's own processes if they are not dumpable, like ssh-agent.
  * In the /proc of an enclosing PID namespace, the scan finds none.
- * Our list of children still names them, and each becomes our child once its ancestors are gone. */
+ * Our list of children still names them, and each becomes our child once its ancestors are gone.
+ * If there is no such list either, we probe PIDs for children.
+ *
+ * Without a subreaper, as under qemu-user 7, orphans go to init. The search then starts from the
+ * command's group, the results of the previous scan, and the processes that inherited our marker. */
 #include "lq_descendants.h"
 
-#include "lq_kernel.h"
 #include "lq_libc.h"
 #include "lq_mem.h"
+#include "lq_time.h"
 
 #include <dirent.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
+
+/* How long a group that we can neither see nor reap gets to exit after KILL. Its zombies keep it in
+ * existence, and the first process of a container may never reap them. */
+#define KILLED_GROUP_MS 500
 
 struct process {
     struct lq_process stat;
@@ -32,6 +42,19 @@ struct table {
     struct process *items;
     size_t n, cap;
 };
+
+/* Like the subreaper attribute, this state belongs to the whole process. */
+static struct {
+    bool are_adopted;
+    bool are_visible; /* /proc shows all processes */
+    pid_t group;      /* 0 before the command has started, and once `is_group_gone` is set */
+    bool is_group_gone;
+    uint64_t group_killed_ms; /* 0 until the group has had KILL */
+    /* Only without a subreaper: */
+    char marker[64];    /* NAME=VALUE in the command's environment */
+    uint64_t marked_at; /* in clock ticks */
+    struct table known; /* the live descendants of the latest scan, sorted by PID */
+} descendants;
 
 static void add(struct table *table, const struct process *process)
 {
@@ -46,7 +69,9 @@ static void add(struct table *table, const struct process *process)
 static void add_hidden_children(struct table *table)
 {
     pid_t self = getpid(), children[LQ_PROCESS_CHILDREN_MAX];
-    size_t n = lq_process_list_children(children);
+    size_t n = descendants.are_visible || lq_process_can_list_children()
+                   ? lq_process_list_children(children)
+                   : lq_process_probe_children(children);
 
     for (size_t i = 0; i < n; i++) {
         pid_t pid = children[i];
@@ -61,6 +86,13 @@ static void add_hidden_children(struct table *table)
     }
 }
 
+static int by_pid(const void *a, const void *b)
+{
+    const struct process *left = a, *right = b;
+    return (left->stat.pid > right->stat.pid) - (left->stat.pid < right->stat.pid);
+}
+
+/* Returns all processes, sorted by PID. */
 static struct table scan_processes(void)
 {
     struct table table = {0};
@@ -78,45 +110,97 @@ static struct table scan_processes(void)
     if (folder != NULL) {
         (void)closedir(folder);
     }
-    add_hidden_children(&table);
+    if (descendants.are_adopted) {
+        add_hidden_children(&table);
+    }
+    if (table.n > 0) {
+        qsort(table.items, table.n, sizeof *table.items, by_pid);
+    }
     return table;
 }
 
-static int by_pid(const void *a, const void *b)
+static const struct process *find(const struct table *table, pid_t pid)
 {
-    const struct process *left = a, *right = b;
-    return (left->stat.pid > right->stat.pid) - (left->stat.pid < right->stat.pid);
+    struct process key = {.stat.pid = pid};
+
+    return table->n == 0 ? NULL : bsearch(&key, table->items, table->n, sizeof key, by_pid);
 }
 
-static bool has_descendant_parent(const struct table *table, const struct process *process,
-                                  pid_t self)
+static bool is_marked(const struct table *table, pid_t pid)
 {
-    struct process key = {.stat.pid = process->stat.parent};
-    const struct process *parent =
-        bsearch(&key, table->items, table->n, sizeof *table->items, by_pid);
+    const struct process *process = find(table, pid);
 
-    return process->stat.parent == self || (parent != NULL && parent->is_descendant);
+    return process != NULL && process->is_descendant;
+}
+
+/* Returns true if the process is a descendant, whatever the rest of the scan shows. */
+static bool is_root(const struct lq_process *process, pid_t self)
+{
+    const struct process *known = find(&descendants.known, process->pid);
+    pid_t group = descendants.group;
+
+    if (descendants.are_adopted) {
+        return process->parent == self;
+    }
+    return (known != NULL && known->stat.started == process->started) ||
+           (group != 0 && (process->group == group || process->pid == group));
 }
 
 /* Marks all descendants of this process. Each pass finds at least one more generation. */
 static void mark_descendants(struct table *table)
 {
     pid_t self = getpid();
-    bool is_new = table->n > 0;
+    bool is_new = true;
 
-    if (is_new) {
-        qsort(table->items, table->n, sizeof *table->items, by_pid);
-    }
     while (is_new) {
         is_new = false;
         for (size_t i = 0; i < table->n; i++) {
+            const struct lq_process *process = &table->items[i].stat;
             if (!table->items[i].is_descendant &&
-                has_descendant_parent(table, &table->items[i], self)) {
+                (is_root(process, self) || is_marked(table, process->parent) ||
+                 is_marked(table, process->group))) {
                 table->items[i].is_descendant = true;
                 is_new = true;
             }
         }
     }
+}
+
+static void mark_by_environment(struct table *table)
+{
+    for (size_t i = 0; i < table->n; i++) {
+        struct process *process = &table->items[i];
+        /* gVisor reports no start times. */
+        bool is_older = process->stat.started != 0 && process->stat.started < descendants.marked_at;
+
+        if (!process->is_descendant && !is_older) {
+            process->is_descendant = lq_process_has_variable(process->stat.pid, descendants.marker);
+        }
+    }
+}
+
+static void remember(const struct table *table)
+{
+    descendants.known.n = 0;
+    for (size_t i = 0; i < table->n; i++) {
+        if (table->items[i].is_descendant && !table->items[i].stat.has_exited) {
+            add(&descendants.known, &table->items[i]);
+        }
+    }
+}
+
+/* Returns all processes, with the descendants marked. The caller frees `items`. */
+static struct table search(void)
+{
+    struct table table = scan_processes();
+
+    mark_descendants(&table);
+    if (!descendants.are_adopted) {
+        mark_by_environment(&table);
+        mark_descendants(&table);
+        remember(&table);
+    }
+    return table;
 }
 
 /* Returns true if the process has received the signal. Makes the system calls directly, because
@@ -162,48 +246,125 @@ static void add_to_list(struct lq_descendants_list *list, const struct lq_proces
     list->n++;
 }
 
+/* The name is unique too, so that the command of a nested run carries the markers of all runs. */
+static void export_marker(void)
+{
+    char name[32], value[24];
+
+    (void)snprintf(name, sizeof name, "LOQUET_RUN_%d", getpid());
+    (void)snprintf(value, sizeof value, "%" PRIu64, lq_time_now_us());
+    (void)snprintf(descendants.marker, sizeof descendants.marker, "%s=%s", name, value);
+    (void)setenv(name, value, 1);
+    descendants.marked_at = lq_process_now_ticks();
+}
+
 const char *lq_descendants_adopt(void)
 {
-    struct lq_process process;
-    bool lists_children = lq_process_can_list_children();
-    DIR *folder;
+    descendants.are_adopted = prctl(PR_SET_CHILD_SUBREAPER, 1) == 0;
+    descendants.are_visible = lq_process_can_see_all();
+    if (descendants.are_adopted) {
+        return descendants.are_visible || lq_process_can_list_children()
+                   ? NULL
+                   : "processes that leave the command's process group may outlive the lock, "
+                     "because /proc does not show them. Mount it, without hidepid";
+    }
+    export_marker();
+    return descendants.are_visible
+               ? "daemons that leave the command's process group and replace their environment may "
+                 "outlive the lock, because prctl(PR_SET_CHILD_SUBREAPER) is unavailable. Allow it "
+                 "in the sandbox, or use a newer emulator"
+               : "processes that leave the command's process group may outlive the lock, because "
+                 "/proc does not show them and prctl(PR_SET_CHILD_SUBREAPER) is unavailable. Mount "
+                 "/proc, without hidepid";
+}
 
-    if (prctl(PR_SET_CHILD_SUBREAPER, 1) != 0) {
-        return lq_kernel_explain(LQ_KERNEL_SUBREAPER, errno);
+bool lq_descendants_are_adopted(void)
+{
+    return descendants.are_adopted;
+}
+
+void lq_descendants_set_group(pid_t group)
+{
+    descendants.group = group;
+}
+
+void lq_descendants_remember(void)
+{
+    if (!descendants.are_adopted) {
+        /* No environment is read, because that can block, and the caller's signal may be urgent. */
+        struct table table = scan_processes();
+
+        mark_descendants(&table);
+        remember(&table);
+        lq_free(table.items);
     }
-    folder = opendir("/proc");
-    if (folder == NULL && (errno == EMFILE || errno == ENFILE)) {
-        return "out of file descriptors";
+}
+
+static void drop_group_if_gone(void)
+{
+    bool is_killed = descendants.group_killed_ms != 0 &&
+                     lq_time_now_ms() >= descendants.group_killed_ms + KILLED_GROUP_MS;
+
+    /* After EPERM, the remaining members have changed their user, and no KILL has reached them. */
+    if (descendants.group != 0 && (kill(-descendants.group, 0) == 0 ? is_killed : errno == ESRCH)) {
+        descendants.group = 0;
+        descendants.is_group_gone = true;
     }
-    if (folder == NULL || closedir(folder) != 0 ||
-        !(lists_children || lq_process_read(getpid(), &process))) {
-        return "/proc is missing, unreadable or from another PID namespace. Mount it";
+}
+
+static bool is_any_found(void)
+{
+    for (size_t i = 0; i < descendants.known.n; i++) {
+        const struct lq_process *known = &descendants.known.items[i].stat;
+        struct lq_process now;
+
+        if (lq_process_read(known->pid, &now) && now.started == known->started && !now.has_exited) {
+            return true;
+        }
     }
-    if (!lists_children && !lq_process_read(1, &process)) {
-        return "/proc hides processes, and lists no children. Mount it without hidepid";
+    /* One scan misses a process that is forked during it, if the parent exits at once. */
+    for (int i = 0; i < 2; i++) {
+        lq_free(search().items);
+        if (descendants.known.n > 0) {
+            return true;
+        }
     }
-    return NULL;
+    return false;
 }
 
 bool lq_descendants_exist(void)
 {
     siginfo_t child;
-    return waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) == 0;
+
+    drop_group_if_gone();
+    if (descendants.are_adopted) { /* a subreaper without children has no descendants either */
+        return waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) == 0 || errno != ECHILD;
+    }
+    return is_any_found() || (!descendants.are_visible && !descendants.is_group_gone);
 }
 
 void lq_descendants_signal(int number, const struct lq_descendants_filter *filter,
                            struct lq_descendants_list *list)
 {
-    struct table table = scan_processes();
+    /* Only a signal to the whole group reaches the members that /proc does not show. */
+    const struct lq_process hidden = {.pid = -1, .group = descendants.group, .handled = UINT64_MAX};
+    bool is_for_group =
+        !descendants.are_visible && hidden.group != 0 && is_selected(&hidden, filter);
+    struct table table = search();
 
-    mark_descendants(&table);
     for (size_t i = 0; i < table.n; i++) {
         const struct lq_process *process = &table.items[i].stat;
         bool is_target = table.items[i].is_descendant && is_selected(process, filter);
-        if (is_target && send_signal(&table.items[i], number) && list != NULL &&
+        int own_number = is_for_group && process->group == hidden.group ? 0 : number;
+
+        if (is_target && send_signal(&table.items[i], own_number) && list != NULL &&
             !process->has_exited) {
             add_to_list(list, process);
         }
     }
     lq_free(table.items);
+    if (is_for_group && kill(-hidden.group, number) == 0 && number == SIGKILL &&
+        descendants.group_killed_ms == 0) {
+        descendants.group_killed_ms = lq_time_now_ms();
+    }
 }

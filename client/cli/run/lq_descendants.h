@@ -1,6 +1,10 @@
-/* Finds and signals all descendants of the calling process, whatever process group or session they
- * are in. A child subreaper adopts orphaned descendants, so they have all exited once waitpid
- * returns ECHILD. Without a readable /proc, no descendants are found. */
+/* Finds and signals the descendants of the calling process, whatever process group or session they
+ * are in. What it can find depends on the system:
+ *
+ *                      with /proc                        without /proc
+ *   child subreaper    all                               the command's group, and in time all others
+ *   no subreaper       all but orphans that have left    the command's group
+ *                      the group and their environment */
 #ifndef LQ_DESCENDANTS_H
 #define LQ_DESCENDANTS_H
 
@@ -30,11 +34,22 @@ struct lq_descendants_list {
     } items[LQ_DESCENDANTS_LISTED];
 };
 
-/* Makes the calling process a child subreaper. Returns NULL if it can then find all descendants, and
- * otherwise a message with the obstacle and its remedy. */
+/* Makes the calling process a child subreaper, or else adds a variable to the environment that marks
+ * its descendants. Returns NULL if it can then find all of them, and otherwise a warning. */
 const char *lq_descendants_adopt(void);
 
-/* Returns true if the calling process has any descendants. */
+/* Returns true if orphaned descendants become children of the calling process. */
+bool lq_descendants_are_adopted(void);
+
+/* Sets the command's process group, whose members are all descendants. */
+void lq_descendants_set_group(pid_t group);
+
+/* Call this before sending a signal in another way. Without a subreaper, the children of a process
+ * that dies of it could not be traced afterward. */
+void lq_descendants_remember(void);
+
+/* Returns true if any descendant is left. Call this only while the command's main process is not
+ * running, and often after it has exited, so that the ID of its group is dropped before any reuse. */
 bool lq_descendants_exist(void);
 
 /* Sends a signal, or none if `number` is 0, to the selected descendants. Adds those that had not yet

@@ -1,10 +1,12 @@
 #include "lq_process.h"
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -32,6 +34,10 @@ enum {
 
 /* Bounds the walk, because PIDs may be reused during it. */
 #define ANCESTORS_MAX 64
+
+/* The kernel's default and greatest values of pid_max. Probing the first takes milliseconds. */
+#define PIDS_DEFAULT 32768
+#define PIDS_MAX     4194304
 
 /* Parses the fields after the process name: the state letter, then numbers. */
 static bool parse_fields(const char *at, struct lq_process *process)
@@ -153,6 +159,65 @@ size_t lq_process_list_children(pid_t ret_pids[LQ_PROCESS_CHILDREN_MAX])
     return n;
 }
 
+/* Appends our children from `first` up to `end` to the `n` in `pids`. Returns their new number. */
+static size_t probe(pid_t first, pid_t end, pid_t pids[LQ_PROCESS_CHILDREN_MAX], size_t n)
+{
+    siginfo_t unused;
+
+    for (pid_t pid = first; pid < end && n < LQ_PROCESS_CHILDREN_MAX; pid++) {
+        /* getpgid rules out an unused PID faster. */
+        if (getpgid(pid) >= 0 &&
+            waitid(P_PID, (id_t)pid, &unused, WEXITED | WNOHANG | WNOWAIT) == 0) {
+            pids[n++] = pid;
+        }
+    }
+    return n;
+}
+
+size_t lq_process_probe_children(pid_t ret_pids[LQ_PROCESS_CHILDREN_MAX])
+{
+    static pid_t offset;
+    /* PIDs rise from our own until they wrap around. The three ranges do not overlap. */
+    pid_t self = getpid(), near = self > PIDS_DEFAULT ? self : PIDS_DEFAULT;
+    size_t n = probe(1, PIDS_DEFAULT, ret_pids, 0);
+    pid_t far;
+
+    n = probe(near, self + PIDS_DEFAULT, ret_pids, n);
+    offset = offset % (PIDS_MAX - PIDS_DEFAULT) + PIDS_DEFAULT;
+    far = self + offset;
+    n = probe(far, far + PIDS_DEFAULT, ret_pids, n);
+    far -= PIDS_MAX;
+    return probe(far > PIDS_DEFAULT ? far : PIDS_DEFAULT, far + PIDS_DEFAULT, ret_pids, n);
+}
+
+bool lq_process_can_see_all(void)
+{
+    struct lq_process first;
+    DIR *folder = opendir("/proc");
+
+    return folder != NULL && closedir(folder) == 0 && lq_process_read(1, &first);
+}
+
+bool lq_process_has_variable(pid_t pid, const char *entry)
+{
+    char path[48], *text = NULL;
+    size_t cap = 0;
+    bool is_found = false;
+    FILE *file;
+
+    (void)snprintf(path, sizeof path, "/proc/%d/environ", pid);
+    file = has_proc() ? fopen(path, "re") : NULL;
+    if (file == NULL) {
+        return false;
+    }
+    while (!is_found && getdelim(&text, &cap, '\0', file) > 0) {
+        is_found = strcmp(text, entry) == 0;
+    }
+    free(text);
+    (void)fclose(file);
+    return is_found;
+}
+
 bool lq_process_read(pid_t pid, struct lq_process *ret_process)
 {
     struct lq_process process = {.pid = pid};
@@ -197,12 +262,13 @@ bool lq_process_survives(pid_t pid, int number)
 
 bool lq_process_controls_jobs(pid_t pid)
 {
-    struct lq_process process, self;
+    struct lq_process process;
+    struct sigaction own; /* qemu-user makes up our own entry in /proc */
 
     /* In a command substitution, all processes inherit these dispositions. */
     return lq_process_read(pid, &process) && has(process.ignored, SIGTSTP) &&
-           has(process.ignored, SIGTTOU) && lq_process_read(getpid(), &self) &&
-           !has(self.ignored, SIGTTOU);
+           has(process.ignored, SIGTTOU) && sigaction(SIGTTOU, NULL, &own) == 0 &&
+           own.sa_handler != SIG_IGN;
 }
 
 bool lq_process_is_ancestor(pid_t pid)

@@ -26,6 +26,13 @@ struct lq_process {
 size_t lq_process_list_children(pid_t ret_pids[LQ_PROCESS_CHILDREN_MAX]);
 bool lq_process_can_list_children(void);
 
+/* Like lq_process_list_children, but needs no /proc. Trying every PID takes seconds, so each call tries
+ * the likely ones and a further part of the rest. */
+size_t lq_process_probe_children(pid_t ret_pids[LQ_PROCESS_CHILDREN_MAX]);
+
+/* Returns true if /proc lists the processes of our PID namespace, and seems to hide none. */
+bool lq_process_can_see_all(void);
+
 /* The functions below find nothing if /proc is missing, or belongs to another PID namespace, whose
  * numbers mean other processes. */
 
@@ -34,6 +41,9 @@ size_t lq_process_read_file(pid_t pid, const char *name, char *ret_text, size_t 
 
 /* Returns false if the process no longer exists or is dead. */
 bool lq_process_read(pid_t pid, struct lq_process *ret_process);
+
+/* Returns true if the process was executed with `entry`, which is NAME=VALUE, in its environment. */
+bool lq_process_has_variable(pid_t pid, const char *entry);
 
 /* Returns the current time in the unit of `started`. */
 uint64_t lq_process_now_ticks(void);

@@ -77,6 +77,7 @@ bool lq_process_group_start(struct lq_process_group *group, const struct lq_run 
         return false;
     }
     group->id = child;
+    lq_descendants_set_group(child);
     group->exec_fd = fds[0];
     group->has_tty = run->tty.fd >= 0;
     return true;
@@ -115,26 +116,39 @@ static void record_status(struct lq_process_group *group, int wait_status)
     }
 }
 
+/* Returns a child that has exited or stopped, or 0. */
+static pid_t changed_child(void)
+{
+    siginfo_t child = {0}; /* qemu-user 7 leaves it untouched if there is none */
+
+    return waitid(P_ALL, 0, &child, WEXITED | WSTOPPED | WNOHANG | WNOWAIT) == 0 ? child.si_pid : 0;
+}
+
 void lq_process_group_reap(struct lq_process_group *group)
 {
-    siginfo_t child;
-    int code;
+    pid_t child;
 
-    while ((code = waitid(P_ALL, 0, &child, WEXITED | WSTOPPED | WNOHANG | WNOWAIT)) == 0 &&
-           child.si_pid != 0) {
-        bool is_leader = child.si_pid == group->id && !group->leader_ended;
+    while ((child = changed_child()) != 0) {
+        bool is_leader = child == group->id && !group->leader_ended;
         int wait_status;
 
         if (is_leader) { /* the last chance to look at it */
             group->was_shell = lq_process_group_is_shell(group);
         }
-        if (waitpid(child.si_pid, &wait_status, WNOHANG | WUNTRACED) > 0 && is_leader) {
+        if (waitpid(child, &wait_status, WNOHANG | WUNTRACED) <= 0) {
+            continue;
+        }
+        if (is_leader) {
             record_status(group, wait_status);
+        } else if (child == group->witness.pid && !WIFSTOPPED(wait_status)) {
+            group->witness.pid = 0;
         }
     }
-    if (group->leader_ended && code < 0 && errno == ECHILD) {
-        /* This process is a subreaper, so if it has no children, it has no descendants either. */
-        group->all_reaped = true;
+    if (group->leader_ended && !group->all_reaped) {
+        if (group->witness.is_plain_child || !lq_descendants_are_adopted()) {
+            lq_witness_stop(&group->witness); /* it would count as a process of the command */
+        }
+        group->all_reaped = !lq_descendants_exist();
     }
 }
 
@@ -144,10 +158,11 @@ void lq_process_group_signal(const struct lq_process_group *group, int number)
         return;
     }
     if (group->leader_ended) {
-        /* not by group ID, which may have been reused */
+        /* not by our copy of the group ID, which may have been reused */
         lq_descendants_signal(number, &(struct lq_descendants_filter){0}, NULL);
         return;
     }
+    lq_descendants_remember();
     (void)kill(-group->id, number);
     if (getpgid(group->id) != group->id) { /* the leader has moved to another group */
         (void)kill(group->id, number);

@@ -1,8 +1,8 @@
 /* Lets a command's parent track the command's process group, and also descendants that moved to
  * other groups or sessions.
  *
- * The group counts as ended once the parent has no children left to reap. The parent must therefore
- * be a child subreaper, and must have no unrelated children.
+ * The group counts as ended once no descendant is left (lq_descendants.h). The parent must therefore
+ * have no unrelated children.
  *
  * A signal sent to the group never reaches an unrelated process. The kernel cannot reuse the group
  * ID until the group is empty and its leader has been reaped. */
@@ -17,7 +17,7 @@ struct lq_process_group {
     bool leader_ended;
     bool has_tty;
     bool was_shell;            /* lq_process_group_is_shell when the leader exited */
-    bool all_reaped;           /* all descendants have been reaped */
+    bool all_reaped;           /* all descendants have exited */
     int wait_status;           /* the leader's waitpid status; valid if `leader_ended` is set */
     int stopped_by;            /* signal that stopped the leader since the last check, or 0 */
     int exec_fd;               /* becomes readable when exec succeeds or fails; -1 once read */
@@ -40,7 +40,7 @@ bool lq_process_group_is_shell(const struct lq_process_group *group);
 void lq_process_group_reap(struct lq_process_group *group);
 
 /* Sends a signal to the group or, once the leader has exited, to all remaining descendants. Does
- * nothing once all of them have been reaped. */
+ * nothing once all of them have exited. */
 void lq_process_group_signal(const struct lq_process_group *group, int number);
 
 /* Sends TERM or KILL to the group and to all descendants that left it. TERM is followed by CONT,

@@ -44,9 +44,10 @@ struct lq_run {
     char **argv;                 /* the command, NULL-terminated */
     struct lq_tty tty;
     bool foreground; /* the command gets the terminal from the start */
-    /* This process already had children before the command started. Descendants outside the
+    /* This process is a subreaper, and had children before the command started. Descendants outside the
      * command's group may then be unrelated to the command, so the frontend does not kill them. */
     bool had_children;
+    const char *warning; /* which of the command's processes may outlive the lock, or NULL */
 };
 
 enum lq_run_end {

@@ -165,20 +165,21 @@ static void follow_stop(struct lq_run_frontend *frontend, int number)
 /* Kills the command's remaining processes, and returns true if none is left.
  *
  * The supervisor may have died before it reported the command's process group. In that case, the
- * command is known to have exited only if we have no children at all. If we have unrelated
+ * command is known to have exited only if we have no descendants at all. If we have unrelated
  * children, we must assume that it may still be running. */
 static bool kill_rest(const struct lq_run_frontend *frontend)
 {
-    bool no_group = frontend->group != 0 && kill(-frontend->group, SIGKILL) != 0 && errno == ESRCH;
-    pid_t reaped;
+    bool no_group;
 
+    lq_descendants_remember();
+    no_group = frontend->group != 0 && kill(-frontend->group, SIGKILL) != 0 && errno == ESRCH;
     if (!frontend->run->had_children) {
         lq_descendants_signal(SIGKILL, &(struct lq_descendants_filter){0}, NULL);
     }
-    do { /* as a subreaper, we have inherited the dead supervisor's descendants */
-        reaped = waitpid(-1, NULL, WNOHANG);
-    } while (reaped > 0);
-    return frontend->run->had_children ? no_group : reaped < 0 && errno == ECHILD;
+    while (waitpid(-1, NULL, WNOHANG) > 0) {
+        /* As a subreaper, we have inherited the dead supervisor's descendants. */
+    }
+    return frontend->run->had_children ? no_group : !lq_descendants_exist();
 }
 
 /* Releases the locks. If the --keep-at-least period has not ended, renews them for the remaining
@@ -239,6 +240,7 @@ static void read_supervisor_messages(struct lq_run_frontend *frontend)
         switch (message.kind) {
         case LQ_RUN_STARTED:
             frontend->group = message.number;
+            lq_descendants_set_group(frontend->group);
             frontend->run->tty.borrower = frontend->run->foreground ? frontend->group : 0;
             break;
         case LQ_RUN_STOPPED:
@@ -311,6 +313,10 @@ bool lq_run_frontend_run(struct lq_run *run, struct lq_run_report *ret_report)
     (void)setpgid(frontend.supervisor, frontend.supervisor);
     lq_driver_drop(run->driver);    /* the supervisor owns the connections now */
     (void)signal(SIGPIPE, SIG_IGN); /* a broken pipe must not change the exit code */
+    if (!lq_descendants_are_adopted()) {
+        (void)signal(SIGCHLD,
+                     SIG_IGN); /* reaps the command's orphans, which are ours if we are PID 1 */
+    }
     frontend.link_fd = fds[0];
     (void)lq_run_detach_stdio();
     handle_events(&frontend);

@@ -322,6 +322,9 @@ static void print_json(const struct lq_run *run, const struct lq_run_report *rep
         lq_out_set_end(object, report->held_until_ms);
     }
     set_signaled(object, report);
+    if (run->warning != NULL) {
+        lq_json_set_text(object, "may_escape", run->warning);
+    }
     if (message[0] != '\0') {
         lq_json_set_text(object, "message", message);
     }

@@ -54,6 +54,7 @@ static void deliver(struct lq_supervisor *supervisor, const struct lq_queued_sig
         }
         lq_process_group_record(group, number, 0);
     } else if (is_for_leader) {
+        lq_descendants_remember();
         (void)kill(group->id, number);
     } else {
         if (!is_for_job && number != SIGINT) { /* shells catch INT, and then die of it */

@@ -52,6 +52,7 @@ __attribute__((noreturn)) static void become_witness(const struct lq_run *run, i
 void lq_witness_start(struct lq_witness *witness, const struct lq_run *run, pid_t group)
 {
     pid_t supervisor = getpid(), pid;
+    bool is_plain_child;
     int fds[2];
 
     *witness = (struct lq_witness){.fd = -1};
@@ -60,6 +61,10 @@ void lq_witness_start(struct lq_witness *witness, const struct lq_run *run, pid_
     }
     /* This is fork without an exit signal. Only waitpid with __WCLONE sees such a child. */
     pid = (pid_t)syscall(SYS_clone, 0L, 0L, 0L, 0L, 0L);
+    is_plain_child = pid < 0; /* qemu-user refuses that call */
+    if (is_plain_child) {
+        pid = fork();
+    }
     if (pid == 0) {
         become_witness(run, fds[1], supervisor);
     }
@@ -71,7 +76,7 @@ void lq_witness_start(struct lq_witness *witness, const struct lq_run *run, pid_
     if (run->tty.fd >= 0) {
         (void)setpgid(pid, group);
     }
-    *witness = (struct lq_witness){.pid = pid, .fd = fds[0]};
+    *witness = (struct lq_witness){.pid = pid, .fd = fds[0], .is_plain_child = is_plain_child};
 }
 
 bool lq_witness_read(struct lq_witness *witness, struct lq_signal *ret_signal)
@@ -117,6 +122,6 @@ void lq_witness_stop(struct lq_witness *witness)
                      lq_process_read(witness->pid, &process) && !process.is_stopped;
     }
     (void)kill(witness->pid, SIGKILL);
-    (void)waitpid(witness->pid, NULL, (int)__WCLONE);
+    (void)waitpid(witness->pid, NULL, __WALL);
     witness->pid = 0;
 }

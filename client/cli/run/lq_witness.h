@@ -15,10 +15,12 @@
 struct lq_witness {
     pid_t pid; /* 0 if there is none */
     int fd;    /* readable when there is a signal to read; -1 once the witness has exited */
+    bool is_plain_child; /* waitpid(-1) sees it */
 };
 
-/* Starts the witness of process group `group`. The caller must have blocked all signals. waitpid(-1)
- * ignores the witness, so ECHILD still means that all processes of the command have exited. */
+/* Starts the witness of process group `group`. The caller must have blocked all signals. Where the
+ * system allows it, waitpid(-1) ignores the witness, so that ECHILD still means that all processes of the
+ * command have exited. */
 void lq_witness_start(struct lq_witness *witness, const struct lq_run *run, pid_t group);
 
 /* Returns the next signal that another process than the caller has sent, or false. Does not block. */

@@ -1,15 +1,22 @@
 """On an old kernel or in a sandbox, loquet either works or refuses before it starts a command."""
 
+import json
 import os
+import shlex
 import subprocess
+import sys
 import unittest
 
-from tests.clients.cli.clicase import KILL, CliCase, boottime, children
+from tests.clients.cli.clicase import KILL, TERM, CliCase, boottime, children, program, stat_of
+from tests.clients.cli.test_run_tty import CTRL_C, Terminal
 from tests.clients.cli.test_slew import IS_SANITIZED
 from tests.support import lqnamespaces
 from tests.support.lqsandbox import ERRORS, OPTIONAL, without
 
 PDEATHSIG, NAME, SUBREAPER = "prctl:0=1", "prctl:0=15", "prctl:0=36"
+# Like qemu-user 7, which also refuses a child without an exit signal.
+EMULATED = without(SUBREAPER + ",clone:0=0", "EINVAL")
+NO_PROC = "mount -t tmpfs none /proc"
 HIDEPID = "mount -t proc -o hidepid=%d,gid=65534 proc /proc"
 
 
@@ -18,7 +25,38 @@ def after(mounts):
     return ["unshare", "--mount", "sh", "-ec", mounts + '; exec setpriv --bounding-set=-sys_ptrace "$@"', "-"]
 
 
+def runs(pid):
+    return (stat_of(pid) or "X")[0] not in "ZX"
+
+
 class SandboxCase(CliCase):
+    def start_job(self, prefix, script, *words, options=()):
+        """Runs a shell script in which "$@" starts two processes. Returns the run, its key and their PIDs."""
+        for pid in self.beats():
+            os.unlink(f"{self.folder}/beat-{pid}")
+        key = f"k{boottime()}"
+        script = "echo $LOQUET_TOKEN; exec >/dev/null 2>&1; " + script
+        run = self.start("run", *options, key, "--", "sh", "-c", script, "-", *self.holder(*words, count=2), prefix=prefix)
+        return run, key, self.held_by(2)
+
+    def revoke(self, run, key):
+        self.output("release", key, run.stdout.readline().strip())
+
+    def assertEnds(self, prefix, script, *words):
+        """The processes ignore TERM, and so outlive the shell that started them."""
+        for cause in ("loss", "keeper", "frontend", "signal"):
+            with self.subTest(script=script, cause=cause):
+                run, key, pids = self.start_job(prefix, script, "stubborn", *words, options=("--lease", 3, "--grace", "100ms"))
+                if cause == "loss":
+                    self.revoke(run, key)
+                else:
+                    os.kill(run.keeper() if cause == "keeper" else run.pid, TERM if cause == "signal" else KILL)
+                status, _, err = run.end()  # the keeper has the pipes open too
+                self.assertEqual(list(filter(runs, pids)), [], err)
+                self.assertEqual(status, {"frontend": -KILL, "signal": 128 + TERM}.get(cause, 76), err)
+                self.assertEqual(err.count("may outlive the lock"), 1, err)
+                self.assertFalse(self.is_held(key))
+
     def assertStopsAll(self, prefix, *words):
         """Two of the command's three processes are in sessions of their own."""
         for victim in ("server", "keeper"):
@@ -54,10 +92,16 @@ class SystemCalls(SandboxCase):
             self.assertStopsAll(without("pidfd_send_signal", error))
 
     def test_required_calls(self):
-        for call in ("getrandom", "timerfd_create", "timerfd_settime", "signalfd4", SUBREAPER):
+        for call in ("getrandom", "timerfd_create", "timerfd_settime", "signalfd4"):
             for error in ERRORS:
                 with self.subTest(call=call, error=error):
                     self.assertRefuses(without(call, error), call.split(":")[0], "sandbox")
+
+    def test_changing_a_signalfd_returns_zero(self):
+        """gVisor does that. A filter whose error number is 0 makes the call return 0."""
+        script = "import errno, runpy, sys; errno.NONE = 0; del sys.argv[0]; runpy.run_path(sys.argv[0], run_name='__main__')"
+        prefix = [sys.executable, "-c", script, *without("signalfd4:3=0", "NONE")[2:]]
+        self.assertEqual(self.loquet("run", "k", "echo", "ran", prefix=prefix), (0, "ran\n", ""))
 
     def test_other_commands(self):
         admin = self.server.admin_text()
@@ -76,19 +120,68 @@ class SystemCalls(SandboxCase):
                     self.assertIn(word, err)
 
 
+class NoSubreaper(SandboxCase):
+    def test_a_daemon_is_found_by_its_environment(self):
+        self.assertEnds(EMULATED, '"$@"; true', "away")
+
+    def test_a_process_without_the_environment_is_found_before_its_parent_dies(self):
+        self.assertEnds(EMULATED, '(env -i setsid "$@"; true); true')
+
+    def test_only_a_run_that_starts_its_command_warns(self):
+        self.assertSays(self.loquet("run", "k", "sh", "-c", "exit 3", prefix=EMULATED), 3, "PR_SET_CHILD_SUBREAPER")
+        self.assertIn("PR_SET_CHILD_SUBREAPER", json.loads(self.loquet("run", "--json", "k", "true", prefix=EMULATED)[2])["may_escape"])
+        self.take("k")
+        self.assertEqual(self.loquet("run", "--quiet", "k", "true", prefix=EMULATED), (75, "", ""))
+
+    def test_the_processes_of_another_run_are_spared(self):
+        run, _, pids = self.start_job(EMULATED, '"$@"', "away")
+        self.assertEqual(self.loquet("run", "k", "true", prefix=EMULATED)[0], 0)
+        self.assertEqual(list(filter(runs, pids)), pids)
+        run.terminate()
+        run.end()
+
+    def test_ctrl_c_reaches_the_calling_script(self):
+        run = shlex.join([*EMULATED, program(), "run", "k", "cat"])
+        terminal = Terminal(["sh", "-c", f"trap 'echo caught' INT; {run}; echo status $?"], self.environment, self.folder)
+        self.addCleanup(terminal.close)
+        self.until_has_terminal("cat")
+        terminal.type(CTRL_C)
+        terminal.expect("caught\nstatus 130")
+
+
 @unittest.skipIf(IS_SANITIZED, "sanitizers need /proc")
 @lqnamespaces.inside
 class Proc(SandboxCase):
     def test_unusable(self):
         cases = {
-            "empty": after("mount -t tmpfs none /proc"),
+            "empty": after(NO_PROC),
             "of an inner namespace": after("unshare --pid --fork mount -t proc proc /proc"),
         }
         for name, prefix in cases.items():
             with self.subTest(name):
-                self.assertRefuses(prefix, "/proc", "--on-lost warn")
+                self.assertSays(self.loquet("run", "k", "true", prefix=prefix), 0, "/proc", "may outlive the lock")
                 prefix = [*prefix, *without(OPTIONAL, "ENOSYS")]
                 self.assertEqual(self.loquet("run", "--on-lost", "warn", "k", "echo", "ran", prefix=prefix), (0, "ran\n", ""))
+
+    def test_children_are_found_without_it(self):
+        self.assertEnds(after(NO_PROC), '"$@"; true', "away")
+
+    def test_the_group_is_stopped_without_a_subreaper_too(self):
+        self.assertEnds([*after(NO_PROC), *EMULATED], '"$@"; true')
+
+    def test_each_leftover_gets_one_term(self):
+        script = '"$@" & until [ "$(ls "$LQ_TEST_FOLDER" | grep -c beat)" = 2 ]; do sleep 0.05; done'
+        for prefix in (after(NO_PROC), [*after(NO_PROC), *EMULATED]):
+            before = self.noted().count("TERM")
+            run, _, pids = self.start_job(prefix, script, "notes", options=("--grace", "500ms"))
+            self.assertEqual(run.end()[0], 0)
+            self.assertEqual((self.noted().count("TERM") - before, list(filter(runs, pids))), (2, []))
+
+    def test_zombies_do_not_keep_the_lock(self):
+        """The first process of the namespace never reaps the orphan."""
+        prefix = ["unshare", "--pid", "--fork", "--kill-child", "sh", "-c", '("$@"; echo $?) & exec sleep 60', "-", *EMULATED]
+        run = self.start("run", "--grace", "100ms", "k", "sh", "-c", "sleep 0.1 &", prefix=prefix)
+        self.assertEqual(run.stdout.readline(), "0\n")
 
     def test_of_the_outer_namespace(self):
         """The shell keeps the namespace alive, so that its end does not kill the processes."""
@@ -106,4 +199,5 @@ class Proc(SandboxCase):
             self.skipTest("only root can mount /proc with hidepid")
         for level in (1, 2):
             self.assertStopsAll(after(HIDEPID % level), "undumpable")
-        self.assertRefuses(after(HIDEPID % 2 + "; mount -t tmpfs none /proc/$$/task"), "hidepid")
+        prefix = after(HIDEPID % 2 + "; mount -t tmpfs none /proc/$$/task")
+        self.assertSays(self.loquet("run", "k", "true", prefix=prefix), 0, "hidepid")
