@@ -198,23 +198,46 @@ bool lq_process_can_see_all(void)
     return folder != NULL && closedir(folder) == 0 && lq_process_read(1, &first);
 }
 
-bool lq_process_has_variable(pid_t pid, const char *entry)
+/* Returns false if the thread's environment is empty or unreadable. */
+static bool search_environment(pid_t pid, const char *thread, const char *entry, bool *ret_is_found)
 {
-    char path[48], *text = NULL;
+    char path[64], *text = NULL;
     size_t cap = 0;
-    bool is_found = false;
+    bool is_read = false;
     FILE *file;
 
-    (void)snprintf(path, sizeof path, "/proc/%d/environ", pid);
-    file = has_proc() ? fopen(path, "re") : NULL;
+    (void)snprintf(path, sizeof path, "/proc/%d/task/%.20s/environ", pid, thread);
+    file = fopen(path, "re");
     if (file == NULL) {
         return false;
     }
-    while (!is_found && getdelim(&text, &cap, '\0', file) > 0) {
-        is_found = strcmp(text, entry) == 0;
+    while (!*ret_is_found && getdelim(&text, &cap, '\0', file) > 0) {
+        is_read = true;
+        *ret_is_found = strcmp(text, entry) == 0;
     }
     free(text);
     (void)fclose(file);
+    return is_read;
+}
+
+bool lq_process_has_variable(pid_t pid, const char *entry)
+{
+    char path[32];
+    const struct dirent *thread;
+    bool is_read = false, is_found = false;
+    DIR *threads;
+
+    (void)snprintf(path, sizeof path, "/proc/%d/task", pid);
+    threads = has_proc() ? opendir(path) : NULL;
+    if (threads == NULL) {
+        return false;
+    }
+    /* The main thread may have exited, and then has no environment. */
+    while (!is_read && (thread = readdir(threads)) != NULL) {
+        is_read =
+            thread->d_name[0] != '.' && search_environment(pid, thread->d_name, entry, &is_found);
+    }
+    (void)closedir(threads);
     return is_found;
 }
 

@@ -124,6 +124,12 @@ class NoSubreaper(SandboxCase):
     def test_a_daemon_is_found_by_its_environment(self):
         self.assertEnds(EMULATED, '"$@"; true', "away")
 
+    def test_a_daemon_whose_main_thread_has_ended(self):
+        run, _, _ = self.start_job(EMULATED, '"$@"', "away", "headless")
+        self.until(lambda: len(list(filter(runs, self.beats()))) == 1, "it looks like a zombie")
+        run.terminate()
+        self.assertSays(run.end(), 128 + TERM, "sent TERM to")
+
     def test_a_process_without_the_environment_is_found_before_its_parent_dies(self):
         self.assertEnds(EMULATED, '(env -i setsid "$@"; true); true')
 
