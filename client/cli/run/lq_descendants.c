@@ -343,6 +343,14 @@ bool lq_descendants_exist(void)
     return is_any_found() || (!descendants.are_visible && !descendants.is_group_gone);
 }
 
+static void signal_group(int number)
+{
+    if (kill(-descendants.group, number) == 0 && number == SIGKILL &&
+        descendants.group_killed_ms == 0) {
+        descendants.group_killed_ms = lq_time_now_ms();
+    }
+}
+
 void lq_descendants_signal(int number, const struct lq_descendants_filter *filter,
                            struct lq_descendants_list *list)
 {
@@ -350,8 +358,13 @@ void lq_descendants_signal(int number, const struct lq_descendants_filter *filte
     const struct lq_process hidden = {.pid = -1, .group = descendants.group, .handled = UINT64_MAX};
     bool is_for_group =
         !descendants.are_visible && hidden.group != 0 && is_selected(&hidden, filter);
-    struct table table = search();
+    struct table table;
 
+    if (is_for_group && list == NULL) { /* the search may be slow, and only a list needs it first */
+        lq_descendants_remember();
+        signal_group(number);
+    }
+    table = search();
     for (size_t i = 0; i < table.n; i++) {
         const struct lq_process *process = &table.items[i].stat;
         bool is_target = table.items[i].is_descendant && is_selected(process, filter);
@@ -363,8 +376,7 @@ void lq_descendants_signal(int number, const struct lq_descendants_filter *filte
         }
     }
     lq_free(table.items);
-    if (is_for_group && kill(-hidden.group, number) == 0 && number == SIGKILL &&
-        descendants.group_killed_ms == 0) {
-        descendants.group_killed_ms = lq_time_now_ms();
+    if (is_for_group && list != NULL) {
+        signal_group(number);
     }
 }

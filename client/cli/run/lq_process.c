@@ -35,9 +35,15 @@ enum {
 /* Bounds the walk, because PIDs may be reused during it. */
 #define ANCESTORS_MAX 64
 
-/* The kernel's default and greatest values of pid_max. Probing the first takes milliseconds. */
+/* The kernel's default and greatest values of pid_max. */
 #define PIDS_DEFAULT 32768
 #define PIDS_MAX     4194304
+
+/* Probing a PID takes up to a microsecond, so this many fit well into the shortest time from TERM to KILL. */
+#define PIDS_NEAR 4096
+
+/* How often to probe further although there are near children, which may be unkillable. */
+#define WIDE_PROBE_EVERY 8
 
 /* Parses the fields after the process name: the state letter, then numbers. */
 static bool parse_fields(const char *at, struct lq_process *process)
@@ -174,10 +180,11 @@ static size_t probe(pid_t first, pid_t end, pid_t pids[LQ_PROCESS_CHILDREN_MAX],
     return n;
 }
 
-size_t lq_process_probe_children(pid_t ret_pids[LQ_PROCESS_CHILDREN_MAX])
+/* Probes the lowest PIDs, those after our own, and a different part of the rest each time. PIDs rise
+ * from our own until they wrap around. No two ranges overlap. */
+static size_t probe_widely(pid_t ret_pids[LQ_PROCESS_CHILDREN_MAX])
 {
     static pid_t offset;
-    /* PIDs rise from our own until they wrap around. The three ranges do not overlap. */
     pid_t self = getpid(), near = self > PIDS_DEFAULT ? self : PIDS_DEFAULT;
     size_t n = probe(1, PIDS_DEFAULT, ret_pids, 0);
     pid_t far;
@@ -188,6 +195,14 @@ size_t lq_process_probe_children(pid_t ret_pids[LQ_PROCESS_CHILDREN_MAX])
     n = probe(far, far + PIDS_DEFAULT, ret_pids, n);
     far -= PIDS_MAX;
     return probe(far > PIDS_DEFAULT ? far : PIDS_DEFAULT, far + PIDS_DEFAULT, ret_pids, n);
+}
+
+size_t lq_process_probe_children(pid_t ret_pids[LQ_PROCESS_CHILDREN_MAX])
+{
+    static unsigned n_calls;
+    size_t n = probe(getpid(), getpid() + PIDS_NEAR, ret_pids, 0);
+
+    return ++n_calls % WIDE_PROBE_EVERY != 0 && n > 0 ? n : probe_widely(ret_pids);
 }
 
 bool lq_process_can_see_all(void)

@@ -26,8 +26,8 @@ struct lq_process {
 size_t lq_process_list_children(pid_t ret_pids[LQ_PROCESS_CHILDREN_MAX]);
 bool lq_process_can_list_children(void);
 
-/* Like lq_process_list_children, but needs no /proc. Trying every PID takes seconds, so each call tries
- * the likely ones and a further part of the rest. */
+/* Like lq_process_list_children, but needs no /proc. Trying every PID takes seconds, so a call may miss
+ * children that later ones find. */
 size_t lq_process_probe_children(pid_t ret_pids[LQ_PROCESS_CHILDREN_MAX]);
 
 /* Returns true if /proc lists the processes of our PID namespace, and seems to hide none. */

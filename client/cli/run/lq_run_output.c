@@ -323,7 +323,7 @@ static void print_json(const struct lq_run *run, const struct lq_run_report *rep
     }
     set_signaled(object, report);
     if (run->warning != NULL) {
-        lq_json_set_text(object, "may_escape", run->warning);
+        lq_json_set_text(object, "escapes", run->warning);
     }
     if (message[0] != '\0') {
         lq_json_set_text(object, "message", message);

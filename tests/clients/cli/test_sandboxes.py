@@ -135,7 +135,7 @@ class NoSubreaper(SandboxCase):
 
     def test_only_a_run_that_starts_its_command_warns(self):
         self.assertSays(self.loquet("run", "k", "sh", "-c", "exit 3", prefix=EMULATED), 3, "PR_SET_CHILD_SUBREAPER")
-        self.assertIn("PR_SET_CHILD_SUBREAPER", json.loads(self.loquet("run", "--json", "k", "true", prefix=EMULATED)[2])["may_escape"])
+        self.assertIn("PR_SET_CHILD_SUBREAPER", json.loads(self.loquet("run", "--json", "k", "true", prefix=EMULATED)[2])["escapes"])
         self.take("k")
         self.assertEqual(self.loquet("run", "--quiet", "k", "true", prefix=EMULATED), (75, "", ""))
 
@@ -171,6 +171,14 @@ class Proc(SandboxCase):
 
     def test_children_are_found_without_it(self):
         self.assertEnds(after(NO_PROC), '"$@"; true', "away")
+
+    def test_a_child_with_a_distant_pid(self):
+        prefix = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc", *after("mount --bind /proc /mnt; " + NO_PROC)]
+        script = "echo 20000 >/mnt/sys/kernel/ns_last_pid || exit 9; setsid sleep 60 &"
+        outcome = self.loquet("run", "k", "sh", "-c", script, prefix=prefix)
+        if outcome[0] == 9:
+            self.skipTest("the next PID cannot be chosen")
+        self.assertSays(outcome, 0, "sent TERM to ? (PID 20001)")
 
     def test_the_group_is_stopped_without_a_subreaper_too(self):
         self.assertEnds([*after(NO_PROC), *EMULATED], '"$@"; true')
