@@ -11,6 +11,9 @@
 /* How often to check that an exiting witness is only slow, and has not been stopped by a debugger. */
 #define STOP_CHECK_MS 1000
 
+/* How often to check whether it has exited, because older versions of gVisor report no hangup. */
+#define EXIT_CHECK_MS 20
+
 /* The witness closes descriptors up to this far beyond the newest, which covers all that loquet has
  * opened. Higher ones are inherited, and the supervisor keeps them open just as long. closefrom(3)
  * would need glibc 2.34, and either Linux 5.9 or /proc. */
@@ -107,19 +110,30 @@ void lq_witness_dismiss(const struct lq_witness *witness)
     }
 }
 
-void lq_witness_stop(struct lq_witness *witness)
+static void await_exit(const struct lq_witness *witness)
 {
     struct pollfd hangup = {.fd = witness->fd};
-    struct lq_process process;
-    bool is_exiting = witness->fd >= 0;
 
+    for (uint64_t waited_ms = EXIT_CHECK_MS; poll(&hangup, 1, EXIT_CHECK_MS) == 0;
+         waited_ms += EXIT_CHECK_MS) {
+        struct lq_process process;
+        bool is_visible = lq_process_read(witness->pid, &process);
+        bool may_be_stuck = waited_ms % STOP_CHECK_MS == 0 && (!is_visible || process.is_stopped);
+
+        if (may_be_stuck || (is_visible && process.has_exited)) {
+            return;
+        }
+    }
+}
+
+void lq_witness_stop(struct lq_witness *witness)
+{
     if (witness->pid == 0) {
         return;
     }
     lq_witness_dismiss(witness);
-    while (is_exiting) {
-        is_exiting = poll(&hangup, 1, STOP_CHECK_MS) == 0 &&
-                     lq_process_read(witness->pid, &process) && !process.is_stopped;
+    if (witness->fd >= 0) {
+        await_exit(witness);
     }
     (void)kill(witness->pid, SIGKILL);
     (void)waitpid(witness->pid, NULL, __WALL);

@@ -97,11 +97,13 @@ class SystemCalls(SandboxCase):
                 with self.subTest(call=call, error=error):
                     self.assertRefuses(without(call, error), call.split(":")[0], "sandbox")
 
-    def test_changing_a_signalfd_returns_zero(self):
-        """gVisor does that. A filter whose error number is 0 makes the call return 0."""
+    def test_results_under_gvisor(self):
+        """Changing a signalfd returns 0, and older versions report no hangup to a poll of one socket."""
         script = "import errno, runpy, sys; errno.NONE = 0; del sys.argv[0]; runpy.run_path(sys.argv[0], run_name='__main__')"
-        prefix = [sys.executable, "-c", script, *without("signalfd4:3=0", "NONE")[2:]]
-        self.assertEqual(self.loquet("run", "k", "echo", "ran", prefix=prefix), (0, "ran\n", ""))
+        for call in ("signalfd4:3=0", "poll:2=20"):
+            with self.subTest(call):
+                prefix = [sys.executable, "-c", script, *without(call, "NONE")[2:]]  # error number 0 makes it return 0
+                self.assertEqual(self.loquet("run", "k", "echo", "ran", prefix=prefix), (0, "ran\n", ""))
 
     def test_other_commands(self):
         admin = self.server.admin_text()
