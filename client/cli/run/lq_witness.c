@@ -11,6 +11,9 @@
 /* How often to check that an exiting witness is only slow, and has not been stopped by a debugger. */
 #define STOP_CHECK_MS 1000
 
+/* How often to check whether it has exited, because older versions of gVisor report no hangup. */
+#define EXIT_CHECK_MS 20
+
 /* The witness closes descriptors up to this far beyond the newest, which covers all that loquet has
  * opened. Higher ones are inherited, and the supervisor keeps them open just as long. closefrom(3)
  * would need glibc 2.34, and either Linux 5.9 or /proc. */
@@ -52,6 +55,7 @@ __attribute__((noreturn)) static void become_witness(const struct lq_run *run, i
 void lq_witness_start(struct lq_witness *witness, const struct lq_run *run, pid_t group)
 {
     pid_t supervisor = getpid(), pid;
+    bool is_plain_child;
     int fds[2];
 
     *witness = (struct lq_witness){.fd = -1};
@@ -60,6 +64,10 @@ void lq_witness_start(struct lq_witness *witness, const struct lq_run *run, pid_
     }
     /* This is fork without an exit signal. Only waitpid with __WCLONE sees such a child. */
     pid = (pid_t)syscall(SYS_clone, 0L, 0L, 0L, 0L, 0L);
+    is_plain_child = pid < 0; /* qemu-user refuses that call */
+    if (is_plain_child) {
+        pid = fork();
+    }
     if (pid == 0) {
         become_witness(run, fds[1], supervisor);
     }
@@ -71,7 +79,7 @@ void lq_witness_start(struct lq_witness *witness, const struct lq_run *run, pid_
     if (run->tty.fd >= 0) {
         (void)setpgid(pid, group);
     }
-    *witness = (struct lq_witness){.pid = pid, .fd = fds[0]};
+    *witness = (struct lq_witness){.pid = pid, .fd = fds[0], .is_plain_child = is_plain_child};
 }
 
 bool lq_witness_read(struct lq_witness *witness, struct lq_signal *ret_signal)
@@ -102,21 +110,32 @@ void lq_witness_dismiss(const struct lq_witness *witness)
     }
 }
 
-void lq_witness_stop(struct lq_witness *witness)
+static void await_exit(const struct lq_witness *witness)
 {
     struct pollfd hangup = {.fd = witness->fd};
-    struct lq_process process;
-    bool is_exiting = witness->fd >= 0;
 
+    for (uint64_t waited_ms = EXIT_CHECK_MS; poll(&hangup, 1, EXIT_CHECK_MS) == 0;
+         waited_ms += EXIT_CHECK_MS) {
+        struct lq_process process;
+        bool is_visible = lq_process_read(witness->pid, &process);
+        bool may_be_stuck = waited_ms % STOP_CHECK_MS == 0 && (!is_visible || process.is_stopped);
+
+        if (may_be_stuck || (is_visible && process.has_exited)) {
+            return;
+        }
+    }
+}
+
+void lq_witness_stop(struct lq_witness *witness)
+{
     if (witness->pid == 0) {
         return;
     }
     lq_witness_dismiss(witness);
-    while (is_exiting) {
-        is_exiting = poll(&hangup, 1, STOP_CHECK_MS) == 0 &&
-                     lq_process_read(witness->pid, &process) && !process.is_stopped;
+    if (witness->fd >= 0) {
+        await_exit(witness);
     }
     (void)kill(witness->pid, SIGKILL);
-    (void)waitpid(witness->pid, NULL, (int)__WCLONE);
+    (void)waitpid(witness->pid, NULL, __WALL);
     witness->pid = 0;
 }
