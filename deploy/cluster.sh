@@ -21,15 +21,19 @@
 #   logs [NODE]       print the log of a node (default: all)
 #   destroy           kill all nodes and delete their files, and also DIR if it is then empty
 #
-# DIR defaults to $LOQUET_CLUSTER_DIR, or build/cluster. The binaries come from build/release or else
+# DIR defaults to $LOQUET_CLUSTER_DIR, or build/cluster. The binaries are the newer of those in build/release and
 # build/quick, unless LOQUETD and LOQUET are set. LOQUET_CLUSTER_OPTIONS holds loquetd options for all nodes.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
-build=${LQ_BUILD:-$root/build}/release
-[ -e "$build/server/loquetd" ] || build=${build%/*}/quick
-loquetd=${LOQUETD:-$build/server/loquetd}
-loquet=${LOQUET:-$build/client/cli/loquet}
+builds=${LQ_BUILD:-$root/build}
+
+newest() {
+    if [ "$builds/release/$1" -nt "$builds/quick/$1" ]; then echo "$builds/release/$1"; else echo "$builds/quick/$1"; fi
+}
+
+loquetd=${LOQUETD:-$(newest server/loquetd)}
+loquet=${LOQUET:-$(newest client/cli/loquet)}
 dir=${LOQUET_CLUSTER_DIR:-$root/build/cluster}
 node_count=3 nodes_option='' is_new='' dir_option='' first_port='' has_options='' options=()
 if [ -n "${SUDO_UID:-}" ] && [ "$dir" = "$root/build/cluster" ]; then
@@ -223,6 +227,17 @@ init_cluster() {
     rm "$dir/awaits-init"
 }
 
+warn_if_stale() {
+    local node pid preset=${loquetd%/server/loquetd}
+    [ -z "$(find "$root"/{server,consensus,protocol} -name '*.[ch]' -newer "$loquetd" -print -quit 2>/dev/null)" ] ||
+        echo "cluster: warning: $loquetd is older than its sources: run deploy/build.sh ${preset##*/}"
+    for node; do
+        if pid=$(pid_of "$node") && [ -e "/proc/$pid/exe" ] && [ ! "/proc/$pid/exe" -ef "$loquetd" ]; then
+            echo "cluster: warning: node $node is running another build than $loquetd: stop it and start it again"
+        fi
+    done
+} >&2
+
 start() {
     local node
     [ -x "$loquetd" ] || die "$loquetd not found: build it with deploy/quickstart.sh, or set LOQUETD"
@@ -236,6 +251,7 @@ start() {
             die "node $node is running with different options: stop it first"
         fi
     done
+    [ -n "${LOQUETD:-}" ] || warn_if_stale "${nodes[@]}"
     for node in "${nodes[@]}"; do
         pid_of "$node" >/dev/null || launch "$node"
     done

@@ -3,7 +3,7 @@
 import os
 import socket
 
-from tests.deploy.site.lqshell import Case, Shell, isolated
+from tests.deploy.site.lqshell import LOQUET, LOQUETD, Case, Shell, isolated
 
 CLUSTER = "deploy/cluster.sh --dir 'my cluster'"
 
@@ -42,6 +42,19 @@ class ClusterScript(Case):
         # 3 s is longer than create_delay_ms, so the empty nodes would have had time to create a cluster.
         shell.type(f"timeout 3 {CLUSTER} start", status=124)
         self.assertEqual(shell.type("loquet status", status=77).count("run loquet cluster init"), 3)
+
+    @isolated
+    def test_stale_builds(self):
+        shell = Shell()
+        shell.type(f"export LQ_BUILD=~/made LOQUET='{LOQUET}'; unset LOQUETD; mkdir server; touch server/main.c")
+        shell.type(f"for preset in release quick; do install -D '{LOQUETD}' made/$preset/server/loquetd; done")
+        shell.type("touch -d 2001-01-01 made/release/server/loquetd")
+        running = f"readlink /proc/$({CLUSTER} pid 1)/exe"
+        self.assertNotIn("warning", shell.type(f"{CLUSTER} --nodes 1 start"))
+        self.assertIn("made/quick/", shell.type(running))
+        shell.type("touch -d 2000-01-01 made/quick/server/loquetd")
+        self.assertRegex(shell.type(f"{CLUSTER} start"), "older than its sources: run deploy/build.sh release\n.*node 1 is running another")
+        self.assertIn("made/release/", shell.type(f"{CLUSTER} stop && {CLUSTER} start && {running}"))
 
     @isolated
     def test_tls(self):
