@@ -58,22 +58,18 @@ deploy/install-deps.sh build
 deploy/build.sh "$preset"
 PATH=$build/server:$build/client/cli:$PATH
 
-step "Start a three-node cluster. Each node is a process with its own data directory. The first start runs 'loquet cluster init':"
+step "Start a three-node cluster, in which each node is a process with its own data directory, and make node 3 the leader:"
 begin=$SECONDS
 show deploy/cluster.sh start
-show deploy/cluster.sh status
 eval "$(deploy/cluster.sh env)"
 IFS=, read -r -a node <<<"$LOQUET_ENDPOINTS"
-grep -q leader "$scratch/last" || die "the cluster has no leader"
-
-step "Make node 3 the leader. We will kill it later:"
 show loquet member transfer 3
 
 step "Acquire a lock through node 1 with a 60-second lease. The result is a fencing token, which increases with every grant:"
 show loquet acquire --endpoints "${node[0]}" --name web-1 --lease 60 backup
 first=$(token_in "$scratch/last")
 
-step "A second client requests the same lock through node 2. Waiters are served in arrival order:"
+step "A second client requests the same lock through node 2, and waits. Waiters are served in arrival order:"
 echo "    \$ loquet acquire --endpoints ${node[1]} --name web-2 --wait 30 backup &"
 loquet acquire --endpoints "${node[1]}" --name web-2 --wait 30 backup >"$scratch/waiter" 2>&1 &
 waiter=$!
@@ -81,33 +77,31 @@ until [[ $(loquet show backup) == *web-2* ]]; do
     kill -0 "$waiter" 2>/dev/null || die "the second client exited instead of waiting: $(cat "$scratch/waiter")"
     sleep 0.05
 done
-echo "      (waiting)"
-
-step "List the holders and waiters:"
 show loquet locks
 grep -q 'backup.*web-1' "$scratch/last" || die "the holder is not listed"
-show loquet show backup
 
-step "While it runs, each node also shows this information in a web UI:"
-show deploy/cluster.sh page
-
-step "Now kill the leader:"
+step "Now kill the leader. The other two nodes form a quorum, and elect a new one:"
 show deploy/cluster.sh kill 3
+until deploy/cluster.sh leader >/dev/null 2>&1; do
+    [ $((SECONDS - begin)) -lt 60 ] || die "the remaining nodes elected no leader"
+    sleep 0.05
+done
+show deploy/cluster.sh leader
 [ ! -s "$scratch/waiter" ] || die "the leader failure interrupted the waiting client: $(cat "$scratch/waiter")"
 
-step "The waiting client is unaffected. Release the lock through node 2, using the token from node 1:"
+step "Both clients are unaffected. Release the lock through node 2, using the token from node 1:"
 show loquet release --endpoints "${node[1]}" backup "$first"
 wait "$waiter" || die "the waiting client was not granted the lock: $(cat "$scratch/waiter")"
 waiter=
 second=$(token_in "$scratch/waiter")
-echo "      (output of the waiting client)"
+step "The waiting client gets the lock, and prints its greater token:"
 sed 's/^/      /' "$scratch/waiter"
 [ "$second" -gt "$first" ] || die "token $second is not greater than $first"
 
-step "Two of three nodes form a quorum, so the cluster stays available. Restart node 3, and it catches up:"
-show deploy/cluster.sh status || true
+step "Restart node 3. It catches up, and knows of the grant that it missed:"
 show deploy/cluster.sh start
-show deploy/cluster.sh status
+show loquet who --endpoints "${node[2]}" backup
+grep -q web-2 "$scratch/last" || die "node 3 does not list the new holder"
 show loquet release --endpoints "${node[2]}" backup "$second"
 
 step "'loquet run' acquires a lock, renews it while a command runs, and releases it when the command exits:"

@@ -70,8 +70,9 @@ class Readme(Case):
         self.build_a_program()
         shell.type("kill $! && wait $!")
         said = "".join(shell.type(command, seconds=500) for command in doc_blocks.commands_under(PAGE, "Quick start"))
-        self.assertRegex(said, r"(?s)\$ loquet locks\n.*web-1.*web-2.*http://127\.0\.0\.1:\d+/"
+        self.assertRegex(said, r"(?s)http://127\.0\.0\.1:\d+/.*\$ loquet locks\n.*web-1.*\$ loquet who .*\n.*web-2"
                                r".*Running the backup with token")
+        self.assertLess(said.partition("Start a three-node")[2].partition("paste this")[0].count("\n"), 60)
         advice = re.search(r"paste this:\n\n(.*?)\n\n", said, re.S)[1]
         self.assertIn("one at a time\n", shell.type(f"(set -e; cd /; PATH=/usr/bin\n{advice})"))
 
