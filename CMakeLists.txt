@@ -130,6 +130,15 @@ set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON) # a parent project must link them alon
 find_package(Threads REQUIRED)
 find_library(UNISTRING_LIBRARY unistring)
 find_path(UNISTRING_INCLUDE unistr.h)
+# conda's compiler has a C library of its own, and cannot use the system's libraries.
+file(REAL_PATH "${CMAKE_C_COMPILER}" compiler)
+if(compiler MATCHES "-conda-linux-")
+    set(LOQUET_ISOLATED_COMPILER TRUE)
+    if(UNISTRING_INCLUDE STREQUAL /usr/include AND NOT /usr/include IN_LIST CMAKE_C_IMPLICIT_INCLUDE_DIRECTORIES)
+        message(WARNING "${CMAKE_C_COMPILER} cannot use the system's libraries. Build with ./deploy/build.sh, or deactivate the "
+                        "conda environment and delete ${CMAKE_BINARY_DIR}/CMakeCache.txt.")
+    endif()
+endif()
 if(NOT UNISTRING_LIBRARY OR NOT UNISTRING_INCLUDE)
     loquet_missing(unistr.h)
 endif()
@@ -169,6 +178,20 @@ else()
     endif()
 endif()
 
+# Installed programs must still find the libraries that are outside the system's directories. CMake omits those in the source tree.
+if(PROJECT_IS_TOP_LEVEL AND NOT DEFINED CMAKE_INSTALL_RPATH_USE_LINK_PATH)
+    set(CMAKE_INSTALL_RPATH_USE_LINK_PATH ON)
+    get_cmake_property(variables CACHE_VARIABLES)
+    list(FILTER variables INCLUDE REGEX "^pkgcfg_lib_|_LIBRARY$")
+    foreach(variable ${variables})
+        cmake_path(GET ${variable} PARENT_PATH folder)
+        cmake_path(IS_PREFIX PROJECT_SOURCE_DIR "${folder}" is_inside)
+        if(is_inside AND NOT folder IN_LIST CMAKE_INSTALL_RPATH)
+            list(APPEND CMAKE_INSTALL_RPATH "${folder}")
+        endif()
+    endforeach()
+endif()
+
 # ---- Layers. A layer's headers are visible only to targets that link it, so an include that points
 # upward or sideways does not compile. tests/static/check_layers.py lists the layers.
 add_subdirectory(protocol ${LOQUET_UNLESS_LINKED})
@@ -184,6 +207,11 @@ if(PROJECT_IS_TOP_LEVEL)
 endif()
 if(LOQUET_TOOLS AND TARGET loquet AND PROJECT_IS_TOP_LEVEL)
     add_subdirectory(deploy)
+endif()
+if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_CROSSCOMPILING)
+    # deploy/install-deps.sh puts conda-forge's libraries beside the build directories, unless LQ_DEPS names a lasting place.
+    cmake_path(REPLACE_FILENAME PROJECT_BINARY_DIR deps OUTPUT_VARIABLE deps)
+    install(CODE "set(LOQUET_TEMPORARY_FOLDERS [[${PROJECT_SOURCE_DIR};${deps}]])" SCRIPT deploy/deps/installed-libraries.cmake)
 endif()
 if(LOQUET_TESTS)
     enable_testing()

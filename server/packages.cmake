@@ -37,7 +37,7 @@ function(loquet_check_llhttp result folder)
 endfunction()
 
 # Debian 12 has only the C sources, in the package node-llhttp, which deploy/install-deps.sh unpacks under /usr/local.
-if(NOT CMAKE_C_COMPILER MATCHES "-conda-linux-") # which cannot use the system's libraries
+if(NOT LOQUET_ISOLATED_COMPILER)
     find_library(LLHTTP_LIBRARY llhttp)
 endif()
 find_path(LLHTTP_INCLUDE llhttp.h PATH_SUFFIXES llhttp)

@@ -98,7 +98,8 @@ rootless() {
     test_case quickstart inside "${as_user[@]}" ./deploy/quickstart.sh
     test_case tests/run.sh inside "${as_user[@]}" taskset --cpu-list 0 ./tests/run.sh "$@"
     test_case install inside "${as_user[@]}" sh -ec '(. build/deps/env && cmake --build build/quick --target client/all &&
-        cmake --install build/quick --prefix ~/.local >/dev/null) && ~/.local/bin/loquetd --version && ~/.local/bin/loquet --version'
+        cmake --install build/quick --prefix ~/.local >/dev/null) && rm -r build &&
+        ~/.local/bin/loquetd --version && ~/.local/bin/loquet --version'
     rm -rf --one-file-system "$root"
 }
 

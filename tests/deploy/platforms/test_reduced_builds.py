@@ -3,6 +3,7 @@
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -31,6 +32,14 @@ class ReducedBuilds(unittest.TestCase):
         for module in modules:
             (self.folder / f"{module}.pc").write_text(f"Name: {module}\nDescription: too old\nVersion: 0\n")
 
+    def relocate(self, module, library, prefix):
+        """Makes the build take a library from `prefix`, as if that were a conda environment."""
+        for name in ("lib", "conda-meta"):
+            (self.folder / prefix / name).mkdir(parents=True)
+        for file in pathlib.Path(self.run_here("cc", f"-print-file-name=lib{library}.so").strip()).parent.glob(f"lib{library}.so*"):
+            shutil.copy(file, self.folder / prefix / "lib", follow_symlinks=True)
+        (self.folder / f"{module}.pc").write_text(f"Name: a\nDescription: a\nVersion: 99\nLibs: -L{self.folder / prefix}/lib -l{library}\n")
+
     def configure(self, *options, status=0):
         return self.run_here("cmake", "-S", ROOT, "-B", "build", "-GNinja", "-DCMAKE_BUILD_TYPE=None", "-DLOQUET_TESTS=OFF",
                              "-DLOQUET_WERROR=ON", *options, status=status)
@@ -48,7 +57,15 @@ class ReducedBuilds(unittest.TestCase):
         self.assertIn("-DLOQUET_CLI=ON", self.configure(status=1))
         commands = "\n".join(doc_blocks.commands_under("docs/building.md", "Build only the command line"))
         commands = commands.replace("=build/", "=~/") + " -DCMAKE_BUILD_TYPE=None -DLOQUET_LTO=OFF -DLOQUET_HARDEN=OFF"
-        self.run_here("env", "-C", ROOT, f"HOME={self.folder}", "bash", "-ec", commands)
+        self.relocate("jansson", "jansson", "cli/deps/libs")
+        self.environment["LDFLAGS"] = f"-Wl,-rpath,{self.folder}/cli/deps/libs/lib"  # as in build/deps/env
+        self.relocate("libconfig", "config", "notebook")
+        self.assertIn(f"{self.folder}/notebook/lib, so keep", self.run_here("env", "-C", ROOT, f"HOME={self.folder}", "bash", "-ec", commands))
+        shutil.rmtree(self.folder / "cli")
+        loaded = self.run_here("ldd", ".local/bin/loquet")
+        self.assertIn("/lib/loquet/libjansson.so", loaded)
+        self.assertIn(f"{self.folder}/notebook/lib/libconfig.so", loaded)
+        self.assertNotIn("cli/deps", self.run_here("objdump", "-p", ".local/bin/loquet"))
         self.assertEqual(self.libraries_of(".local/bin/loquet"), set("c config crypto curl jansson lz4 ssl unistring xxhash".split()))
         self.assertEqual(self.run_here(".local/bin/loquet", "run", "--endpoints", self.server(), "key", "--", "echo", "ran"), "ran\n")
         self.assertTrue((self.folder / ".local/share/man/man1/loquet.1").exists())
