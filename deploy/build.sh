@@ -11,6 +11,8 @@ set -euo pipefail
 . "$(dirname "$0")/deps/environment.sh"
 # shellcheck source=deps/table.sh
 . "$top/deploy/deps/table.sh"
+# shellcheck source=deps/user-conda.sh
+. "$top/deploy/deps/user-conda.sh"
 
 # Turns the output of make or Ninja into a line for each tenth of the work. A build that takes only a moment prints nothing.
 show_progress() {
@@ -37,6 +39,40 @@ is_configured() {
         [ "$(cached EXE_LINKER_FLAGS | grep -o "$environment")" = "$(grep -o "$environment" <<<"${LDFLAGS:-}")" ]
 }
 
+# Succeeds if the cache has tools or libraries from a conda environment or a deleted directory, and was made in other environments.
+has_foreign_cache() {
+    local prefix
+    [ "$(cat "$build/conda-environments" 2>/dev/null)" != "(${user_environments[*]})" ] || return 1
+    while read -r prefix; do
+        [[ -e $prefix && ! -e $prefix/conda-meta ]] || return 0
+    done < <(grep -sE '^\w' "$build/CMakeCache.txt" | grep -v CMAKE_INSTALL_ | grep -oP '([= :;,]|-[IL])\K/[^ :;,=]+?(?=/(bin|lib|include)\b)')
+    return 1
+}
+
+# start_anew OPTION...: discards the cache. The options on the command line override the given ones.
+start_anew() {
+    rm -f "$build"/{CMakeCache.txt,Makefile,build.ninja}
+    echo "(${user_environments[*]})" >"$build/conda-environments"
+    options=("$@" "${options[@]}")
+    [ "$preset" = release ] || ! is_present ninja || options+=(-G Ninja)
+    [ ${#unused_environments[@]} -eq 0 ] ||
+        echo "build: not using the conda environment ${unused_environments[*]}, which lacks some of Loquet's libraries" >&2
+}
+
+# Leaves the reason for a failure in $errors.
+configure_and_build() {
+    if ! cmake --preset "$preset" -B "$build" "${options[@]}" 2>"$log" | sed -un 's/^-- Loquet:/build:/p' >&2; then
+        errors=$(sed '/^Call Stack/,/^$/d; /^$/d' "$log")
+        return 1
+    fi
+    if ! NINJA_STATUS='[%p] ' compiling cmake --build "$build" -j "${LQ_JOBS:-$(nproc)}" --target "$target" 2>&1 |
+        tee "$log" | show_progress; then
+        errors=$(grep -vE '^(\[ *[0-9]+%|Consolidate compiler)' "$log" | tail -30)$'\n'"build: the build failed, see above"
+        return 1
+    fi
+    sed -n 's/^-- Loquet: the installed/build: the installed/p' "$log" >&2
+}
+
 preset=release options=() target=programs
 while [ $# -gt 0 ]; do
     case $1 in
@@ -54,22 +90,19 @@ exec </dev/null
 build=$builds/$preset
 trap return_build_to_user EXIT
 require_writable "$build"
+choose_user_environments
 command -v cmake >/dev/null || { echo "build: CMake is missing: run deploy/install-deps.sh build" >&2 && exit 1; }
 rm -f "$build"/install_manifest*.txt # sudo cmake --install leaves them to root
-if ! is_configured; then
-    rm -f "$build"/{CMakeCache.txt,Makefile,build.ninja}
-    options=(-DLOQUET_TESTS=OFF "${options[@]}") # The tests need more packages.
-    [ "$preset" = release ] || ! is_present ninja || options+=(-G Ninja)
-fi
+is_configured || start_anew -DLOQUET_TESTS=OFF # The tests need more packages.
 log=$(mktemp)
 trap 'rm -f "$log"; return_build_to_user' EXIT
-if ! cmake --preset "$preset" -B "$build" "${options[@]}" 2>"$log" | sed -un 's/^-- Loquet:/build:/p' >&2; then
-    sed '/^Call Stack/,/^$/d; /^$/d' "$log" >&2
-    exit 1
+! configure_and_build || exit 0
+# Such a cache is kept while it works, because the user may have chosen that environment.
+if has_foreign_cache; then
+    echo "build: $build was configured with a conda environment or other tools that no longer work, so configuring it again" >&2
+    mapfile -t choices < <(sed -nE '/^[^=]*:INTERNAL=/d; s/^(LOQUET_|CMAKE_INSTALL_)/-D&/p' "$build/CMakeCache.txt")
+    start_anew "${choices[@]}"
+    ! configure_and_build || exit 0
 fi
-if ! NINJA_STATUS='[%p] ' compiling cmake --build "$build" -j "${LQ_JOBS:-$(nproc)}" --target "$target" 2>&1 |
-    tee "$log" | show_progress; then
-    grep -vE '^(\[ *[0-9]+%|Consolidate compiler)' "$log" | tail -30 >&2
-    echo "build: the build failed, see above" >&2
-    exit 1
-fi
+echo "$errors" >&2
+exit 1

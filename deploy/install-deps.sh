@@ -22,6 +22,8 @@ set -euo pipefail
 . "$(dirname "$0")/deps/environment.sh"
 # shellcheck source=deps/table.sh
 . "$top/deploy/deps/table.sh"
+# shellcheck source=deps/user-conda.sh
+. "$top/deploy/deps/user-conda.sh"
 # shellcheck source=deps/apt.sh
 . "$top/deploy/deps/apt.sh"
 # shellcheck source=deps/debian-groups.sh
@@ -76,8 +78,10 @@ wants_packages() {
         case ${need[$name]} in
         required) return 0 ;;
         optional) [ "$(id -u)" -ne 0 ] || return 0 ;;
-        pinned) # Debian 12 and later have both, so they need no download from elsewhere.
+        pinned)
             archive=LOQUET_${name^^}_ARCHIVE
+            [[ ${!archive:-https:} != https:* ]] || is_present ca-certificates || return 0
+            # Debian 12 and later have both, so they need no download from elsewhere.
             [ -n "${!archive:-}" ] || ! grep -qsE '^1[2-9]\.' /etc/debian_version || return 0
             ;;
         esac
@@ -121,6 +125,11 @@ scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"; return_build_to_user' EXIT
 trap 'exit 130' INT
 
+# These two may come from a conda environment that the build leaves out.
+conda=$(find_conda) || true
+[[ " ${needed[*]} " != *" cryptography "* ]] || LQ_TEST_PYTHON=$(test_python) || true
+choose_user_environments
+
 find_absent
 if [ ${#debian_packages[@]} -gt 0 ]; then
     install_debian_groups
@@ -132,7 +141,7 @@ elif wants_packages "${absent[@]}"; then
     fi
 fi
 [ ${#required[@]} -eq 0 ] || find_absent
-if [ ${#required[@]} -gt 0 ] && find_conda >/dev/null; then
+if [ ${#required[@]} -gt 0 ] && [ -n "$conda" ]; then
     conda_install "${needed[@]}"
     find_absent
 fi

@@ -39,7 +39,7 @@ conda_add() {
     [[ " $* " != *" gcc "* ]] || packages+=("sysroot_linux-$(uname -m | sed s/x86_//)=2.28")
     [ -e "$prefix/complete" ] || { action=create && rm -rf "$prefix"; }
     log "installing ${packages[*]} from conda-forge into $prefix"
-    logged "$(find_conda)" "$action" --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge "${packages[@]}" ||
+    logged "$conda" "$action" --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge "${packages[@]}" ||
         die "could not install from conda-forge: see above"
     touch "$prefix/complete"
     activation >"$deps/env"

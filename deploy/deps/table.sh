@@ -82,6 +82,7 @@ is_present() {
         ;;
     header:*) compiles "$1" 1 ;;
     python:*) test_python ;;
+    trust:*) [[ -s /etc/ssl/certs/ca-certificates.crt || -s /etc/pki/tls/certs/ca-bundle.crt || -s /etc/ssl/ca-bundle.pem ]] ;;
     esac
 } </dev/null >/dev/null 2>&1
 
@@ -98,6 +99,7 @@ describe() {
     compiler) echo "$text, or clang 14 or later, with the C library's headers" ;;
     module) echo "$text, with headers" ;;
     python) echo "$text, for Python" ;;
+    trust) echo "$text, to download libraft and llhttp" ;;
     *) echo "$text" ;;
     esac
 }

@@ -8,12 +8,16 @@ import subprocess
 import tempfile
 import unittest
 
+from tests.deploy.site import doc_blocks
 from tests.support.lqprograms import ROOT
 
 USER = 65534
 PASSWORDLESS_SUDO = 'case $1 in -n) exit 0 ;; esac; exec "$@"'
 FORBIDDEN_SUDO = 'echo "Sorry, user nobody may not run sudo on this host." >&2; exit 1'
 CONDA = 'mkdir -p "$5/bin" && ln -s /usr/bin/cmake "$5/bin"'
+# Like conda's compiler, this one has a C library, but does not look for headers in /usr/include.
+CONDA_CC = 'exec /usr/bin/cc -nostdinc -isystem "${0%/bin/*}/include" "$@"'
+LIBRARIES = "openssl libcurl libconfig jansson liblz4 libxxhash libuv libsodium gnutls".split()
 
 
 @unittest.skipUnless(os.getuid() == 0, "needs root, to act as another user")
@@ -52,6 +56,23 @@ class Machine(unittest.TestCase):
 
     def install(self, *groups, **options):
         return self.script("install-deps.sh", *groups, **options)
+
+    def project(self, text):
+        (self.top / "CMakeLists.txt").write_text(f"cmake_minimum_required(VERSION 3.22)\n{text}\n")
+        shutil.copy(ROOT / "CMakePresets.json", self.top)
+
+    def conda_environment(self, name, programs, libraries=()):
+        """Returns its path, and the variables that every activation sets."""
+        prefix = self.home / name
+        for folder in ("conda-meta", "bin", "include", "lib/pkgconfig"):
+            (prefix / folder).mkdir(parents=True)
+        (prefix / "include/stdio.h").touch()
+        for program, script in programs.items():
+            (prefix / "bin" / program).write_text(f"#!/bin/sh\n{script}\n")
+            (prefix / "bin" / program).chmod(0o755)
+        for module in libraries:
+            (prefix / f"lib/pkgconfig/{module}.pc").write_text(f"Name: {module}\nDescription: new\nVersion: 99\n")
+        return prefix, {"PATH": f"{prefix}/bin:{self.bin}", "CONDA_PREFIX": str(prefix)}
 
     def test_succeeds_if_everything_is_there(self):
         self.assertEqual(self.install("build", "test"), "")
@@ -118,7 +139,10 @@ class Machine(unittest.TestCase):
         (self.top / "tests").mkdir()
         shutil.copy(ROOT / "tests/run.sh", self.top / "tests")
         for name in ("quickstart.sh", "install-deps.sh", "../tests/run.sh"):
-            self.assertIn("docker build", self.script(name, status=1))
+            advice = [line.strip() for line in self.script(name, status=1).splitlines() if line.startswith("    ")]
+            self.assertEqual(advice, doc_blocks.commands_under("docs/install.md", "macOS and Windows"))
+        for command in advice:  # It needs only Docker on the host, and means the same in PowerShell.
+            self.assertRegex(command, r'^docker [\w ./:"-]+$')
 
     def test_a_build_under_sudo_belongs_to_the_user_even_if_it_fails(self):
         self.program("cmake", "mkdir -p build/roots/etc && touch build/release/object; exit 1")
@@ -129,9 +153,57 @@ class Machine(unittest.TestCase):
         self.assertEqual(owners, [USER, USER, 0])
 
     def test_a_build_is_configured_anew_only_for_another_conda_environment(self):
-        (self.top / "CMakeLists.txt").write_text("cmake_minimum_required(VERSION 3.22)\nproject(p C)\nadd_custom_target(programs)\n")
-        shutil.copy(ROOT / "CMakePresets.json", self.top)
+        self.project("project(p C)\nadd_custom_target(programs)")
         for options, folder, is_kept in ((["-DCHOICE=1"], "a", True), ([], "a", True), ([], "b", False)):
             self.script("build.sh", *options, LDFLAGS=f"-Wl,-rpath,/{folder}/libs/lib")
             cache = (self.top / "build/release/CMakeCache.txt").read_text()
             self.assertEqual((f"/{folder}/libs/lib" in cache, "CHOICE" in cache), (True, is_kept))
+
+    def test_which_conda_environments_a_build_uses(self):
+        compiler = "x86_64-conda-linux-gnu-cc"
+        toolchain = {compiler: CONDA_CC, "cc": CONDA_CC}
+        finder = {"pkg-config": 'PKG_CONFIG_PATH=${0%/bin/*}/lib/pkgconfig:$PKG_CONFIG_PATH exec /usr/bin/pkg-config "$@"'}
+        activated = {"CC": compiler, "CFLAGS": "-DA -isystem @/include -DB", "LDFLAGS": "-s -Wl,-rpath,@/lib -L@/lib",
+                     "CMAKE_PREFIX_PATH": "@:/opt:@/sysroot/usr"}
+        kept = f"{compiler}|-DA -isystem @/include -DB|-s -Wl,-rpath,@/lib -L@/lib|@:/opt:@/sysroot/usr|@|@/bin"
+        # Prints what CMake would see, and fails, so that nothing is built.
+        self.program("cmake", '[ "$1" != --version ] || exec echo 3.25\n'
+                              'echo "<$CC|$CFLAGS|$LDFLAGS|${CMAKE_PREFIX_PATH%:$CONDA_PREFIX}|$CONDA_PREFIX|${PATH%%:*}>" >&2; exit 1')
+        for name, programs, libraries, variables, expected in (
+            ("compiler", toolchain, ["libsodium"], activated, f"|-DA -DB|-s|/opt||{self.bin}"),
+            ("own-compiler", toolchain, [], {**activated, "CC": "gcc -O1"}, f"gcc -O1|-DA -DB|-s|/opt||{self.bin}"),
+            ("only-in-path", {**toolchain, **finder}, ["libsodium"], {"CONDA_PREFIX": ""}, f"|||||{self.bin}"),
+            ("complete", toolchain, LIBRARIES, activated, kept),
+            ("system-headers", {compiler: 'exec /usr/bin/cc "$@"'}, [], activated, kept),
+            ("named", {}, ["libsodium"], {"CMAKE_PREFIX_PATH": "@"}, "|||@|@|@/bin"),
+            ("needed", finder, ["libuv"], {}, "||||@|@/bin"),
+        ):
+            with self.subTest(name):
+                if name == "needed":
+                    self.outdate("libuv")
+                prefix, active = self.conda_environment(name, programs, libraries)
+                active.update({key: value.replace("@", str(prefix)) for key, value in variables.items()})
+                self.assertIn(f"<{expected}>", self.script("build.sh", status=1, **active).replace(str(prefix), "@"))
+                if name in ("compiler", "only-in-path"):
+                    self.assertEqual(self.install("build", **active), "")
+
+    def test_a_cache_from_a_conda_environment_is_replaced_once_it_fails(self):
+        self.project("project(p C)\nadd_library(programs a.c)")
+        prefix, _ = self.conda_environment("notebook", {"cc": CONDA_CC})
+        cache = self.top / "build/release/CMakeCache.txt"
+        subprocess.run(["touch", "a.c"], cwd=self.top, check=True)
+        subprocess.run(["cmake", "--preset", "release", f"-DCMAKE_C_COMPILER={prefix}/bin/cc", "-DCMAKE_INSTALL_PREFIX=/chosen"],
+                       cwd=self.top, user=USER, env={"PATH": str(self.bin)}, check=True, capture_output=True)
+        for source, is_kept in (("#include <stdio.h>\n", True), ("#include <jansson.h>\n", False)):
+            (self.top / "a.c").write_text(source)
+            self.script("build.sh")
+            self.assertEqual((str(prefix) in cache.read_text(), "=/chosen" in cache.read_text()), (is_kept, True))
+
+    def test_a_download_gets_a_trust_store(self):
+        table = self.top / "deploy/deps/table.sh"
+        table.write_text(table.read_text().replace("-s /etc/", "-s /missing/"))
+        self.outdate("raft")
+        self.program("sudo", PASSWORDLESS_SUDO)
+        self.program("dnf", "")
+        self.install("build", LOQUET_RAFT_ARCHIVE="https://127.0.0.1/raft.tar.gz")
+        self.assertIn("ca-certificates", self.calls("dnf install")[0].split())
