@@ -14,7 +14,7 @@ HELD = 75
 
 class Tutorial(Case):
     @covers(PAGE, "Build Loquet", "Acquire a lock", "Wait for a lock", "Use a semaphore")
-    @covers(PAGE, "Start a three-node cluster", "Survive a failover", "Clean up")
+    @covers(PAGE, "Keep locks across a crash", "Start a three-node cluster", "Survive a failover", "Clean up")
     @isolated
     def test_from_the_source_to_a_failover(self):
         shell = at_the_top_of_the_source(PAGE)
@@ -24,6 +24,7 @@ class Tutorial(Case):
         self.acquire(shell)
         self.wait_in_the_queue(shell)
         self.use_a_semaphore(shell)
+        self.crash_a_durable_server(shell)
         self.fail_over(shell)
 
     def acquire(self, shell):
@@ -44,6 +45,11 @@ class Tutorial(Case):
         for command, status in zip(doc_blocks.block(PAGE, "loquet acquire --name worker-1").commands, (0, 0, HELD), strict=True):
             shell.type(command, status)
         shell.block("kill")
+
+    def crash_a_durable_server(self, shell):
+        commands = doc_blocks.commands_under(PAGE, "Keep locks across a crash")
+        said = [shell.type(command, 137 if "-KILL" in command else 0) for command in commands]
+        self.assertIn("alice", said[-2])
 
     def fail_over(self, shell):
         self.assertIn("3 of 3 answered", shell.section("Start a three-node cluster"))
