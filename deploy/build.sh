@@ -45,7 +45,8 @@ has_foreign_cache() {
     [ "$(cat "$build/conda-environments" 2>/dev/null)" != "(${user_environments[*]})" ] || return 1
     while read -r prefix; do
         [[ -e $prefix && ! -e $prefix/conda-meta ]] || return 0
-    done < <(grep -sE '^\w' "$build/CMakeCache.txt" | grep -v CMAKE_INSTALL_ | grep -oP '([= :;,]|-[IL])\K/[^ :;,=]+?(?=/(bin|lib|include)\b)')
+    done < <(grep -sE '^\w' "$build/CMakeCache.txt" | grep -v CMAKE_INSTALL_ |
+        grep -oP '([= :;,]|-[IL])\K/[^ :;,=]+?(?=/(bin|lib|include)\b)')
     return 1
 }
 

@@ -60,7 +60,8 @@ class ReducedBuilds(unittest.TestCase):
         self.relocate("jansson", "jansson", "cli/deps/libs")
         self.environment["LDFLAGS"] = f"-Wl,-rpath,{self.folder}/cli/deps/libs/lib"  # as in build/deps/env
         self.relocate("libconfig", "config", "notebook")
-        self.assertIn(f"{self.folder}/notebook/lib, so keep", self.run_here("env", "-C", ROOT, f"HOME={self.folder}", "bash", "-ec", commands))
+        said = self.run_here("env", "-C", ROOT, f"HOME={self.folder}", "bash", "-ec", commands)
+        self.assertIn(f"{self.folder}/notebook/lib, so keep", said)
         shutil.rmtree(self.folder / "cli")
         loaded = self.run_here("ldd", ".local/bin/loquet")
         self.assertIn("/lib/loquet/libjansson.so", loaded)
