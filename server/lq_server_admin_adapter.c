@@ -1,13 +1,12 @@
 /* Connects the server to the admin API: starts the API and provides its status view and its cluster
  * operations. The systemd status is built from the same view. */
-#include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_feature_level.h"
+#include "lq_file.h"
 #include "lq_listen_socket.h"
 #include "lq_local_backend.h"
 #include "lq_server_impl.h"
 
-#include <sys/resource.h>
 #include <sys/socket.h>
 
 static void fill_standalone_view(const struct lq_server *server, struct lq_node_view *ret_view)
@@ -152,9 +151,7 @@ static void backed_up(void *context, enum lq_backup_result result)
 
 size_t lq_server_admin_conns_max(void)
 {
-    struct rlimit limit;
-    LQ_CHECK(getrlimit(RLIMIT_NOFILE, &limit) == 0);
-    return (size_t)lq_earlier(limit.rlim_max / 8 + 1, LQ_ADMIN_CONNS_MAX);
+    return (size_t)lq_earlier(lq_file_descriptor_limit().rlim_max / 8 + 1, LQ_ADMIN_CONNS_MAX);
 }
 
 bool lq_server_start_admin(struct lq_server *server)

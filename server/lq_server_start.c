@@ -2,6 +2,7 @@
  * cleanup. */
 #include "lq_check.h"
 #include "lq_clock.h"
+#include "lq_file.h"
 #include "lq_local_backend.h"
 #include "lq_log.h"
 #include "lq_mem.h"
@@ -36,14 +37,13 @@
  * allow, capped at `wanted`. A `wanted` of 0 means no cap. */
 static uint64_t raise_descriptor_limit(uint64_t wanted, uint64_t reserved)
 {
-    struct rlimit limit;
+    struct rlimit limit = lq_file_descriptor_limit();
     uint64_t allowed;
-    LQ_CHECK(getrlimit(RLIMIT_NOFILE, &limit) == 0);
     limit.rlim_cur = limit.rlim_max;
     if (setrlimit(RLIMIT_NOFILE, &limit) != 0) {
         lq_log(LQ_LOG_WARN, "cannot raise the file descriptor limit",
                LQ_TEXT("reason", strerror(errno)));
-        LQ_CHECK(getrlimit(RLIMIT_NOFILE, &limit) == 0);
+        limit = lq_file_descriptor_limit();
     }
     allowed = limit.rlim_cur > reserved ? limit.rlim_cur - reserved : 1;
     if (allowed < (wanted == 0 ? CONNECTIONS_WANTED : wanted)) {

@@ -1,9 +1,7 @@
 /* Sets up TLS for the server, and applies a reloaded trust store to existing connections. */
-#include "lq_check.h"
+#include "lq_file.h"
 #include "lq_mem.h"
 #include "lq_server_impl.h"
-
-#include <sys/resource.h>
 
 /* Applies a new trust store and ACL in a single step, so that no request sees a partial update.
  * This is cheap because it needs no cryptography. */
@@ -43,7 +41,5 @@ bool lq_server_start_security(struct lq_server *server)
 
 size_t lq_server_handshakes_max(void)
 {
-    struct rlimit limit;
-    LQ_CHECK(getrlimit(RLIMIT_NOFILE, &limit) == 0);
-    return (size_t)lq_earlier(limit.rlim_max / 16 + 1, LQ_HANDSHAKES_MAX);
+    return (size_t)lq_earlier(lq_file_descriptor_limit().rlim_max / 16 + 1, LQ_HANDSHAKES_MAX);
 }

@@ -182,6 +182,14 @@ int lq_file_remove(int dir_fd, const char *name)
     return lq_file_calls.unlinkat(dir_fd, name, 0) == 0 || errno == ENOENT ? 0 : errno;
 }
 
+struct rlimit lq_file_descriptor_limit(void)
+{
+    static const struct rlimit assumed = {.rlim_cur = 1024, .rlim_max = 4096};
+    struct rlimit limit;
+
+    return getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit : assumed;
+}
+
 void lq_file_close(int *fd)
 {
     if (*fd >= 0) {

@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/types.h>
@@ -76,6 +77,9 @@ int lq_file_replace(int dir_fd, const char *name, const char *temporary, const v
 
 /* Removes a file. A missing file is not an error. */
 int lq_file_remove(int dir_fd, const char *name);
+
+/* Returns the limits on open descriptors, or Linux's defaults if a sandbox hides them. */
+struct rlimit lq_file_descriptor_limit(void);
 
 /* Closes `*fd` unless it is -1, and sets it to -1. Errors are ignored, because anything that must
  * be durable has already been synced. */

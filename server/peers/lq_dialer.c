@@ -253,7 +253,8 @@ static int error_of(const struct lq_conn *conn)
 {
     int error = 0;
     socklen_t len = sizeof error;
-    LQ_CHECK(getsockopt(conn->stream.fd, SOL_SOCKET, SO_ERROR, &error, &len) == 0);
+    /* If a sandbox denies this, a failed connection shows when we write to it. */
+    (void)getsockopt(conn->stream.fd, SOL_SOCKET, SO_ERROR, &error, &len);
     return error == 0 && is_self_connect(conn->stream.fd) ? ECONNREFUSED : error;
 }
 

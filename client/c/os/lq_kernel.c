@@ -23,7 +23,6 @@ const char *lq_kernel_explain(enum lq_kernel_call call, int error)
         [LQ_KERNEL_EVENTFD] = UNAVAILABLE("eventfd2"),
         [LQ_KERNEL_GETRANDOM] = UNAVAILABLE("getrandom"),
         [LQ_KERNEL_SIGNALFD] = UNAVAILABLE("signalfd4"),
-        [LQ_KERNEL_SUBREAPER] = UNAVAILABLE("prctl(PR_SET_CHILD_SUBREAPER)"),
         [LQ_KERNEL_TIMERFD_CREATE] = UNAVAILABLE("timerfd_create"),
         [LQ_KERNEL_TIMERFD_SETTIME] = UNAVAILABLE("timerfd_settime"),
     };

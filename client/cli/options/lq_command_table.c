@@ -200,14 +200,16 @@ const struct lq_cli_command lq_cli_commands[] = {
                "loquet cannot terminate processes that are started on the command's behalf, as\n"
                "by at, systemd-run or a container engine. It waits for, but cannot terminate,\n"
                "descendants that changed user (unless it runs as root). Without /proc or the\n"
-               "right to adopt orphans, it starts a command only with --on-lost warn.\n"
+               "right to adopt orphans, processes that leave the group may escape. loquet then\n"
+               "warns as the command starts, except with --on-lost warn.\n"
                "\n"
                "JSON, on standard error:\n"
                "  key       with --also, the key that failed\n"
                "  locks     with --also, the key, token and release of each, once all were\n"
                "            acquired\n"
                "  signaled  the signal, count and first five processes, for those that loquet\n"
-               "            names as ended\n"},
+               "            names as ended\n"
+               "  escapes   the warning that processes may escape, if it applies\n"},
      .examples = {"loquet run --wait 10m nightly -- ./backup.sh",
                   "loquet run --pool gpu0,gpu1 gpus -c './train --device \"$LOQUET_ITEM\"'",
                   "loquet run --wait forever --value web-3:8080 scheduler -- ./scheduler"},

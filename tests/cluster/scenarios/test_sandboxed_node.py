@@ -33,7 +33,7 @@ class SystemCalls(SandboxCase):
     def test_optional_calls(self):
         """glibc does without clone3 only after ENOSYS."""
         cases = [(calls, error) for calls in (OPTIONAL, "io_uring_enter") for error in ERRORS]
-        for calls, error in (*cases, ("clone3", "ENOSYS")):
+        for calls, error in (*cases, ("clone3", "ENOSYS"), ("prlimit64", "EPERM")):
             with self.subTest(calls=calls, error=error):
                 self.assertWorks(without(calls, error))
 
