@@ -234,7 +234,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has less than 1 GiB of free disk space'
           description: >-
-            The data directory grows to about twice `snapshot_bytes`, plus two snapshots and two log segments. Find out
+            With the default settings, the data directory grows to at most 400 MiB plus two snapshots. Find out
             what else is filling the file system, or enlarge it.
 
       - alert: LoquetDiskSlow
