@@ -75,6 +75,7 @@ class Python(InstallCase):
 class Node(InstallCase):
     def install(self, block):
         self.environment.update(npm_config_offline="true", npm_config_update_notifier="false")
+        self.environment.update(npm_config_allow_git="none")  # the default of npm 12
         self.shell(f"npm init --yes\n{block}\nrm -r node_modules; npm ci")
         work = "new Client().using('job', {}, ({ token }) => console.log(`token ${token}`));"
         (self.project / "job.cjs").write_text(f"const {{ Client }} = require('loquet'); require('loquet/testing'); {work}")
@@ -87,7 +88,7 @@ class Node(InstallCase):
         return {each["path"] for each in package["files"]}
 
     def test_tarball(self):
-        self.install(install_block("node.md", "npm pack"))
+        self.install(install_block("node.md", "LOQUET_SOURCE"))
 
     def test_git_url(self):
         self.install(install_block("node.md", "git+"))
