@@ -39,6 +39,8 @@ import (
 // Config holds the server addresses and the client's identity. Empty strings are filled in from the environment.
 type Config struct {
 	// Endpoints is "HOST[:PORT][,HOST[:PORT]...]". The default is $LOQUET_ENDPOINTS, then 127.0.0.1:7311.
+	// If the latter applies although loquet.conf gives the loquet command other endpoints, New logs a warning once per
+	// process, to Logger or else to [slog.Default].
 	Endpoints string
 
 	// Name is shown to other clients as the name of the holder. The default is $LOQUET_NAME, then "HOST/PID PROGRAM".
@@ -60,7 +62,7 @@ type Config struct {
 	// Logger receives reconnects at the info level and losses as errors. It is warned of failed renewals and releases,
 	// of held locks that the application has dropped, and if no server has ever been reached. It is also warned of
 	// work that waits for its own lock with that lock's context. A message appears at most five times in 30 s, and the
-	// attribute "suppressed" counts the rest. Tokens are never logged. If Logger is nil, the client logs nothing.
+	// attribute "suppressed" counts the rest. Tokens are never logged. If Logger is nil, the client logs none of this.
 	Logger *slog.Logger
 
 	// Hook receives the client's events, for metrics and tracing. It may be nil.
@@ -78,7 +80,7 @@ func (c *Config) fillDefaults() {
 	}
 	host, _ := os.Hostname() // Errors are ignored: the default name then omits the host or the program.
 	program, _ := os.Executable()
-	fill(&c.Endpoints, "LOQUET_ENDPOINTS", defaultHost)
+	fill(&c.Endpoints, "LOQUET_ENDPOINTS", "")
 	fill(&c.Name, "LOQUET_NAME", fmt.Sprintf("%s/%d %s", host, os.Getpid(), filepath.Base(program)))
 	if c.TLS == nil {
 		fill(&c.CertFile, "LOQUET_TLS_CERT", "")
@@ -104,6 +106,10 @@ type Client struct {
 // New returns a client, or [ErrInvalid] if config is invalid. The client connects on first use.
 func New(config Config) (*Client, error) {
 	config.fillDefaults()
+	if config.Endpoints == "" {
+		config.Endpoints = defaultHost
+		warnOfCommandConfig(config.Logger)
+	}
 	endpoints, err := parseEndpoints(config.Endpoints)
 	if err != nil {
 		return nil, err

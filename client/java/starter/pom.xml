@@ -126,6 +126,15 @@
         </configuration>
       </plugin>
       <plugin>
+        <artifactId>maven-surefire-plugin</artifactId>
+        <configuration>
+          <environmentVariables>
+            <LOQUET_CONFIG>${project.basedir}/src/test/loquet.conf</LOQUET_CONFIG>
+          </environmentVariables>
+          <excludedEnvironmentVariables>LOQUET_ENDPOINTS</excludedEnvironmentVariables>
+        </configuration>
+      </plugin>
+      <plugin>
         <artifactId>maven-jar-plugin</artifactId>
         <configuration>
           <archive>

@@ -5,6 +5,7 @@ const { os, path, util: { inspect } } = require('./builtins').builtins();
 const { Acquisition, newOwner } = require('./acquire');
 const args = require('./arguments');
 const { now } = require('./clock');
+const { warnOfCommandConfig } = require('./command-config');
 const { Credentials } = require('./credentials');
 const { Election } = require('./election');
 const { InvalidError, LostError } = require('./errors');
@@ -55,6 +56,7 @@ class Client {
       events: new Reporter(options),
       simulation: Reflect.get(options, SIMULATION),
     });
+    if (options.endpoints === undefined && !env.LOQUET_ENDPOINTS?.trim()) warnOfCommandConfig(options.logger);
   }
 
   /** @param {string} key @param {api.AcquireOptions} options */

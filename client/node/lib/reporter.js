@@ -142,4 +142,4 @@ class Reporter {
   }
 }
 
-module.exports = { Reporter };
+module.exports = { Reporter, callSafely };

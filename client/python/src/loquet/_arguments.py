@@ -12,7 +12,7 @@ from math import inf
 from typing import Union
 
 from . import _limits as limits
-from ._core.server_selection import Endpoint
+from ._core.server_selection import Address, Endpoint
 from ._credentials import Credentials
 from ._errors import Invalid
 from ._wire import KEY_MAX, VALUE_MAX
@@ -172,7 +172,9 @@ class Settings:
 
     def __init__(self, endpoints: str | Iterable[str] | None, name: str | None, tls: bool | None, files: tuple[File, File, File]) -> None:
         """`files` are the certificate, its key and the CA."""
+        self.uses_default_endpoint = endpoints is None and not _variable("ENDPOINTS")
         self.endpoints = endpoints_of((_variable("ENDPOINTS") or "127.0.0.1") if endpoints is None else endpoints)
+        self.slowly_resolved: dict[Endpoint, list[Address]] = {}  # shared by the client's event loops
         self._name = _variable("NAME") if name is None else str(name)
         if tls is not None and not isinstance(tls, bool):
             raise Invalid(f"tls must be True, False or None, not {type(tls).__name__}")

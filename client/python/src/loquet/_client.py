@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Any
 
+from . import _command_config
 from ._arguments import File, Settings
 from ._io.driver import NetworkFactory
 from ._io.network import Network
@@ -22,6 +23,8 @@ class BaseClient:
         self._settings = Settings(endpoints, name, tls, (cert, key, ca))
         self._reporter = Reporter(on_event)
         self._drivers: dict[int, Any] = {}  # by process ID
+        if self._settings.uses_default_endpoint:
+            _command_config.warn_once()
 
     def __repr__(self) -> str:
         return f"<loquet.{type(self).__name__} {self._settings}>"

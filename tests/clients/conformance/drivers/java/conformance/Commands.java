@@ -78,7 +78,8 @@ final class Commands {
     }
 
     private static LoquetClient open(Line line) {
-        ClientBuilder builder = LoquetClient.builder().endpoints(line.text("endpoints"));
+        ClientBuilder builder = LoquetClient.builder();
+        Optional.ofNullable(line.text("endpoints")).ifPresent(builder::endpoints);
         Optional.ofNullable(line.text("name")).ifPresent(builder::name);
         Optional.ofNullable(line.text("cert")).map(Path::of).ifPresent(builder::certFile);
         Optional.ofNullable(line.text("key")).map(Path::of).ifPresent(builder::keyFile);

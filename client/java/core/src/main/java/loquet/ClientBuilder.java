@@ -17,6 +17,7 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import javax.net.ssl.SSLContext;
 import loquet.internal.core.Endpoint;
+import loquet.internal.io.CommandConfig;
 import loquet.internal.io.Credentials;
 import loquet.internal.io.Supervisor;
 import loquet.internal.wire.Protocol;
@@ -109,6 +110,9 @@ public final class ClientBuilder {
     public LoquetClient build() {
         List<Endpoint> servers = endpoints != null ? endpoints : Endpoints.parse(variable("LOQUET_ENDPOINTS").orElse("127.0.0.1"));
         Supervisor.Settings settings = new Supervisor.Settings(List.copyOf(servers), clientName(), credentials(), hook);
+        if (endpoints == null && variable("LOQUET_ENDPOINTS").isEmpty()) {
+            CommandConfig.warnOnce(environment);
+        }
         return new LoquetClient(Supervisor.start(settings), servers.toString());
     }
 

@@ -9,15 +9,24 @@ import loquet.InvalidRequestException;
 import loquet.LoquetClient;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.context.properties.bind.Bindable;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.ssl.SslBundles;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Lazy;
+import org.springframework.core.env.Environment;
 
 /** The client, and the beans that close it. */
 @Configuration(proxyBeanMethods = false)
 @ConditionalOnMissingBean(LoquetClient.class)
 final class ClientConfiguration {
+    private final Environment environment;
+
+    ClientConfiguration(Environment environment) {
+        this.environment = environment;
+    }
+
     @Bean
     static ClientCloser loquetClientCloser() {
         return new ClientCloser();
@@ -35,7 +44,9 @@ final class ClientConfiguration {
             ObjectProvider<LoquetEventListener> listeners, ClientCloser closer, HeldLocks held) {
         Duration timeout = Settings.duration("loquet.shutdown-timeout", properties.shutdownTimeout(), Duration.ZERO);
         ClientBuilder builder = LoquetClient.builder().onEvent(combine(listeners.orderedStream().toList()));
-        setEndpoints(builder, properties.endpoints());
+        if (!isDefault(properties.endpoints())) {
+            setEndpoints(builder, properties.endpoints());
+        }
         setTls(builder, properties.ssl(), bundles);
         if (properties.name() != null) {
             builder.name(Settings.text("loquet.name", properties.name()));
@@ -43,6 +54,15 @@ final class ClientConfiguration {
         LoquetClient client = build(builder);
         closer.closeAtShutdown(client, held, timeout);
         return client;
+    }
+
+    /**
+     * Returns whether nothing sets the endpoints. The builder then chooses the same default, and warns if loquet.conf differs. It would
+     * prefer a LOQUET_ENDPOINTS that the application hides from Spring, as with an environment prefix.
+     */
+    private boolean isDefault(List<String> endpoints) {
+        return endpoints.equals(List.of(LoquetProperties.DEFAULT_ENDPOINT)) && System.getenv("LOQUET_ENDPOINTS") == null
+                && !Binder.get(environment).bind("loquet.endpoints", Bindable.listOf(String.class)).isBound();
     }
 
     private static void setEndpoints(ClientBuilder builder, List<String> endpoints) {

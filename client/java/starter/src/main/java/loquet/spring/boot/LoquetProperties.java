@@ -22,13 +22,15 @@ import org.springframework.boot.convert.DurationUnit;
 @ConfigurationProperties(prefix = "loquet", ignoreUnknownFields = false)
 public record LoquetProperties(
         @DefaultValue("true") boolean enabled,
-        @DefaultValue("127.0.0.1:7311") List<String> endpoints,
+        @DefaultValue(DEFAULT_ENDPOINT) List<String> endpoints,
         String name,
         @DefaultValue("20s") @DurationUnit(ChronoUnit.SECONDS) Duration shutdownTimeout,
         @DefaultValue Ssl ssl,
         @DefaultValue Shedlock shedlock,
         @DefaultValue Registry registry,
         @DefaultValue Health health) {
+    static final String DEFAULT_ENDPOINT = "127.0.0.1:7311";
+
     /** Copies the endpoints. */
     public LoquetProperties {
         endpoints = List.copyOf(endpoints);
