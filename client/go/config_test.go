@@ -51,6 +51,21 @@ func TestInvalidArguments(t *testing.T) {
 	}
 }
 
+func TestAnErrorNamesALookupThatTimedOut(t *testing.T) {
+	t.Parallel()
+	for _, endpoints := range []string{"slow.invalid:1", "late.invalid:1", "slow.invalid:1,127.0.0.1:1", "127.0.0.1:1,late.invalid:1"} {
+		c := open(t, Config{Endpoints: endpoints})
+		c.router.dialSocket = func(context.Context, string) (net.Conn, error) { return nil, errors.New("refused") }
+		c.router.resolve = func(ctx context.Context, host string) ([]string, error) {
+			if host == "slow.invalid" {
+				<-ctx.Done()
+			}
+			return nil, &net.DNSError{IsTimeout: true}
+		}
+		failsWith(t, <-begin(background, c, "k", Wait(300*time.Millisecond)), ".invalid:1: the DNS lookup timed out", ErrUnavailable)
+	}
+}
+
 func TestNamesAreLookedUpAgain(t *testing.T) {
 	t.Parallel()
 	endpoint, _ := serve(t)

@@ -73,7 +73,7 @@ func (s *server) failureText() string {
 	case s.why != nil:
 		return s.why.text
 	case s.ip == "":
-		return "cannot connect to " + s.String() + ": the name was not resolved in time"
+		return lookupTimeoutError(s.endpoint).text
 	}
 	return s.String() + " did not respond in time"
 }

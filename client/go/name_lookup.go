@@ -5,6 +5,7 @@ package loquet
 import (
 	"errors"
 	"math/rand"
+	"os"
 	"slices"
 	"time"
 )
@@ -35,10 +36,21 @@ func (rt *router) resolveName(s *server, now time.Time) {
 			rt.setAddresses(s.endpoint, ips[:min(len(ips), maxAddresses)])
 		} else if s.ip == "" { // A name that was resolved earlier keeps its old addresses.
 			s.dials = [numClasses]int{}
-			rt.failed(s, dialError(s.endpoint, err))
+			rt.failed(s, lookupError(s.endpoint, err))
 		}
 		rt.failHopeless()
 	})
+}
+
+func lookupTimeoutError(e endpoint) *Error {
+	return fail(ErrUnavailable, "cannot resolve %s: the DNS lookup timed out", e)
+}
+
+func lookupError(e endpoint, err error) *Error {
+	if os.IsTimeout(err) {
+		return lookupTimeoutError(e)
+	}
+	return dialError(e, err)
 }
 
 // refreshNames resolves the known host names again, in case they have moved. The caller must hold rt.mu.

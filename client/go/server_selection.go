@@ -135,7 +135,7 @@ func (rt *router) failHopeless() {
 }
 
 // unsentError returns an error that explains why requests cannot be sent. A reason reported by a server takes
-// precedence over a connection error.
+// precedence over a connection error. The names that have no address follow.
 func (rt *router) unsentError() *Error {
 	var why *Error
 	kind := ErrUnavailable
@@ -156,10 +156,22 @@ func (rt *router) unsentError() *Error {
 			why = c.timeoutError()
 		}
 	})
-	if why == nil {
-		return fail(ErrUnavailable, "timed out connecting to %s", rt.servers[rt.at])
+	for i := range rt.servers {
+		if s := rt.servers[(rt.at+i)%len(rt.servers)]; why == nil && s.ip != "" {
+			why = fail(ErrUnavailable, "timed out connecting to %s", s)
+		}
 	}
-	return &Error{Kind: kind, text: why.text, cause: why.cause}
+	if why == nil {
+		why = lookupTimeoutError(rt.servers[rt.at].endpoint)
+	}
+	text := why.text
+	for _, s := range rt.servers {
+		wasLookedUp := s.ip == "" && (s.why != nil || rt.lookups[s.endpoint].running)
+		if wasLookedUp && s.failureText() != why.text {
+			text += "; " + s.failureText()
+		}
+	}
+	return &Error{Kind: kind, text: text, cause: why.cause}
 }
 
 // gaveReason reports whether s.why, which must not be nil, came from the server and not from the network.

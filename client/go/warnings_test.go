@@ -61,7 +61,7 @@ func TestAClientThatNeverConnectsSaysWhy(t *testing.T) {
 	failsWith(t, receive(t, waits), "", ErrClosed)
 	for _, text := range []string{
 		`level=WARN msg="loquet: no server has been reached yet`, "127.0.0.1:1: connection refused", "127.0.0.1:2",
-		"unknown.invalid:3: no such host", "slow.invalid:4: the name was not resolved in time",
+		"unknown.invalid:3: no such host", "slow.invalid:4: the DNS lookup timed out",
 	} {
 		if log := r.logged(); !strings.Contains(log, text) || strings.Count(log, "\n") != 1 {
 			t.Fatalf("want one record with %q, got %s", text, log)

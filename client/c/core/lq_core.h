@@ -423,6 +423,10 @@ bool lq_core_is_watching(const struct lq_core *core);
  * address to connect to in `*ret_address`. */
 struct lq_connection *lq_core_next_dial(struct lq_core *core, uint64_t now_ms, size_t *ret_address);
 
+/* Reports that a dial has no address yet, because its name is being resolved. The connect timeout
+ * then no longer applies, so each request waits for the lookup until its own deadline. */
+void lq_core_awaits_address(struct lq_core *core, struct lq_connection *connection);
+
 /* Reports that the TCP connection is established and a TLS handshake is starting. The driver calls
  * lq_core_connected when the handshake completes. */
 void lq_core_tls_started(struct lq_core *core, struct lq_connection *connection, uint64_t now_ms);

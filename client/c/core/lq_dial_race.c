@@ -13,6 +13,12 @@ static void restart_stagger(struct lq_core *core, struct lq_connection *connecti
     lq_router_refresh(core, connection);
 }
 
+void lq_core_awaits_address(struct lq_core *core, struct lq_connection *connection)
+{
+    connection->due_ms = LQ_NEVER; /* the lookup's result replaces the address, and ends the dial */
+    lq_router_refresh(core, connection);
+}
+
 void lq_core_tls_started(struct lq_core *core, struct lq_connection *connection, uint64_t now_ms)
 {
     if (connection->phase == LQ_CONNECTION_DIALING && !connection->is_secure) {

@@ -221,6 +221,7 @@ size_t lq_endpoints_resolve_numeric(struct lq_endpoints *endpoints)
     endpoints->n_addresses = 0;
     for (size_t i = 0; i < endpoints->n; i++) {
         endpoints->items[i].is_name = resolve_one(endpoints, i, AI_NUMERICHOST) != 0;
+        endpoints->items[i].has_timed_out = false;
         if (endpoints->items[i].is_name) {
             endpoints->addresses[endpoints->n_addresses++] =
                 (struct lq_endpoint_address){.endpoint = i};
@@ -228,6 +229,12 @@ size_t lq_endpoints_resolve_numeric(struct lq_endpoints *endpoints)
         }
     }
     return n_names;
+}
+
+void lq_endpoints_lookup_error(const char *host, int code, char *ret_text, size_t cap)
+{
+    (void)snprintf(ret_text, cap, "no address for host '%.80s': %s", host,
+                   code == EAI_AGAIN ? LQ_ENDPOINTS_TIMED_OUT : gai_strerror(code));
 }
 
 bool lq_endpoints_resolve(struct lq_endpoints *endpoints, char *ret_error, size_t error_cap)
@@ -239,8 +246,7 @@ bool lq_endpoints_resolve(struct lq_endpoints *endpoints, char *ret_error, size_
         int code = resolve_one(endpoints, i, 0);
         if (code != 0) {
             lq_endpoints_add_old(endpoints, i, &old);
-            (void)snprintf(ret_error, error_cap, "no address for host '%.80s': %s",
-                           endpoints->items[i].host, gai_strerror(code));
+            lq_endpoints_lookup_error(endpoints->items[i].host, code, ret_error, error_cap);
         }
     }
     return endpoints->n_addresses > 0;

@@ -12,7 +12,8 @@
 struct lq_endpoint {
     char host[LQ_HOST_MAX + 1];
     char port[6];
-    bool is_name; /* the host needs a DNS lookup; set by lq_endpoints_resolve_numeric */
+    bool is_name;       /* the host needs a DNS lookup; set by lq_endpoints_resolve_numeric */
+    bool has_timed_out; /* the latest lookup got no usable response from a name server */
 };
 
 struct lq_endpoint_address {
@@ -53,6 +54,12 @@ void lq_endpoints_add_old(struct lq_endpoints *endpoints, size_t i, const struct
 /* Replaces the addresses of endpoint `i` with the result of a DNS lookup. If `found` is NULL, the
  * lookup has failed, and the endpoint keeps its addresses. */
 void lq_endpoints_update(struct lq_endpoints *endpoints, size_t i, const struct addrinfo *found);
+
+/* The text for EAI_AGAIN, which the resolver returns for both causes. */
+#define LQ_ENDPOINTS_TIMED_OUT "the DNS lookup timed out, or the name server failed"
+
+/* Writes the message for a lookup of `host` for which getaddrinfo returned `code`. */
+void lq_endpoints_lookup_error(const char *host, int code, char *ret_text, size_t cap);
 
 /* Returns the index of an address in the list, or SIZE_MAX. */
 size_t lq_endpoints_find(const struct lq_endpoints *endpoints,

@@ -7,7 +7,6 @@
 
 #include <poll.h>
 #include <stdatomic.h>
-#include <stdio.h>
 #include <sys/prctl.h>
 
 /* Once an address is known, opening a client waits at most this long for the other names. */
@@ -59,7 +58,7 @@ static struct lq_name_lookup *start(const struct lq_endpoint *endpoint)
 
     lookup->endpoint = *endpoint;
     lookup->process = lq_fork_generation();
-    lookup->code = EAI_AGAIN;
+    lookup->code = EAI_SYSTEM; /* until the resolver has run */
     atomic_init(&lookup->n_owners, 2);
     lookup->has_thread = lq_client_thread_start(&thread, look_up, lookup) == 0;
     if (lookup->has_thread) {
@@ -130,9 +129,10 @@ void lq_name_lookups_collect(struct lq_name_lookups *lookups, struct lq_endpoint
             continue;
         }
         if (lookup->code != 0) {
-            (void)snprintf(lookups->error, sizeof lookups->error, "no address for host '%.80s': %s",
-                           lookup->endpoint.host, gai_strerror(lookup->code));
+            lq_endpoints_lookup_error(lookup->endpoint.host, lookup->code, lookups->error,
+                                      sizeof lookups->error);
         }
+        endpoints->items[i].has_timed_out = lookup->code == EAI_AGAIN;
         lq_endpoints_update(endpoints, i, lookup->code == 0 ? lookup->found : NULL);
         forget(lookups, i);
     }

@@ -263,6 +263,8 @@ static void dial(struct lq_driver *driver, struct lq_connection *connection, siz
         set_socket(driver, link, lq_socket_dial(driver->cluster.core, connection, address));
     } else if (address->is_missing) { /* the host name lookup has failed, so fail the dial now */
         lq_core_lost(driver->cluster.core, connection, lq_time_now_ms(), LQ_WHY_DIAL, EHOSTUNREACH);
+    } else {
+        lq_core_awaits_address(driver->cluster.core, connection);
     }
 }
 

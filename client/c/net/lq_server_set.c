@@ -36,6 +36,7 @@ static void replace_endpoints(struct lq_server_set *cluster, const struct lq_end
     size_t moved[LQ_ADDRESSES_MAX] = {0};
 
     if (cluster->core != NULL && lq_endpoints_are_same(&cluster->endpoints, endpoints)) {
+        memcpy(cluster->endpoints.items, endpoints->items, sizeof endpoints->items);
         return;
     }
     for (size_t i = 0; i < cluster->endpoints.n_addresses; i++) {
@@ -89,6 +90,13 @@ void lq_server_set_use_name(struct lq_server_set *cluster, const char *name)
         *feed = ' '; /* a newline would terminate the frame */
     }
     lq_core_set_name(cluster->core, text);
+}
+
+bool lq_server_set_is_unreached(const struct lq_operation_outcome *outcome)
+{
+    return !lq_error_text_is_success(outcome->result) &&
+           (outcome->why == LQ_WHY_DIAL || outcome->why == LQ_WHY_NOT_SENT ||
+            outcome->why == LQ_WHY_PING_TIMEOUT);
 }
 
 /* Returns whether connecting failed because the host name did not resolve or is still being
@@ -147,8 +155,30 @@ static void explain_interruption(const struct lq_endpoints *endpoints,
     lq_error_text_add_interruption(outcome, name, why->text, sizeof why->text);
 }
 
-void lq_server_set_explain(const struct lq_server_set *cluster,
-                           const struct lq_operation_outcome *outcome, struct loquet_why *ret_why)
+static bool has_timed_out(const struct lq_endpoints *endpoints, size_t i)
+{
+    const struct lq_endpoint_address *address = &endpoints->addresses[i];
+
+    return address->len == 0 &&
+           (!address->is_missing || endpoints->items[address->endpoint].has_timed_out);
+}
+
+/* Appends why the name of address `i` has no address. */
+static void add_unresolved(const struct lq_endpoints *endpoints, size_t i, struct loquet_why *why)
+{
+    const char *cause =
+        endpoints->addresses[i].is_missing ? LQ_ENDPOINTS_TIMED_OUT : "the DNS lookup timed out";
+    bool has_cause = has_timed_out(endpoints, i);
+    size_t len = strlen(why->text);
+    char name[sizeof why->endpoint];
+
+    name_address(endpoints, i, name, sizeof name);
+    (void)snprintf(why->text + len, sizeof why->text - len, "%sno address is known for %.160s%s%s",
+                   len > 0 ? "; " : "", name, has_cause ? ": " : "", has_cause ? cause : "");
+}
+
+static void explain_outcome(const struct lq_server_set *cluster,
+                            const struct lq_operation_outcome *outcome, struct loquet_why *ret_why)
 {
     const struct lq_endpoints *endpoints = &cluster->endpoints;
 
@@ -156,8 +186,7 @@ void lq_server_set_explain(const struct lq_server_set *cluster,
     lq_error_class_set(ret_why, lq_error_class_of(outcome));
     name_address(endpoints, outcome->address, ret_why->endpoint, sizeof ret_why->endpoint);
     if (lacks_address(endpoints, outcome)) {
-        (void)snprintf(ret_why->text, sizeof ret_why->text, "no address is known for %.200s",
-                       ret_why->endpoint);
+        add_unresolved(endpoints, outcome->address, ret_why);
     } else if (outcome->why == LQ_WHY_TWO_INSTANCES) {
         explain_conflict(endpoints, &outcome->conflict, ret_why);
     } else if (!lq_error_text_is_success(outcome->result)) {
@@ -165,6 +194,30 @@ void lq_server_set_explain(const struct lq_server_set *cluster,
     }
     if (outcome->result == LOQUET_INDETERMINATE) {
         explain_interruption(endpoints, outcome, ret_why);
+    }
+}
+
+/* The address that failed last may not be the one that the request was waiting for. */
+static void add_timed_out_lookup(const struct lq_endpoints *endpoints,
+                                 const struct lq_operation_outcome *outcome, struct loquet_why *why)
+{
+    if (lacks_address(endpoints, outcome) && has_timed_out(endpoints, outcome->address)) {
+        return;
+    }
+    for (size_t i = 0; i < endpoints->n_addresses; i++) {
+        if (has_timed_out(endpoints, i)) {
+            add_unresolved(endpoints, i, why);
+            return;
+        }
+    }
+}
+
+void lq_server_set_explain(const struct lq_server_set *cluster,
+                           const struct lq_operation_outcome *outcome, struct loquet_why *ret_why)
+{
+    explain_outcome(cluster, outcome, ret_why);
+    if (lq_server_set_is_unreached(outcome)) {
+        add_timed_out_lookup(&cluster->endpoints, outcome, ret_why);
     }
     if (outcome->is_continued) {
         lq_error_text_add_continued(ret_why->text, sizeof ret_why->text);
@@ -180,7 +233,7 @@ static void explain_endpoint(const struct lq_server_set *cluster, size_t endpoin
     for (size_t i = 0; i < endpoints->n_addresses; i++) {
         const struct lq_operation_outcome failure = lq_core_first_failure(cluster->core, i);
         if (endpoints->addresses[i].endpoint == endpoint && failure.why != LQ_WHY_NOTHING) {
-            lq_server_set_explain(cluster, &failure, ret_why);
+            explain_outcome(cluster, &failure, ret_why);
             return;
         }
     }

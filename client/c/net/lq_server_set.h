@@ -34,6 +34,9 @@ void lq_server_set_use_tls(struct lq_server_set *cluster, struct lq_client_tls *
  * name. The endpoints must already be set. */
 void lq_server_set_use_name(struct lq_server_set *cluster, const char *name);
 
+/* Returns whether a request failed because no server responded at all. */
+bool lq_server_set_is_unreached(const struct lq_operation_outcome *outcome);
+
 /* Fills in `ret_why` with the outcome's error message, which is "" on success, and with the
  * endpoint involved. */
 void lq_server_set_explain(const struct lq_server_set *cluster,

@@ -12,12 +12,14 @@ struct lq_uv_lookup {
     size_t endpoint;
 };
 
-static void apply(struct loquet_uv *client, size_t endpoint, const struct addrinfo *found)
+static void apply(struct loquet_uv *client, size_t endpoint, int status,
+                  const struct addrinfo *found)
 {
     struct lq_endpoints endpoints = client->base.driver.cluster.endpoints;
 
     client->lookups[endpoint] = NULL;
-    lq_endpoints_update(&endpoints, endpoint, found);
+    endpoints.items[endpoint].has_timed_out = status == UV_EAI_AGAIN;
+    lq_endpoints_update(&endpoints, endpoint, status == 0 ? found : NULL);
     lq_driver_resolved(&client->base.driver, &endpoints);
     if (--client->n_lookups == 0) {
         lq_core_resolved(lq_client_base_core(&client->base), lq_time_now_ms());
@@ -30,7 +32,7 @@ static void on_found(uv_getaddrinfo_t *request, int status, struct addrinfo *fou
     struct lq_uv_lookup *lookup = LQ_CONTAINER(request, struct lq_uv_lookup, request);
 
     if (lookup->client != NULL) {
-        apply(lookup->client, lookup->endpoint, status == 0 ? found : NULL);
+        apply(lookup->client, lookup->endpoint, status, found);
     }
     uv_freeaddrinfo(found);
     lq_free(lookup);

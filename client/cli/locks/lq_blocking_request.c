@@ -11,6 +11,38 @@
 
 #include <unistd.h>
 
+/* The resolver gives each of two name servers 5 s. */
+#define LOOKUP_MS 10000
+
+/* Bounds the delay that a server which responds, but is not ready, adds to a command. */
+#define PROBE_MS 500
+
+static bool has_pending_name(const struct lq_endpoints *endpoints)
+{
+    for (size_t i = 0; i < endpoints->n_addresses; i++) {
+        if (endpoints->addresses[i].len == 0 && !endpoints->addresses[i].is_missing) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Opening the driver waits for only one address. If no server responds there, the command needs the
+ * other names, whose lookups could outlast its request. */
+static void await_needed_names(struct lq_driver *driver)
+{
+    uint64_t by_ms = lq_time_now_ms() + LOOKUP_MS;
+    struct lq_operation_outcome outcome;
+
+    while (has_pending_name(&driver->cluster.endpoints) && lq_time_now_ms() < by_ms) {
+        struct lq_request_params ping =
+            lq_blocking_params(LQ_GOAL_PING, NULL, lq_time_now_ms() + PROBE_MS);
+        if (!lq_blocking_run(driver, &ping, &outcome) || !lq_server_set_is_unreached(&outcome)) {
+            return;
+        }
+    }
+}
+
 enum lq_exit lq_blocking_open(const struct lq_cli *cli, struct lq_driver *driver)
 {
     struct loquet_why why;
@@ -35,6 +67,7 @@ enum lq_exit lq_blocking_open(const struct lq_cli *cli, struct lq_driver *driver
         lq_client_name_get(cli, name, sizeof name);
         lq_core_set_name(driver->cluster.core, name);
     }
+    await_needed_names(driver);
     return LQ_EXIT_OK;
 }
 

@@ -39,6 +39,14 @@ const final = (type, text) => ({ type, retry: 'never', text });
 /** @type {(server: string) => Failure} */
 const timedOut = (server) => ({ ...unreachable(`${server} did not respond in time`), silent: true });
 
+/** @param {string} host @param {NodeJS.ErrnoException | null} [error] undefined while the lookup is in progress */
+function unresolved(host, error) {
+  let problem = ` (${error?.code})`;
+  if (error === undefined) problem = ': the DNS lookup timed out';
+  else if (error?.code === 'EAI_AGAIN') problem = ': the DNS lookup timed out, or the name server failed (EAI_AGAIN)';
+  return unreachable(`cannot resolve host '${host}'${problem}`, error);
+}
+
 /** @type {(server: string) => Failure} */
 const noLeader = (server) => ({ ...unreachable(`${server} has no leader`), leaderless: true });
 
@@ -180,6 +188,6 @@ function ofSocket(error, server) {
 const blocked = (ms) => `this process was blocked for ${(ms / 1000).toFixed(1)} s`;
 
 module.exports = {
-  CLOSED, INSTANCE_CONFLICT, LIMITS, NEEDS_LIST, unreachable, insecure, timedOut, noLeader, tooOld,
+  CLOSED, INSTANCE_CONFLICT, LIMITS, NEEDS_LIST, unreachable, insecure, timedOut, unresolved, noLeader, tooOld,
   belowLevel, otherInstance, poolMismatch, printable, ofReason, ofError, ofSocket, blocked,
 };

@@ -2,7 +2,7 @@
 'use strict';
 
 const { Alarm, now, runningTime } = require('./clock');
-const { timedOut } = require('./failures');
+const { timedOut, unresolved } = require('./failures');
 const { FIRST_CONTACT_TIMEOUT_MS } = require('./limits');
 
 class FirstContact {
@@ -36,9 +36,9 @@ class FirstContact {
     }
     const dialed = new Set(this.#router.connections().map(({ server }) => server));
     const causes = this.#router.servers.inOrder().map((server) => {
-      const { failure, address, endpoint: { label } } = server;
+      const { failure, address, endpoint: { host, label } } = server;
       if (failure) return address ? failure.text : `${label}: ${failure.text}`;
-      if (!address) return `${label} has not been resolved yet`;
+      if (!address) return `${label}: ${unresolved(host).text}`;
       return dialed.has(server) ? timedOut(label).text : `${label} has not been tried yet`;
     });
     const text = `the client has never connected to a ready server: ${[...new Set(causes)].join('; ')}`;

@@ -151,13 +151,18 @@ class ServerSelection {
     return this.#all.every(({ failure, endpoint }) => failure && !failure.leaderless && refusing.has(endpoint));
   }
 
-  /** Returns the failure that best explains why no request can be sent. */
+  /** Returns the failure that best explains why no request can be sent, followed by the names that have no address. */
   explain() {
     const known = this.#all.flatMap(({ failure }) => failure ?? []);
     const best = known.find((failure) => failure.quarantined) ?? known.find((failure) => failure.leaderless)
       ?? known.find((failure) => failure.type === TlsError || failure.overQuota) ?? known[0];
-    if (!best) return failures.timedOut(this.current.endpoint.label);
-    return this.allRefuseTls() ? best : { ...failures.unreachable(best.text, best.cause), silent: best.silent };
+    if (best && this.allRefuseTls()) return best;
+    const silent = this.current.address ? this.current : this.#all.find(({ address }) => address);
+    const main = best ?? (silent && failures.timedOut(silent.endpoint.label));
+    const lookups = this.#all.filter(({ address }) => !address)
+      .map(({ failure, endpoint }) => (failure ?? failures.unresolved(endpoint.host)).text);
+    const text = [...new Set(main ? [main.text, ...lookups] : lookups)].join('; ');
+    return { ...failures.unreachable(text, main?.cause), silent: best ? best.silent : true };
   }
 
   /**
@@ -173,7 +178,7 @@ class ServerSelection {
       if (!error && found.length > 0) {
         this.#replace(old, [...new Set(found.map(({ address }) => address))].slice(0, ADDRESSES_MAX));
       } else if (!old[0].address) { // If a resolved name fails to resolve again, it keeps its old addresses.
-        this.recordFailure(old[0], failures.unreachable(`cannot resolve host '${endpoint.host}' (${error?.code})`, error));
+        this.recordFailure(old[0], failures.unresolved(endpoint.host, error));
       }
       this.#onChange();
     }));

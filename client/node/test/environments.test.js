@@ -110,3 +110,15 @@ test('the first acquire after a name has moved succeeds', async (t) => {
   address = '127.0.0.2';
   assert.ok(await client.tryAcquire('k'));
 });
+
+test('an error names a lookup that timed out, also if another endpoint has failed', async (t) => {
+  const { port } = await serve(t);
+  t.mock.method(dns, 'lookup', (host, _, done) => host === 'late' && setImmediate(done, { code: 'EAI_AGAIN' }));
+  for (const [endpoints, message] of [
+    ['slow', /: cannot resolve host 'slow': the DNS lookup timed out$/],
+    [`127.0.0.2:${port},slow`, /127\.0\.0\.2.*; cannot resolve host 'slow': the DNS lookup timed out$/],
+    [`127.0.0.2:${port},late`, /127\.0\.0\.2.*; cannot resolve host 'late': the DNS lookup timed out, or/],
+  ]) {
+    await assert.rejects(open(t, { endpoints }).acquire('k', { wait: 300 }), { code: 'LOQUET_UNAVAILABLE', message });
+  }
+});

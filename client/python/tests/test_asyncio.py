@@ -3,9 +3,12 @@
 import asyncio
 import functools
 import gc
+import socket
 import sys
+import threading
 import time
 import unittest
+from unittest import mock
 
 import loquet
 from support import TIMEOUT, Case, until
@@ -29,6 +32,25 @@ def in_a_loop(test):
 
 
 class Asyncio(Case):
+    def test_a_slow_lookup_serves_later_event_loops(self):
+        def resolve(host, port, **options):
+            lookups.append(gate := threading.Event())
+            if len(lookups) == 2:
+                lookups[0].set()
+            gate.wait(TIMEOUT)
+            return real("127.0.0.1", port, **options)
+
+        async def work(wait):
+            async with client.lock("k", wait=wait):
+                pass
+
+        lookups, real, client = [], socket.getaddrinfo, loquet.AsyncClient("slow.invalid:" + self.endpoint.rpartition(":")[2])
+        self.addCleanup(lambda: [gate.set() for gate in lookups])
+        with mock.patch("socket.getaddrinfo", resolve), mock.patch("loquet._limits.LOOKUP_SLOW", 0):
+            self.assertRaises(loquet.Unavailable, asyncio.run, work(0.1))
+            for _ in range(2):  # The first lookup ends during the second call, and no other ends.
+                asyncio.run(work(0))
+
     @in_a_loop
     async def test_a_task_that_is_cancelled_just_before_the_close_releases(self, client):
         async def work():

@@ -256,6 +256,12 @@ class FirstContact(Outages):
         self.wait(60)
         self.assertEqual(len(self.events("never_connected")), 1)
 
+    def test_an_error_names_a_lookup_that_has_not_ended(self):
+        self.start(0, names=["slow"])
+        operation = self.acquire()
+        self.wait(6)
+        self.assertIn("cannot resolve host 'slow': the DNS lookup timed out", str(operation.error))
+
     def test_a_later_outage_is_no_reason(self):
         self.start()
         self.release_in_outage([self.hold()])

@@ -69,8 +69,8 @@ LQ_TEST(names_each_endpoint_and_its_cause_once)
     ck_assert_str_eq(
         message,
         "never connected to a ready server: could not connect to 127.0.0.1:1: Connection refused; "
-        "no address is known for missing.invalid:2; 127.0.0.1:3 speaks only TLS: set ca, cert and "
-        "key "
+        "no address is known for missing.invalid:2: the DNS lookup timed out; "
+        "127.0.0.1:3 speaks only TLS: set ca, cert and key "
         "on the client; 127.0.0.1:4 has no leader; 127.0.0.1:5 has not been tried yet");
     lq_core_lost(core, dial(4000), 4000, LQ_WHY_DIAL, ECONNREFUSED);
     ck_assert_int_eq(warnings_at(9000), 1);

@@ -315,9 +315,16 @@ class Router:
         for server in self.servers.rotation:
             if server.endpoint == endpoint and not server.address:
                 server.dials = 0
-                self._fail_over(server, Failure(Unavailable, f"cannot resolve host '{endpoint.host}': {problem}"))
+                self._fail_over(server, endpoint.unresolved(problem))
         self._fail_hopeless()
         self.dispatch()
+
+    def assume_addresses(self, endpoint: Endpoint, addresses: list[Address]) -> None:
+        """Gives a name that has no address those from another router's lookup, until its own lookup ends."""
+        if any(server.endpoint == endpoint and not server.address for server in self.servers.rotation):
+            self.servers.replace(endpoint, addresses)
+            self.look_up(endpoint)
+            self.dispatch()
 
     def report_ready(self, connection: Connection) -> None:
         """Records that the server of `connection` is ready. Switches to that server if the preferred one is failing or slow."""

@@ -20,6 +20,9 @@ class Endpoint(NamedTuple):
     def __str__(self) -> str:
         return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
 
+    def unresolved(self, problem: str | None) -> Failure:
+        return Failure(Unavailable, f"cannot resolve host '{self.host}': {problem}")
+
 
 class Server:
     def __init__(self, endpoint: Endpoint, address: Address | None) -> None:
@@ -32,6 +35,11 @@ class Server:
         self.response_time = 0.0  # how long its latest response took; a waiting acquire only lowers this
         self.dials = 0  # the number of dials in progress; for an unresolved name, 1 during its lookup
         self.announced = False  # Whether the last event about this server was "connected".
+
+    def explain(self) -> Failure:
+        if self.failure or self.address:
+            return self.failure or Failure(Unavailable, f"{self.endpoint} did not respond in time")
+        return self.endpoint.unresolved("the DNS lookup timed out")
 
     def is_denied(self) -> bool:
         return self.failure is not None and self.failure.error is TlsError
@@ -81,8 +89,7 @@ class ServerSelection:
 
     def explain(self) -> Failure:
         """Returns a failure that explains why no request could be sent."""
-        failures = [server.failure or Failure(Unavailable, f"{server.endpoint} did not respond in time")
-                    for server in self.rotation if server.failure or server.dials]
+        failures = [server.explain() for server in self.rotation if server.failure or server.dials]
         failures.sort(key=lambda failure: not failure.reached)
         text = "; ".join(dict.fromkeys(failure.text for failure in failures)) or "timed out before any server responded"
         return Failure(TlsError if self.all_deny(-inf) else Unavailable, text)

@@ -13,22 +13,25 @@ import os
 import time
 import types
 from collections.abc import Callable, Sequence
+from functools import partial
 from math import inf
 
 from .. import _limits as limits
 from .._arguments import Settings
 from .._clock import now, timer_delay
 from .._core.scheduler import Operation
+from .._core.server_selection import Address, Endpoint
 from .._errors import Closed
 from .._reporter import Reporter
 from . import native
-from .driver import Driver, NetworkFactory
+from .driver import Driver, NetworkFactory, drivers
 from .network import start_thread
 
 
 class AsyncDriver(Driver):
     def __init__(self, settings: Settings, reporter: Reporter, network: NetworkFactory) -> None:
         self.loop = asyncio.get_running_loop()
+        self._slowly_resolved = settings.slowly_resolved
         super().__init__(settings, reporter, network)
         self.network.before_close = self._unwatch
         self._context = contextvars.Context()  # Callbacks must not keep, or act in, the context of the first caller.
@@ -38,6 +41,19 @@ class AsyncDriver(Driver):
         self._timer: asyncio.TimerHandle | None = None
         self._timer_due = inf
         self._is_running = self._is_flush_pending = self._damaged = False
+        self.network.on_resolved = self._share_addresses
+        for endpoint, addresses in self._slowly_resolved.copy().items():
+            self.core.router.assume_addresses(endpoint, addresses)
+
+    def _share_addresses(self, endpoint: Endpoint, addresses: list[Address], seconds: float) -> None:
+        """Passes a slow lookup's result to the client's other event loops. With a loop per call, each call could time out otherwise."""
+        if seconds < limits.LOOKUP_SLOW:
+            self._slowly_resolved.pop(endpoint, None)
+            return
+        self._slowly_resolved[endpoint] = addresses
+        for other in drivers.members():
+            if other is not self and isinstance(other, AsyncDriver) and other._slowly_resolved is self._slowly_resolved:
+                other.post(partial(other.core.router.assume_addresses, endpoint, addresses))
 
     def is_current(self) -> bool:
         return asyncio._get_running_loop() is self.loop

@@ -10,6 +10,7 @@ from collections.abc import Callable, Sequence
 from typing import Any, Protocol
 
 from .. import _limits as limits
+from .._clock import now
 from .._core.connection import Connection
 from .._core.router import Router
 from .._core.server_selection import Address, Endpoint
@@ -38,6 +39,7 @@ class Network:
         self.watched: tuple[tuple[int, int], ...] = ()  # (descriptor, events) pairs; replaced whenever they change
         self.before_close: Callable[[int], object] = bool  # called with each descriptor before it is closed
         self.start_thread: Callable[[Callable[[], object]], bool] = start_thread  # runs name lookups
+        self.on_resolved: Callable[[Endpoint, list[Address], float], object] = lambda endpoint, addresses, seconds: None
 
     @staticmethod
     def numeric_address(endpoint: Endpoint) -> Address | None:
@@ -123,11 +125,16 @@ class Network:
 
     def _look_up(self, endpoint: Endpoint) -> None:
         def resolve() -> None:
+            began = now()
             try:
                 addresses, problem = forks.guarded(forks.LOOKUP, _addresses, getaddrinfo, host, endpoint.port, 0), None
             except (OSError, UnicodeError) as error:
                 addresses, problem = [], getattr(error, "strerror", None) or str(error)
+                if isinstance(error, socket.gaierror) and error.errno == socket.EAI_AGAIN:
+                    problem = "the DNS lookup timed out, or the name server failed"
             self._post(lambda: self._router.resolved(endpoint, addresses, problem))
+            if addresses:
+                self.on_resolved(endpoint, addresses, now() - began)
 
         # Prefer the socket module's function, which applications may wrap. A green one cannot run in a native thread.
         getaddrinfo: Callable[..., Any] = _socket.getaddrinfo if green.library() or sys.is_finalizing() else socket.getaddrinfo

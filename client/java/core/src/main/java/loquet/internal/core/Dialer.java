@@ -177,7 +177,7 @@ final class Dialer {
         for (Server server : List.copyOf(router.servers.rotation)) {
             if (server.endpoint.equals(endpoint) && server.address == null) {
                 server.dials = 0;
-                failOver(server, Failure.of(Failure.Kind.UNAVAILABLE, "cannot resolve host '" + endpoint.host() + "': " + problem));
+                failOver(server, server.unresolved(problem));
             }
         }
         router.failHopeless();

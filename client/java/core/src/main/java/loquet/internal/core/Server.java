@@ -30,6 +30,18 @@ final class Server {
         return failure != null || dials > 0;
     }
 
+    Failure explain() {
+        if (failure != null) {
+            return failure;
+        }
+        return address == null ? unresolved("the DNS lookup timed out")
+                : Failure.of(Failure.Kind.UNAVAILABLE, endpoint + " did not respond in time");
+    }
+
+    Failure unresolved(String problem) {
+        return Failure.of(Failure.Kind.UNAVAILABLE, "cannot resolve host '" + endpoint.host() + "': " + problem);
+    }
+
     boolean isDenied() {
         return failure != null && failure.kind() == Failure.Kind.TLS;
     }

@@ -83,8 +83,7 @@ final class ServerSelection {
     Failure explain() {
         String text = rotation.stream()
                 .filter(Server::wasTried)
-                .map(server -> server.failure != null ? server.failure
-                        : Failure.of(Failure.Kind.UNAVAILABLE, server.endpoint + " did not respond in time"))
+                .map(Server::explain)
                 .sorted(Comparator.comparing(failure -> !failure.reached()))
                 .map(Failure::text)
                 .distinct()

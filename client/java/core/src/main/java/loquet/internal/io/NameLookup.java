@@ -22,6 +22,8 @@ import java.util.Locale;
 final class NameLookup {
     /** The spellings repeat after this many seconds, or sooner if the name has fewer than six letters. */
     private static final int SPELLINGS = 64;
+    /** The JVM reports only the text of this error. */
+    private static final String EAI_AGAIN = "Temporary failure in name resolution";
 
     private NameLookup() {
     }
@@ -32,7 +34,17 @@ final class NameLookup {
         try {
             return file != null ? readHosts(Path.of(file), host) : InetAddress.getAllByName(spell(host, (int) (Clock.now() % SPELLINGS)));
         } catch (IOException | InvalidPathException e) {
-            return InetAddress.getAllByName(host); // An application's own resolver may be case-sensitive.
+            return resolveAsGiven(host, e);
+        }
+    }
+
+    /** An application's own resolver may be case-sensitive. A failure may come from the JVM's cache, which omits the reason. */
+    private static InetAddress[] resolveAsGiven(String host, Exception earlier) throws UnknownHostException {
+        try {
+            return InetAddress.getAllByName(host);
+        } catch (UnknownHostException e) {
+            boolean isTimeout = Network.describe(earlier).endsWith(EAI_AGAIN);
+            throw isTimeout ? new UnknownHostException("the DNS lookup timed out, or the name server failed") : e;
         }
     }
 

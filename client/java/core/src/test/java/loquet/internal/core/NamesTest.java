@@ -1,5 +1,6 @@
 package loquet.internal.core;
 
+import static loquet.Support.assertContains;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
@@ -12,6 +13,14 @@ import org.junit.jupiter.api.Test;
 
 /** Tests with a fake clock how the client follows host names that move. */
 class NamesTest {
+    @Test
+    void anErrorNamesALookupThatHasNotEnded() {
+        Scene scene = new Scene(List.of(new Endpoint("slow", 1, null)));
+        Acquire acquire = scene.start(new Acquire(scene.core, "job", Scene.terms(0, 30_000, false), scene.losses::add));
+        scene.pass(6);
+        assertContains("cannot resolve host 'slow': the DNS lookup timed out", acquire.failure().text());
+    }
+
     @Test
     void silentAddressesAreResolvedAgainAndANewOneIsDialedAtOnce() throws UnknownHostException {
         List<InetAddress> old = List.of(InetAddress.getByName("127.0.0.1"));
