@@ -64,9 +64,8 @@ struct lq_host_lookup lq_host_cache_get(const char *host, uint64_t limit_ms)
         lookup.n = known->n_addresses;
         lookup.addresses = known->addresses;
     } else if (known->addresses[0].is_missing) {
-        lookup.error = entry->lookups.code == EAI_AGAIN
-                           ? "the DNS lookup timed out, or the name server failed"
-                           : "cannot resolve the host name";
+        lookup.error =
+            known->items[0].has_timed_out ? LQ_ENDPOINTS_TIMED_OUT : "cannot resolve the host name";
     } else if (lq_time_now_ms() - entry->lookups.began_ms >= limit_ms) {
         lookup.error = "the DNS lookup timed out";
     } else {
