@@ -127,17 +127,6 @@ static void renew_grant(struct lq_core *core, struct lq_operation *request, uint
     lq_router_borrow(core, request);
 }
 
-/* Returns whether too little of a new grant's lease is certain. `loquet run` stops its job after
- * two thirds of a lease, and its first renewal may take a quarter. So a grant is renewed from two
- * fifths on, unless that could make it late. */
-static bool is_aged(const struct lq_operation *request, uint64_t now_ms)
-{
-    bool has_time = now_ms + LQ_DEADLINE_MARGIN_MS + LQ_DELIVERY_MARGIN_MS <= request->deadline_ms;
-
-    return now_ms - request->encoded_ms >
-           (has_time ? request->lease_ms / 5 * 2 : request->lease_ms / 2);
-}
-
 static void granted(struct lq_core *core, struct lq_operation *request,
                     const struct lq_frame *grant, uint64_t now_ms)
 {
@@ -158,7 +147,7 @@ static void granted(struct lq_core *core, struct lq_operation *request,
     lq_client_claim_accepted(&request->claim);
     if (request->lease_ms > request->requested_ms) {
         renew_grant(core, request, LQ_REQUEST_TIMEOUT_MS, now_ms);
-    } else if (is_aged(request, now_ms)) {
+    } else if (now_ms - request->encoded_ms > request->lease_ms / 2) {
         /* The lease may have started at any time since the request was sent. After a long wait,
          * that is too imprecise, so restart the lease at a known time by renewing it. */
         renew_grant(core, request, LQ_DEADLINE_MARGIN_MS, now_ms);

@@ -189,14 +189,12 @@ LQ_TEST(grant_after_a_long_wait_is_confirmed_by_a_renewal)
     ck_assert_uint_eq(outcome.ends_ms, 16003 + 29400);
 }
 
-/* The limit is two fifths of the lease, or half of it near the deadline. */
-LQ_LOOP_TEST(recent_grant_needs_no_renewal, 0, 2)
+LQ_TEST(grant_within_half_a_lease_needs_no_renewal)
 {
     struct lq_frame frame;
-    struct lq_connection *connection = acquire_sent(16000, 30, 1000, &frame);
-    uint64_t now_ms = _i == 0 ? 13000 : 16000;
-    answer(connection, frame, 'A', now_ms);
-    expect(LOQUET_ACQUIRED, now_ms);
+    struct lq_connection *connection = acquire_sent(60000, 30, 1000, &frame);
+    answer(connection, frame, 'A', 16000);
+    expect(LOQUET_ACQUIRED, 16000);
 }
 
 LQ_TEST(unconfirmed_grant_keeps_its_original_expiry)
