@@ -19,7 +19,6 @@ COPY --from=build --chown=65532:65532 /empty /var/lib/loquet
 USER 65532:65532
 ENV PATH=/usr/bin
 EXPOSE 7311 7312 7313
-# Check /livez, not /readyz. Some engines restart unhealthy containers, which does not help a node that is waiting for
-# its peers.
-HEALTHCHECK --interval=5s --timeout=3s --retries=6 CMD ["wget", "-q", "-Y", "off", "-O", "-", "http://127.0.0.1:7313/livez"]
-CMD ["loquetd", "--listen=0.0.0.0:7311", "--admin=0.0.0.0:7313"]
+HEALTHCHECK --interval=5s --timeout=3s --retries=6 CMD ["loquet-healthcheck"]
+# These defaults belong to this command alone. In ENV they would also override the file of a user's `loquetd --config`.
+CMD ["sh", "-c", "exec loquetd --listen=\"${LOQUETD_LISTEN-0.0.0.0:7311}\" --admin=\"${LOQUETD_ADMIN-0.0.0.0:7313}\""]

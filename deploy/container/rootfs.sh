@@ -1,6 +1,6 @@
 #!/bin/bash
-# Builds the image's root file system: loquetd, loquet, busybox for probes and hooks, and the shared libraries that they
-# load on this Debian system. Does not need root.
+# Builds the image's root file system: loquetd, loquet, busybox for jobs, probes and hooks, and the shared libraries that
+# they load on this Debian system. Does not need root.
 #
 # usage: deploy/container/rootfs.sh FOLDER LOQUETD LOQUET        (FOLDER must not exist)
 set -euo pipefail
@@ -53,8 +53,9 @@ ln -s usr/bin "$work/bin"
 install -s "$2" "$work/usr/bin/loquetd"
 install -s "$3" "$work/usr/bin/loquet"
 install "$busybox" "$work/usr/bin/busybox"
-for tool in cat kill ls mkdir mv sh sleep tar wget; do
-    ln -s busybox "$work/usr/bin/$tool"
+install "$(dirname "$0")/healthcheck.sh" "$work/usr/bin/loquet-healthcheck"
+"$busybox" --list | while read -r tool; do
+    [ "$tool" = busybox ] || ln -s busybox "$work/usr/bin/$tool"
 done
 for library in "${libraries[@]}"; do
     install -D "$library" "$work$library"

@@ -15,7 +15,7 @@ from tests.deploy.site import lqshell
 from tests.deploy.site.lqshell import run, until
 
 KNOWN = """image pull_policy restart read_only cap_drop security_opt stop_grace_period environment healthcheck command volumes ports
-           networks group_add mem_limit""".split()
+           networks group_add mem_limit profiles""".split()
 
 PROJECT = "loquet"
 
@@ -87,21 +87,24 @@ class Engine(lqshell.Shell):
     def run(self, words):
         parser = argparse.ArgumentParser()
         parser.add_argument("--name")
-        parser.add_argument("-p", action="append")
+        parser.add_argument("--restart", choices=["unless-stopped"])
+        parser.add_argument("-p", action="append", default=[])
         parser.add_argument("-v", action="append", default=[])
         parser.add_argument("-e", action="append", default=[])
         parser.add_argument("image")
+        parser.add_argument("command", nargs=argparse.REMAINDER)
         given = parser.parse_args(words)
         image = self.images[given.image]
-        spec = Spec(given.name, image.command, image.user, environment=dict(pair.split("=", 1) for pair in given.e),
+        spec = Spec(given.name, given.command or image.command, image.user, environment=dict(pair.split("=", 1) for pair in given.e),
                     mounts=[mount(image, *volume.split(":")) for volume in given.v])
         self.start(image, spec, [port.split(":") for port in given.p])
         self.wait_until_healthy(given.name, image.health)
 
-    def services(self):
+    def services(self, name=""):
+        """Returns the services that `up` starts, or the named one, which may have a profile."""
         if HAS_TOOLS:
             # This also detects warnings from docker-compose, because they would make the output invalid JSON.
-            return json.loads(self.type("docker-compose config --format json"))["services"]
+            return json.loads(self.type(f"docker-compose config --format json {name}"))["services"]
         return yaml.safe_load(pathlib.Path(self.variables()["COMPOSE_FILE"]).read_text())["services"]
 
     def spec_of(self, name, service, variables):
@@ -138,7 +141,7 @@ class Engine(lqshell.Shell):
         parser.add_argument("command", nargs=argparse.REMAINDER)
         given = parser.parse_args(words)
         assert given.T or not redirection, "a terminal would garble the input"
-        service = self.services()[given.service]
+        service = self.services(given.service)[given.service]
         image, spec = self.images[service["image"]], self.spec_of("once", service, {})
         spec.command = ["sh", "-c", "trap 'exit 0' TERM; sleep 600 & wait"]
         spec.mounts += [mount(image, *volume.split(":")) for volume in given.v]

@@ -34,18 +34,44 @@ class Image(Case):
         self.assertIn("single", engine.type("loquet ping && loquet status"))
         status = engine.type("docker exec loquet cat /proc/1/status")
         self.assertRegex(status, r"(?s)Name:\tloquetd\n.*Uid:\t65532\t.*CapEff:\t0{16}\n")
+        for job in ('echo "one at a time"', "date", "env", "hostname", "true"):
+            engine.type(f"docker exec loquet loquet run job -- {job}")
         engine.type(stop)
+
+    @isolated
+    def test_addresses(self):
+        """Each server must also pass the image's health check, which `docker run` waits for here."""
+        engine = built(self)
+        os.mkdir("settings")
+        pathlib.Path("settings/loquetd.conf").write_text('listen = "127.0.0.1:8001";')
+        for arguments, addresses in {
+            "loquet:local": "0.0.0.0:7311 0.0.0.0:7313",
+            "-e LOQUETD_LISTEN=127.0.0.1:8001 loquet:local": "127.0.0.1:8001 0.0.0.0:7313",
+            "-e LOQUETD_ADMIN=127.0.0.2:8003 loquet:local": "0.0.0.0:7311 127.0.0.2:8003",
+            "-e LOQUETD_ADMIN=[::]:8003 loquet:local": "0.0.0.0:7311 :::8003",
+            "-e LOQUETD_ADMIN= loquet:local": "0.0.0.0:7311",
+            "loquet:local loquetd": "127.0.0.1:7311 127.0.0.1:7313",
+            "-v settings:/etc/loquet loquet:local loquetd --config /etc/loquet/loquetd.conf": "127.0.0.1:8001 127.0.0.1:7313",
+        }.items():
+            with self.subTest(arguments):
+                engine.type(f"docker run -d --name loquet {arguments}")
+                engine.until(f"docker exec loquet loquet ping --endpoints 127.0.0.1:{8001 if '8001' in addresses else 7311}")
+                self.assertCountEqual(re.findall(r"\S+:\d+", engine.type("docker exec loquet netstat -ltn")), addresses.split())
+                engine.type("docker exec loquet env LOQUETD_ADMIN=127.0.0.1:9 loquet-healthcheck", status=1)
+                engine.type("docker stop loquet")
 
     @covers(PAGE, "Keep locks in a volume")
     @isolated
     def test_a_durable_server_outlives_its_container(self):
         engine = built(self)
-        engine.section("Keep locks in a volume")
+        start, stop = doc_blocks.commands_under(PAGE, "Keep locks in a volume")
+        engine.type(start)
+        engine.type("curl --fail --header 'Host: loquet-durable:7313' http://127.0.0.1:7313/metrics")
         engine.type("loquet run --wait 60 --lease 10m job -- timeout 500 sh -c 'until [ -e done ]; do sleep 0.1; done' &")
         engine.until("loquet who job")
         engine.type("loquet reserve frozen --reason audit")
-        engine.type("docker stop loquet-durable")
-        engine.section("Keep locks in a volume")
+        engine.type(stop)
+        engine.type(start)
         engine.until("loquet status")
         self.assertIn("audit", engine.type("loquet acquire frozen", status=75))
         engine.type("loquet who job && touch done && wait $!")
@@ -133,7 +159,10 @@ class ComposeWithTls(Case):
     @isolated
     def test_page(self):
         engine = built(self)
-        engine.section("Compose")
-        engine.type(f"loquet run {ENDPOINTS} --wait 60 key -- true")
-        engine.type("unset LOQUET_TLS_CERT LOQUET_TLS_KEY LOQUET_TLS_CA")
-        self.assertIn("TLS", engine.type(f"! loquet acquire {ENDPOINTS} key"))
+        os.remove("bin/loquet")  # macOS and Windows have none
+        engine.section("Keep locks in a volume")
+        self.assertEqual(engine.section("Compose").count("one at a time\n"), 2)
+        engine.until("docker compose run --rm operator loquet status")
+        tls = "--ca certificates/ca.pem --cert certificates/operator/cert.pem --key certificates/operator/key.pem"
+        engine.type(f"{LOQUET} run {ENDPOINTS} {tls} --wait 60 key -- true")
+        self.assertIn("TLS", engine.type(f"! {LOQUET} acquire {ENDPOINTS} key"))
