@@ -133,6 +133,7 @@ link_user_configuration() {
         is_default=''
     else
         echo "loquet now uses this cluster by default: see $file"
+        echo "libraries ignore that file, so give programs LOQUET_ENDPOINTS=$(addresses 0)"
     fi
 }
 

@@ -3,6 +3,7 @@
 #include "lq_check.h"
 #include "lq_cli_tls.h"
 #include "lq_client_name.h"
+#include "lq_host_cache.h"
 #include "lq_kernel.h"
 #include "lq_limits.h"
 #include "lq_output.h"
@@ -10,9 +11,6 @@
 #include "lq_time.h"
 
 #include <unistd.h>
-
-/* The resolver gives each of two name servers 5 s. */
-#define LOOKUP_MS 10000
 
 /* Bounds the delay that a server which responds, but is not ready, adds to a command. */
 #define PROBE_MS 500
@@ -31,7 +29,7 @@ static bool has_pending_name(const struct lq_endpoints *endpoints)
  * other names, whose lookups could outlast its request. */
 static void await_needed_names(struct lq_driver *driver)
 {
-    uint64_t by_ms = lq_time_now_ms() + LOOKUP_MS;
+    uint64_t by_ms = lq_time_now_ms() + LQ_LOOKUP_NEEDED_MS;
     struct lq_operation_outcome outcome;
 
     while (has_pending_name(&driver->cluster.endpoints) && lq_time_now_ms() < by_ms) {
