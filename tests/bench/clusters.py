@@ -315,7 +315,7 @@ class Loquet(Cluster):
         self.wait_ready()
 
     def prepare(self, node):
-        node.program, node.unknown_options = self.program, [lqcluster.NO_CREATE_DELAY]  # it may be an earlier release
+        node.program = self.program
 
     def launch(self, *nodes):
         for node in nodes:

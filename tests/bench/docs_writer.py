@@ -1,10 +1,18 @@
-"""Writes measured figures into the documentation, between `<!-- measured: NAME -->` and `<!-- end -->`."""
+"""Writes measured figures into the documentation, between `<!-- measured: NAME -->` and `<!-- end -->`.
+
+Every block has an *origin*: the version and the processor that it was measured with. A page's block "origin", if it has one, states
+the most common origin. Any other is stated in a caption.
+"""
 
 import pathlib
 import re
-from collections.abc import Collection
+import statistics
 
-from tests.bench.reports import NAMES, cell, figure, rate, runs_of, table
+from tests.bench.reports import NAMES, cell, figure, rate, ratios, runs_of, table
+from tests.bench.sections.throughput import HEADLINE, TUNED
+
+BLOCK = re.compile(r"<!-- measured: (\w+) -->((?:(?!<!--).)*)<!-- end -->", flags=re.DOTALL)
+COMMON, CAPTION = "Unless noted, figures were measured with ", "\n\nMeasured with "
 
 
 def merge_rows(old: str, new: str) -> str:
@@ -14,26 +22,42 @@ def merge_rows(old: str, new: str) -> str:
     return "\n".join({row.split("|")[1]: row for row in (*old.split("\n"), *new.split("\n"))}.values())
 
 
-def replace_blocks(page: pathlib.Path, blocks: dict[str, str], keeping_rows: Collection[str] = ()) -> None:
-    """The blocks named in `keeping_rows` are tables, which are merged. Raises ValueError, and leaves the page unchanged, if it lacks
-    the marks for one of the blocks."""
-    text = page.read_text(encoding="utf-8")
-    for name, block in blocks.items():
-        mark = "<!-- measured: %s -->" % name
-        found = list(re.finditer(re.escape(mark) + r"((?:(?!<!--).)*)<!-- end -->", text, flags=re.DOTALL))
-        if len(found) != 1:
-            raise ValueError("%s must contain %s once, followed by <!-- end -->" % (page, mark))
-        if name in keeping_rows:
-            block = merge_rows(found[0].group(1).strip(), block)
-        text = "%s\n\n%s\n\n%s" % (text[: found[0].start(1)], block, text[found[0].end(1) :])
-    page.write_text(text, encoding="utf-8")
+def replace_block(page: pathlib.Path, name: str, text: str, origin: str, keeps_rows: bool = False) -> None:
+    """With `keeps_rows`, the block is a table, which is merged with an old one of the same origin. Raises ValueError, and leaves the
+    page unchanged, if it lacks the block's marks."""
+    old = page.read_text(encoding="utf-8")
+    found = BLOCK.findall(old)
+    if [each for each, _ in found].count(name) != 1:
+        raise ValueError("%s must contain <!-- measured: %s --> once, followed by <!-- end -->" % (page, name))
+    common = dict(found).get("origin", "").strip().removeprefix(COMMON)
+    texts, origins = {}, {}
+    for each, body in found:
+        if each != "origin" and body.strip():
+            texts[each], _, caption = body.strip().partition(CAPTION)
+            origins[each] = caption or common
+    origin += "."
+    texts[name] = merge_rows(texts[name], text) if keeps_rows and origins.get(name) == origin else text
+    origins[name] = origin
+    common = common and statistics.mode(origins.values())
+    bodies = {each: texts[each] + (CAPTION + origins[each] if origins[each] != common else "") for each in texts}
+    bodies["origin"] = COMMON + common
+
+    def rewrite(block: re.Match) -> str:
+        return "<!-- measured: %s -->\n\n%s\n\n<!-- end -->" % (block[1], bodies[block[1]]) if block[1] in bodies else block[0]
+
+    page.write_text(BLOCK.sub(rewrite, old), encoding="utf-8")
+
+
+def two_digits(value: float) -> str:
+    rounded = float("%.2g" % value)
+    return format(rounded, ".0f" if rounded >= 10 else "#.2g")
 
 
 def quotient(ours: list[dict], theirs: list[dict]) -> str:
-    """Divides the rates as they are printed, and keeps two digits."""
+    """Divides the medians as they are printed, and adds the range of the rounds' ratios."""
     dividend, divisor = (float(figure(runs, rate).replace(",", "")) for runs in (ours, theirs))
-    rounded = float("%.2g" % (dividend / divisor))
-    return format(rounded, ".0f" if rounded >= 10 else "#.2g") + "×"
+    rounds = ratios(ours, theirs)
+    return "%s× (%s–%s)" % tuple(map(two_digits, (dividend / divisor, min(rounds), max(rounds))))
 
 
 def summary(throughput: dict) -> str:
@@ -43,7 +67,5 @@ def summary(throughput: dict) -> str:
         ours = runs_of(throughput, "loquet/" + load)
         return cell(throughput, "%s/%s" % (rival, load), lambda theirs: quotient(ours, theirs) if ours else "failed")
 
-    rivals = ("etcd", "zookeeper", "nats")
-    return table(["Loquet's throughput relative to", *(NAMES[rival] for rival in rivals)], [
-        [title, *(times(rival, load) for rival in rivals)] for title, load in (("64 clients", "64"), ("Pipelined", "pipelined"))
-    ])  # fmt: skip
+    rows = [[load, *(times(rival, load) for rival in TUNED)] for load in HEADLINE]
+    return table(["Loquet's throughput relative to", *(NAMES[rival] for rival in TUNED)], rows)

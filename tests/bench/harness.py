@@ -15,6 +15,7 @@ from tests.bench import clusters, lqbench, reports, servers
 
 TROUBLE = (OSError, ValueError, subprocess.SubprocessError, http.client.HTTPException, *servers.TROUBLE)
 RIVALS = ("etcd", "zookeeper")
+BASELINES = ("baseline", "fixed_baseline")  # the previous release and 0.3.0; each is also the option that names its program
 RUN_TIMEOUT_S = 120  # beyond the measured time
 OWN_KEYS = ("--keys", "own", "--key-set", 100_000)
 
@@ -34,9 +35,16 @@ class Shape(NamedTuple):
 
 PIPELINED = Shape(16, 512)
 
-# The loads that warm up ZooKeeper, and the measured time of each. With the unmeasured fifth, they take 30 s.
-JIT_WARMUP = (Shape(64, 1, "all nodes"), Shape(16, 64))
-JIT_WARMUP_S = 12.5
+# The two ways to connect 64 clients. Sharing a connection saves system calls, so systems are compared only within one way.
+CONNECTED = {"64 connections": Shape(64), "64 on one connection": Shape(1, 64)}
+
+# The loads that warm up a system after its start, with their seconds, to which load() adds a fifth. ZooKeeper's JIT compiler needs
+# 30 s. Under a pipelined load, Loquet spends its first seconds on page faults.
+WARMUPS = {
+    "zookeeper": ((Shape(64, 1, "all nodes"), 12.5), (Shape(16, 64), 12.5)),
+    **dict.fromkeys(("loquet", "floor", *BASELINES), ((PIPELINED, 2),)),
+}
+DEFAULT_WARMUP = ((Shape(64), 2),)
 
 # The ways to measure one series, by name. Each returns a report.
 Variants = dict[str, Callable[[], dict]]
@@ -73,7 +81,7 @@ def settle(pids: list[int], most_s: float = 3) -> None:
 
 
 class Harness:
-    """Holds the options, and the systems that stay running between runs so that ZooKeeper needs only one JIT warm-up."""
+    """Holds the options, and the systems that stay running between runs so that each needs only one warm-up."""
 
     def __init__(self, options: argparse.Namespace) -> None:
         self.options = options
@@ -103,7 +111,7 @@ class Harness:
         create = {
             "loquet": clusters.Loquet, "standalone": clusters.Standalone, "floor": clusters.Floor, "zookeeper": clusters.ZooKeeper,
             "redis": clusters.Redis, "etcd": lambda folder: clusters.Etcd(folder, self.options.etcd),
-            "baseline": lambda folder: clusters.Loquet(folder, program=self.options.baseline),
+            **dict.fromkeys(BASELINES, lambda folder: clusters.Loquet(folder, program=getattr(self.options, system))),
             "http": clusters.LoquetHttp, "etcd-http": lambda folder: clusters.EtcdGateway(folder, self.options.etcd),
             "nats": lambda folder: clusters.Nats(folder, self.options.nats),
             "loquet-durable": lambda folder: clusters.Standalone(folder, "--durable", "--data-dir=%s/loquet/data" % folder),
@@ -120,8 +128,8 @@ class Harness:
             try:
                 with contextlib.ExitStack() as stack:
                     cluster = stack.enter_context(self.fresh(system))
-                    for shape in JIT_WARMUP if system == "zookeeper" else ():
-                        load(cluster, shape, self.seconds(JIT_WARMUP_S))
+                    for shape, seconds in WARMUPS.get(system, DEFAULT_WARMUP):
+                        load(cluster, shape, self.seconds(seconds))
                     self.running[system] = cluster, stack.pop_all()
             except TROUBLE as trouble:
                 self.unavailable[system] = str(trouble)
@@ -148,7 +156,8 @@ class Harness:
     def variants(self, system: str, shapes: list[Shape], seconds: float, *options: object) -> Variants:
         return {str(shape): lambda shape=shape: self.run(system, shape, seconds, *options) for shape in shapes}
 
-    def alternate(self, plan: dict[str, Variants], rounds: int, score: Callable = reports.rate, most_s: float = math.inf) -> dict:
+    def alternate(self, plan: dict[str, Variants], rounds: int, score: Callable = reports.rate, most_s: float = math.inf,
+                  between_rounds: Callable[[], None] = lambda: None) -> dict:  # fmt: skip
         """Measures each series of `plan` once per round, in reverse order in every other round, and returns the series (see
         reports.py). The first round tries all variants, and the others repeat the one with the highest score. A series whose first
         round fails is not repeated. No round starts after `most_s` seconds, unless --rounds was given."""
@@ -157,6 +166,7 @@ class Harness:
         for number in range(1, self.options.rounds or rounds):
             if not self.options.rounds and time.monotonic() > deadline:
                 break
+            between_rounds()
             for key in reversed(plan) if number % 2 else plan:
                 if found[key]["runs"]:
                     result = attempt(key, plan[key][found[key]["variant"]])

@@ -1,11 +1,12 @@
-"""Measures every figure in the documentation, in about 45 minutes on two cores, and prints the tables and goals.
+"""Measures every figure in the documentation, in about an hour on two cores, and prints the tables and goals.
 
 Each section's raw results are kept in FOLDER/SECTION.json. The output covers every section found there, so --only repeats one
 section and keeps the others. With --only, --write-docs rewrites only those sections. If another system fails, its cells say so.
 If a section fails, it keeps its text on the page, the run continues, and the last line names it.
 
 LOQUETD, LOQUET and LQ_BENCH select the binaries; the default is the release build. measure.sh builds them first.
-Exit status: 0 success, 1 a goal was missed, 2 a run of Loquet or a whole section failed, 64 invalid options, 69 a missing binary.
+A missed goal is only printed. Exit status: 0 success, 1 a lost lock, a failed call or a regression, 2 a run of Loquet or a whole
+section failed, for example on a wrong response, 64 invalid options, 69 a missing binary.
 """
 
 import argparse
@@ -24,6 +25,7 @@ from tests.bench import docs_writer, lqbench
 from tests.bench.goals import Goals
 from tests.bench.harness import TROUBLE, Harness
 from tests.bench.reports import number, rate
+from tests.bench.sections.machine import origin
 from tests.support import lqprograms
 from tests.support.lqprocess import allow_all_files
 
@@ -34,7 +36,7 @@ BENCHMARKS, SIZING, RESULTS = "docs/benchmarks.md", "docs/sizing.md", "tests/ben
 # The default sections, in the order in which they run, and their pages.
 PAGES = {
     "machine": BENCHMARKS, "throughput": BENCHMARKS, "latency": BENCHMARKS, "connections": RESULTS, "failover": BENCHMARKS,
-    "progress": BENCHMARKS, "holding": RESULTS, "disks": BENCHMARKS, "isolation": RESULTS, "release": None, "standalone": RESULTS,
+    "progress": BENCHMARKS, "holding": RESULTS, "disks": BENCHMARKS, "isolation": RESULTS, "release": RESULTS, "standalone": RESULTS,
     "durable": RESULTS, "tls": RESULTS, "http": RESULTS, "waiters": RESULTS, "watchers": RESULTS, "notice": RESULTS,
     "capacity": SIZING, "values": SIZING,
 }  # fmt: skip
@@ -43,7 +45,8 @@ SECTIONS = {name: importlib.import_module("tests.bench.sections." + name) for na
 # These sections continue with the warmed-up systems of the section before them.
 REUSES_SYSTEMS = ("latency", "connections", "failover")
 
-OTHERS = ("etcd", "zookeeper", "nats", "floor", "redis", "baseline")
+PREVIOUS_RELEASE = "0.6.0"
+OTHERS = ("etcd", "zookeeper", "nats", "floor", "redis")
 
 # A run counts as disturbed if other processes and kernel threads used more than this fraction of a core.
 DISTURBED = 0.5
@@ -64,11 +67,13 @@ def parse() -> argparse.Namespace:
     add("--write-docs", nargs="?", const=root, type=pathlib.Path, metavar="ROOT", help="update the tables in the documentation")
     add("--out", type=pathlib.Path, default=root / "build/bench-results", metavar="FOLDER", help="for raw results (build/bench-results)")
     add("--dir", help="directory for the servers' data, on the disk to measure (TMPDIR)")
-    add("--without", choices=OTHERS, action="append", default=[], metavar="SYSTEM", help="leave out " + ", ".join(OTHERS))
+    add("--without", choices=(*OTHERS, "baseline"), action="append", default=[], metavar="SYSTEM",
+        help="leave out %s, or baseline (both earlier releases)" % ", ".join(OTHERS))  # fmt: skip
     add("--etcd", default=str(root / "build/rivals/etcd"), metavar="PROGRAM", help="the etcd binary (build/rivals/etcd)")
     add("--nats", default=str(root / "build/rivals/nats-server"), metavar="PROGRAM", help="the NATS binary (build/rivals/nats-server)")
-    add("--baseline", default=str(root / "build/baseline/0.6.0/bin/loquetd"), metavar="PROGRAM",
-        help="an optimized loquetd of the previous release (build/baseline/0.6.0/bin/loquetd)")  # fmt: skip
+    for option, version in (("--baseline", PREVIOUS_RELEASE), ("--fixed-baseline", "0.3.0")):
+        path = "build/baseline/%s/bin/loquetd" % version
+        add(option, default=str(root / path), metavar="PROGRAM", help="an optimized loquetd to compare with (%s)" % path)
     add("--client", action="append", metavar="DRIVER", help="measure only this library, named as in tests/clients/conformance (all)")
     add("--rounds", type=int, help="rounds of every measurement (by section); in progress, the number of kills")
     add("--time-factor", type=float, default=1, metavar="X", help="multiplies the duration of every run (1)")
@@ -101,27 +106,26 @@ def measure(options: argparse.Namespace, failed: set[str]) -> None:
             with contained(name, failed):
                 if name not in REUSES_SYSTEMS:
                     harness.stop()
-                path.write_text(json.dumps(SECTIONS[name].measure(harness)), encoding="utf-8")
+                path.write_text(json.dumps({"origin": origin(PREVIOUS_RELEASE), "data": SECTIONS[name].measure(harness)}), encoding="utf-8")
             print("%s took %.0f s" % (name, time.monotonic() - began), flush=True)
     finally:
         harness.stop()
 
 
-def write_docs(root: pathlib.Path, name: str, data: dict) -> None:
-    keeping_rows = [name] if hasattr(SECTIONS[name], "KEEPS_ROWS") else []
+def write_docs(root: pathlib.Path, name: str, data: dict, measured_with: str) -> None:
     if page := PAGES.get(name):
-        docs_writer.replace_blocks(root / page, {name: SECTIONS[name].render(data)}, keeping_rows)
+        docs_writer.replace_block(root / page, name, SECTIONS[name].render(data), measured_with, hasattr(SECTIONS[name], "KEEPS_ROWS"))
     if name == "throughput":
-        docs_writer.replace_blocks(root / "README.md", {"summary": docs_writer.summary(data)})
+        docs_writer.replace_block(root / "README.md", "summary", docs_writer.summary(data), measured_with)
 
 
 def describe(trial: dict | str) -> str:
     return "failed" if isinstance(trial, str) else number(rate(trial)) + " pairs/s"
 
 
-def show(name: str, data: dict, goals: Goals) -> bool:
-    """Prints a section's tables and warnings, and adds its goals. Returns False if a run of Loquet failed."""
-    print("\n## %s\n\n%s\n" % (name, SECTIONS[name].render(data)))
+def show(name: str, data: dict, measured_with: str, goals: Goals) -> bool:
+    """Prints a section's tables and warnings, and adds its goals. Returns False if a run of any Loquet release failed."""
+    print("\n## %s, with %s\n\n%s\n" % (name, measured_with, SECTIONS[name].render(data)))
     for key, series in data.items():
         if "trials" in series:
             print("variants of %s: %s" % (key, "; ".join("%s: %s" % (n, describe(r)) for n, r in series["trials"].items())))
@@ -143,16 +147,18 @@ def report(options: argparse.Namespace, failed: set[str]) -> int:
         return 2
     for name, path in paths.items():
         with contained(name, failed):
-            data = json.loads(path.read_text(encoding="utf-8"))
-            if not show(name, data, goals):
+            stored = json.loads(path.read_text(encoding="utf-8"))
+            if not show(name, stored["data"], stored["origin"], goals):
                 failed.add(name)
             if options.write_docs and name in (options.only or PAGES):
-                write_docs(options.write_docs, name, data)
-    are_met = goals.show()
+                write_docs(options.write_docs, name, stored["data"], stored["origin"])
+    goals.show()
+    sys.stdout.flush()
+    if goals.violations:
+        print("measure: requirements not met: %s" % "; ".join(goals.violations), file=sys.stderr)
     if failed:
-        sys.stdout.flush()
         print("measure: to repeat what failed: %s" % " ".join("--only " + name for name in SECTIONS if name in failed), file=sys.stderr)
-    return 2 if failed else 0 if are_met else 1
+    return 2 if failed else 1 if goals.violations else 0
 
 
 def main() -> int:

@@ -4,6 +4,7 @@ A *series* is one setup, measured once per round: {"runs": [report, ...], "failu
 variants, "variant" names the one that was chosen, and "trials" has the first round's report or error message for each.
 """
 
+import math
 import statistics
 from collections.abc import Callable
 
@@ -40,9 +41,22 @@ def median(runs: list[dict], value: Value) -> float:
     return statistics.median(map(value, runs))
 
 
+def ratios(ours: list[dict], theirs: list[dict], value: Value = rate) -> list[float]:
+    """Returns the ratio within each round."""
+    return [value(a) / value(b) for a, b in zip(ours, theirs)]
+
+
 def ratio(ours: list[dict], theirs: list[dict], value: Value = rate) -> float:
-    """Returns the median of the per-round ratios."""
-    return statistics.median(value(a) / value(b) for a, b in zip(ours, theirs))
+    return statistics.median(ratios(ours, theirs, value))
+
+
+def median_interval(values: list[float]) -> tuple[float, float] | None:
+    """Returns a confidence interval of at least 95% for the median of independent values, or None for fewer than six. It is that
+    of the sign test, which assumes no distribution, so that a run in which the machine stalled cannot distort it."""
+    ordered, n = sorted(values), len(values)
+    # The median lies below ordered[i] only if at most i values fall below it, and each does so with a probability of one half.
+    ranks = [i for i in range(n) if sum(math.comb(n, k) for k in range(i + 1)) / 2**n <= 0.025]
+    return (ordered[ranks[-1]], ordered[-1 - ranks[-1]]) if ranks else None
 
 
 def runs_of(data: dict, key: str) -> list[dict]:
@@ -57,6 +71,10 @@ def number(value: float) -> str:
 
 def figure(runs: list[dict], value: Value) -> str:
     return number(median(runs, value))
+
+
+def figure_and_range(runs: list[dict], value: Value) -> str:
+    return "%s (%s–%s)" % (figure(runs, value), number(min(map(value, runs))), number(max(map(value, runs))))
 
 
 def median_and_maximum(values: list[float]) -> str:

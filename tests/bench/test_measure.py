@@ -27,22 +27,24 @@ class Measure(unittest.TestCase):
         root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         for folder in ("docs", "data", "tests/bench"):
             (root / folder).mkdir(parents=True)
-        pages, readme, out = {page for page in measure.PAGES.values() if page}, root / "README.md", root / "out"
+        pages, readme, out = set(measure.PAGES.values()), root / "README.md", root / "out"
         for page in pages:
             names = (name for name in measure.PAGES if measure.PAGES[name] == page)
             (root / page).write_text("".join("<!-- measured: %s -->\nold\n<!-- end -->\n" % name for name in names))
         readme.write_text("<!-- measured: summary -->\nold\n<!-- end -->\n")
-        options = (*TINY, "--baseline", lqprograms.find("LOQUETD"), "--out", out, "--dir", root / "data", "--write-docs", root)
+        baselines = ("--baseline", lqprograms.find("LOQUETD"), "--fixed-baseline", lqprograms.find("LOQUETD"))
+        options = (*TINY, *baselines, "--out", out, "--dir", root / "data", "--write-docs", root)
 
         done = run(*options)
-        self.assertIn(done.returncode, (0, 1), done.stdout + done.stderr)  # goals mean nothing on this scale
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.assertEqual(done.stderr, "")
         self.assertEqual(os.listdir(root / "data"), [], "server data was left behind")
         text = "".join((root / page).read_text() for page in pages)
         self.assertNotIn("\nold\n", text + readme.read_text())
         self.assertRegex(readme.read_text(), r"\| Pipelined \| failed \|  \| failed \|")
         self.assertRegex(text, r"\| Python \| [\d,.]+ / [\d,.]+ \|  \| [\d,.]+ / [\d,.]+ \| \d+ \| 1 / 1 \|")
-        self.assertRegex(done.stdout, r"\| Pipelined \| [\d,.]+ \| \d+\.\d\d \|")
+        self.assertRegex(readme.read_text(), r"\nMeasured with .*Loquet \d+\.\d+\.\d+ on \d+ cores of \w")
+        self.assertRegex(text, r"(\| [\d.]+, (64 connections|pipelined) \| \d+\.\d\d \| too few rounds \| \d+\.\d\d \|\n){4}")
         self.assertRegex(text, r"\| Python \| \d+ / \d+ \| [\d.]+ / [\d.]+ \| [\d.]+ / [\d.]+ \|\n")
         self.assertRegex(text, r"\| 2 s, Loquet (\| [\d,.]+ ){3}\| \d+ \+ \d+ \|\n")
 

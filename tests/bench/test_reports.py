@@ -4,6 +4,8 @@ import argparse
 import io
 import json
 import pathlib
+import random
+import re
 import tempfile
 import unittest
 from contextlib import redirect_stderr, redirect_stdout
@@ -28,7 +30,7 @@ def series(*runs, failures=()):
 
 def show(section, data):
     with tempfile.TemporaryDirectory() as folder, redirect_stdout(io.StringIO()) as out, redirect_stderr(out):
-        pathlib.Path(folder, section + ".json").write_text(json.dumps(data))
+        pathlib.Path(folder, section + ".json").write_text(json.dumps({"origin": "a build", "data": data}))
         return measure.report(argparse.Namespace(out=pathlib.Path(folder), write_docs=None), set()), out.getvalue()
 
 
@@ -41,14 +43,40 @@ def missed(section, data):
 class Verdicts(unittest.TestCase):
     def test_work_that_moved_to_the_kernel_is_no_gain(self):
         for cpu, kernel, count in ((15, 0, 0), (10, 6, 1), (16, 0, 2)):
-            data = {"loquet/256": series(run(cpu=cpu, kernel=kernel)), "floor/256": series(run())}
+            data = {"loquet/256 connections": series(run(cpu=cpu, kernel=kernel)), "floor/256 connections": series(run())}
             self.assertEqual(len(missed("throughput", data)), count)
 
-    def test_release(self):
-        for ours, status in ((97, 0), (96, 1)):
-            found = show("release", {"loquet/Pipelined": series(run(ours, cpu=12)), "baseline/Pipelined": series(run(100))})
-            self.assertEqual(found[0], status)
-            self.assertIn("| Pipelined | 100 | 0.%d | 1.20 |" % ours, found[1])
+    def test_only_a_loss_beyond_the_noise_against_the_previous_release_fails(self):
+        for baseline, rates, status, row in (
+            ("baseline", [96] * 15, 1, "0.96 | 0.96–0.96"), ("baseline", [97] * 15, 0, "0.97 | 0.97–0.97"),
+            ("baseline", [90] * 12 + [300] * 3, 1, "0.90 | 0.90–0.90"), ("baseline", [90] * 11 + [100] * 4, 0, "0.90 | 0.90–1.00"),
+            ("baseline", [50] * 5, 0, "0.50 | too few rounds"), ("fixed_baseline", [50] * 15, 0, "0.50 | 0.50–0.50"),
+        ):  # fmt: skip
+            drift = range(1, len(rates) + 1)  # the machine's speed in each round, which pairing must cancel
+            found = show("release", {
+                "loquet/Pipelined": series(*(run(rate * speed, cpu=12) for rate, speed in zip(rates, drift))),
+                baseline + "/Pipelined": {**series(*(run(100 * speed) for speed in drift)), "version": "0.1.0"},
+            })  # fmt: skip
+            self.assertEqual(found[0], status, found[1])
+            self.assertIn("| 0.1.0, pipelined | %s | 1.20 |" % row, found[1])
+            self.assertRegex(found[1], r"\n%s +pairs/s over 0.1.0, pipelined " % ("met" if rates[0] == 97 else "missed"))
+
+    def test_the_interval_covers_the_median_of_skewed_noise(self):
+        draw = random.Random(1).lognormvariate
+        for rounds in (6, 9, 17):
+            intervals = [reports.median_interval([draw(0, 1) for _ in range(rounds)]) for _ in range(2000)]
+            self.assertTrue(0.94 < sum(low <= 1 <= high for low, high in intervals) / 2000 < 0.98, rounds)
+
+    def test_a_lock_that_loquet_loses_fails_the_run(self):
+        disk = {"sync_ms": 10, "slow_ms": 10, "restart_ms": 10, "slow_lost": 0, "restart_lost": 0}
+        holding = {"cores": 1, "bytes": 1e6, "lost": 0}  # misses its goals
+        flood = {"calm": {}, "pairs_per_s": 1, "jobs": 1, "elections": 1, "peak_bytes": 1, "lost": 0}
+        for section, key, good, field, status in (
+            ("disks", "loquet/10", disk, "slow_lost", 1), ("disks", "loquet/2000", disk, "restart_lost", 1),
+            ("disks", "etcd/10", disk, "slow_lost", 0), ("holding", "c/kill", holding, "lost", 1),
+            ("isolation", "loquet/320", flood, "lost", 1),
+        ):  # fmt: skip
+            self.assertEqual([show(section, {key: series(good, {**good, field: lost})})[0] for lost in (0, 1)], [0, status], key)
 
     def test_progress(self):
         def data(name="go", kills=(1, 100, 999), freezes=(1, 999, 2999), failed=()):
@@ -88,11 +116,11 @@ class Verdicts(unittest.TestCase):
         self.assertEqual(stall_probe.summary([stalled, stalled, [0, 0.004, 0.008, 0.012]])["stalls_ms"], [])
 
     def test_only_a_failure_of_loquet_fails_the_run(self):
-        for system, status in (("etcd", 0), ("loquet", 2)):
-            self.assertEqual(show("connections", {system: series(failures=["no"])})[0], status)
+        for system, status in (("etcd", 0), ("loquet", 2), ("baseline/Pipelined", 2)):
+            self.assertEqual(show("release", {system: series(failures=["no"])})[0], status)
 
     def test_a_disturbed_run_is_reported(self):
-        self.assertIn("in 1 of 1 runs", show("connections", {"etcd": series(run(others_busy=0.6))})[1])
+        self.assertIn("in 1 of 1 runs", show("connections", {"zookeeper": series(run(others_busy=0.6))})[1])
 
 
 class Rounds(unittest.TestCase):
@@ -108,12 +136,17 @@ class Rounds(unittest.TestCase):
 
         plan = {key: {name: lambda n=name, r=rates: step(n, r) for name, rates in each.items()} for key, each in outcomes.items()}
         with redirect_stdout(io.StringIO()):
-            return harness.Harness(argparse.Namespace(rounds=None)).alternate(plan, 3)
+            return harness.Harness(argparse.Namespace(rounds=None)).alternate(plan, 3, between_rounds=lambda: self.order.append(" "))
 
     def test_the_best_variant_is_repeated_in_alternating_order(self):
         data = self.alternate({"ours": {"a": [5, 6, 7]}, "theirs": {"b": [1], "c": [3, 4, 2], "d": [None]}})
-        self.assertEqual("".join(self.order), "abcd" "ca" "ac")
+        self.assertEqual("".join(self.order), "abcd ca ac")
         self.assertEqual((data["theirs"]["variant"], reports.median(data["theirs"]["runs"], reports.rate)), ("c", 3))
+
+    def test_all_systems_connect_their_clients_alike(self):
+        section = measure.SECTIONS["throughput"]
+        for load in section.LOADS.keys() - {"Pipelined"}:
+            self.assertEqual(len({shape[:2] for system in section.SYSTEMS for shape in section.shapes_of(system, load)}), 1, load)
 
     def test_failures_are_shown(self):
         data = self.alternate({"dead": {"a": [None]}, "shaky": {"b": [100, None, 300]}})
@@ -126,8 +159,9 @@ class FailingSections(unittest.TestCase):
         root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (root / "docs").mkdir()
         page, names = root / "docs/benchmarks.md", ("latency", "connections", "failover")
-        old = "".join("<!-- measured: %s -->\nold\n<!-- end -->\n" % name for name in names)
+        old = "".join("<!-- measured: %s -->\n\nold\n\n<!-- end -->\n" % name for name in names)
         self.enterContext(mock.patch.dict(measure.PAGES, dict.fromkeys(names, "docs/benchmarks.md")))
+        self.enterContext(mock.patch.object(measure, "origin", return_value="a build"))
         for name, outcomes in zip(names, ([KeyError("bug"), {}], [{"loquet": series({})}], [{}])):
             self.enterContext(mock.patch.object(measure.SECTIONS[name], "measure", side_effect=outcomes))
 
@@ -138,7 +172,7 @@ class FailingSections(unittest.TestCase):
                 measure.measure(options, failed)
                 self.assertEqual(measure.report(options, failed), 2)
             last_line = out.getvalue().splitlines()[-1]
-            return [name for name in names if name + " -->\nold" in page.read_text()], last_line.partition("failed: ")[2]
+            return [name for name in names if name + " -->\n\nold" in page.read_text()], last_line.partition("failed: ")[2]
 
         self.assertEqual(kept_after(*names), (["latency", "connections"], "--only latency --only connections"))
         self.assertEqual(kept_after("latency"), (["connections", "failover"], "--only connections"))
@@ -155,34 +189,41 @@ class Docs(unittest.TestCase):
                          ["| Loquet | 0.50 / 9.00 | 0.50 / 9.00 |", "| etcd | not sustained | not sustained |"])  # fmt: skip
 
     def test_only_the_marked_block_is_replaced(self):
-        text = "a\n<!-- measured: x -->\n\n%s\n\n<!-- end -->\nb\n<!-- measured: y -->\nkept\n<!-- end -->\n"
+        text = "a\n<!-- measured: x -->\n\n%s\n\n<!-- end -->\nb\n<!-- measured: y -->\n\nkept\n\n<!-- end -->\n"
         self.page.write_text(text % "old")
         for _ in range(2):
-            docs_writer.replace_blocks(self.page, {"x": r"new \1"})
-        self.assertEqual(self.page.read_text(), text % r"new \1")
+            docs_writer.replace_block(self.page, "x", r"new \1", "A")
+        self.assertEqual(self.page.read_text(), text % "new \\1\n\nMeasured with A.")
 
-    def test_rows_that_were_not_measured_are_kept(self):
-        text = "<!-- measured: x -->\n\n%s\n\n<!-- end -->"
-        self.page.write_text(text % reports.table(["", "ms"], [["a", "1"], ["b", "2"]]))
-        for head, rows in (("ms", [["a", "3"], ["b", "2"]]), ("s", [["a", "3"]])):
-            docs_writer.replace_blocks(self.page, {"x": reports.table(["", head], [["a", "3"]])}, keeping_rows=["x"])
-            self.assertEqual(self.page.read_text(), text % reports.table(["", head], rows))
+    def test_every_block_keeps_its_origin_and_the_most_common_is_stated_once(self):
+        blocks = {"origin": docs_writer.COMMON + "A.", "x": "x", "y": "y", "z": "z", "empty": ""}
+        self.page.write_text("".join("<!-- measured: %s -->%s<!-- end -->" % block for block in blocks.items()))
+        for name, expected in (("x", "A. x B. y z"), ("z", "B. x y A. z"), ("y", "B. x y z")):
+            docs_writer.replace_block(self.page, name, name, "B")
+            self.assertEqual(re.sub(r"<!--.*?-->|Unless.*?with|Measured with", " ", self.page.read_text()).split(), expected.split())
+
+    def test_rows_that_were_not_measured_are_kept_if_they_have_the_same_origin(self):
+        text = "<!-- measured: x -->\n\n%s\n\nMeasured with %s.\n\n<!-- end -->"
+        for head, origin, kept in (("ms", "A", [["b", "2"]]), ("s", "A", []), ("ms", "B", [])):
+            self.page.write_text(text % (reports.table(["", "ms"], [["a", "1"], ["b", "2"]]), "A"))
+            docs_writer.replace_block(self.page, "x", reports.table(["", head], [["a", "3"]]), origin, keeps_rows=True)
+            self.assertEqual(self.page.read_text(), text % (reports.table(["", head], [["a", "3"], *kept]), origin))
 
     def test_the_manual_has_every_mark(self):
         for name, path in {**measure.PAGES, "summary": "README.md"}.items():
-            if path:
-                self.page.write_text(pathlib.Path(lqbench.ROOT, path).read_text())
-                docs_writer.replace_blocks(self.page, {name: "REPLACED"})
-                self.assertEqual(self.page.read_text().count("REPLACED"), 1)
+            self.page.write_text(pathlib.Path(lqbench.ROOT, path).read_text())
+            docs_writer.replace_block(self.page, name, "REPLACED", "A")
+            self.assertEqual(self.page.read_text().count("REPLACED"), 1)
 
-    def test_the_summary_divides_the_medians(self):
-        data = {"loquet/64": series(run(900), run(1000), run(500)), "etcd/64": series(run(100), run(120), run(130)),
-                "nats/64": series(failures=["broken"])}
-        self.assertIn("| 64 clients | 7.5× |  | failed |", docs_writer.summary(data))
+    def test_the_summary_divides_the_medians_and_has_the_range_of_the_rounds(self):
+        data = {"loquet/Pipelined": series(run(900), run(1000), run(500)), "etcd/Pipelined": series(run(100), run(120), run(130)),
+                "nats/Pipelined": series(failures=["broken"])}
+        self.assertIn("| Pipelined | 7.5× (3.8–9.0) |  | failed |", docs_writer.summary(data))
+        self.assertIn("| Loquet |  |  | 900 (500–1,000) |", measure.SECTIONS["throughput"].render(data))
 
     def test_a_page_without_marks_is_left_alone(self):
         for text in ("mine", "<!-- measured: x -->\nmine\n<!-- measured: y -->\n<!-- end -->"):
             self.page.write_text(text)
             with self.assertRaisesRegex(ValueError, "must contain"):
-                docs_writer.replace_blocks(self.page, {"x": "new"})
+                docs_writer.replace_block(self.page, "x", "new", "A")
             self.assertEqual(self.page.read_text(), text)

@@ -1,11 +1,11 @@
 """Throughput of three-node clusters with very many connections, each with one request in flight."""
 
-from tests.bench.harness import RIVALS, Harness, Shape
+from tests.bench.harness import Harness, Shape
 from tests.bench.reports import NAMES, cell, figure, latency_ms, rate, table
 
 CONNECTIONS = 18_000  # fits a limit of 20,000 file descriptors per process
-LAST_ROUND_S = 130  # the rivals need so long to connect and drain that a third round may not fit
-SYSTEMS = ("loquet", *RIVALS)
+LAST_ROUND_S = 130  # ZooKeeper needs so long to connect and drain that a third round may not fit
+SYSTEMS = ("loquet", "zookeeper")  # etcd fails requests under this load, which says nothing about its speed
 
 # With one source address, connect() becomes slow once half of the ephemeral ports are taken.
 SOURCES = "127.0.0.2,127.0.0.3,127.0.0.4,127.0.0.5"
@@ -14,7 +14,7 @@ SOURCES = "127.0.0.2,127.0.0.3,127.0.0.4,127.0.0.5"
 def measure(harness: Harness) -> dict:
     shapes = [Shape(harness.size(CONNECTIONS), 1, place) for place in ("leader", "all nodes")]
     plan = {
-        system: harness.variants(system, shapes if system in RIVALS else shapes[:1], 2, "--source", SOURCES)
+        system: harness.variants(system, shapes[:1] if system == "loquet" else shapes, 2, "--source", SOURCES)
         for system in harness.selected(*SYSTEMS)
     }
     return harness.alternate(plan, 3, most_s=LAST_ROUND_S)

@@ -8,9 +8,10 @@ import re
 import time
 
 from tests.bench import clusters, failover_probe, libraries
+from tests.bench.goals import Goals
 from tests.bench.harness import Harness
 from tests.bench.many_clients import split
-from tests.bench.reports import NAMES, cell, median, number, table
+from tests.bench.reports import NAMES, cell, median, number, runs_of, table
 from tests.bench.slow_disk import SlowDisk
 
 SYSTEMS = ("loquet", "etcd")
@@ -135,3 +136,9 @@ def render(data: dict) -> str:
 
     head = ["Times in ms", "Sync, as the system saw it", "Pause as the disks turn slow", "Pause as the leader restarts"]
     return table([*head, "Locks lost, of %d" % HOLDERS], [row(system, sync_ms) for sync_ms in SYNCS_MS for system in SYSTEMS])
+
+
+def judge(data: dict, goals: Goals) -> None:
+    for sync_ms, title in SYNCS_MS.items():
+        if runs := runs_of(data, "loquet/%d" % sync_ms):
+            goals.require_none("locks lost with syncs of " + title, sum(run["slow_lost"] + run["restart_lost"] for run in runs))

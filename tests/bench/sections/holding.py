@@ -97,6 +97,6 @@ def render(data: dict) -> str:
 def judge(data: dict, goals: Goals) -> None:
     for key, series in data.items():
         if runs := series["runs"]:
-            goals.at_most("%s: locks lost" % key, max(run["lost"] for run in runs), 0, "%d")
+            goals.require_none("%s: locks lost" % key, max(run["lost"] for run in runs))
             goals.at_most("%s: cores for many locks" % key, max(run["cores"] for run in runs), GOAL_CORES, "%.3f")
             goals.at_most("%s: bytes per lock" % key, max(run["bytes"] for run in runs), GOAL_BYTES, "%.0f")

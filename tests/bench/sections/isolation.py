@@ -142,5 +142,5 @@ def judge(data: dict, goals: Goals) -> None:
             slowdown = median(runs, lambda run: run["flooded"][name]["acquire_us"]["p50"] / run["calm"][name]["acquire_us"]["p50"])
             goals.at_most("%s: %s: p50 over calm" % (title, name.lower()), slowdown, MOST_SLOWDOWN, "%.1f")
     runs = [run for series in data.values() for run in series["runs"]]
-    goals.at_most("renewed locks lost beside a flood", total(runs, "lost"), 0, "%d")
+    goals.require_none("renewed locks lost beside a flood", total(runs, "lost"))
     goals.at_most("elections beside a flood", total(runs, "elections"), 0, "%d")

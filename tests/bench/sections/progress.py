@@ -187,4 +187,4 @@ def judge(data: dict, goals: Goals) -> None:
             goals.below("%s: longest pause after a kill, ms" % name, max(kills), GOAL_KILL_MS, "%.0f")
             goals.below("%s: median pause with a frozen node, ms" % name, statistics.median(freezes), GOAL_FREEZE_MEDIAN_MS, "%.0f")
             goals.below("%s: longest pause with a frozen node, ms" % name, max(freezes), GOAL_FREEZE_MS, "%.0f")
-            goals.at_most("%s: calls that were unknown or failed" % name, len(failed_calls(data, name)), 0, "%d")
+            goals.require_none("%s: calls that were unknown or failed" % name, len(failed_calls(data, name)))

@@ -1,34 +1,50 @@
-"""This build's three-node cluster against that of an earlier release."""
+"""This build's three-node cluster against those of the previous release and of a fixed baseline.
+
+Only a loss against the previous release is a regression. The fixed baseline shows whether smaller losses have added up.
+"""
+
+from collections.abc import Iterator
 
 from tests.bench.goals import Goals
-from tests.bench.harness import PIPELINED, Harness, Shape
-from tests.bench.reports import cell, figure, rate, ratio, runs_of, server_cpu, table
+from tests.bench.harness import BASELINES, PIPELINED, Harness, Shape
+from tests.bench.reports import median_interval, ratio, ratios, runs_of, server_cpu, table
+from tests.bench.sections.machine import version_of
 
-LOADS = {"64 clients": Shape(64), "Pipelined": PIPELINED}
-GOAL_RATIO = 0.97  # two runs of one build differ by about 5%, so confirm a result near this with more --rounds
+LOADS = {"64 connections": Shape(64), "Pipelined": PIPELINED}
+LEAST_RATIO = 0.97
 
 
 def measure(harness: Harness) -> dict:
-    systems = harness.selected("loquet", "baseline")
-    plan = {"%s/%s" % (system, name): harness.variants(system, [shape], 1) for name, shape in LOADS.items() for system in systems}
-    return harness.alternate(plan, 17)
+    """Every round gets new clusters, because the interval needs independent rounds. This build runs between the other two."""
+    systems = (BASELINES[0], "loquet", BASELINES[1]) if harness.selected("baseline") else ()
+    versions = {system: version_of(getattr(harness.options, system)) for system in systems if system in BASELINES}
+    plan = {"%s/%s" % (system, load): harness.variants(system, [shape], 2) for load, shape in LOADS.items() for system in systems}
+    data = harness.alternate(plan, 15, between_rounds=harness.stop)
+    return {key: {**series, "version": versions.get(key.partition("/")[0])} for key, series in data.items()}
 
 
-def both(data: dict, name: str) -> tuple[list[dict], list[dict]]:
-    return runs_of(data, "loquet/" + name), runs_of(data, "baseline/" + name)
+def comparisons(data: dict) -> Iterator[tuple[str, str, list[dict], list[dict]]]:
+    """Yields the baseline, a title, and the runs of both builds."""
+    for baseline in BASELINES:
+        for load in LOADS:
+            key = "%s/%s" % (baseline, load)
+            if (ours := runs_of(data, "loquet/" + load)) and (theirs := runs_of(data, key)):
+                yield baseline, "%s, %s" % (data[key]["version"], load.lower()), ours, theirs
 
 
 def render(data: dict) -> str:
-    """Gives only ratios for this build's throughput, because its own figures are in the throughput table."""
-
-    def row(name: str) -> list[str]:
-        ratios = ["%.2f" % ratio(*both(data, name), value) if all(both(data, name)) else "failed" for value in (rate, server_cpu)]
-        return [name, cell(data, "baseline/" + name, lambda runs: figure(runs, rate)), *ratios]
-
-    return table(["", "Previous release, pairs/s", "Throughput ratio", "Ratio of server CPU per pair"], [row(name) for name in LOADS])
+    """Gives only ratios, because this build's own figures are in the throughput table."""
+    rows = []
+    for _, title, ours, theirs in comparisons(data):
+        interval = median_interval(ratios(ours, theirs))
+        rows.append([title, "%.2f" % ratio(ours, theirs), "%.2f–%.2f" % interval if interval else "too few rounds",
+                     "%.2f" % ratio(ours, theirs, server_cpu)])  # fmt: skip
+    return table(["Relative to", "Pairs/s", "95% confidence interval", "Server CPU per pair"], rows)
 
 
 def judge(data: dict, goals: Goals) -> None:
-    for name in LOADS:
-        if all(both(data, name)):
-            goals.at_least("%s: pairs/s over the previous release" % name, ratio(*both(data, name)), GOAL_RATIO, "%.2f")
+    for baseline, title, ours, theirs in comparisons(data):
+        goals.at_least("pairs/s over " + title, ratio(ours, theirs), LEAST_RATIO, "%.3f")
+        if baseline == "baseline" and (interval := median_interval(ratios(ours, theirs))):
+            what, high = "pairs/s over %s: top of the interval" % title, interval[1]
+            goals.require(what, high >= LEAST_RATIO, "%.3f" % high, "≥ %.3f" % LEAST_RATIO)
