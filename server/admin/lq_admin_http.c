@@ -151,6 +151,17 @@ static struct lq_admin_response dispatch(struct lq_admin *admin, const char *hos
     return response;
 }
 
+/* Returns NULL for a request that cannot be from a web page, because browsers let no script set a
+ * header that starts with "Sec-" (Fetch standard, "forbidden request-header"). */
+static const char *host_to_check(const struct lq_http_request *http,
+                                 const struct lq_http_target *target)
+{
+    if (http->headers[LQ_HEADER_SEC_LOQUET_CLIENT] != NULL) {
+        return NULL;
+    }
+    return target->authority[0] != '\0' ? target->authority : http->headers[LQ_HEADER_HOST];
+}
+
 /* Scripts get every error as JSON. */
 static bool is_browser_at_root(const struct lq_admin_request *request, const char *agent)
 {
@@ -181,9 +192,7 @@ static void serve(struct lq_admin_conn *conn, struct lq_http_request http)
     conn->is_http_1_0 = http.is_http_1_0;
     lq_http_target_split(http.target, &target);
     decode_target(&target, memory, &request);
-    response = dispatch(
-        admin, target.authority[0] != '\0' ? target.authority : http.headers[LQ_HEADER_HOST],
-        &request);
+    response = dispatch(admin, host_to_check(&http, &target), &request);
     if (response.status == LQ_STATUS_FORBIDDEN &&
         is_browser_at_root(&request, http.headers[LQ_HEADER_USER_AGENT])) {
         response = lq_admin_error_page(response);

@@ -20,10 +20,11 @@ enum lq_http_header {
     LQ_HEADER_LOQUET_BY,
     LQ_HEADER_ORIGIN,
     LQ_HEADER_SEC_FETCH_SITE,
+    LQ_HEADER_SEC_LOQUET_CLIENT,
     LQ_HEADER_USER_AGENT,
 };
 
-#define LQ_HEADERS 11
+#define LQ_HEADERS 12
 
 /* What a port accepts. On every port, the head has at most LQ_HTTP_HEAD_MAX bytes. */
 struct lq_http_rules {

@@ -14,6 +14,7 @@ static const char *const header_names[LQ_HEADERS] = {
     [LQ_HEADER_LOQUET_BY] = "Loquet-By",
     [LQ_HEADER_ORIGIN] = "Origin",
     [LQ_HEADER_SEC_FETCH_SITE] = "Sec-Fetch-Site",
+    [LQ_HEADER_SEC_LOQUET_CLIENT] = "Sec-Loquet-Client",
     [LQ_HEADER_USER_AGENT] = "User-Agent",
 };
 

@@ -53,21 +53,6 @@ static size_t on_bytes(char *bytes, size_t size, size_t count, void *context)
     return len;
 }
 
-static size_t on_header(char *line, size_t size, size_t count, void *context)
-{
-    static const char *const proxy_headers[] = {"Server:", "Via:"};
-    struct lq_transfer *transfer = context;
-    size_t len = size * count;
-
-    for (size_t i = 0; i < sizeof proxy_headers / sizeof *proxy_headers; i++) {
-        size_t name_len = strlen(proxy_headers[i]);
-        if (len >= name_len && strncasecmp(line, proxy_headers[i], name_len) == 0) {
-            transfer->is_proxied = true;
-        }
-    }
-    return len;
-}
-
 static void fail(struct lq_fetch_call *call, const char *what, const char *why)
 {
     if (!call->has_failed && !call->is_returned) {
@@ -105,7 +90,7 @@ static void start(const struct lq_transfer *transfer)
 
 static void add_header(struct lq_transfer *transfer, const char *name, const char *value)
 {
-    char line[sizeof "Content-Type: " + LQ_NAME_MAX + LQ_ENDPOINT_TEXT_MAX];
+    char line[sizeof "Loquet-By: " + LQ_NAME_MAX];
 
     (void)snprintf(line, sizeof line, "%s: %s", name, value);
     transfer->headers = curl_slist_append(transfer->headers, line);
@@ -141,10 +126,9 @@ static void open_call(struct lq_transfer *transfer, const char *url)
     set_timeouts(call);
     SET(call, WRITEFUNCTION, on_bytes);
     SET(call, WRITEDATA, call);
-    SET(call, HEADERFUNCTION, on_header);
-    SET(call, HEADERDATA, transfer);
     SET(call, PRIVATE, transfer);
     SET(call, USERAGENT, "loquet/" LOQUET_VERSION);
+    add_header(transfer, "Sec-Loquet-Client", "1"); /* the server then accepts any host name */
     if (call->body != NULL) {
         SET(call, POSTFIELDS, call->body);
         add_header(transfer, "Content-Type", "application/json");
@@ -349,30 +333,6 @@ static bool may_repeat_handshake(const struct lq_transfer *transfer, CURLcode co
            transfer->n_repeats != REPEATS_MAX && lq_time_now_ms() - transfer->began_ms <= REPEAT_MS;
 }
 
-/* A server without TLS refuses unknown host names, which protects browsers from DNS rebinding, but
- * accepts any IP address. If it has refused the call, prepares to repeat it with the address that
- * responded, and returns true. A proxy might route that request to another server. */
-static bool switch_to_numeric_host(struct lq_transfer *transfer)
-{
-    struct lq_fetch_call *call = transfer->call;
-    const char *address = NULL;
-    char host[INET6_ADDRSTRLEN + sizeof "[]"];
-    bool is_refused = call->status == 403 && lq_json_is_text(call->json, "error", "host");
-
-    if (!is_refused || transfer->is_proxied || transfer->has_numeric_host ||
-        curl_easy_getinfo(call->curl, CURLINFO_PRIMARY_IP, &address) != CURLE_OK ||
-        address == NULL) {
-        return false;
-    }
-    (void)snprintf(host, sizeof host, strchr(address, ':') != NULL ? "[%s]" : "%s", address);
-    add_header(transfer, "Host", host);
-    transfer->has_numeric_host = true;
-    lq_fetch_done(call);
-    call->len = 0;
-    call->status = 0;
-    return true;
-}
-
 struct lq_fetch_call *lq_transfer_complete(CURL *curl, CURLcode code)
 {
     struct lq_transfer *transfer;
@@ -380,10 +340,8 @@ struct lq_fetch_call *lq_transfer_complete(CURL *curl, CURLcode code)
     LQ_CHECK(curl_easy_getinfo(curl, CURLINFO_PRIVATE, (char **)&transfer) == CURLE_OK);
     if (!may_repeat_handshake(transfer, code)) {
         finish(transfer->call, code);
-        if (!switch_to_numeric_host(transfer)) {
-            transfer->call->is_returned = true;
-            return transfer->call;
-        }
+        transfer->call->is_returned = true;
+        return transfer->call;
     }
     transfer->n_repeats++;
     (void)curl_multi_remove_handle(transfer->multi, curl); /* if this fails, start() reports it */

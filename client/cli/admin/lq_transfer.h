@@ -1,5 +1,5 @@
-/* One call of lq_fetch.h, as a libcurl transfer. It waits for its host's address, runs in a multi
- * handle, and is repeated if that is safe and may help. */
+/* One call of lq_fetch.h, as a libcurl transfer. It waits for its host's address, and then runs in a
+ * multi handle. */
 #ifndef LQ_TRANSFER_H
 #define LQ_TRANSFER_H
 
@@ -16,8 +16,6 @@ struct lq_transfer {
     uint64_t began_ms; /* when its lookup ended */
     unsigned n_repeats;
     bool is_resolving;
-    bool is_proxied;       /* the response has a header that loquetd never sends */
-    bool has_numeric_host; /* the Host header has the address instead of the name */
 };
 
 /* Begins a call to `address` ("HOST:PORT"). A failure, now or later, sets the call's `has_failed`.

@@ -245,7 +245,7 @@ class HostNames(CliCase):
             self.assertEqual((status, "the DNS lookup timed out" in err), (code, True), err)
 
     def test_a_name_that_the_server_does_not_know(self):
-        """The command falls back to the address, and a browser can use the machine's name."""
+        """The command may use any name, and a browser that of the machine."""
         alias = self.resolve_by("files").replace("known", "alias")
         self.assertEqual(self.loquet("acquire", "k")[0], 0)
         outcome = self.loquet("force-release", "-y", "k", "--admin", alias)
@@ -254,19 +254,6 @@ class HostNames(CliCase):
             with socket.create_connection(self.server.admin) as connection:
                 connection.sendall(f"GET / HTTP/1.1\r\nHost: {host}\r\n\r\n".encode())
                 self.assertEqual(connection.makefile("rb").readline().split()[1], status)
-
-    def test_a_proxy_gets_no_other_host(self):
-        """It might route the request to another cluster."""
-        self.resolve_by("files")
-        requests = []
-
-        def refuse(peer):
-            requests.append(peer.sock.recv(4096))
-            peer.sock.sendall(http(b'{"error": "host", "message": "not known"}', "403 Forbidden\r\nServer: nginx\r\nConnection: close"))
-
-        with FakeServer(refuse) as proxy:
-            self.assertIn("not known", self.loquet("status", "--admin", proxy.endpoint.replace("127.0.0.1", "alias.example"))[1])
-        self.assertEqual(len(requests), 1)
 
     def test_without_threads(self):
         known, endpoints = self.resolve_by("files"), "host.example,known.example:%d" % self.server.address[1]
