@@ -123,6 +123,7 @@ static uint64_t dial_resolved(struct lq_admin_port_match *probe)
         }
         probe->is_resolving[i] = false;
         probe->n_pending--;
+        probe->has_late_lookup = probe->has_late_lookup || lookup.is_late;
         probe->reason = lookup.error != NULL ? lookup.error : probe->reason;
         for (size_t k = 0; k < lookup.n && k < links_max; k++) {
             dial(probe, i, lookup.addresses[k]);

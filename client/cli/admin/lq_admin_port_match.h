@@ -22,6 +22,7 @@ struct lq_admin_port_match {
     size_t n_confirmed, n_pending; /* connections; a lookup in progress is pending too */
     const char *reason; /* reason for the most recent connection failure; a static string */
     const struct lq_handshake *denial; /* a rejected TLS handshake, or NULL */
+    bool has_late_lookup; /* an endpoint was left out, because its lookup took too long */
     /* The remaining fields are private to this module. */
     const struct lq_endpoints *endpoints;
     const size_t *group_of;

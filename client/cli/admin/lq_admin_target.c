@@ -75,7 +75,7 @@ static bool has_server(const struct lq_endpoints *admins, size_t n_members)
 
 /* Fills the empty `admins` with the first of these that exists: the configured addresses, the
  * endpoints' hosts, and a member of a cluster on this machine. A lone server here is more likely
- * the one that the package started. */
+ * the one that the package started, and an endpoint that rejects our TLS settings is another. */
 static void choose_undecided(const struct lq_best_node_query *selector, struct lq_endpoints *admins)
 {
     for (size_t i = 0; i < selector->n; i++) {
@@ -86,7 +86,7 @@ static void choose_undecided(const struct lq_best_node_query *selector, struct l
     if (selector->is_guessing && !has_server(admins, 0)) {
         admins->n = 0;
         add(admins, selector->cli->admin.text);
-        admins->n = has_server(admins, 2) ? 1 : 0;
+        admins->n = !selector->is_probe_denied && has_server(admins, 2) ? 1 : 0;
     }
 }
 
@@ -112,68 +112,74 @@ static struct lq_report_failure choose(struct lq_best_node_query *selector,
                          "using %s, which cannot confirm that it belongs to the endpoints",
                          selector->cli->admin.text);
     } else if (!is_found && selector->probe_error[0] != '\0') {
+        char first[LQ_ENDPOINT_TEXT_MAX];
         choose_undecided(selector, admins);
+        lq_endpoints_text(admins, 0, first, sizeof first);
         lq_format_append(success.message, sizeof success.message,
-                         "no server responds at the endpoints %.300s (%s); using the admin port "
-                         "of %s%s unchecked",
-                         selector->cli->endpoints.text, selector->probe_error,
-                         admins->items[0].host, admins->n > 1 ? " and others" : "");
+                         "no server responds at the endpoints %.300s (%s); using the admin address "
+                         "%s%s unchecked",
+                         selector->cli->endpoints.text, selector->probe_error, first,
+                         admins->n > 1 ? " and others" : "");
     }
     return admins->n > 0 ? success : lq_report_explain(selector);
 }
 
+/* The search of the command that only reads. */
+static struct lq_best_node_query reader;
+
 static struct lq_report_failure follow_endpoints(const struct lq_cli *cli, uint32_t wait_ms,
                                                  struct lq_endpoints *ret_admins)
 {
-    static struct lq_best_node_query selector;
     struct lq_report_failure failure;
     uint64_t until_ms = lq_time_now_ms() + wait_ms;
 
-    if (!lq_best_node_query_init(&selector, cli)) {
+    if (!lq_best_node_query_init(&reader, cli)) {
         return (struct lq_report_failure){.code = LQ_EXIT_USAGE};
     }
-    selector.lookup_ms = selector.is_guessing ? LQ_LOOKUP_NEEDED_MS : LQ_LOOKUP_OPTIONAL_MS;
+    reader.lookup_ms = reader.is_guessing ? LQ_LOOKUP_SOLE_MS : LQ_LOOKUP_MS;
     do {
-        failure = choose(&selector, ret_admins);
+        failure = choose(&reader, ret_admins);
     } while (failure.code == LQ_EXIT_UNAVAILABLE && lq_fetch_pause(until_ms, PAUSE_MS));
-    for (size_t i = 0; i < selector.n && failure.code != LQ_EXIT_OK; i++) {
-        add(ret_admins, selector.items[i].address);
+    for (size_t i = 0; i < reader.n && failure.code != LQ_EXIT_OK; i++) {
+        add(ret_admins, reader.items[i].address);
     }
     if (failure.code == LQ_EXIT_OK && failure.message[0] != '\0') {
         lq_out_warn("warning: %s", failure.message);
     }
-    lq_best_node_query_done(&selector);
+    lq_best_node_query_done(&reader);
     return failure;
-}
-
-/* Parses the admin addresses, and resolves them before any timeout starts. */
-static bool read_admins(const struct lq_cli *cli, struct lq_endpoints *ret_admins)
-{
-    if (!lq_server_addresses_admins(cli, ret_admins)) {
-        return false;
-    }
-    lq_host_cache_await_any(ret_admins);
-    return true;
 }
 
 struct lq_report_failure lq_admin_target_find(const struct lq_cli *cli, uint32_t wait_ms,
                                               struct lq_endpoints *ret_admins)
 {
-    if (!read_admins(cli, ret_admins)) {
-        return (struct lq_report_failure){.code = LQ_EXIT_USAGE};
+    if (lq_server_addresses_endpoints_override(cli)) {
+        return follow_endpoints(cli, wait_ms, ret_admins);
     }
-    return lq_server_addresses_endpoints_override(cli)
-               ? follow_endpoints(cli, wait_ms, ret_admins)
-               : (struct lq_report_failure){.code = LQ_EXIT_OK};
+    return (struct lq_report_failure){
+        .code = lq_server_addresses_admins(cli, ret_admins) ? LQ_EXIT_OK : LQ_EXIT_USAGE};
 }
 
 enum lq_exit lq_admin_target_to_read(const struct lq_cli *cli, uint32_t wait_ms,
                                      struct lq_endpoints *ret_admins)
 {
     struct lq_report_failure failure = lq_admin_target_find(cli, wait_ms, ret_admins);
-    return failure.result == NULL
-               ? failure.code
-               : lq_out_fail(cli, failure.result, failure.code, "%s", failure.message);
+
+    if (failure.result != NULL) {
+        return lq_out_fail(cli, failure.result, failure.code, "%s", failure.message);
+    }
+    for (size_t i = 0; i < reader.n && !reader.is_guessing; i++) {
+        if (reader.items[i].is_other_cluster) {
+            return lq_out_fail(cli, "other_server", LQ_EXIT_REFUSED,
+                               "the server with the admin address %s is not in the cluster at the "
+                               "endpoints %.300s. Remove it from %s",
+                               reader.items[i].address, cli->endpoints.text, cli->admin.origin);
+        }
+    }
+    if (failure.code == LQ_EXIT_OK) {
+        lq_host_cache_await_any(ret_admins);
+    }
+    return failure.code;
 }
 
 static bool may_be_other_cluster(struct lq_best_node_query *selector)
@@ -186,8 +192,8 @@ static bool may_be_other_cluster(struct lq_best_node_query *selector)
             return true;
         }
     }
-    return selector->probe_error[0] != '\0' &&
-           lq_server_addresses_endpoints_override(selector->cli);
+    return selector->has_late_lookup || (selector->probe_error[0] != '\0' &&
+                                         lq_server_addresses_endpoints_override(selector->cli));
 }
 
 bool lq_admin_target_to_change(const struct lq_cli *cli, struct lq_endpoints *ret_admins)
@@ -195,9 +201,10 @@ bool lq_admin_target_to_change(const struct lq_cli *cli, struct lq_endpoints *re
     static struct lq_best_node_query selector;
     char why[LQ_FETCH_REASON_MAX];
 
-    if (!read_admins(cli, ret_admins)) {
+    if (!lq_server_addresses_admins(cli, ret_admins)) {
         return false;
     }
+    lq_host_cache_await_any(ret_admins);
     selector = (struct lq_best_node_query){.cli = cli, .lookup_ms = LQ_LOOKUP_OPTIONAL_MS};
     lq_best_node_query_set_admins(&selector, ret_admins);
     if (cli->endpoints.source != LQ_CLI_DEFAULT &&

@@ -47,7 +47,7 @@ bool lq_best_node_query_init(struct lq_best_node_query *selector, const struct l
     struct lq_endpoints admins;
 
     *selector = (struct lq_best_node_query){.cli = cli,
-                                            .lookup_ms = LQ_LOOKUP_NEEDED_MS,
+                                            .lookup_ms = LQ_LOOKUP_SOLE_MS,
                                             .is_guessing = cli->admin.source == LQ_CLI_DEFAULT,
                                             .must_match_endpoints =
                                                 lq_server_addresses_endpoints_override(cli)};
@@ -179,6 +179,7 @@ static void handle_status(struct lq_source *source, struct lq_admin_port_match *
         set_state(source, LQ_SOURCE_FAILED,
                   "is not ready, so it is unknown whether it belongs to the endpoints");
     } else {
+        source->is_other_cluster = status.is_standalone || status.instance_id[0] != '\0';
         set_foreign(source, probe);
     }
 }
@@ -212,7 +213,7 @@ static void query_nonce(const struct lq_best_node_query *selector, struct lq_sou
     for (size_t i = 0; i < selector->n; i++) {
         const struct lq_admin_port_match_group *group =
             &probe->groups[selector->is_guessing ? i : 0];
-        sources[i].has_missed_ping = false;
+        sources[i].has_missed_ping = sources[i].is_other_cluster = false;
         if (!selector->items[i].matches_endpoints) {
             (void)snprintf(path, sizeof path, "/v1/ping?nonce=%" PRIu64, group->nonce);
             sources[i].was_pinged = group->is_confirmed;
@@ -294,6 +295,7 @@ bool lq_best_node_query_match(struct lq_best_node_query *selector)
     }
     lq_text_escape(selector->probe_error, sizeof selector->probe_error,
                    probe.n_confirmed > 0 ? "" : probe.reason);
+    selector->has_late_lookup = probe.has_late_lookup;
     selector->is_probe_denied = probe.n_confirmed == 0 && probe.denial != NULL;
     if (selector->is_probe_denied) {
         lq_cli_tls_explain(probe.denial, selector->probe_error, sizeof selector->probe_error);

@@ -25,6 +25,7 @@ struct lq_source {
     bool matches_endpoints; /* confirmed to belong to a server in --endpoints */
     bool was_pinged;        /* an endpoint that it may belong to has responded to the ping */
     bool has_missed_ping;   /* this server has not seen that ping */
+    bool is_other_cluster;  /* it is standalone, or its instance ID is not the endpoints' */
     /* In the state LQ_SOURCE_ANSWERED, `call.json` is validated and lives until the next query.
      * Otherwise `call.reason` has the error. */
     struct lq_fetch_call call;
@@ -42,6 +43,7 @@ struct lq_best_node_query {
     struct lq_endpoints endpoints;
     char probe_error[LQ_FETCH_REASON_MAX]; /* why no endpoint answered the ping, or "" */
     bool is_probe_denied;                  /* `probe_error` is a TLS rejection */
+    bool has_late_lookup; /* an endpoint was not pinged, because its lookup took too long */
     /* No admin address is configured, so each item stands for one host of the endpoints. */
     bool is_guessing;
     size_t item_of[LQ_ENDPOINTS_MAX]; /* for each endpoint; all 0 unless `is_guessing` */

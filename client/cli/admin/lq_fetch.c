@@ -2,6 +2,7 @@
 #include "lq_fetch.h"
 
 #include "lq_check.h"
+#include "lq_host_cache.h"
 #include "lq_mem.h"
 #include "lq_time.h"
 #include "lq_transfer.h"
@@ -16,6 +17,7 @@
 struct lq_fetch {
     CURLM *multi;
     const struct lq_interrupt *interrupt;
+    uint64_t responded_ms; /* when the first response came, or 0 */
     size_t n;
     struct lq_transfer transfers[LQ_ENDPOINTS_MAX];
 };
@@ -38,11 +40,14 @@ void lq_fetch_begin(struct lq_fetch *http, const char *address, const char *path
 /* Returns how soon to check again, or LQ_NEVER if no lookup is left. */
 static uint64_t check_lookups(struct lq_fetch *http)
 {
-    uint64_t pause_ms = LQ_NEVER;
+    /* Lookups that began together end at about the same time, so the others get a moment. */
+    bool has_other_node =
+        http->responded_ms != 0 && lq_time_now_ms() >= http->responded_ms + SURVEY_GRACE_MS;
+    uint64_t limit_ms = has_other_node ? LQ_LOOKUP_MS : LQ_LOOKUP_SOLE_MS, pause_ms = LQ_NEVER;
 
     for (size_t i = 0; i < http->n; i++) {
         if (http->transfers[i].is_resolving) {
-            pause_ms = lq_earlier(pause_ms, lq_transfer_resolve(&http->transfers[i]));
+            pause_ms = lq_earlier(pause_ms, lq_transfer_resolve(&http->transfers[i], limit_ms));
         }
     }
     return pause_ms;
@@ -101,10 +106,13 @@ struct lq_fetch_call *lq_fetch_next(struct lq_fetch *http, uint64_t until_ms)
         if (message != NULL) {
             struct lq_fetch_call *call =
                 lq_transfer_complete(message->easy_handle, message->data.result);
-            if (call != NULL) {
-                return call;
+            if (call == NULL) {
+                continue;
             }
-            continue;
+            if (call->status != 0 && http->responded_ms == 0) {
+                http->responded_ms = now_ms;
+            }
+            return call;
         }
         bool is_finished = running == 0 && pause_ms == LQ_NEVER;
         if (is_finished || now_ms >= until_ms ||

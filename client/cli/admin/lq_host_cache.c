@@ -67,6 +67,7 @@ struct lq_host_lookup lq_host_cache_get(const char *host, uint64_t limit_ms)
         lookup.error =
             known->items[0].has_timed_out ? LQ_ENDPOINTS_TIMED_OUT : "cannot resolve the host name";
     } else if (lq_time_now_ms() - entry->lookups.began_ms >= limit_ms) {
+        lookup.is_late = true;
         lookup.error = "the DNS lookup timed out";
     } else {
         lookup.pause_ms = lq_name_lookups_pause_ms(&entry->lookups);
@@ -82,7 +83,7 @@ void lq_host_cache_await_any(const struct lq_endpoints *endpoints)
 
         for (size_t i = 0; i < endpoints->n; i++) {
             struct lq_host_lookup lookup =
-                lq_host_cache_get(endpoints->items[i].host, LQ_LOOKUP_NEEDED_MS);
+                lq_host_cache_get(endpoints->items[i].host, LQ_LOOKUP_SOLE_MS);
             has_address = has_address || lookup.n > 0;
             pause_ms = lq_later(pause_ms, lookup.pause_ms);
         }

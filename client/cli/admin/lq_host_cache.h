@@ -10,16 +10,17 @@
 
 #include <stdint.h>
 
-/* How long a lookup may take. A resolver gives its first name server 5 s before it asks the second,
- * and may do so twice, with and without a search domain. */
-#define LQ_LOOKUP_NEEDED_MS 12000
-
-/* The same for a lookup that the command can do without. */
+/* How long a lookup may take. A resolver gives its first name server 5 s before it asks the second.
+ * A command that has no other address also waits for a second try, as with a search domain. A lookup
+ * that only decides on a warning gets little time. */
+#define LQ_LOOKUP_MS          6000
+#define LQ_LOOKUP_SOLE_MS     12000
 #define LQ_LOOKUP_OPTIONAL_MS 1000
 
 /* The state of one name. It is resolved if `pause_ms` is 0 and `error` is NULL. */
 struct lq_host_lookup {
     uint64_t pause_ms; /* while the first lookup is in progress: when to ask again */
+    bool is_late;      /* the first lookup has exceeded its limit */
     const char *error; /* why there is no address; a static string */
     size_t n;          /* number of addresses */
     /* Valid until the next call. Their port is unspecified. */

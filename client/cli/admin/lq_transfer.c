@@ -186,13 +186,13 @@ static void set_addresses(struct lq_transfer *transfer, const struct lq_host_loo
     SET(transfer->call, RESOLVE, transfer->addresses);
 }
 
-uint64_t lq_transfer_resolve(struct lq_transfer *transfer)
+uint64_t lq_transfer_resolve(struct lq_transfer *transfer, uint64_t limit_ms)
 {
     struct lq_fetch_call *call = transfer->call;
     struct lq_host_lookup lookup = {0};
 
     if (!call->has_failed && !is_built_in(transfer->endpoint.host)) {
-        lookup = lq_host_cache_get(transfer->endpoint.host, LQ_LOOKUP_NEEDED_MS);
+        lookup = lq_host_cache_get(transfer->endpoint.host, limit_ms);
     }
     transfer->is_resolving = lookup.pause_ms > 0;
     if (transfer->is_resolving) {
@@ -227,7 +227,7 @@ void lq_transfer_init(struct lq_transfer *transfer, CURLM *multi, const char *ad
     if (lq_cli_tls_is_on() && !call->has_failed) {
         enable_tls(call, transfer->endpoint.host);
     }
-    (void)lq_transfer_resolve(transfer);
+    (void)lq_transfer_resolve(transfer, LQ_LOOKUP_SOLE_MS);
 }
 
 void lq_transfer_done(struct lq_transfer *transfer)

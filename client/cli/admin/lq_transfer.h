@@ -24,9 +24,9 @@ void lq_transfer_init(struct lq_transfer *transfer, CURLM *multi, const char *ad
                       const char *path, struct lq_fetch_call *call);
 void lq_transfer_done(struct lq_transfer *transfer);
 
-/* For a transfer that `is_resolving`: starts or fails it if the lookup has ended. Returns how soon to
- * call again, or LQ_NEVER. */
-uint64_t lq_transfer_resolve(struct lq_transfer *transfer);
+/* For a transfer that `is_resolving`: starts or fails it if the lookup has ended or has taken
+ * `limit_ms`. Returns how soon to call again, or LQ_NEVER. */
+uint64_t lq_transfer_resolve(struct lq_transfer *transfer, uint64_t limit_ms);
 
 /* Handles the end of the transfer `curl`. Returns its call, or NULL if it is being repeated. */
 struct lq_fetch_call *lq_transfer_complete(CURL *curl, CURLcode code);

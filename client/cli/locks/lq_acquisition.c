@@ -301,11 +301,17 @@ static enum lq_exit report_failure(const struct acquisition *acquisition,
 enum lq_exit lq_acquisition_open(const struct lq_cli *cli, struct lq_driver *driver,
                                  struct lq_signals *signals)
 {
-    enum lq_exit code = lq_blocking_open(cli, driver);
-    return code != LQ_EXIT_OK || lq_signals_init(signals)
-               ? code
-               : lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "%s",
-                             lq_kernel_explain(LQ_KERNEL_SIGNALFD, errno));
+    enum lq_exit code = lq_blocking_init(cli, driver);
+
+    if (code != LQ_EXIT_OK) {
+        return code;
+    }
+    if (!lq_signals_init(signals)) {
+        return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "%s",
+                           lq_kernel_explain(LQ_KERNEL_SIGNALFD, errno));
+    }
+    lq_blocking_await_names(driver, signals->fd);
+    return LQ_EXIT_OK;
 }
 
 bool lq_acquisition_run(const struct lq_cli *cli, struct lq_driver *driver,

@@ -25,14 +25,14 @@ static bool has_pending_name(const struct lq_endpoints *endpoints)
     return false;
 }
 
-/* Opening the driver waits for only one address. If no server responds there, the command needs the
- * other names, whose lookups could outlast its request. */
-static void await_needed_names(struct lq_driver *driver)
+void lq_blocking_await_names(struct lq_driver *driver, int signal_fd)
 {
-    uint64_t by_ms = lq_time_now_ms() + LQ_LOOKUP_NEEDED_MS;
+    struct pollfd signals = {.fd = signal_fd, .events = POLLIN};
+    uint64_t by_ms = lq_time_now_ms() + LQ_LOOKUP_MS;
     struct lq_operation_outcome outcome;
 
-    while (has_pending_name(&driver->cluster.endpoints) && lq_time_now_ms() < by_ms) {
+    while (has_pending_name(&driver->cluster.endpoints) && lq_time_now_ms() < by_ms &&
+           poll(&signals, 1, 0) == 0) {
         struct lq_request_params ping =
             lq_blocking_params(LQ_GOAL_PING, NULL, lq_time_now_ms() + PROBE_MS);
         if (!lq_blocking_run(driver, &ping, &outcome) || !lq_server_set_is_unreached(&outcome)) {
@@ -41,7 +41,7 @@ static void await_needed_names(struct lq_driver *driver)
     }
 }
 
-enum lq_exit lq_blocking_open(const struct lq_cli *cli, struct lq_driver *driver)
+enum lq_exit lq_blocking_init(const struct lq_cli *cli, struct lq_driver *driver)
 {
     struct loquet_why why;
     enum loquet_result result;
@@ -65,8 +65,17 @@ enum lq_exit lq_blocking_open(const struct lq_cli *cli, struct lq_driver *driver
         lq_client_name_get(cli, name, sizeof name);
         lq_core_set_name(driver->cluster.core, name);
     }
-    await_needed_names(driver);
     return LQ_EXIT_OK;
+}
+
+enum lq_exit lq_blocking_open(const struct lq_cli *cli, struct lq_driver *driver)
+{
+    enum lq_exit code = lq_blocking_init(cli, driver);
+
+    if (code == LQ_EXIT_OK) {
+        lq_blocking_await_names(driver, -1);
+    }
+    return code;
 }
 
 void lq_blocking_open_beside(struct lq_driver *other, const struct lq_driver *driver,

@@ -6,8 +6,15 @@
 #include "lq_held_lock.h"
 #include "lq_poll_driver.h"
 
-/* Initializes the driver with the configured endpoints, TLS settings and name. May block on DNS.
- * Returns LQ_EXIT_OK, or prints the error and returns its exit code. */
+/* Initializes the driver with the configured endpoints, TLS settings and name. May block on DNS
+ * until one address is known. Returns LQ_EXIT_OK, or prints the error and returns its exit code. */
+enum lq_exit lq_blocking_init(const struct lq_cli *cli, struct lq_driver *driver);
+
+/* If no server responds at the known addresses, waits for the other names, whose lookups could outlast
+ * a request. Ends early once `signal_fd`, which may be -1, is readable. */
+void lq_blocking_await_names(struct lq_driver *driver, int signal_fd);
+
+/* Calls both. */
 enum lq_exit lq_blocking_open(const struct lq_cli *cli, struct lq_driver *driver);
 
 /* Initializes a second client with the TLS settings of `driver`, which must outlive it. It connects to

@@ -109,8 +109,8 @@ static const char configuration[] =
     "node on 127.0.0.1 that has other members. The other commands exit with 69.\n"
     "\n"
     "Commands that change the cluster use only the admin addresses, and warn if those\n"
-    "do not belong to the endpoints. A DNS lookup gets 12 s before a request's own\n"
-    "timeout starts, or 1 s if the command can do without it.\n";
+    "do not belong to the endpoints. A DNS lookup gets 6 to 12 s before a request's\n"
+    "own timeout starts, or 1 s if it only decides on that warning.\n";
 
 static const char environment[] =
     "Variables that loquet reads:\n"

@@ -27,7 +27,11 @@ static void explain_no_response(const struct lq_best_node_query *selector,
                    source->call.reason);
         }
     }
-    APPEND(failure, "). Check --admin or LOQUET_ADMIN, and that loquetd is running");
+    APPEND(
+        failure, "). %s",
+        selector->is_guessing && selector->must_match_endpoints
+            ? "The endpoints respond, so set --admin or LOQUET_ADMIN to the nodes' admin addresses"
+            : "Check --admin or LOQUET_ADMIN, and that loquetd is running");
 }
 
 struct lq_report_failure lq_report_explain(const struct lq_best_node_query *selector)

@@ -1,13 +1,14 @@
 """Tests which admin ports the commands choose. Proxies put real servers at the default ports of made-up machines."""
 
 import contextlib
+import itertools
 import json
 import pathlib
 import socket
 from typing import NamedTuple
 
 from tests.clients.cli.clicase import CliCase
-from tests.support import lqadmin, lqcluster, lqnamespaces
+from tests.support import lqadmin, lqcluster, lqnamespaces, lqpki
 from tests.support.lqproxy import Proxy
 
 HOSTS = {"here": "127.0.0.1", "a": "127.0.0.2", "b": "127.0.0.3", "c": "127.0.0.4", "lb": "127.0.0.5"}
@@ -49,6 +50,7 @@ ROWS = [
     Row("a durable server on the endpoint's host", "a", {"a": "n1"}, {"a": "durable"}, OTHER_SERVER),
     Row("the endpoint is standalone", "here", {"here": "memory"}, {"here": "n1"}, OTHER_SERVER),
     Row("another cluster is configured", "lb", {"lb": "n1"}, {"a": "x1"}, OTHER_SERVER, configured="a"),
+    Row("another cluster among the configured", "lb", {"lb": "n1"}, {"a": "x1", "b": "n2"}, "a,b", configured="a,b", status=77),
     # Undecided.
     Row("configured", "lb", {}, NODES, "a,b", configured="a,b", is_unchecked=True),
     Row("the host of a full server", "a", {"a": "silent"}, {"a": "n1", "here": "x1"}, "a", is_unchecked=True),
@@ -68,8 +70,11 @@ class AdminPorts(CliCase):
     serverless = True
 
     def start_servers(self):
-        ours, other, durable = (self.enterContext(lqcluster.Cluster(n, ["--election-ms=1000"])) for n in (3, 2, 1))
-        memory = self.enterContext(lqadmin.Single())
+        """They accept both plaintext and TLS."""
+        self.ca = lqpki.Authority(self.folder)
+        options = [*self.ca.node(hosts=list(HOSTS.values())).flags(), "--plain"]
+        ours, other, durable = (self.enterContext(lqcluster.Cluster(n, [*options, "--election-ms=1000"])) for n in (3, 2, 1))
+        memory = self.enterContext(lqadmin.Single(*options))
         nodes = {"n1": ours[1], "n2": ours[2], "n3": ours[3], "x1": other[1], "durable": durable[1]}
         silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         self.ports = {name: {7311: node.client, 7313: node.admin} for name, node in nodes.items()}
@@ -77,8 +82,9 @@ class AdminPorts(CliCase):
 
     def test_choice(self):
         self.start_servers()
-        for row in ROWS:
-            with self.subTest(row.name), contextlib.ExitStack() as proxies:
+        for tls, row in itertools.product(({}, self.ca.client().environment()), ROWS):
+            self.environment.update(tls)
+            with self.subTest(row.name, tls=bool(tls)), contextlib.ExitStack() as proxies:
                 for port, servers in (7311, row.client), (7313, row.admin):
                     for host, name in servers.items():
                         proxies.enter_context(Proxy(self.ports[name][port], (HOSTS[host], port)))
@@ -99,15 +105,16 @@ class AdminPorts(CliCase):
 
     def check_other_commands(self, row):
         code = row.chosen if isinstance(row.chosen, int) else 0
+        is_mixed = row.configured and "x1" in row.admin.values()
         for words in ("member", "list"), ("snapshot", "save", self.folder + "/backup"):
             outcome = self.loquet(*words, "--endpoints", addresses(row.endpoints))
-            self.assertEqual((outcome[0], "unchecked" in outcome[2]), (code, row.is_unchecked), outcome)
+            self.assertEqual((outcome[0], "unchecked" in outcome[2]), (OTHER_SERVER if is_mixed else code, row.is_unchecked), outcome)
         outcome = self.loquet("unreserve", "key")  # a command that changes locks
         self.assertEqual(outcome[0], UNAVAILABLE if row.is_unchecked else code, outcome)
 
     def check_warning(self, row):
         """A command that changes the cluster goes to the configured or default address in any case."""
-        target = row.admin.get(row.configured.split(",")[0] or "here")
+        target = row.admin.get(row.configured.split(",")[-1] or "here")
         is_confirmed = target in NODES.values() and any(name in NODES.values() for name in row.client.values())
         others = [("transfer",), ("cluster", "init"), ("revoke", "somebody")] if target == "memory" else []
         for words in [("member", "promote", 1), *others] if target else []:

@@ -28,6 +28,14 @@ class SilentNameServer(CliCase):
         status, _, err = self.loquet("acquire", "job", "--endpoints", f"{free_endpoint()},{named}")
         self.assertEqual(status, 0, err)
 
+    def test_a_signal_ends_the_wait_for_a_name(self):
+        self.silence(20)
+        with socket.create_server(("127.0.0.1", 0)) as silent:
+            run = self.start("acquire", "--json", "job", "--endpoints", "host.example,%s:%d" % silent.getsockname())
+            with silent.accept()[0]:
+                run.terminate()
+                self.assertIn('"interrupted"', run.end(timeout=1 + SLACK)[1])
+
     def test_the_error_names_the_lookup(self):
         self.silence(1)
         pathlib.Path("/etc/nsswitch.conf").write_text("hosts: dns\n")

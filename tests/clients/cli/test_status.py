@@ -9,6 +9,7 @@ import time
 from tests.clients.cli.admins import Cluster
 from tests.clients.cli.clicase import SLACK, CliCase
 from tests.support import lqnamespaces, lqsandbox
+from tests.support.lqadmin import Single
 from tests.support.lqports import free_endpoint, free_port
 from tests.support.lqscripted import FakeServer
 
@@ -223,7 +224,7 @@ class HostNames(CliCase):
 
     def test_a_hanging_lookup_is_named_and_hides_no_other_node(self):
         known = self.resolve_by("files dns")
-        status, out, _ = self.loquet("status", "--admin", "host.example," + known, timeout=12 + SLACK)
+        status, out, _ = self.loquet("status", "--admin", "host.example," + known, timeout=6 + SLACK)
         self.assertEqual(status, 77)
         self.assertRegex(out, "(?s)host.example:7313 +the DNS lookup timed out.*1 of 2 answered")
 
@@ -235,14 +236,17 @@ class HostNames(CliCase):
                               timeout=4 + SLACK)  # fmt: skip
         self.assertEqual(outcome[0], 0, outcome)
 
-    def test_numeric_admin_addresses_do_not_wait_for_the_endpoints(self):
+    def test_a_lookup_that_decides_only_on_a_warning_is_short(self):
         self.resolve_by("dns")
-        file = pathlib.Path(self.folder, "loquet.conf")
-        file.write_text(f'admin = "{self.server.admin_text()}";')
-        self.environment.update(LOQUET_CONFIG=str(file), LOQUET_ADMIN="", LOQUET_ENDPOINTS="one.example,two.example")
-        for words, code in (("status",), 0), (("transfer", 2), 78):  # a standalone server refuses the transfer
-            status, _, err = self.loquet(*words, timeout=1 + SLACK)
-            self.assertEqual((status, "the DNS lookup timed out" in err), (code, True), err)
+        self.environment["LOQUET_ENDPOINTS"] = "one.example,two.example"
+        outcome = self.loquet("transfer", 2, "--admin", self.server.admin_text(), timeout=1 + SLACK)
+        self.assertSays(outcome, 78, "the DNS lookup timed out", "standalone server")
+
+    def test_a_slow_lookup_still_exposes_another_server(self):
+        self.resolve_by("dns files", timeout=2)
+        with Single() as other:
+            outcome = self.loquet("status", "--admin", other.admin_text(), "--endpoints", "known.example:%d" % self.server.address[1])
+        self.assertSays(outcome, 78, "is not one of")
 
     def test_a_name_that_the_server_does_not_know(self):
         """The command may use any name, and a browser that of the machine."""
