@@ -179,7 +179,7 @@ else()
 endif()
 
 # Installed programs must still find the libraries that are outside the system's directories. CMake omits those in the source tree.
-if(PROJECT_IS_TOP_LEVEL AND NOT DEFINED CMAKE_INSTALL_RPATH_USE_LINK_PATH)
+if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_CROSSCOMPILING AND NOT DEFINED CMAKE_INSTALL_RPATH_USE_LINK_PATH)
     set(CMAKE_INSTALL_RPATH_USE_LINK_PATH ON)
     get_cmake_property(variables CACHE_VARIABLES)
     list(FILTER variables INCLUDE REGEX "^pkgcfg_lib_|_LIBRARY$")
@@ -188,6 +188,7 @@ if(PROJECT_IS_TOP_LEVEL AND NOT DEFINED CMAKE_INSTALL_RPATH_USE_LINK_PATH)
         cmake_path(IS_PREFIX PROJECT_SOURCE_DIR "${folder}" is_inside)
         if(is_inside AND NOT folder IN_LIST CMAKE_INSTALL_RPATH)
             list(APPEND CMAKE_INSTALL_RPATH "${folder}")
+            list(APPEND CMAKE_BUILD_RPATH /nonexistent/room-for-a-longer-path) # which the installation writes in place
         endif()
     endforeach()
 endif()

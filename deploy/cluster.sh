@@ -227,10 +227,17 @@ init_cluster() {
     rm "$dir/awaits-init"
 }
 
+# warn_if_older PROGRAM FOLDER...: most builds leave out the files named *_none.c.
+warn_if_older() {
+    local preset=${1#"$builds"/}
+    [ -z "$(find "${@:2}" -name '*.[ch]' ! -name '*_none.c' -newer "$1" -print -quit 2>/dev/null)" ] ||
+        echo "cluster: warning: $1 is older than its sources: run deploy/build.sh ${preset%%/*}"
+}
+
 warn_if_stale() {
-    local node pid preset=${loquetd%/server/loquetd}
-    [ -z "$(find "$root"/{server,consensus,protocol} -name '*.[ch]' -newer "$loquetd" -print -quit 2>/dev/null)" ] ||
-        echo "cluster: warning: $loquetd is older than its sources: run deploy/build.sh ${preset##*/}"
+    local node pid
+    warn_if_older "$loquetd" "$root"/{server,consensus,protocol}
+    [ -n "${LOQUET:-}" ] || warn_if_older "$loquet" "$root/client/cli"
     for node; do
         if pid=$(pid_of "$node") && [ -e "/proc/$pid/exe" ] && [ ! "/proc/$pid/exe" -ef "$loquetd" ]; then
             echo "cluster: warning: node $node is running another build than $loquetd: stop it and start it again"
