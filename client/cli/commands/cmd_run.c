@@ -83,7 +83,8 @@ enum lq_exit lq_cmd_run(const struct lq_cli *cli)
         run.locks.items[i].lease_ms = cli->lease_ms;
     }
     run.argv = cli->arguments + 1;
-    if (run.warning != NULL && !cli->json && lq_out_can_warn()) { /* nothing renews the lock yet */
+    if (run.warning != NULL && !cli->json && !cli->quiet &&
+        lq_out_can_warn()) { /* nothing renews the lock yet */
         lq_out_warn("%s", run.warning);
     }
     if (!lq_enclosing_runs_export() || !export_locks(&run) || !lq_run_frontend_run(&run, &report)) {

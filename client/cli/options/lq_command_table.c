@@ -201,7 +201,7 @@ const struct lq_cli_command lq_cli_commands[] = {
                "by at, systemd-run or a container engine. It waits for, but cannot terminate,\n"
                "descendants that changed user (unless it runs as root). Without /proc or the\n"
                "right to adopt orphans, processes that leave the group may escape. loquet then\n"
-               "warns as the command starts, except with --on-lost warn.\n"
+               "warns as the command starts, except with --quiet or --on-lost warn.\n"
                "\n"
                "JSON, on standard error:\n"
                "  key       with --also, the key that failed\n"

@@ -343,12 +343,15 @@ bool lq_descendants_exist(void)
     return is_any_found() || (!descendants.are_visible && !descendants.is_group_gone);
 }
 
-static void signal_group(int number)
+static bool signal_group(int number)
 {
-    if (kill(-descendants.group, number) == 0 && number == SIGKILL &&
-        descendants.group_killed_ms == 0) {
+    if (kill(-descendants.group, number) != 0) {
+        return false;
+    }
+    if (number == SIGKILL && descendants.group_killed_ms == 0) {
         descendants.group_killed_ms = lq_time_now_ms();
     }
+    return true;
 }
 
 void lq_descendants_signal(int number, const struct lq_descendants_filter *filter,
@@ -362,7 +365,7 @@ void lq_descendants_signal(int number, const struct lq_descendants_filter *filte
 
     if (is_for_group && list == NULL) { /* the search may be slow, and only a list needs it first */
         lq_descendants_remember();
-        signal_group(number);
+        (void)signal_group(number);
     }
     table = search();
     for (size_t i = 0; i < table.n; i++) {
@@ -376,7 +379,7 @@ void lq_descendants_signal(int number, const struct lq_descendants_filter *filte
         }
     }
     lq_free(table.items);
-    if (is_for_group && list != NULL) {
-        signal_group(number);
+    if (is_for_group && list != NULL && signal_group(number) && list->n == 0) {
+        add_to_list(list, &(struct lq_process){.pid = hidden.group, .name = "process group"});
     }
 }

@@ -138,8 +138,9 @@ class NoSubreaper(SandboxCase):
     def test_only_a_run_that_starts_its_command_warns(self):
         self.assertSays(self.loquet("run", "k", "sh", "-c", "exit 3", prefix=EMULATED), 3, "PR_SET_CHILD_SUBREAPER")
         self.assertIn("PR_SET_CHILD_SUBREAPER", json.loads(self.loquet("run", "--json", "k", "true", prefix=EMULATED)[2])["escapes"])
+        self.assertEqual(self.loquet("run", "--quiet", "k", "true", prefix=EMULATED), (0, "", ""))
         self.take("k")
-        self.assertEqual(self.loquet("run", "--quiet", "k", "true", prefix=EMULATED), (75, "", ""))
+        self.assertNotIn("may outlive", self.loquet("run", "k", "true", prefix=EMULATED)[2])
 
     def test_the_processes_of_another_run_are_spared(self):
         run, _, pids = self.start_job(EMULATED, '"$@"', "away")
@@ -190,7 +191,7 @@ class Proc(SandboxCase):
         for prefix in (after(NO_PROC), [*after(NO_PROC), *EMULATED]):
             before = self.noted().count("TERM")
             run, _, pids = self.start_job(prefix, script, "notes", options=("--grace", "500ms"))
-            self.assertEqual(run.end()[0], 0)
+            self.assertSays(run.end(), 0, "which the command left running")
             self.assertEqual((self.noted().count("TERM") - before, list(filter(runs, pids))), (2, []))
 
     def test_zombies_do_not_keep_the_lock(self):
