@@ -611,6 +611,10 @@ containers() {
     suite "deploy/$1" 3 "${@:2}"
 }
 
+guest_image() {
+    LQ_BUILD=$builds tests/deploy/guest/prepare.sh
+}
+
 bench() {
     ctest_limit=150
     run_ctest release -R ^bench

@@ -26,6 +26,8 @@ packages=(build-essential debhelper dh-python pybuild-plugin-pyproject python3-s
 site=(mkdocs mkdocs-material python3-markdown-it python3-pygments python3-yaml python3-cryptography)
 # For testing packages and container images in clean root file systems.
 roots=(debootstrap systemd-container lintian e2fsprogs busybox bubblewrap btrfs-progs xfsprogs)
+# For the virtual machine of tests/deploy/guest.
+guest=("${roots[@]}" qemu-system-x86 qemu-utils nbdkit)
 tarball=(patchelf)
 # The subset of "test" that the black-box tests of the admin port and TLS need.
 smoke=(python3-cryptography python3-jsonschema python3-yaml strace "${pytest[@]}")
