@@ -41,7 +41,10 @@ class Guest(lqshell.Shell):
         run(ROOT / "deploy/container/rootfs.sh", self.source / "image", LOQUETD, LOQUET)
 
     def boot(self, disks: Sequence[str] = ()) -> None:
-        """Turns the power on, with the clock set back to that of the first boot. `disks` become /dev/vdc and so on."""
+        """Turns the power on. `disks` become /dev/vdc and so on.
+
+        The clock returns to the time of the first boot, so that it cannot make up for fencing tokens that a server forgot.
+        """
         run("mke2fs", "-F", "-t", "ext4", "-O", "^has_journal", "-d", self.source, self.folder / "src.img", "512M")
         words = "qemu-system-x86_64 -accel tcg -smp 2 -m 3G -nodefaults -nic none -display none -device virtio-rng".split()
         words += ["-kernel", f"{BASE}/kernel", "-initrd", f"{BASE}/initrd", "-rtc", f"base={self.first_boot}"]
