@@ -14,6 +14,7 @@
 #   test bench admin clients apps packages site roots tarball smoke past      default: all of these
 #   arm64       for cross-compiling; adds the architecture to dpkg
 #   api         for tests/cluster/upgrade/api/check.sh
+#   guest       for the virtual machine of tests/deploy/guest
 #   zookeeper   for tests/bench/measure.sh, which compares with it
 #
 # The script may add a repository: Debian 12's backports, from the system's mirror, for libraft and Go, or EPEL for libsodium.
@@ -108,7 +109,7 @@ debian_packages=()
 for group in "${groups[@]}"; do
     case $group in
     cli | build | quick) ;;
-    test | bench | zookeeper | admin | clients | apps | packages | past | api | site | roots | tarball | smoke | arm64)
+    test | bench | zookeeper | admin | clients | apps | packages | past | api | site | roots | tarball | smoke | arm64 | guest)
         list="${group}[@]"
         if has_apt; then
             debian_packages+=("${!list}")
