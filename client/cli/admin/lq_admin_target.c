@@ -136,7 +136,7 @@ static struct lq_report_failure follow_endpoints(const struct lq_cli *cli, uint3
     if (!lq_best_node_query_init(&reader, cli)) {
         return (struct lq_report_failure){.code = LQ_EXIT_USAGE};
     }
-    reader.lookup_ms = reader.is_guessing ? LQ_LOOKUP_SOLE_MS : LQ_LOOKUP_MS;
+    reader.lookup_ms = reader.is_guessing ? LQ_RESOLVE_SOLE_MS : LQ_RESOLVE_MS;
     do {
         failure = choose(&reader, ret_admins);
     } while (failure.code == LQ_EXIT_UNAVAILABLE && lq_fetch_pause(until_ms, PAUSE_MS));
@@ -205,7 +205,7 @@ bool lq_admin_target_to_change(const struct lq_cli *cli, struct lq_endpoints *re
         return false;
     }
     lq_host_cache_await_any(ret_admins);
-    selector = (struct lq_best_node_query){.cli = cli, .lookup_ms = LQ_LOOKUP_OPTIONAL_MS};
+    selector = (struct lq_best_node_query){.cli = cli, .lookup_ms = LQ_RESOLVE_OPTIONAL_MS};
     lq_best_node_query_set_admins(&selector, ret_admins);
     if (cli->endpoints.source != LQ_CLI_DEFAULT &&
         lq_endpoints_parse(&selector.endpoints, cli->endpoints.text, LQ_ENDPOINTS_PORT, why,

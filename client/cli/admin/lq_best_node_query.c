@@ -47,7 +47,7 @@ bool lq_best_node_query_init(struct lq_best_node_query *selector, const struct l
     struct lq_endpoints admins;
 
     *selector = (struct lq_best_node_query){.cli = cli,
-                                            .lookup_ms = LQ_LOOKUP_SOLE_MS,
+                                            .lookup_ms = LQ_RESOLVE_SOLE_MS,
                                             .is_guessing = cli->admin.source == LQ_CLI_DEFAULT,
                                             .must_match_endpoints =
                                                 lq_server_addresses_endpoints_override(cli)};

@@ -43,7 +43,7 @@ static uint64_t check_lookups(struct lq_fetch *http)
     /* Lookups that began together end at about the same time, so the others get a moment. */
     bool has_other_node =
         http->responded_ms != 0 && lq_time_now_ms() >= http->responded_ms + SURVEY_GRACE_MS;
-    uint64_t limit_ms = has_other_node ? LQ_LOOKUP_MS : LQ_LOOKUP_SOLE_MS, pause_ms = LQ_NEVER;
+    uint64_t limit_ms = has_other_node ? LQ_RESOLVE_MS : LQ_RESOLVE_SOLE_MS, pause_ms = LQ_NEVER;
 
     for (size_t i = 0; i < http->n; i++) {
         if (http->transfers[i].is_resolving) {

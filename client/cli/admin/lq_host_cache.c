@@ -83,7 +83,7 @@ void lq_host_cache_await_any(const struct lq_endpoints *endpoints)
 
         for (size_t i = 0; i < endpoints->n; i++) {
             struct lq_host_lookup lookup =
-                lq_host_cache_get(endpoints->items[i].host, LQ_LOOKUP_SOLE_MS);
+                lq_host_cache_get(endpoints->items[i].host, LQ_RESOLVE_SOLE_MS);
             has_address = has_address || lookup.n > 0;
             pause_ms = lq_later(pause_ms, lookup.pause_ms);
         }

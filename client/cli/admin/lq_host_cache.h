@@ -13,9 +13,9 @@
 /* How long a lookup may take. A resolver gives its first name server 5 s before it asks the second.
  * A command that has no other address also waits for a second try, as with a search domain. A lookup
  * that only decides on a warning gets little time. */
-#define LQ_LOOKUP_MS          6000
-#define LQ_LOOKUP_SOLE_MS     12000
-#define LQ_LOOKUP_OPTIONAL_MS 1000
+#define LQ_RESOLVE_MS          6000
+#define LQ_RESOLVE_SOLE_MS     12000
+#define LQ_RESOLVE_OPTIONAL_MS 1000
 
 /* The state of one name. It is resolved if `pause_ms` is 0 and `error` is NULL. */
 struct lq_host_lookup {

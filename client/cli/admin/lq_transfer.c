@@ -227,7 +227,7 @@ void lq_transfer_init(struct lq_transfer *transfer, CURLM *multi, const char *ad
     if (lq_cli_tls_is_on() && !call->has_failed) {
         enable_tls(call, transfer->endpoint.host);
     }
-    (void)lq_transfer_resolve(transfer, LQ_LOOKUP_SOLE_MS);
+    (void)lq_transfer_resolve(transfer, LQ_RESOLVE_SOLE_MS);
 }
 
 void lq_transfer_done(struct lq_transfer *transfer)

@@ -28,7 +28,7 @@ static bool has_pending_name(const struct lq_endpoints *endpoints)
 void lq_blocking_await_names(struct lq_driver *driver, int signal_fd)
 {
     struct pollfd signals = {.fd = signal_fd, .events = POLLIN};
-    uint64_t by_ms = lq_time_now_ms() + LQ_LOOKUP_MS;
+    uint64_t by_ms = lq_time_now_ms() + LQ_RESOLVE_MS;
     struct lq_operation_outcome outcome;
 
     while (has_pending_name(&driver->cluster.endpoints) && lq_time_now_ms() < by_ms &&
