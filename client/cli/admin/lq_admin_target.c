@@ -21,6 +21,9 @@
 
 #define PAUSE_MS 200
 
+/* What to do with other clusters in a configured list that also has the right one. */
+enum other_clusters { KEEP_OTHERS, SKIP_OTHERS };
+
 static void add(struct lq_endpoints *admins, const char *address)
 {
     admins->items[admins->n++] = lq_server_addresses_split(address);
@@ -92,7 +95,7 @@ static void choose_undecided(const struct lq_best_node_query *selector, struct l
 
 /* Sets `admins` to the addresses to query. The message of a success is a warning, or empty. */
 static struct lq_report_failure choose(struct lq_best_node_query *selector,
-                                       struct lq_endpoints *admins)
+                                       enum other_clusters others, struct lq_endpoints *admins)
 {
     struct lq_report_failure success = {.code = LQ_EXIT_OK};
     bool is_found = lq_best_node_query_match(selector);
@@ -102,8 +105,14 @@ static struct lq_report_failure choose(struct lq_best_node_query *selector,
         is_found = is_found || selector->items[i].state == LQ_SOURCE_UNSUPPORTED;
     }
     for (size_t i = 0; i < selector->n && is_found; i++) {
-        if (!is_wrong_guess(selector, &selector->items[i])) {
-            add(admins, selector->items[i].address);
+        const struct lq_source *source = &selector->items[i];
+        if (others == SKIP_OTHERS && source->is_other_cluster && !selector->is_guessing) {
+            lq_out_warn("warning: skipping the admin address %s, whose server is not in the "
+                        "cluster at the endpoints %.300s. Remove it from %s",
+                        source->address, selector->cli->endpoints.text,
+                        selector->cli->admin.origin);
+        } else if (!is_wrong_guess(selector, source)) {
+            add(admins, source->address);
         }
     }
     if (!is_found && selector->loopback == LQ_SOURCE_UNSUPPORTED) {
@@ -124,57 +133,47 @@ static struct lq_report_failure choose(struct lq_best_node_query *selector,
     return admins->n > 0 ? success : lq_report_explain(selector);
 }
 
-/* The search of the command that only reads. */
-static struct lq_best_node_query reader;
-
-static struct lq_report_failure follow_endpoints(const struct lq_cli *cli, uint32_t wait_ms,
-                                                 struct lq_endpoints *ret_admins)
+static struct lq_report_failure find(const struct lq_cli *cli, uint32_t wait_ms,
+                                     enum other_clusters others, struct lq_endpoints *ret_admins)
 {
-    struct lq_report_failure failure;
+    static struct lq_best_node_query selector;
+    struct lq_report_failure failure = {.code = LQ_EXIT_USAGE};
     uint64_t until_ms = lq_time_now_ms() + wait_ms;
 
-    if (!lq_best_node_query_init(&reader, cli)) {
-        return (struct lq_report_failure){.code = LQ_EXIT_USAGE};
+    if (!lq_server_addresses_endpoints_override(cli)) {
+        failure.code = lq_server_addresses_admins(cli, ret_admins) ? LQ_EXIT_OK : LQ_EXIT_USAGE;
+        return failure;
     }
-    reader.lookup_ms = reader.is_guessing ? LQ_RESOLVE_SOLE_MS : LQ_RESOLVE_MS;
+    if (!lq_best_node_query_init(&selector, cli)) {
+        return failure;
+    }
+    selector.lookup_ms = selector.is_guessing ? LQ_RESOLVE_SOLE_MS : LQ_RESOLVE_MS;
     do {
-        failure = choose(&reader, ret_admins);
+        failure = choose(&selector, others, ret_admins);
     } while (failure.code == LQ_EXIT_UNAVAILABLE && lq_fetch_pause(until_ms, PAUSE_MS));
-    for (size_t i = 0; i < reader.n && failure.code != LQ_EXIT_OK; i++) {
-        add(ret_admins, reader.items[i].address);
+    for (size_t i = 0; i < selector.n && failure.code != LQ_EXIT_OK; i++) {
+        add(ret_admins, selector.items[i].address);
     }
     if (failure.code == LQ_EXIT_OK && failure.message[0] != '\0') {
         lq_out_warn("warning: %s", failure.message);
     }
-    lq_best_node_query_done(&reader);
+    lq_best_node_query_done(&selector);
     return failure;
 }
 
 struct lq_report_failure lq_admin_target_find(const struct lq_cli *cli, uint32_t wait_ms,
                                               struct lq_endpoints *ret_admins)
 {
-    if (lq_server_addresses_endpoints_override(cli)) {
-        return follow_endpoints(cli, wait_ms, ret_admins);
-    }
-    return (struct lq_report_failure){
-        .code = lq_server_addresses_admins(cli, ret_admins) ? LQ_EXIT_OK : LQ_EXIT_USAGE};
+    return find(cli, wait_ms, KEEP_OTHERS, ret_admins);
 }
 
 enum lq_exit lq_admin_target_to_read(const struct lq_cli *cli, uint32_t wait_ms,
                                      struct lq_endpoints *ret_admins)
 {
-    struct lq_report_failure failure = lq_admin_target_find(cli, wait_ms, ret_admins);
+    struct lq_report_failure failure = find(cli, wait_ms, SKIP_OTHERS, ret_admins);
 
     if (failure.result != NULL) {
         return lq_out_fail(cli, failure.result, failure.code, "%s", failure.message);
-    }
-    for (size_t i = 0; i < reader.n && !reader.is_guessing; i++) {
-        if (reader.items[i].is_other_cluster) {
-            return lq_out_fail(cli, "other_server", LQ_EXIT_REFUSED,
-                               "the server with the admin address %s is not in the cluster at the "
-                               "endpoints %.300s. Remove it from %s",
-                               reader.items[i].address, cli->endpoints.text, cli->admin.origin);
-        }
     }
     if (failure.code == LQ_EXIT_OK) {
         lq_host_cache_await_any(ret_admins);

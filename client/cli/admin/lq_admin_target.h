@@ -12,8 +12,8 @@
 struct lq_report_failure lq_admin_target_find(const struct lq_cli *cli, uint32_t wait_ms,
                                               struct lq_endpoints *ret_admins);
 
-/* Like lq_admin_target_find, but prints every failure, and returns the exit code. It also refuses a
- * configured list that includes another cluster, since the caller may use any one address. */
+/* Like lq_admin_target_find, but prints every failure, and returns the exit code. It also skips other
+ * clusters in a configured list, with a warning, since the caller may use any one address. */
 enum lq_exit lq_admin_target_to_read(const struct lq_cli *cli, uint32_t wait_ms,
                                      struct lq_endpoints *ret_admins);
 

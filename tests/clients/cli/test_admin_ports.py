@@ -76,6 +76,7 @@ class AdminPorts(CliCase):
         ours, other, durable = (self.enterContext(lqcluster.Cluster(n, [*options, "--election-ms=1000"])) for n in (3, 2, 1))
         memory = self.enterContext(lqadmin.Single(*options))
         nodes = {"n1": ours[1], "n2": ours[2], "n3": ours[3], "x1": other[1], "durable": durable[1]}
+        self.cluster_id = ours[1].status()["cluster_id"]
         silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         self.ports = {name: {7311: node.client, 7313: node.admin} for name, node in nodes.items()}
         self.ports |= {"memory": {7311: memory.address, 7313: memory.admin}, "silent": {7311: silent.getsockname()}}
@@ -105,10 +106,13 @@ class AdminPorts(CliCase):
 
     def check_other_commands(self, row):
         code = row.chosen if isinstance(row.chosen, int) else 0
-        is_mixed = row.configured and "x1" in row.admin.values()
+        is_mixed = bool(row.configured) and "x1" in row.admin.values() and code == 0
         for words in ("member", "list"), ("snapshot", "save", self.folder + "/backup"):
-            outcome = self.loquet(*words, "--endpoints", addresses(row.endpoints))
-            self.assertEqual((outcome[0], "unchecked" in outcome[2]), (OTHER_SERVER if is_mixed else code, row.is_unchecked), outcome)
+            outcome = self.loquet(*words, "--json", "--endpoints", addresses(row.endpoints))
+            self.assertEqual((outcome[0], "unchecked" in outcome[2]), (code, row.is_unchecked), outcome)
+            self.assertEqual("skipping the admin address " + HOSTS["a"] in outcome[2], is_mixed, outcome)
+            if code == 0:
+                self.assertEqual(json.loads(outcome[1])["cluster_id"], self.cluster_id)
         outcome = self.loquet("unreserve", "key")  # a command that changes locks
         self.assertEqual(outcome[0], UNAVAILABLE if row.is_unchecked else code, outcome)
 
