@@ -143,9 +143,9 @@ static const struct lq_option options[] = {
 
     TIME("quarantine", LQ_GROUP_GENERAL, "0", 0, SECONDS_MAX, quarantine_s,
          "grant no locks for this long after a standalone server starts, because a restart loses "
-         "locks that clients may still be using; set it to your clients' longest lease. A cluster "
-         "or durable server waits at least this long after it is created, restored or recovered; "
-         "use the same value on all nodes"),
+         "locks that clients may still be using; set it to your clients' longest lease plus 1%. "
+         "A cluster or durable server waits at least this long after it is created, restored or "
+         "recovered; use the same value on all nodes"),
     NUMBER("sweep-ms", "MS", LQ_GROUP_STANDALONE, TEXT_OF(LQ_SWEEP_MS_DEFAULT), 1,
            1000 * SECONDS_MAX, sweep_ms,
            "interval at which expired locks without waiters are removed"),
