@@ -234,7 +234,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has less than 1 GiB of free disk space'
           description: >-
-            With the default settings, the data directory grows to at most 400 MiB plus two snapshots. Find out
+            With the default settings, the data directory normally stays below 400 MiB plus two snapshots. Find out
             what else is filling the file system, or enlarge it.
 
       - alert: LoquetDiskSlow
