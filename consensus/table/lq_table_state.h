@@ -243,8 +243,8 @@ struct lq_table {
     struct lq_list in_order;  /* every struct lq_lock, sorted by lq_lock_token */
     struct lq_list origins;   /* struct lq_origin, sorted by node id */
     struct lq_list admits;    /* the wait queues with a waiter that could be granted the lock now */
-    /* Invariant (guarantees, Fencing tokens): each grant gets a new token, which is greater than all
-     * earlier ones. Check: fact_of_acquire, sim_store_believe. */
+    /* Invariant (guarantees, Locks): each grant gets a new token, which is greater than all
+     * earlier ones. Check: compare_model, fact_of_acquire, sim_store_believe. */
     uint64_t last_token;
     uint64_t last_arrival; /* the highest arrival number given to a waiter */
     uint64_t time_ms;
