@@ -20,6 +20,7 @@ from tests.support.lqwait import wait_until
 
 BASE = lqprograms.BUILD / "guest"
 PATIENCE_S = 600  # Only a hang takes this long: a boot needs about a minute.
+HOUR_S = 3600
 STATUS = r"@@(\d+)\n"
 
 
@@ -34,7 +35,7 @@ class Guest(lqshell.Shell):
         self.folder, self.source = folder, folder / "src"
         self.qemu: subprocess.Popen[bytes] | None = None
         self.unread = ""
-        self.first_boot = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime())
+        self.clock_s = time.time() + 12 * HOUR_S  # so that no boot precedes the files from the host
         base = lqprograms.require(BASE / "stamp", "tests/parts.sh guest_image").with_name("root.img")
         run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", base, folder / "root.qcow2")
         shutil.copytree(ROOT / "deploy", self.source / "deploy", symlinks=True)
@@ -43,11 +44,13 @@ class Guest(lqshell.Shell):
     def boot(self, disks: Sequence[str] = ()) -> None:
         """Turns the power on. `disks` become /dev/vdc and so on.
 
-        The clock returns to the time of the first boot, so that it cannot make up for fencing tokens that a server forgot.
+        The clock starts an hour earlier each time, so that it cannot make up for fencing tokens that a server forgot.
         """
+        self.clock_s -= HOUR_S
         run("mke2fs", "-F", "-t", "ext4", "-O", "^has_journal", "-d", self.source, self.folder / "src.img", "512M")
         words = "qemu-system-x86_64 -accel tcg -smp 2 -m 3G -nodefaults -nic none -display none -device virtio-rng".split()
-        words += ["-kernel", f"{BASE}/kernel", "-initrd", f"{BASE}/initrd", "-rtc", f"base={self.first_boot}"]
+        words += ["-kernel", f"{BASE}/kernel", "-initrd", f"{BASE}/initrd"]
+        words += ["-rtc", time.strftime("base=%Y-%m-%dT%H:%M:%S", time.gmtime(self.clock_s))]
         words += ["-append", "root=/dev/vda rw console=ttyS0 quiet mitigations=off"]
         words += ["-serial", f"file:{self.folder}/console", "-serial", "stdio"]  # Kernel messages must not tear our lines.
         for disk in ["root.qcow2,format=qcow2", *(f"{name},format=raw" for name in ["src.img", *disks])]:
