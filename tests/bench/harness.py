@@ -40,9 +40,10 @@ CONNECTED = {"64 connections": Shape(64), "64 on one connection": Shape(1, 64)}
 
 # The loads that warm up a system after its start, with their seconds, to which load() adds a fifth. ZooKeeper's JIT compiler needs
 # 30 s. Under a pipelined load, Loquet spends its first seconds on page faults.
-WARMUPS = {
+Warmup = tuple[tuple[Shape, float], ...]
+WARMUPS: dict[str, Warmup] = {
     "zookeeper": ((Shape(64, 1, "all nodes"), 12.5), (Shape(16, 64), 12.5)),
-    **dict.fromkeys(("loquet", "floor", *BASELINES), ((PIPELINED, 2),)),
+    **dict.fromkeys(("loquet", "without_claims", "floor", *BASELINES), ((PIPELINED, 2),)),
 }
 DEFAULT_WARMUP = ((Shape(64), 2),)
 
@@ -52,7 +53,7 @@ Variants = dict[str, Callable[[], dict]]
 
 def load(cluster: clusters.Cluster, shape: Shape, seconds: float, *options: object) -> dict:
     """Runs lq_bench once and returns its report. Own keys are free and waits outlast the run, so any refusal is a failure."""
-    claims = lqbench.claim_options(cluster.addresses[0]) if cluster.name == "loquet" else ()
+    claims = lqbench.claim_options(cluster.addresses[0]) if cluster.name == "loquet" and cluster.may_use_claims else ()
     report = lqbench.run(
         "--protocol", cluster.name, "--target", ",".join(PLACES[shape.place](cluster.addresses)),
         "--server-pid", ",".join(map(str, cluster.pids)), "--connections", shape.connections, "--depth", shape.depth,
@@ -113,22 +114,22 @@ class Harness:
             "redis": clusters.Redis, "etcd": lambda folder: clusters.Etcd(folder, self.options.etcd),
             **dict.fromkeys(BASELINES, lambda folder: clusters.Loquet(folder, program=getattr(self.options, system))),
             "http": clusters.LoquetHttp, "etcd-http": lambda folder: clusters.EtcdGateway(folder, self.options.etcd),
-            "nats": lambda folder: clusters.Nats(folder, self.options.nats),
+            "nats": lambda folder: clusters.Nats(folder, self.options.nats), "without_claims": clusters.LoquetWithoutClaims,
             "loquet-durable": lambda folder: clusters.Standalone(folder, "--durable", "--data-dir=%s/loquet/data" % folder),
             "etcd-durable": lambda folder: clusters.Etcd(folder, self.options.etcd, size=1), "redis-durable": clusters.DurableRedis,
         }[system]  # fmt: skip
         with self.folder() as folder, create(folder, *options) as cluster:
             yield cluster
 
-    def shared(self, system: str) -> clusters.Cluster:
-        """Returns the running instance of a system, and starts and warms it up if there is none."""
+    def shared(self, system: str, warmup: Warmup | None = None) -> clusters.Cluster:
+        """Returns the running instance of a system, and starts and warms it up if there is none. `warmup` overrides WARMUPS."""
         if system in self.unavailable:
             raise clusters.ClusterTrouble(self.unavailable[system])
         if system not in self.running:
             try:
                 with contextlib.ExitStack() as stack:
                     cluster = stack.enter_context(self.fresh(system))
-                    for shape, seconds in WARMUPS.get(system, DEFAULT_WARMUP):
+                    for shape, seconds in WARMUPS.get(system, DEFAULT_WARMUP) if warmup is None else warmup:
                         load(cluster, shape, self.seconds(seconds))
                     self.running[system] = cluster, stack.pop_all()
             except TROUBLE as trouble:

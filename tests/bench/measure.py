@@ -150,7 +150,7 @@ def report(options: argparse.Namespace, failed: set[str]) -> int:
             stored = json.loads(path.read_text(encoding="utf-8"))
             if not show(name, stored["data"], stored["origin"], goals):
                 failed.add(name)
-            if options.write_docs and name in (options.only or PAGES):
+            if options.write_docs and stored["data"] and name in (options.only or PAGES):
                 write_docs(options.write_docs, name, stored["data"], stored["origin"])
     goals.show()
     sys.stdout.flush()

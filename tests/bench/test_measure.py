@@ -44,13 +44,17 @@ class Measure(unittest.TestCase):
         self.assertRegex(readme.read_text(), r"\| Pipelined \| failed \|  \| failed \|")
         self.assertRegex(text, r"\| Python \| [\d,.]+ / [\d,.]+ \|  \| [\d,.]+ / [\d,.]+ \| \d+ \| 1 / 1 \|")
         self.assertRegex(readme.read_text(), r"\nMeasured with .*Loquet \d+\.\d+\.\d+ on \d+ cores of \w")
-        self.assertRegex(text, r"(\| [\d.]+, (64 connections|pipelined) \| \d+\.\d\d \| too few rounds \| \d+\.\d\d \|\n){4}")
+        self.assertRegex(text, r"(\| [\d.]+, (64 connections|pipelined)[, \w]* \| \d+\.\d\d \| too few rounds \| \d+\.\d\d \|\n){6}")
         self.assertRegex(text, r"\| Python \| \d+ / \d+ \| [\d.]+ / [\d.]+ \| [\d.]+ / [\d.]+ \|\n")
         self.assertRegex(text, r"\| 2 s, Loquet (\| [\d,.]+ ){3}\| \d+ \+ \d+ \|\n")
 
         before = {path.name: path.read_text() for path in out.iterdir()}
         self.assertEqual(run(*options, "--only", "standalone").stderr, "")
         self.assertEqual([name for name, text in before.items() if (out / name).read_text() != text], ["standalone.json"])
+
+        published = (root / measure.RESULTS).read_text()
+        self.assertEqual(run(*options, "--only", "release", "--without", "baseline").returncode, 0)
+        self.assertEqual((root / measure.RESULTS).read_text(), published)
 
     def test_a_lock_without_a_value_meets_its_memory_goal(self):
         """This runs at full scale, because memory does not depend on the machine's load."""

@@ -46,7 +46,7 @@ class Verdicts(unittest.TestCase):
             data = {"loquet/256 connections": series(run(cpu=cpu, kernel=kernel)), "floor/256 connections": series(run())}
             self.assertEqual(len(missed("throughput", data)), count)
 
-    def test_only_a_loss_beyond_the_noise_against_the_previous_release_fails(self):
+    def test_only_a_loss_beyond_the_noise_with_the_same_requests_fails(self):
         for baseline, rates, status, row in (
             ("baseline", [96] * 15, 1, "0.96 | 0.96–0.96"), ("baseline", [97] * 15, 0, "0.97 | 0.97–0.97"),
             ("baseline", [90] * 12 + [300] * 3, 1, "0.90 | 0.90–0.90"), ("baseline", [90] * 11 + [100] * 4, 0, "0.90 | 0.90–1.00"),
@@ -60,6 +60,15 @@ class Verdicts(unittest.TestCase):
             self.assertEqual(found[0], status, found[1])
             self.assertIn("| 0.1.0, pipelined | %s | 1.20 |" % row, found[1])
             self.assertRegex(found[1], r"\n%s +pairs/s over 0.1.0, pipelined " % ("met" if rates[0] == 97 else "missed"))
+
+    def test_losses_that_have_added_up_fail(self):
+        for rate, rounds, status in (96, 15, 1), (97, 15, 0), (50, 5, 0):
+            found = show("release", {
+                "without_claims/Pipelined": series(*[run(rate)] * rounds),
+                "fixed_baseline/Pipelined": {**series(*[run(100)] * rounds), "version": "0.1.0"},
+            })  # fmt: skip
+            self.assertEqual((found[0], "warning: too few rounds" in found[1]), (status, rounds == 5), found[1])
+            self.assertIn("| 0.1.0, pipelined, without claims | 0.%d |" % rate, found[1])
 
     def test_the_interval_covers_the_median_of_skewed_noise(self):
         draw = random.Random(1).lognormvariate

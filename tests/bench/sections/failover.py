@@ -16,7 +16,7 @@ FAULTS = {"kill": ("Leader killed (SIGKILL)", signal.SIGKILL, 5), "freeze": ("Le
 
 
 def lose_leader(harness: Harness, system: str, signal_number: int) -> dict:
-    cluster = harness.shared(system)
+    cluster = harness.shared(system, warmup=None if system == "zookeeper" else ())  # a load would leave leases and a long log
     try:
         cluster.wait_ready()
         failover_probe.first_grant(cluster.name, cluster.addresses[1:])

@@ -1,9 +1,10 @@
 """This build's three-node cluster against those of the previous release and of a fixed baseline.
 
-Only a loss against the previous release is a regression. The fixed baseline shows whether smaller losses have added up.
+The fixed baseline shows whether small losses have added up. It lacks claims, so this build also runs without them.
 """
 
 from collections.abc import Iterator
+from typing import NamedTuple
 
 from tests.bench.goals import Goals
 from tests.bench.harness import BASELINES, PIPELINED, Harness, Shape
@@ -14,22 +15,36 @@ LOADS = {"64 connections": Shape(64), "Pipelined": PIPELINED}
 LEAST_RATIO = 0.97
 
 
+class Comparison(NamedTuple):
+    ours: str
+    theirs: str
+    has_same_requests: bool  # only then is a loss a regression
+    note: str = ""
+
+
+COMPARISONS = (
+    Comparison("loquet", "baseline", has_same_requests=True),
+    Comparison("loquet", "fixed_baseline", has_same_requests=False),
+    Comparison("without_claims", "fixed_baseline", has_same_requests=True, note=", without claims"),
+)
+
+
 def measure(harness: Harness) -> dict:
-    """Every round gets new clusters, because the interval needs independent rounds. This build runs between the other two."""
-    systems = (BASELINES[0], "loquet", BASELINES[1]) if harness.selected("baseline") else ()
+    """Every round gets new clusters, because the interval needs independent rounds. Compared systems run back to back."""
+    systems = ("baseline", "loquet", "fixed_baseline", "without_claims") if harness.selected("baseline") else ()
     versions = {system: version_of(getattr(harness.options, system)) for system in systems if system in BASELINES}
     plan = {"%s/%s" % (system, load): harness.variants(system, [shape], 2) for load, shape in LOADS.items() for system in systems}
     data = harness.alternate(plan, 15, between_rounds=harness.stop)
     return {key: {**series, "version": versions.get(key.partition("/")[0])} for key, series in data.items()}
 
 
-def comparisons(data: dict) -> Iterator[tuple[str, str, list[dict], list[dict]]]:
-    """Yields the baseline, a title, and the runs of both builds."""
-    for baseline in BASELINES:
+def comparisons(data: dict) -> Iterator[tuple[Comparison, str, list[dict], list[dict]]]:
+    """Yields the comparison, a title, and the runs of both builds."""
+    for comparison in COMPARISONS:
         for load in LOADS:
-            key = "%s/%s" % (baseline, load)
-            if (ours := runs_of(data, "loquet/" + load)) and (theirs := runs_of(data, key)):
-                yield baseline, "%s, %s" % (data[key]["version"], load.lower()), ours, theirs
+            key = "%s/%s" % (comparison.theirs, load)
+            if (ours := runs_of(data, comparison.ours + "/" + load)) and (theirs := runs_of(data, key)):
+                yield comparison, "%s, %s%s" % (data[key]["version"], load.lower(), comparison.note), ours, theirs
 
 
 def render(data: dict) -> str:
@@ -43,8 +58,10 @@ def render(data: dict) -> str:
 
 
 def judge(data: dict, goals: Goals) -> None:
-    for baseline, title, ours, theirs in comparisons(data):
+    for comparison, title, ours, theirs in comparisons(data):
         goals.at_least("pairs/s over " + title, ratio(ours, theirs), LEAST_RATIO, "%.3f")
-        if baseline == "baseline" and (interval := median_interval(ratios(ours, theirs))):
-            what, high = "pairs/s over %s: top of the interval" % title, interval[1]
+        if not (interval := median_interval(ratios(ours, theirs))):
+            print("warning: too few rounds to detect a regression against " + title)
+        elif comparison.has_same_requests:
+            what, high = "upper bound over %s" % title, interval[1]
             goals.require(what, high >= LEAST_RATIO, "%.3f" % high, "≥ %.3f" % LEAST_RATIO)
