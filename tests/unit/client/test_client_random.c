@@ -444,6 +444,21 @@ static struct call *begin_holder(uint32_t lease_ms)
     return call;
 }
 
+/* Like `loquet run`, starts a job only with time for one slow renewal (await_usable_lease). */
+static void start_job(const struct call *holder)
+{
+    uint64_t by_ms;
+
+    await(holder, LOQUET_ACQUIRED);
+    by_ms = holder->lease.plan.lease_kill_ms;
+    while (lq_renewal_plan_is_lease_over(&holder->lease.plan,
+                                         model.now_ms + holder->params.lease_ms / 4)) {
+        MUST(holder->lease.state == LQ_LEASE_AUTO_RENEWED && model.now_ms < by_ms,
+             "a job never started although a server confirmed its renewals");
+        step();
+    }
+}
+
 /* Checks the deadline of `loquet run`, which precedes that of the libraries. */
 static void keep_for(const struct call *holder, uint64_t duration_ms)
 {
@@ -480,7 +495,7 @@ static void play_slow_round(uint32_t lease_ms, uint64_t commit_ms)
     struct call *first, *second;
 
     model.commit_ms = chance(2) ? commit_ms : 1;
-    await(first = begin_holder(lease_ms), LOQUET_ACQUIRED);
+    start_job(first = begin_holder(lease_ms));
     second = begin_holder(lease_ms);
     keep_for(first, below(lease_ms));
     model.commit_ms = commit_ms;
@@ -489,7 +504,7 @@ static void play_slow_round(uint32_t lease_ms, uint64_t commit_ms)
     if (commit_ms + 3 * model.round_trip_ms + LATE_MS < LQ_REQUEST_TIMEOUT_MS) {
         await(&model.calls[model.n_calls - 1], LOQUET_RELEASED);
     }
-    await(second, LOQUET_ACQUIRED);
+    start_job(second);
     keep_for(second, 2 * (uint64_t)lease_ms);
     model.n_renewals = 0;
     keep_for(second, lease_ms);
