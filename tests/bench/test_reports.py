@@ -171,7 +171,8 @@ class FailingSections(unittest.TestCase):
         old = "".join("<!-- measured: %s -->\n\nold\n\n<!-- end -->\n" % name for name in names)
         self.enterContext(mock.patch.dict(measure.PAGES, dict.fromkeys(names, "docs/benchmarks.md")))
         self.enterContext(mock.patch.object(measure, "origin", return_value="a build"))
-        for name, outcomes in zip(names, ([KeyError("bug"), {}], [{"loquet": series({})}], [{}])):
+        good = {"loquet/10": series(run(sustained=True))}
+        for name, outcomes in zip(names, ([KeyError("bug"), good], [{"loquet": series({})}], [good])):
             self.enterContext(mock.patch.object(measure.SECTIONS[name], "measure", side_effect=outcomes))
 
         def kept_after(*only):
