@@ -301,24 +301,21 @@ sim_planted() {
 }
 
 # client_detects NUMBER: with that mutant of the client core, the randomized test must fail a check or an assertion.
-# Without it, the same seed must pass. These runs write no reports, since they are meant to fail.
+# The run writes no report, since it is meant to fail.
 client_detects() {
-    local found plain seed test=(env -u LQ_REPORTS "$builds/planted/tests/unit/test_client_random")
-    found=$(LQ_PLANT=$1 "${test[@]}" 2>&1) && found="passed: $found"
-    seed=$(sed -n 's/^seed \([0-9]*\) .*/\1/p' <<<"$found")
+    local found
+    found=$(env -u LQ_REPORTS LQ_PLANT="$1" "$builds/planted/tests/unit/test_client_random" 2>&1) && found="passed: $found"
     if ! grep -qE ':[0-9]+:F:|check failed: ' <<<"$found"; then
         printf '%s\nnot detected\n' "$found"
         return 1
     fi
-    if ! plain=$(LQ_SEED=$seed "${test[@]}" 2>&1); then
-        echo "seed $seed also fails without the mutant: $(tail -n 1 <<<"$plain")"
-        return 1
-    fi
-    echo "seed $seed: $(tail -n 1 <<<"$found")"
+    tail -n 1 <<<"$found"
 }
 
 client_planted() {
     default_to LQ_SEEDS 40 # One in three finds the rarest mutant.
+    # A detection counts only if the same seed passes without a mutant.
+    "$builds/planted/tests/unit/test_client_random" || return
     each_mutant client client_detects
 }
 
