@@ -66,6 +66,12 @@ bool lq_renewal_plan_is_lease_over(const struct lq_renewal_plan *plan, uint64_t 
     return now_ms >= plan->lease_term_ms;
 }
 
+bool lq_renewal_plan_may_start(const struct lq_renewal_plan *plan, uint32_t lease_ms,
+                               uint64_t now_ms)
+{
+    return !lq_renewal_plan_is_lease_over(plan, now_ms + lease_ms / 3);
+}
+
 enum lq_renewal_plan_act lq_renewal_plan_next(struct lq_renewal_plan *plan, uint64_t now_ms)
 {
     if (now_ms >= lq_earlier(plan->kill_ms, plan->lease_kill_ms)) {

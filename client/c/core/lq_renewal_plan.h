@@ -77,6 +77,11 @@ enum lq_renewal_plan_act lq_renewal_plan_next(struct lq_renewal_plan *plan, uint
 /* Returns whether the lease is so close to expiry that the work must stop. */
 bool lq_renewal_plan_is_lease_over(const struct lq_renewal_plan *plan, uint64_t now_ms);
 
+/* Returns whether new work would survive a slow first renewal. The server may take a quarter of the
+ * lease, and the client needs time of its own, so a third must be left, as for later renewals. */
+bool lq_renewal_plan_may_start(const struct lq_renewal_plan *plan, uint32_t lease_ms,
+                               uint64_t now_ms);
+
 /* Returns when lq_renewal_plan_next will next return a new action. */
 uint64_t lq_renewal_plan_due_ms(const struct lq_renewal_plan *plan);
 

@@ -232,16 +232,15 @@ static void await_events(struct lq_supervisor *supervisor)
     }
 }
 
-/* A grant near the end of a wait may come with too little lease for one slow renewal. The command
- * then starts only after that renewal, instead of being terminated in the middle of its work. */
+/* A grant after a wait may come with too little lease for one slow renewal. The command then starts
+ * only after that renewal, instead of being terminated in the middle of its work. */
 static void await_usable_lease(struct lq_supervisor *supervisor)
 {
     const struct lq_cli *cli = supervisor->run->cli;
     uint64_t by_ms = supervisor->plan.lease_kill_ms, now_ms;
 
     while ((now_ms = lq_time_now_ms()) < by_ms) {
-        bool is_short =
-            lq_renewal_plan_is_lease_over(&supervisor->plan, now_ms + cli->lease_ms / 4);
+        bool is_short = !lq_renewal_plan_may_start(&supervisor->plan, cli->lease_ms, now_ms);
         bool is_renewed = !cli->no_renew && supervisor->locks[supervisor->weakest].lease.state ==
                                                 LQ_LEASE_AUTO_RENEWED;
         bool is_wanted = !supervisor->frontend_gone && supervisor->report.end != LQ_RUN_INTERRUPTED;

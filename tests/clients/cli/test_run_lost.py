@@ -164,7 +164,7 @@ class Lost(CliCase):
 
         def script(peer):
             acquire = peer.request()
-            time.sleep(0.4)
+            time.sleep(0.32)  # Much later, the command would not start at all.
             peer.grant(acquire)
             peer.idle()
 

@@ -451,8 +451,7 @@ static void start_job(const struct call *holder)
 
     await(holder, LOQUET_ACQUIRED);
     by_ms = holder->lease.plan.lease_kill_ms;
-    while (lq_renewal_plan_is_lease_over(&holder->lease.plan,
-                                         model.now_ms + holder->params.lease_ms / 4)) {
+    while (!lq_renewal_plan_may_start(&holder->lease.plan, holder->params.lease_ms, model.now_ms)) {
         MUST(holder->lease.state == LQ_LEASE_AUTO_RENEWED && model.now_ms < by_ms,
              "a job never started although a server confirmed its renewals");
         step();

@@ -33,3 +33,12 @@ LQ_TEST(renewal_and_early_termination_move_the_schedule)
     ck_assert_int_eq(lq_renewal_plan_next(&plan, 3000), LQ_RENEWAL_PLAN_KILL);
     ck_assert(!lq_renewal_plan_is_lease_over(&plan, 3000));
 }
+
+LQ_TEST(work_starts_only_with_time_for_a_slow_renewal_and_a_busy_client)
+{
+    struct lq_renewal_plan plan;
+
+    lq_renewal_plan_init(&plan, 5000, 0, 4900);
+    ck_assert(lq_renewal_plan_may_start(&plan, 5000, plan.renew_ms));
+    ck_assert(!lq_renewal_plan_may_start(&plan, 5000, plan.lease_term_ms - 5000 / 4 - 200));
+}
