@@ -233,19 +233,21 @@ static void await_events(struct lq_supervisor *supervisor)
 }
 
 /* A grant after a wait may come with too little lease for one slow renewal. The command then starts
- * only after that renewal, instead of being terminated in the middle of its work. */
+ * only after that renewal, instead of being terminated in the middle of its work. A second
+ * renewal on an equally slow link would gain nothing. */
 static void await_usable_lease(struct lq_supervisor *supervisor)
 {
     const struct lq_cli *cli = supervisor->run->cli;
-    uint64_t by_ms = supervisor->plan.lease_kill_ms, now_ms;
+    uint64_t by_ms = supervisor->plan.lease_kill_ms, began_ms = lq_time_now_ms(), now_ms;
 
     while ((now_ms = lq_time_now_ms()) < by_ms) {
+        const struct lq_supervisor_lock *weakest = &supervisor->locks[supervisor->weakest];
         bool is_short = !lq_renewal_plan_may_start(&supervisor->plan, cli->lease_ms, now_ms);
-        bool is_renewed = !cli->no_renew && supervisor->locks[supervisor->weakest].lease.state ==
-                                                LQ_LEASE_AUTO_RENEWED;
+        bool awaits_renewal = !cli->no_renew && weakest->lease.state == LQ_LEASE_AUTO_RENEWED &&
+                              weakest->sent_ms < began_ms;
         bool is_wanted = !supervisor->frontend_gone && supervisor->report.end != LQ_RUN_INTERRUPTED;
 
-        if (!is_short || !is_renewed || !is_wanted) {
+        if (!is_short || !awaits_renewal || !is_wanted) {
             return;
         }
         await_events(supervisor);

@@ -142,7 +142,7 @@ class Scripted(CliCase):
         self.peer.sock.shutdown(socket.SHUT_RDWR)
         self.until(lambda: (1, "K") in self.heard, "it renews")
 
-    def test_the_command_starts_only_with_time_for_a_slow_renewal(self):
+    def slow_server(self, grant_s, renewal_s):
         def answer(peer, request):
             with contextlib.suppress(OSError):
                 peer.answer(request.op, request)
@@ -150,13 +150,22 @@ class Scripted(CliCase):
         def script(peer):
             while (request := peer.request()) is not None:
                 if request.op == "A":
-                    time.sleep(5.2)  # Its renewal is still unconfirmed when the wait ends, and TERM is due at 6.8 s.
+                    time.sleep(grant_s)
                     peer.grant(request)
                 else:
-                    threading.Timer(1.5 if request.op == "K" else 0, answer, (peer, request)).start()
+                    threading.Timer(renewal_s if request.op == "K" else 0, answer, (peer, request)).start()
 
-        with FakeServer(script) as server:
+        return FakeServer(script)
+
+    def test_the_command_starts_only_with_time_for_a_slow_renewal(self):
+        """The renewal is still unconfirmed when the wait ends, and TERM is due at 6.8 s."""
+        with self.slow_server(grant_s=5.2, renewal_s=1.5) as server:
             self.output("run", "--wait=6.65", "--lease=10", "--endpoints", server.endpoint, "k", "sleep", "0.5")
+
+    def test_the_command_awaits_only_one_renewal(self):
+        """No renewal leaves a third of the lease, but the first leaves enough for a short job."""
+        with self.slow_server(grant_s=2, renewal_s=2) as server:
+            self.output("run", "--wait=60", "--lease=5", "--endpoints", server.endpoint, "k", "sleep", "0.8")
 
     def test_a_slow_release_is_confirmed_even_after_the_lease(self):
         def script(peer):
