@@ -2,6 +2,7 @@
 #include "loquet_uv.h"
 #include "lq_client_limits.h"
 #include "lq_test.h"
+#include "lq_time.h"
 #include "resolver.h"
 
 #include <semaphore.h>
@@ -61,12 +62,12 @@ static void on_timeout(void *context, enum loquet_result result, uint64_t round_
     (void)round_trip_us;
     ck_assert_int_eq(result, LOQUET_CLOSED);
     ck_assert_ptr_nonnull(strstr(why->text, "a:7311: the DNS lookup timed out"));
-    *(uint64_t *)context = loquet_now_ms();
+    *(uint64_t *)context = lq_time_now_ms();
 }
 
 LQ_TEST(a_call_waits_for_the_lookup_until_its_deadline)
 {
-    uint64_t began_ms = loquet_now_ms(), ended_ms = 0;
+    uint64_t began_ms = lq_time_now_ms(), ended_ms = 0;
     struct loquet_uv *client;
     uv_loop_t loop;
     int closed = 0;
