@@ -100,7 +100,7 @@ class Typed(CliCase):
                 ("texts", lambda data: data.replace(b"60", b'" 60"').replace(b"2;", b'"2s";')),
             ):
                 with self.subTest(name), open(path, "wb") as file:
-                    file.write(change((text % server.endpoint).encode()))
+                    file.write(change(text.encode()) % server.endpoint.encode())
                 outcome = self.loquet("acquire", "k", "--config", path)
                 self.assertEqual(outcome[0], 0, outcome)
                 self.assertEqual((server.heard[-1].wait, server.heard[-1].lease), (2, 60))
