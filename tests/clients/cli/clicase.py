@@ -225,7 +225,7 @@ class CliCase(unittest.TestCase):
                 if os.readlink("/proc/%d/cwd" % pid) == self.folder and name_of(pid) not in ("loquet", "lq-keeper"):
                     if stat_of(pid) is not None:
                         yield pid
-            except (FileNotFoundError, PermissionError):
+            except (FileNotFoundError, PermissionError, ProcessLookupError):
                 pass
 
     # The server, seen past loquet
