@@ -164,11 +164,11 @@ class Lost(CliCase):
 
         def script(peer):
             acquire = peer.request()
-            time.sleep(0.32)  # Much later, the command would not start at all.
+            time.sleep(1.2)
             peer.grant(acquire)
             peer.idle()
 
         with FakeServer(script) as server:
-            run = self.start("run", "--lease", 1, "--wait", 5, "k", "--endpoints", server.endpoint, "--", *self.holder())
+            run = self.start("run", "--lease", 3, "--no-renew", "--wait", 5, "k", "--endpoints", server.endpoint, "--", *self.holder())
             self.assertEqual(run.end()[0], 76)
-        self.assertLess(max(self.beats().values(), default=0), server.heard[0].at + 0.98)
+        self.assertLess(max(self.beats().values()), server.heard[0].at + 3 * 0.98)
