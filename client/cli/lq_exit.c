@@ -12,7 +12,7 @@ const struct lq_exit_row lq_exit_table[] = {
     {"74", "the request succeeded but its output could not be written; a newly acquired lock was "
            "released again"},
     {"75", "not acquired: the lock is held or reserved, or the server is at a limit or quota"},
-    {"76", "not held: the lock was lost while the command ran, or the token does not hold it"},
+    {"76", "not held: the command's lock was lost, or the token does not hold it"},
     {"77", "status: the cluster has problems, which the output lists"},
     {"78", "refused: other clients use a different --pool, a change is impossible, or the "
            "addresses belong to different servers"},

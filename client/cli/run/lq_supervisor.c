@@ -71,17 +71,27 @@ static void read_frontend_messages(struct lq_supervisor *supervisor)
 
 /* ---- Starting, watching and terminating the user's command. */
 
+/* Returns whether the weakest lease is over, and then marks its lock as lost. */
+static bool detect_expiry(struct lq_supervisor *supervisor, uint64_t now_ms)
+{
+    char why[sizeof supervisor->report.why];
+
+    if (!lq_renewal_plan_is_lease_over(&supervisor->plan, now_ms)) {
+        return false;
+    }
+    lq_supervisor_explain_expiry(supervisor, why, sizeof why);
+    lq_supervisor_mark_lost(supervisor, supervisor->weakest, why);
+    return true;
+}
+
 static void start(struct lq_supervisor *supervisor)
 {
     read_frontend_messages(supervisor);
     if (supervisor->frontend_gone || supervisor->report.end == LQ_RUN_INTERRUPTED) {
         return;
     }
-    if (lq_renewal_plan_is_lease_over(&supervisor->plan, lq_time_now_ms()) ||
-        supervisor->locks[supervisor->weakest].lease.state == LQ_LEASE_LOST) {
+    if (supervisor->report.lost || detect_expiry(supervisor, lq_time_now_ms())) {
         supervisor->report.end = LQ_RUN_NOT_STARTED;
-        lq_supervisor_mark_lost(supervisor, supervisor->weakest,
-                                "its lease expired before the command could be started");
     } else if (!lq_process_group_start(&supervisor->group, supervisor->run)) {
         supervisor->report.end = LQ_RUN_FORK_FAILED;
         supervisor->report.number = errno;
@@ -171,14 +181,8 @@ static void enforce_deadlines(struct lq_supervisor *supervisor)
     enum lq_renewal_plan_act act;
     int number;
 
-    if (lq_renewal_plan_is_lease_over(&supervisor->plan, now_ms)) {
-        char why[sizeof supervisor->report.why];
-
-        lq_supervisor_explain_expiry(supervisor, why, sizeof why);
-        lq_supervisor_mark_lost(supervisor, supervisor->weakest, why);
-        if (supervisor->run->cli->on_lost != LQ_CLI_KILL) {
-            lq_supervisor_continue_unlocked(supervisor);
-        }
+    if (detect_expiry(supervisor, now_ms) && supervisor->run->cli->on_lost != LQ_CLI_KILL) {
+        lq_supervisor_continue_unlocked(supervisor);
     }
     act = lq_renewal_plan_next(&supervisor->plan, now_ms);
     if (act == LQ_RENEWAL_PLAN_CONTINUE) {
@@ -240,7 +244,7 @@ static void await_usable_lease(struct lq_supervisor *supervisor)
     const struct lq_cli *cli = supervisor->run->cli;
     uint64_t by_ms = supervisor->plan.lease_kill_ms, began_ms = lq_time_now_ms(), now_ms;
 
-    while ((now_ms = lq_time_now_ms()) < by_ms) {
+    while (!supervisor->report.lost && (now_ms = lq_time_now_ms()) < by_ms) {
         const struct lq_supervisor_lock *weakest = &supervisor->locks[supervisor->weakest];
         bool is_short = !lq_renewal_plan_may_start(&supervisor->plan, cli->lease_ms, now_ms);
         bool awaits_renewal = !cli->no_renew && weakest->lease.state == LQ_LEASE_AUTO_RENEWED &&
@@ -253,6 +257,7 @@ static void await_usable_lease(struct lq_supervisor *supervisor)
         await_events(supervisor);
         read_frontend_messages(supervisor);
         lq_supervisor_step(supervisor);
+        lq_supervisor_take_losses(supervisor);
     }
 }
 

@@ -280,6 +280,9 @@ static void handle_not_held(struct lq_supervisor *supervisor, size_t index)
     supervisor->locks[index].is_gone = true;
     lq_supervisor_mark_lost(supervisor, index,
                             "the server reports that this client no longer holds it");
+    if (supervisor->group.id == 0) {
+        return; /* the command will not start, whatever --on-lost says */
+    }
     if (supervisor->run->cli->on_lost == LQ_CLI_KILL) {
         lq_renewal_plan_end(&supervisor->plan, lq_time_now_ms(), 0, LQ_SUPERVISOR_URGENT_MS);
     } else if (!supervisor->report.continued_unlocked) {

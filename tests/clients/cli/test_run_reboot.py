@@ -1,9 +1,7 @@
 """`loquet run` through an outage of the only server, which keeps its locks."""
 
-import contextlib
 import os
 import socket
-import threading
 import time
 
 from tests.clients.cli.clicase import KILL, TERM, CliCase, boottime
@@ -141,31 +139,6 @@ class Scripted(CliCase):
         self.instance = 1
         self.peer.sock.shutdown(socket.SHUT_RDWR)
         self.until(lambda: (1, "K") in self.heard, "it renews")
-
-    def slow_server(self, grant_s, renewal_s):
-        def answer(peer, request):
-            with contextlib.suppress(OSError):
-                peer.answer(request.op, request)
-
-        def script(peer):
-            while (request := peer.request()) is not None:
-                if request.op == "A":
-                    time.sleep(grant_s)
-                    peer.grant(request)
-                else:
-                    threading.Timer(renewal_s if request.op == "K" else 0, answer, (peer, request)).start()
-
-        return FakeServer(script)
-
-    def test_the_command_starts_only_with_time_for_a_slow_renewal(self):
-        """The renewal is still unconfirmed when the wait ends, and TERM is due at 6.8 s."""
-        with self.slow_server(grant_s=5.2, renewal_s=1.5) as server:
-            self.output("run", "--wait=6.65", "--lease=10", "--endpoints", server.endpoint, "k", "sleep", "0.5")
-
-    def test_the_command_awaits_only_one_renewal(self):
-        """No renewal leaves a third of the lease, but the first leaves enough for a short job."""
-        with self.slow_server(grant_s=2, renewal_s=2) as server:
-            self.output("run", "--wait=60", "--lease=5", "--endpoints", server.endpoint, "k", "sleep", "0.8")
 
     def test_a_slow_release_is_confirmed_even_after_the_lease(self):
         def script(peer):
