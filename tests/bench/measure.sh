@@ -15,7 +15,7 @@ case " $* " in
     "$root/tests/bench/build_rivals.sh" "$root/build/rivals" || echo "measure: continuing without etcd or NATS" >&2
     if [[ (" $* " != *" --baseline"* || " $* " != *" --fixed-baseline"*) && " $* " != *[\ =]"baseline "* ]]; then
         "$root/tests/cluster/upgrade/build_past_releases.sh" --optimised "$root/build/baseline" ||
-            { echo "measure: cannot build the earlier releases; pass --without baseline to leave them out" >&2 && exit 69; }
+            echo "measure: cannot build the earlier releases; the release section needs them, or --without baseline" >&2
     fi
     ;;
 esac
