@@ -133,7 +133,7 @@ const struct lq_cli_command lq_cli_commands[] = {
                "KILL 0.5 s later.\n"
                "\n"
                "If a wait has used up about a third of the lease, the command starts after the\n"
-               "first renewal, or not at all if a lock is lost before then.\n"
+               "first renewal, if any. It never starts once a lock is known to be lost.\n"
                "\n"
                "Keeping the lock:\n"
                "With --keep-at-least, loquet still exits when the command does, and leaves the\n"

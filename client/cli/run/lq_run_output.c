@@ -68,10 +68,11 @@ static void describe_end(const struct lq_run *run, const struct lq_run_report *r
 
     ret_text[0] = '\0';
     if (report->lost) {
-        const char *then = report->end == LQ_RUN_NOT_STARTED ? "The command was not started"
-                           : report->killed                  ? "The command was terminated"
-                           : report->continued_unlocked      ? "The command kept running without it"
-                                                             : "The command exited on its own";
+        bool has_run = report->end == LQ_RUN_EXITED || report->end == LQ_RUN_KILLED;
+        const char *then = !has_run                     ? "The command was not started"
+                           : report->killed             ? "The command was terminated"
+                           : report->continued_unlocked ? "The command kept running without it"
+                                                        : "The command exited on its own";
         (void)snprintf(ret_text, cap, "the lock '%s' was lost: %s. %s", key, report->why, then);
         return;
     }

@@ -37,8 +37,9 @@ class LateGrant(CliCase):
 
     def test_the_command_awaits_only_one_renewal(self):
         """No renewal leaves a third of the lease, but the first leaves enough for a short job."""
-        with self.slow_server(grant_s=2, renewal_s=2) as server:
-            self.output("run", "--wait=60", "--lease=5", "--endpoints", server.endpoint, "k", "sleep", "0.8")
+        with self.slow_server(grant_s=4, renewal_s=4) as server:
+            outcome = self.loquet("run", "--wait=60", "--lease=10", "--endpoints", server.endpoint, "k", "sleep", "1.6", timeout=20)
+        self.assertEqual(outcome, (0, "", ""))
 
     def test_the_command_does_not_start_after_the_loss_of_any_key(self):
         """b is lost while c's renewal is awaited, and never has the lease that ends first."""

@@ -172,3 +172,12 @@ class Lost(CliCase):
             run = self.start("run", "--lease", 3, "--no-renew", "--wait", 5, "k", "--endpoints", server.endpoint, "--", *self.holder())
             self.assertEqual(run.end()[0], 76)
         self.assertLess(max(self.beats().values()), server.heard[0].at + 3 * 0.98)
+
+    def test_a_command_that_never_started_has_not_exited(self):
+        def script(peer):
+            peer.grant(peer.request())
+            peer.answer("N", peer.request())
+
+        with FakeServer(script) as server:
+            outcome = self.loquet("run", "k", "--endpoints", server.endpoint, "--", self.folder)
+        self.assertSays(outcome, 76, "The command was not started")
