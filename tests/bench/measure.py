@@ -45,7 +45,7 @@ SECTIONS = {name: importlib.import_module("tests.bench.sections." + name) for na
 # These sections continue with the warmed-up systems of the section before them.
 REUSES_SYSTEMS = ("latency", "connections", "failover")
 
-PREVIOUS_RELEASE = "0.6.0"
+PREVIOUS_RELEASE = "0.7.0"
 OTHERS = ("etcd", "zookeeper", "nats", "floor", "redis")
 
 # A run counts as disturbed if other processes and kernel threads used more than this fraction of a core.

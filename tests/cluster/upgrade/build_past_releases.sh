@@ -19,6 +19,7 @@ releases=(
     0.4.0=1d6a844a8c9fd3acdac1a00810add8643fc942f5
     0.5.0=4debf5b69be0d8f1d5c3dbac54d491b1b4109108
     0.6.0=a6ecb11cbb07bb67600a045c34a575b1dd97c1ae
+    0.7.0=b2ffcee38b79c8d9e3ee17088dc86d9872321ddf
 )
 
 die() {
@@ -92,7 +93,7 @@ if [ "$mode" = quick ] && pkg-config --atleast-version=1.0 libmicrohttpd; then
 fi
 
 folder=$(realpath -m "$1")
-script_hash=$(sha256sum <"$0")
+script_hash=$(sed '/^releases=($/,/^)$/d' "$0" | sha256sum) # without the list, so that a new release rebuilds no other
 cd "$(dirname "$0")/../../.."
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
