@@ -19,7 +19,7 @@ type hedge struct {
 // await waits for r, which was submitted with the given time left. It returns the first attempt that gets a response, or r
 // once that has failed. It returns nil if r is late and has joined the earlier attempts.
 func (h *hedge) await(ctx context.Context, r *request, left time.Duration, got *outcome) *request {
-	timeout := max(min(left, requestTimeout)/3, minResponseTimeout)
+	timeout := max(scale(min(left, requestTimeout), hedgeLateFraction), minResponseTimeout)
 	for pause := min(left, sweepInterval); ; {
 		r.await(pause, ctx.Done(), h.ended)
 		if answered := h.takeAnswered(got); answered != nil {
@@ -134,16 +134,19 @@ func (h *hedge) checkProgress(r *request, timeout time.Duration) time.Duration {
 func (h *hedge) delay(r *request, now time.Time) time.Duration {
 	rt := h.router
 	leftWhenSent := max(rt.timeLeft(r, now), r.overtime.Sub(now)) + rt.running.read(now) - r.sentRun
-	limit := leftWhenSent / 6 * 5 // A slow server may hang too, so a fast one must still have time.
+	fraction := hedgeSlowFraction
 	if !r.overtime.IsZero() {
-		limit = leftWhenSent / 9 * 5
+		fraction = hedgeRenewalFraction
 	}
-	delay := min(r.conn.server.responseTime*3/2, limit)
+	delay := min(scale(r.conn.server.responseTime, hedgeSlowFactor), scale(leftWhenSent, fraction))
 	if len(rt.servers) == 1 { // It leads to another server only if it is a load balancer.
 		delay = max(delay, requestTimeout)
 	}
 	if len(h.earlier) > 0 {
-		delay = max(delay, min(2*(r.sentRun-h.earlier[0].sentRun), leftWhenSent/3))
+		age := r.sentRun - h.earlier[0].sentRun
+		delay = max(delay, min(scale(age, hedgeBackoffFactor), scale(leftWhenSent, hedgeBackoffFraction)))
 	}
 	return delay
 }
+
+func scale(d time.Duration, factor float64) time.Duration { return time.Duration(float64(d) * factor) }

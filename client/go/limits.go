@@ -123,3 +123,17 @@ const (
 	logBurst          = 5                      // records with the same message per logPeriod
 	logPeriod         = 30 * time.Second
 )
+
+// The factors of the "hedge a late request" rule.
+const (
+	// A response is late after this part of its request's time.
+	hedgeLateFraction = 1.0 / 3
+	// A slow server gets this multiple of its latest response time. It may hang too, so it gets at most
+	// a part of the time left, which for an automatic renewal is just over a quarter of the lease.
+	hedgeSlowFactor      = 1.5
+	hedgeSlowFraction    = 5.0 / 6
+	hedgeRenewalFraction = 5.0 / 9
+	// A further attempt gets this multiple of the oldest one's age, but at most a part of the time left.
+	hedgeBackoffFactor   = 2
+	hedgeBackoffFraction = 1.0 / 3
+)

@@ -5,6 +5,7 @@ import runpy
 import sys
 import tomllib
 from collections.abc import Iterator
+from fractions import Fraction
 
 from tests.static import tree
 from tests.support import junit
@@ -60,11 +61,12 @@ def documented() -> dict[str, str]:
 
 
 def by_client(figures: str) -> dict[str, float]:
-    """Parses figures such as "3 s; Go, Java: 4 s"."""
+    """Parses figures such as "3 s; Go, Java: 4 s" or "5/6"."""
     values: dict[str, float] = {}
     for part in filter(None, figures.split("; ")):
         clients, _, value = part.rpartition(": ")
-        values |= dict.fromkeys(clients.split(", ") if clients else CLIENTS, float(value.removesuffix(" s").replace(",", "")))
+        number = Fraction(value.removesuffix(" s").replace(",", ""))
+        values |= dict.fromkeys(clients.split(", ") if clients else CLIENTS, round(float(number), 9))
     return values
 
 

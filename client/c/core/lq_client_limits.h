@@ -152,6 +152,19 @@
  * lost packet delays either by at least 200 ms. */
 #define LQ_RESPONSE_TIMEOUT_MIN_MS 500
 
+/* A response is late after this part of its request's time. */
+#define LQ_HEDGE_LATE_FRACTION (1.0 / 3)
+
+/* A slow server gets this multiple of its latest response time. It may hang too, so it gets at most
+ * a part of the time left, which for an automatic renewal is just over a quarter of the lease. */
+#define LQ_HEDGE_SLOW_FACTOR      1.5
+#define LQ_HEDGE_SLOW_FRACTION    (5.0 / 6)
+#define LQ_HEDGE_RENEWAL_FRACTION (5.0 / 9)
+
+/* A further attempt gets this multiple of the oldest one's age, but at most a part of the time left. */
+#define LQ_HEDGE_BACKOFF_FACTOR   2
+#define LQ_HEDGE_BACKOFF_FRACTION (1.0 / 3)
+
 /* Bounds of the exponential backoff after all addresses have failed. The minimum is short enough to
  * reconnect within a one-second lease. */
 #define LQ_BACKOFF_MIN_MS 20

@@ -19,6 +19,19 @@ void lq_hedge_record_response(struct lq_core *core, const struct lq_connection *
     *usual_ms = is_upper_bound ? lq_earlier(*usual_ms, took_ms) : took_ms;
 }
 
+static uint64_t scale(uint64_t duration_ms, double factor)
+{
+    return (uint64_t)((double)duration_ms * factor);
+}
+
+uint64_t lq_hedge_late_ms(const struct lq_operation *request)
+{
+    uint64_t left_ms = lq_earlier(request->step_by_ms - request->encoded_ms, LQ_REQUEST_TIMEOUT_MS);
+
+    return request->encoded_ms +
+           lq_later(scale(left_ms, LQ_HEDGE_LATE_FRACTION), LQ_RESPONSE_TIMEOUT_MIN_MS);
+}
+
 /* Returns whether the request has borrowed the connection of waiting acquires. */
 static bool is_among_waits(const struct lq_connection *connection)
 {
@@ -34,7 +47,8 @@ static uint64_t backoff_ms(const struct lq_operation *request, uint64_t left_ms)
         return 0;
     }
     oldest = LQ_CONTAINER(request->hedge.attempts.next, struct lq_operation, all);
-    return lq_earlier(2 * (request->encoded_ms - oldest->encoded_ms), left_ms / 3);
+    return lq_earlier(scale(request->encoded_ms - oldest->encoded_ms, LQ_HEDGE_BACKOFF_FACTOR),
+                      scale(left_ms, LQ_HEDGE_BACKOFF_FRACTION));
 }
 
 /* Returns when to hedge even though the server is ready and responds to pings. */
@@ -43,10 +57,9 @@ static uint64_t hedge_ms(const struct lq_core *core, const struct lq_operation *
     size_t address = request->connection->address;
     uint64_t usual_ms = address == SIZE_MAX ? 0 : core->selection.response_ms[address];
     uint64_t left_ms = lq_later(request->step_by_ms, request->overtime_ms) - request->encoded_ms;
-    /* A slow server may hang too, so a fast one must still have time. For an automatic renewal, the
-     * limit is just over a quarter of the lease. */
-    uint64_t slow_ms =
-        lq_earlier(usual_ms * 3 / 2, left_ms / (request->overtime_ms != 0 ? 9 : 6) * 5);
+    double fraction =
+        request->overtime_ms != 0 ? LQ_HEDGE_RENEWAL_FRACTION : LQ_HEDGE_SLOW_FRACTION;
+    uint64_t slow_ms = lq_earlier(scale(usual_ms, LQ_HEDGE_SLOW_FACTOR), scale(left_ms, fraction));
     /* A single address leads to another server only if it is a load balancer. That chance is worth
      * taking early for a release that will not continue in the background. */
     bool has_alternative =

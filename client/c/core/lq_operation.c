@@ -6,6 +6,7 @@
 #include "lq_connection.h"
 #include "lq_core_impl.h"
 #include "lq_feature_level.h"
+#include "lq_hedge.h"
 #include "lq_mem.h"
 
 /* ---- Timers. */
@@ -149,14 +150,6 @@ void lq_operation_renumber(struct lq_core *core, struct lq_operation *request)
     }
 }
 
-/* Returns from when the response to an idempotent frame is late. */
-static uint64_t late_ms(const struct lq_operation *request)
-{
-    uint64_t left_ms = lq_earlier(request->step_by_ms - request->encoded_ms, LQ_REQUEST_TIMEOUT_MS);
-
-    return request->encoded_ms + lq_later(left_ms / 3, LQ_RESPONSE_TIMEOUT_MIN_MS);
-}
-
 void lq_operation_sent(struct lq_core *core, struct lq_operation *request)
 {
     struct lq_operation_outcome *outcome = &request->outcome;
@@ -183,7 +176,7 @@ void lq_operation_sent(struct lq_core *core, struct lq_operation *request)
                request->role == LQ_OPERATION_WATCH) {
         request->failover_ms = LQ_NEVER;
     } else {
-        request->failover_ms = late_ms(request);
+        request->failover_ms = lq_hedge_late_ms(request);
     }
     lq_operation_set_timer(core, request);
 }

@@ -4,7 +4,10 @@
 
 const { now, runningTime } = require('./clock');
 const failures = require('./failures');
-const { REQUEST_TIMEOUT_MS, RESPONSE_TIMEOUT_MIN_MS } = require('./limits');
+const {
+  HEDGE_BACKOFF_FACTOR, HEDGE_BACKOFF_FRACTION, HEDGE_LATE_FRACTION, HEDGE_RENEWAL_FRACTION, HEDGE_SLOW_FACTOR,
+  HEDGE_SLOW_FRACTION, REQUEST_TIMEOUT_MS, RESPONSE_TIMEOUT_MIN_MS,
+} = require('./limits');
 const { Op } = require('./wire');
 
 /**
@@ -25,8 +28,8 @@ const anyAborted = (signals) => signals.some((signal) => signal.aborted);
  */
 function isOverdue({ sentAt, sentAtRunning, deadline }, timeout, readAt) {
   const silence = runningTime() - sentAtRunning;
-  return silence >= timeout
-    || (silence >= RESPONSE_TIMEOUT_MIN_MS / 2 && readAt - sentAt >= Math.max(timeout, (deadline - sentAt) / 3));
+  const realTimeout = Math.max(timeout, HEDGE_LATE_FRACTION * (deadline - sentAt));
+  return silence >= timeout || (silence >= RESPONSE_TIMEOUT_MIN_MS / 2 && readAt - sentAt >= realTimeout);
 }
 
 class Hedge {
@@ -78,8 +81,8 @@ class Hedge {
     const time = first?.startedAt ?? now();
     const began = first?.startedAtRunning ?? runningTime(time);
     const left = Math.min(request.deadline - time, this.#limits.giveUpAt - began);
-    const third = this.#limits.resend ? Math.min(left, REQUEST_TIMEOUT_MS) / 3 : Infinity;
-    const timeout = Math.max(RESPONSE_TIMEOUT_MIN_MS, third);
+    const late = this.#limits.resend ? HEDGE_LATE_FRACTION * Math.min(left, REQUEST_TIMEOUT_MS) : Infinity;
+    const timeout = Math.max(RESPONSE_TIMEOUT_MIN_MS, late);
     if (this.#attempts.length > 0) this.#drop(({ outcome }) => outcome?.failure !== undefined);
     this.#attempts.push(request);
     if (!first) {
@@ -157,9 +160,9 @@ class Hedge {
     const least = this.#router.servers.count > 1 ? 0 : REQUEST_TIMEOUT_MS;
     const age = sentAtRunning - (this.#oldestInFlight?.sentAtRunning ?? sentAtRunning);
     const left = Math.min(deadline - sentAt, Math.max(giveUpAt - sentAtRunning, overtime - sentAt));
-    // A slow server may hang too, so a fast one must still have time.
-    const slow = Math.min(1.5 * server.responseTime, left * 5 / (overtime > -Infinity ? 9 : 6));
-    return Math.max(least, slow, Math.min(2 * age, left / 3));
+    const fraction = overtime > -Infinity ? HEDGE_RENEWAL_FRACTION : HEDGE_SLOW_FRACTION;
+    const slow = Math.min(HEDGE_SLOW_FACTOR * server.responseTime, fraction * left);
+    return Math.max(least, slow, Math.min(HEDGE_BACKOFF_FACTOR * age, HEDGE_BACKOFF_FRACTION * left));
   }
 }
 

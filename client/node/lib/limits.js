@@ -28,6 +28,18 @@ module.exports = {
   DELIVERY_MARGIN_MS: 100,
   /** Minimum wait before a request is retried on another server. One lost packet costs at least 200 ms. */
   RESPONSE_TIMEOUT_MIN_MS: 500,
+  /** A response is late after this part of its request's time. */
+  HEDGE_LATE_FRACTION: 1 / 3,
+  /**
+   * A slow server gets this multiple of its latest response time. It may hang too, so it gets at most
+   * a part of the time left, which for an automatic renewal is just over a quarter of the lease.
+   */
+  HEDGE_SLOW_FACTOR: 1.5,
+  HEDGE_SLOW_FRACTION: 5 / 6,
+  HEDGE_RENEWAL_FRACTION: 5 / 9,
+  /** A further attempt gets this multiple of the oldest one's age, but at most a part of the time left. */
+  HEDGE_BACKOFF_FACTOR: 2,
+  HEDGE_BACKOFF_FRACTION: 1 / 3,
   /** Timeout for finding the holder after a failed acquire. A healthy server needs a few ms. */
   HOLDER_QUERY_TIMEOUT_MS: 250,
   /** How long close() waits for pending requests. */

@@ -4,6 +4,13 @@ REQUEST_TIMEOUT = 5.0  # timeout of a release, a renewal, or an acquire without 
 DEADLINE_MARGIN = 1.25  # how long to wait for the response to a cancel
 DELIVERY_MARGIN = 0.1  # The slow renewal of a new grant ends this long before the acquire's deadline.
 RESPONSE_TIMEOUT_MIN = 0.5  # minimum wait before a server counts as slow; a lost packet costs at least 0.2 s
+# A response is late after this part of its request's time.
+HEDGE_LATE_FRACTION = 1 / 3
+# A slow server gets this multiple of its latest response time. It may hang too, so it gets at most
+# a part of the time left, which for an automatic renewal is just over a quarter of the lease.
+HEDGE_SLOW_FACTOR, HEDGE_SLOW_FRACTION, HEDGE_RENEWAL_FRACTION = 1.5, 5 / 6, 5 / 9
+# A further attempt gets this multiple of the oldest one's age, but at most a part of the time left.
+HEDGE_BACKOFF_FACTOR, HEDGE_BACKOFF_FRACTION = 2, 1 / 3
 HOLDER_QUERY_TIMEOUT = 0.25  # timeout for finding out who holds a key after a failed acquire
 ROLLBACK_TIMEOUT = 0.25  # how long a failed acquire of several keys waits for the releases of those that it got
 CLOSE_TIMEOUT = 2.0  # how long close() waits for pending requests

@@ -65,7 +65,7 @@ final class IdempotentRequest extends Operation<Request> {
     @Override
     void begin() {
         ends = scheduler.running + seconds;
-        patience = Math.max(Math.min(seconds, Limits.REQUEST_TIMEOUT) / 3, Limits.RESPONSE_TIMEOUT_MIN);
+        patience = Math.max(Math.min(seconds, Limits.REQUEST_TIMEOUT) * Limits.HEDGE_LATE_FRACTION, Limits.RESPONSE_TIMEOUT_MIN);
         attempt();
     }
 
@@ -160,9 +160,9 @@ final class IdempotentRequest extends Operation<Request> {
         double least = core.router.servers.hasSeveral() ? 0 : Limits.REQUEST_TIMEOUT;
         double age = earlier.isEmpty() ? 0 : request.sentRunning - earlier.get(0).sentRunning;
         double left = Math.max(realDeadline(), overtime) - request.sentAt;
-        // A slow server may hang too, so a fast one must still have time.
-        double slow = Math.min(1.5 * request.connection.server.responseTime, left * 5 / (overtime > Limits.LONG_AGO ? 9 : 6));
-        return Math.max(Math.max(least, slow), Math.min(2 * age, left / 3));
+        double fraction = overtime > Limits.LONG_AGO ? Limits.HEDGE_RENEWAL_FRACTION : Limits.HEDGE_SLOW_FRACTION;
+        double slow = Math.min(Limits.HEDGE_SLOW_FACTOR * request.connection.server.responseTime, fraction * left);
+        return Math.max(Math.max(least, slow), Math.min(Limits.HEDGE_BACKOFF_FACTOR * age, Limits.HEDGE_BACKOFF_FRACTION * left));
     }
 
     private void conclude() {

@@ -24,6 +24,18 @@ public final class Limits {
     static final double DELIVERY_MARGIN = 0.1;
     /** The minimum wait before a server counts as slow. A lost packet costs at least 0.2 s. */
     static final double RESPONSE_TIMEOUT_MIN = 0.5;
+    /** A response is late after this part of its request's time. */
+    static final double HEDGE_LATE_FRACTION = 1.0 / 3;
+    /**
+     * A slow server gets this multiple of its latest response time. It may hang too, so it gets at most
+     * a part of the time left, which for an automatic renewal is just over a quarter of the lease.
+     */
+    static final double HEDGE_SLOW_FACTOR = 1.5;
+    static final double HEDGE_SLOW_FRACTION = 5.0 / 6;
+    static final double HEDGE_RENEWAL_FRACTION = 5.0 / 9;
+    /** A further attempt gets this multiple of the oldest one's age, but at most a part of the time left. */
+    static final double HEDGE_BACKOFF_FACTOR = 2;
+    static final double HEDGE_BACKOFF_FRACTION = 1.0 / 3;
     /** How long a failed acquire waits to learn the holder. */
     static final double HOLDER_QUERY_TIMEOUT = 0.25;
     /** How long a failed acquire of several keys waits for the releases of those that it got. */
