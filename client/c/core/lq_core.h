@@ -200,6 +200,8 @@ struct lq_request_params {
     /* ACQUIRE, RENEW: 1,000 to LQ_LEASE_MAX_MS. RENEW also accepts 0, which keeps the lease's
      * current length and leaves its expiry unknown to the client. */
     uint32_t lease_ms;
+    /* RENEW: when the lock counts as lost, or 0. It hastens the hedges, but ends nothing. */
+    uint64_t lost_ms;
     /* RENEW: if true, the renewal need not shorten a lease that ends later than requested */
     bool extends_only;
     uint32_t wait_ms; /* ACQUIRE: 0 to LQ_WAIT_MAX_MS; determines the deadline */

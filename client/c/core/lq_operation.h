@@ -63,6 +63,7 @@ struct lq_operation {
     struct {
         struct lq_list attempts;      /* the earlier attempts that still count, oldest first */
         struct lq_operation *request; /* in such an attempt, its request */
+        uint64_t wanted_by_ms;        /* when an explicit renewal's lock is lost, or 0 */
         bool awaits_all;              /* the parameter `awaits_attempts` */
         bool has_unknown;             /* an attempt has ended without a response */
     } hedge;

@@ -7,6 +7,7 @@
 #include "lq_limits.h"
 #include "lq_mem.h"
 #include "lq_operation.h"
+#include "lq_renewal_plan.h"
 #include "lq_router.h"
 
 #include <string.h>
@@ -64,6 +65,16 @@ static void init_pool(struct lq_operation *request, struct lq_pool_request *pool
     pool->mismatch[0] = '\0';
 }
 
+/* Returns when a renewal's lock is lost, or 0. A shorter lease applies as soon as it is requested. */
+static uint64_t wanted_by_ms(const struct lq_request_params *params, uint64_t now_ms)
+{
+    if (params->goal != LQ_GOAL_RENEW || params->lease_ms == 0) {
+        return 0;
+    }
+    uint64_t ends_ms = now_ms + lq_renewal_plan_safe_ms(params->lease_ms);
+    return lq_earlier(params->lost_ms, lq_renewal_plan_kill_ms(params->lease_ms, ends_ms));
+}
+
 /* Initializes a request, except for its value, and adds it to the core. */
 static void init(struct lq_core *core, struct lq_operation *request,
                  const struct lq_request_params *params, enum lq_operation_role role)
@@ -89,7 +100,8 @@ static void init(struct lq_core *core, struct lq_operation *request,
         .is_unlimited = params->is_unlimited,
         .is_persistent = params->is_persistent,
         .was_held = params->goal == LQ_GOAL_RELEASE && core->now_ms < params->ends_ms,
-        .hedge.awaits_all = params->awaits_attempts,
+        .hedge = {.wanted_by_ms = wanted_by_ms(params, core->now_ms),
+                  .awaits_all = params->awaits_attempts},
         .max_hold_ms = params->max_hold_ms,
         .must_shorten =
             params->goal == LQ_GOAL_RENEW && params->lease_ms > 0 && !params->extends_only,

@@ -49,6 +49,7 @@ struct lq_request_params lq_lock_state_params(const struct lq_lock_state *state,
     bool is_release = goal == LQ_GOAL_RELEASE;
     /* Repeated releases could keep a client from closing. */
     bool is_first_release = is_release && state->n_releasing == 0 && !state->released;
+    uint64_t ends_ms = lq_lock_state_ends_ms(state);
 
     return (struct lq_request_params){.goal = goal,
                                       .key = state->key,
@@ -57,8 +58,8 @@ struct lq_request_params lq_lock_state_params(const struct lq_lock_state *state,
                                       .instance = state->instance,
                                       .is_persistent = is_release && !state->is_release_continued,
                                       .is_allowed_while_closing = is_first_release,
-                                      .ends_ms =
-                                          is_first_release ? lq_lock_state_ends_ms(state) : 0,
+                                      .ends_ms = is_first_release ? ends_ms : 0,
+                                      .lost_ms = lq_renewal_plan_kill_ms(state->lease_ms, ends_ms),
                                       .lease_ms = is_release ? state->longest_ms : state->lease_ms,
                                       .deadline_ms = deadline_ms,
                                       .redial_until_ms = deadline_ms};

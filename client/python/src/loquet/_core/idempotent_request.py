@@ -30,6 +30,7 @@ class IdempotentRequest:
     policy = RetryPolicy.UNLESS_DENIED
     deadline = inf  # an additional limit in real time; the timeout given to `run` does not count this process's stalls
     overtime = -inf  # Until this real time, the timeout starts again while a server may still respond.
+    wanted_by = inf  # the real time at which a renewal's lock is lost; it hastens the hedges, but ends nothing
     answered: Request  # the attempt that got a response
     # Whether an attempt got no response, so that it may have been executed or may be executed later.
     unanswered = False
@@ -52,7 +53,8 @@ class IdempotentRequest:
 
     def run(self, operation: Operation, seconds: float) -> Generator[float, None, Response]:
         router, scheduler, shortens = self._router, self._router.scheduler, False
-        first, timeout = self.first, response_timeout(seconds)
+        first, left = self.first, self.wanted_by - scheduler.now
+        timeout = response_timeout(seconds if seconds < left else left)
         self._ends = (self.began if first else scheduler.running) + seconds
         self._attempts: list[Request] = []  # those that are not settled, oldest first
         try:
@@ -145,8 +147,9 @@ class IdempotentRequest:
         if not connection or timeout - waited > limits.EPSILON:
             return timeout - waited
         age = request.sent_running - (self._oldest_in_flight() or request).sent_running
+        ends = min(max(request.deadline, self.overtime), self.wanted_by if self.wanted_by > request.sent_at else inf)
         left = hedge_delay(len(self._router.servers.rotation), connection.server.response_time, age,
-                           max(request.deadline, self.overtime) - request.sent_at, has_overtime=self.overtime > -inf) - waited
+                           ends - request.sent_at, has_overtime=self.overtime > -inf) - waited
         if left <= limits.EPSILON or connection.is_failing():
             return 0
         connection.watch(limits.RESPONSE_TIMEOUT_MIN - limits.EPSILON, inf)

@@ -251,6 +251,8 @@ class Lease(Timer):
         self.until = min(before, self.scheduler.now + self._valid_seconds(lease_ms))
         if self.monitored:
             self.wake_at(self.until)
+            if not call.first:  # The timeout of an automatic renewal allows for the loss already.
+                call.wanted_by = self.until
         try:
             response = yield from call.run(operation, seconds)
         except BaseException:

@@ -33,6 +33,9 @@ final class Extension extends Operation<Void> {
         lease.longestMs = Math.max(lease.longestMs, leaseMs);
         lease.until = Math.min(untilBefore, scheduler.now + Lease.validSeconds(leaseMs));
         lease.reschedule();
+        if (lease.isMonitored()) {
+            call.wantedBy = lease.until;
+        }
         call(call, this::conclude);
     }
 

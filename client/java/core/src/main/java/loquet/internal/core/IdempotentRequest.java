@@ -19,6 +19,8 @@ final class IdempotentRequest extends Operation<Request> {
     double deadline = Limits.NEVER;
     /** Until this real time, the timeout starts again while a server may still respond. */
     double overtime = Limits.LONG_AGO;
+    /** The real time at which a renewal's lock is lost. It hastens the hedges, but ends nothing. */
+    double wantedBy = Limits.NEVER;
     long leaseMs;
     /** See {@link Request#extendMs}. */
     long extendMs;
@@ -65,7 +67,8 @@ final class IdempotentRequest extends Operation<Request> {
     @Override
     void begin() {
         ends = scheduler.running + seconds;
-        patience = Math.max(Math.min(seconds, Limits.REQUEST_TIMEOUT) * Limits.HEDGE_LATE_FRACTION, Limits.RESPONSE_TIMEOUT_MIN);
+        double left = Math.min(seconds, wantedBy - scheduler.now);
+        patience = Math.max(Math.min(left, Limits.REQUEST_TIMEOUT) * Limits.HEDGE_LATE_FRACTION, Limits.RESPONSE_TIMEOUT_MIN);
         attempt();
     }
 
@@ -159,7 +162,8 @@ final class IdempotentRequest extends Operation<Request> {
         // A single address leads to another server only if it is a load balancer.
         double least = core.router.servers.hasSeveral() ? 0 : Limits.REQUEST_TIMEOUT;
         double age = earlier.isEmpty() ? 0 : request.sentRunning - earlier.get(0).sentRunning;
-        double left = Math.max(realDeadline(), overtime) - request.sentAt;
+        double last = Math.max(realDeadline(), overtime);
+        double left = (wantedBy > request.sentAt ? Math.min(last, wantedBy) : last) - request.sentAt;
         double fraction = overtime > Limits.LONG_AGO ? Limits.HEDGE_RENEWAL_FRACTION : Limits.HEDGE_SLOW_FRACTION;
         double slow = Math.min(Limits.HEDGE_SLOW_FACTOR * request.connection.server.responseTime, fraction * left);
         return Math.max(Math.max(least, slow), Math.min(Limits.HEDGE_BACKOFF_FACTOR * age, Limits.HEDGE_BACKOFF_FRACTION * left));
