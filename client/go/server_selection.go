@@ -67,12 +67,17 @@ func (rt *router) skipServer(s *server) {
 	}
 }
 
-// drainServer stops sending new requests on all connections to a slow server.
+// drainServer stops sending new requests on all connections to a slow server. Other silent connections may have died
+// with those, so they must first respond to a ping.
 func (rt *router) drainServer(s *server) {
+	now := time.Now()
 	rt.skipServer(s)
 	rt.eachConn(func(c *connection) {
 		if c.server == s {
 			c.drain(c.timeoutError())
+		} else if c.isUsable() && now.Sub(c.received) >= minResponseTimeout {
+			c.suspected, c.barred = true, true
+			c.ping(now)
 		}
 	})
 }

@@ -68,6 +68,8 @@ class Router {
   #endpoints;
   /** @type {Router | undefined} */ #successor;
   #mayConflict = false;
+  /** A connection that has been silent since this time may have died with one whose request was hedged. */
+  #suspectSince = -Infinity;
   /** The number of unsettled promises that close() waits for. */
   #inFlight = 0;
   /** @type {((value?: unknown) => void) | undefined} */ #onDrained;
@@ -152,6 +154,7 @@ class Router {
    */
   failOver(from) {
     if (from.usable && this.servers.count > 1) this.servers.next();
+    if (from.usable) this.#suspectSince = now() - limits.RESPONSE_TIMEOUT_MIN_MS;
     from.retire();
     this.#onServerChange();
   }
@@ -372,9 +375,14 @@ class Router {
     return this.connections().some(({ usable, server }) => usable && (noDescriptor || server === connection.server));
   }
 
+  /** Returns the connections for waiting acquires that other requests may use instead of waiting for a dial. */
+  #borrowable() {
+    return this.#waits.usable().filter(({ receivedAt }) => receivedAt > this.#suspectSince);
+  }
+
   /** Moves an idle connection for waiting acquires to the other group. Returns false if there is none. */
   #reuseIdleConnection() {
-    const idle = this.#waits.usable().find(({ awaited, isVerifying }) => awaited.size === 0 && !isVerifying);
+    const idle = this.#borrowable().find(({ awaited, isVerifying }) => awaited.size === 0 && !isVerifying);
     if (!idle) return false;
     this.#waits.connections.delete(idle);
     this.#immediate.connections.add(idle);
@@ -405,7 +413,7 @@ class Router {
       group.send(own);
     } else if (now() < group.shortUntil) {
       group.send((group.waits ? this.#immediate : this.#waits).usable());
-    } else if (!group.waits && group.sendRenewals(this.#waits.usable())) {
+    } else if (!group.waits && group.sendRenewals(this.#borrowable())) {
       this.prepareForRenewals();
     }
   }

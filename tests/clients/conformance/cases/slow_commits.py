@@ -31,6 +31,8 @@ async def automatic_renewal_waits(s, servers):
     first = await s.next("K")  # The first event of the lock's watch causes it.
     await sleep_until(first.at + REQUEST_TIMEOUT + 1.5)
     need(2 <= len(s.seen("K")) <= 3, f"the renewal had {len(s.seen('K'))} attempts", Late)
+    if servers == 1:
+        between("the renewal was hedged", s.seen("K")[1].at - first.at, REQUEST_TIMEOUT, REQUEST_TIMEOUT)
     before = await client.claimed_until(lock)
     s.succeed(first)
     await asyncio.sleep(0.5)
@@ -80,14 +82,58 @@ async def load_is_not_multiplied(s):
     need(sum(request.key == b"second" for request in s.seen("R")) == 1, "the second release was resent", Late)
 
 
-@case("A slow server that then hangs is still left in time")
-async def slow_server_hangs(s):
-    commit_in(s, COMMIT, "A")
+@case("A slow server that then hangs gets 1.5 times its response time, but is left in time", commit=(1.8, COMMIT))
+async def slow_server_hangs(s, commit):
+    commit_in(s, commit, "A")
     client = await s.start(2, **LEVEL_4)
     call = client.release(await client.acquire().gives("ok"))
-    await s.next("R")
+    first = await s.next("R")
     s.serve("R")
     need((await call).word == "ok", f"release gave {call.word}", Late)
+    delay = min(1.5 * commit, REQUEST_TIMEOUT * 5 / 6)
+    between("the release was hedged", s.seen("R")[1].at - first.at, delay, delay)
+
+
+@case("An automatic renewal leaves a slow server that then hangs after 5/9 of the time until the loss")
+async def renewal_leaves_slow_server(s):
+    commit_in(s, COMMIT, "A")
+    client = await s.start(2)  # At this level, no watch causes an earlier renewal.
+    await client.acquire(lease=12, keep=1).gives("ok")
+    first, second = await s.next("K"), await s.next("K")
+    # The loss comes 1 s before the end of the part of the lease that the client's clock can be trusted with.
+    least, most = (s.seen("A")[0].at + 12 * trusted - 1 - first.at for trusted in (0.9, MAX_CLAIMED_FRACTION))
+    between("the renewal was hedged", second.at - first.at, least * 5 / 9, most * 5 / 9)
+
+
+@case("An explicit renewal is hedged in time for the rest of its lease", server=("frozen", "slow"), keep=(0, 1))
+async def explicit_renewal_of_short_lease(s, server, keep):
+    lease, commit = (2, 0.4) if server == "frozen" else (8, 3)
+    commit_in(s, commit, "A")
+    client = await s.start(2)
+    lock = await client.acquire(lease=lease, keep=keep).gives("ok")
+    first = s.seen("A")[0].conn.server
+    first.is_frozen = server == "frozen"
+    s.on["K"] = lambda request: request.conn.server is first or s.succeed(request)
+    call = await client.renew(lock, lease)
+    need(call.word == "ok" and not client.losses(lock), f"the lock was lost, and renew gave {call.word}", Late)
+
+
+@case("A hedge avoids idle connections that have died with its own, as behind a gateway that forgets its flows",
+      servers=(1, 2), kind="KR", waits=(False, True))
+async def hedge_avoids_dead_connections(s, servers, kind, waits):
+    client = await s.start(servers, reads_after=0.4, **LEVEL_4)  # The client may keep the loser of its dial race.
+    await client.who().gives("ok")
+    lock = await s.hold(client, wait=10)
+    if waits:
+        client.acquire(key="other", wait=30)
+        await s.next("A")
+    await asyncio.sleep(0.5)
+    for conn in s.connections:
+        conn.is_mute, conn.server.reads_after = True, 0
+    s.serve(kind)
+    call = await (client.renew(lock) if kind == "K" else client.release(lock))
+    need(sum(request.conn.is_mute for request in s.seen(kind)) == 1, "the hedge was sent on a dead connection")
+    need(call.word == "ok", f"{call.verb} gave {call.word}", Late)
 
 
 @case("A grant after a long wait is delivered once its slow renewal commits", servers=(1, 3))

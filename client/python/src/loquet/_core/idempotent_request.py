@@ -161,5 +161,6 @@ class IdempotentRequest:
         failure = Failure(Unknown, connection.describe("did not respond in time"))
         if not connection.retired and self._router.scheduler.running >= request.sent_running + limits.RESPONSE_TIMEOUT_MIN - limits.EPSILON:
             connection.retire()
+            self._router.monitor.suspect_silent()
             self._router.report_failure(connection, failure)
         return failure

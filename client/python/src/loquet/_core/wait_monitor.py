@@ -49,6 +49,12 @@ class WaitMonitor(Timer):
         if server is self._router.servers.rotation[0]:
             self._router.servers.rotate_to(server, 1)
 
+    def suspect_silent(self) -> None:
+        """Keeps a hedge off the silent connections until they respond to a ping. They may have died with the one that it leaves."""
+        for connection in self._router.connections:
+            if connection.usable and self._scheduler.now - connection.received_at >= limits.RESPONSE_TIMEOUT_MIN - limits.EPSILON:
+                connection.distrust()
+
     def fire(self) -> None:
         now, running = self._scheduler.now, self._scheduler.running
         before, self.doubted, soonest = self.doubted, {}, inf

@@ -179,6 +179,7 @@ public final class Connection {
     void blame(Failure failure) {
         if (!retired) {
             retire();
+            router.connections.forEach(each -> each.liveness.suspectIfSilent());
             router.reportFailure(this, failure);
         }
     }

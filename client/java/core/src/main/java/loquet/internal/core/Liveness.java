@@ -99,6 +99,14 @@ final class Liveness {
         }
     }
 
+    /** Keeps a hedge off a silent connection until it responds to a ping. It may have died with the one that the hedge leaves. */
+    void suspectIfSilent() {
+        if (connection.isUsable() && scheduler.now - receivedAt >= Limits.RESPONSE_TIMEOUT_MIN - Limits.EPSILON) {
+            ping();
+            connection.suspect = true;
+        }
+    }
+
     /** Pings the server after {@code silence} without data, and fails the connection if no pong arrives within {@code timeout}. */
     void check(double silence, double timeout) {
         if (scheduler.running >= pingedAt + timeout) {
