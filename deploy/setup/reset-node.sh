@@ -26,6 +26,8 @@ umask 077
 
 readonly creation_settings='bootstrap|cluster_id'
 readonly marker=unfinished-loquet-reset-node
+# For find: the directories that belong to the file system. The server ignores them, and they may be immovable and read-only.
+readonly of_file_system=('(' -name lost+found -o -name .snapshot -o -name .zfs ')')
 
 warn() {
     printf 'loquet-reset-node: %s\n' "${1//[^[:print:]]/?}" >&2
@@ -179,9 +181,9 @@ if [ -n "$is_durable" ]; then
 fi
 
 # The files are moved, and not the directory, because it may be a mount point.
-if [ -n "$(find "$data/" -mindepth 1 -maxdepth 1 ! -name lost+found ! -name "$marker")" ]; then
+if [ -n "$(find "$data/" -mindepth 1 -maxdepth 1 ! "${of_file_system[@]}" ! -name "$marker")" ]; then
     old=$(mktemp -d "$data.old.$(date -u +%Y%m%dT%H%M%SZ).XXX")
-    find "$data/" -mindepth 1 -maxdepth 1 ! -name lost+found ! -name "$marker" -exec mv -t "$old" {} +
+    find "$data/" -mindepth 1 -maxdepth 1 ! "${of_file_system[@]}" ! -name "$marker" -exec mv -t "$old" {} +
     echo "moved the old data to $old"
 fi
 find "$work/data" -mindepth 1 -maxdepth 1 -exec mv -t "$data" {} +
@@ -197,7 +199,7 @@ rm -df "$data/$marker"
 sync "$data"
 
 if [ -z "$prefix" ]; then
-    chown -R loquet: "$data/"
+    find "$data/" "${of_file_system[@]}" -prune -o -exec chown -h loquet: {} +
     systemctl enable --quiet --now loquetd || die 1 "loquetd did not start: see journalctl -u loquetd"
 fi
 if [[ -n $is_durable || -n $is_alone && -n $action ]]; then
