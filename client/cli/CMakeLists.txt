@@ -1,7 +1,7 @@
 # The command line. options/ has the tables of commands and options, and commands/ has one file per command. Code that
 # needs no process, socket or terminal is built as a separate library, so that unit tests can link it.
 loquet_link_quickly() # LTO would slow down each rebuild of a program that mostly waits
-add_library(lq_cli_core STATIC
+add_library(lq_cli_core STATIC admin/lq_admin_choice.c
     admin/lq_cluster_health.c admin/lq_init_preflight.c admin/lq_limit_report.c admin/lq_locks_parser.c admin/lq_member_report.c
     admin/lq_query_url.c admin/lq_security_report.c admin/lq_status_parser.c files/lq_backup_verify.c options/lq_number.c
     options/lq_pool_option.c output/lq_columns.c output/lq_format.c output/lq_holder_format.c output/lq_latency_histogram.c output/lq_lock_tables.c

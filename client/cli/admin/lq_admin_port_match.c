@@ -216,6 +216,7 @@ static void receive_pong(struct lq_admin_port_match *probe, struct lq_admin_port
     } else if (has_pong(link)) {
         probe->n_pending--;
         probe->n_confirmed++;
+        probe->confirmed_nonce = link->group->nonce;
         link->group->is_confirmed = true;
     }
 }

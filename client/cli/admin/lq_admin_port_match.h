@@ -1,8 +1,8 @@
 /* Gathers the evidence that shows which admin ports belong to the configured endpoints. Each endpoint
  * is asked for its cluster's instance ID, and receives a ping with its group's random nonce, over a
  * connection that stays open. An admin port belongs to the endpoints if it reports having seen the
- * nonce (server/admin/openapi.yaml), or has the same instance ID. Only the ID works behind a load
- * balancer, and only the nonce for a standalone server or a release before 0.3.0. */
+ * nonce (server/admin/openapi.yaml), or has the same instance ID and other members. Only the ID works
+ * behind a load balancer, and only the nonce for a single server or a release before 0.3.0. */
 #ifndef LQ_ADMIN_PORT_MATCH_H
 #define LQ_ADMIN_PORT_MATCH_H
 
@@ -19,6 +19,7 @@ struct lq_admin_port_match {
         uint64_t nonce;
         bool is_confirmed; /* one of its endpoints has responded */
     } groups[LQ_ENDPOINTS_MAX];
+    uint64_t confirmed_nonce;      /* that of the latest response */
     size_t n_confirmed, n_pending; /* connections; a lookup in progress is pending too */
     const char *reason; /* reason for the most recent connection failure; a static string */
     const struct lq_handshake *denial; /* a rejected TLS handshake, or NULL */

@@ -1,176 +1,127 @@
-/* If the endpoints take precedence over the admin addresses, a command that only reads follows one
- * rule:
- *
- *   the admin port's server is           result
- *   shown to belong to the endpoints     used
- *   shown to be another                  refused
- *   undecided: no endpoint responds      used with a warning if it is likely to belong to them
- *
- * The last case keeps monitoring and backups going while the client ports are full or firewalled, or
- * their load balancer or name server is down. */
+/* Carries out the decisions of lq_admin_choice.h, and words their warnings. */
 #include "lq_admin_target.h"
 
 #include "lq_format.h"
 #include "lq_host_cache.h"
 #include "lq_output.h"
 #include "lq_server_addresses.h"
-#include "lq_status_poll.h"
 #include "lq_time.h"
-
-#include <string.h>
 
 #define PAUSE_MS 200
 
-/* What to do with other clusters in a configured list that also has the right one. */
-enum other_clusters { KEEP_OTHERS, SKIP_OTHERS };
+/* A process runs one command, and so has one target. */
+static struct lq_best_node_query selector;
+static bool is_unchecked;
 
 static void add(struct lq_endpoints *admins, const char *address)
 {
     admins->items[admins->n++] = lq_server_addresses_split(address);
 }
 
-/* Returns whether an address is on the host of an endpoint with the default port. Any other port
- * suggests that the host has several servers. */
-static bool is_plausible(const struct lq_best_node_query *selector, const struct lq_source *source)
+/* Asks whether one of the addresses has a server with at least `n_members` members. */
+static enum lq_admin_fact has_server(const struct lq_endpoints *admins, size_t n_members)
 {
-    struct lq_endpoint admin = lq_server_addresses_split(source->address);
-    for (size_t i = 0; i < selector->endpoints.n; i++) {
-        const struct lq_endpoint *endpoint = &selector->endpoints.items[i];
-        if (strcmp(endpoint->host, admin.host) == 0 &&
-            strcmp(endpoint->port, LQ_ENDPOINTS_PORT) == 0) {
-            return true;
+    struct lq_fetch_call calls[LQ_ENDPOINTS_MAX] = {0};
+    enum lq_admin_fact fact = LQ_FACT_NO;
+
+    lq_fetch_perform(admins, 0, "/v1/status", calls, admins->n);
+    for (size_t i = 0; i < admins->n; i++) {
+        struct lq_reply_status status;
+        if (calls[i].status == 200 && lq_reply_status(calls[i].json, &status) &&
+            status.n_members >= n_members) {
+            fact = LQ_FACT_YES;
         }
+        lq_fetch_done(&calls[i]);
     }
-    return false;
+    return fact;
 }
 
-/* Returns whether a guessed address is wrong. A load balancer, or a node that keeps its admin port to
- * itself, must not be reported as a node that is down. */
-static bool is_wrong_guess(const struct lq_best_node_query *selector,
-                           const struct lq_source *source)
+static void list(const struct lq_admin_choice *choice, struct lq_endpoints *admins)
 {
-    if (!selector->is_guessing || source->matches_endpoints) {
-        return false;
-    }
-    if (selector->loopback == LQ_SOURCE_ANSWERED) {
-        return true; /* that node reports the members that are down */
-    }
-    if (source->was_pinged) {
-        return source->has_missed_ping || source->state == LQ_SOURCE_FAILED;
-    }
-    return source->state == LQ_SOURCE_FOREIGN && !is_plausible(selector, source);
-}
-
-/* Returns whether one of the addresses has a server with at least `n_members` members. */
-static bool has_server(const struct lq_endpoints *admins, size_t n_members)
-{
-    static struct lq_status_poll view;
-    bool is_found = false;
-
-    lq_status_poll_run(&view, admins);
-    for (size_t i = 0; i < view.n; i++) {
-        is_found =
-            is_found || (view.nodes[i].json != NULL && view.nodes[i].status.n_members >= n_members);
-    }
-    lq_status_poll_done(&view);
-    return is_found;
-}
-
-/* Fills the empty `admins` with the first of these that exists: the configured addresses, the
- * endpoints' hosts, and a member of a cluster on this machine. A lone server here is more likely
- * the one that the package started, and an endpoint that rejects our TLS settings is another. */
-static void choose_undecided(const struct lq_best_node_query *selector, struct lq_endpoints *admins)
-{
-    for (size_t i = 0; i < selector->n; i++) {
-        if (!selector->is_guessing || is_plausible(selector, &selector->items[i])) {
-            add(admins, selector->items[i].address);
-        }
-    }
-    if (selector->is_guessing && !has_server(admins, 0)) {
-        admins->n = 0;
-        add(admins, selector->cli->admin.text);
-        admins->n = !selector->is_probe_denied && has_server(admins, 2) ? 1 : 0;
-    }
-}
-
-/* Sets `admins` to the addresses to query. The message of a success is a warning, or empty. */
-static struct lq_report_failure choose(struct lq_best_node_query *selector,
-                                       enum other_clusters others, struct lq_endpoints *admins)
-{
-    struct lq_report_failure success = {.code = LQ_EXIT_OK};
-    bool is_found = lq_best_node_query_match(selector);
+    const struct lq_cli *cli = selector.cli;
 
     *admins = (struct lq_endpoints){0};
-    for (size_t i = 0; i < selector->n; i++) { /* release 0.1.0 can show nothing */
-        is_found = is_found || selector->items[i].state == LQ_SOURCE_UNSUPPORTED;
+    if (choice->uses_loopback) {
+        add(admins, cli->admin.text);
     }
-    for (size_t i = 0; i < selector->n && is_found; i++) {
-        const struct lq_source *source = &selector->items[i];
-        if (others == SKIP_OTHERS && source->is_other_cluster && !selector->is_guessing) {
+    for (size_t i = 0; i < selector.n; i++) {
+        if (choice->ports[i] >= LQ_USE_YES || choice->outcome == LQ_CHOICE_REFUSE) {
+            add(admins, selector.items[i].address);
+        } else if (choice->ports[i] == LQ_USE_NO_AND_WARN) {
             lq_out_warn("warning: skipping the admin address %s, whose server is not in the "
                         "cluster at the endpoints %.300s. Remove it from %s",
-                        source->address, selector->cli->endpoints.text,
-                        selector->cli->admin.origin);
-        } else if (!is_wrong_guess(selector, source)) {
-            add(admins, source->address);
+                        selector.items[i].address, cli->endpoints.text, cli->admin.origin);
         }
     }
-    if (!is_found && selector->loopback == LQ_SOURCE_UNSUPPORTED) {
-        add(admins, selector->cli->admin.text);
-        lq_format_append(success.message, sizeof success.message,
-                         "using %s, which cannot confirm that it belongs to the endpoints",
-                         selector->cli->admin.text);
-    } else if (!is_found && selector->probe_error[0] != '\0') {
-        char first[LQ_ENDPOINT_TEXT_MAX];
-        choose_undecided(selector, admins);
-        lq_endpoints_text(admins, 0, first, sizeof first);
-        lq_format_append(success.message, sizeof success.message,
+}
+
+/* Sets `admins` to the addresses to use or, after a refusal, to those that were tried. */
+static enum lq_admin_outcome choose(enum lq_admin_group group, struct lq_endpoints *admins)
+{
+    lq_best_node_query_gather(&selector);
+    for (struct lq_admin_evidence evidence = lq_best_node_query_evidence(&selector);;) {
+        struct lq_admin_choice choice = lq_admin_choose(group, &evidence);
+        list(&choice, admins);
+        if (choice.outcome == LQ_CHOICE_NEEDS_LIKELY_SERVER) {
+            evidence.has_likely_server = has_server(admins, 0);
+        } else if (choice.outcome == LQ_CHOICE_NEEDS_LOCAL_CLUSTER) {
+            evidence.has_local_cluster = has_server(admins, 2);
+        } else {
+            return choice.outcome;
+        }
+    }
+}
+
+static void warn_unchecked(const struct lq_endpoints *admins, struct lq_report_failure *result)
+{
+    char first[LQ_ENDPOINT_TEXT_MAX];
+
+    lq_endpoints_text(admins, 0, first, sizeof first);
+    if (selector.evidence.ping == LQ_PING_ANSWERED) {
+        lq_format_append(result->message, sizeof result->message,
+                         "using %s, which cannot confirm that it belongs to the endpoints", first);
+    } else {
+        lq_format_append(result->message, sizeof result->message,
                          "no server responds at the endpoints %.300s (%s); using the admin address "
                          "%s%s unchecked",
-                         selector->cli->endpoints.text, selector->probe_error, first,
+                         selector.cli->endpoints.text, selector.probe_error, first,
                          admins->n > 1 ? " and others" : "");
     }
-    return admins->n > 0 ? success : lq_report_explain(selector);
+    lq_out_warn("warning: %s", result->message);
 }
 
-static struct lq_report_failure find(const struct lq_cli *cli, uint32_t wait_ms,
-                                     enum other_clusters others, struct lq_endpoints *ret_admins)
+struct lq_report_failure lq_admin_target_find(const struct lq_cli *cli, enum lq_admin_group group,
+                                              uint32_t wait_ms, struct lq_endpoints *ret_admins)
 {
-    static struct lq_best_node_query selector;
-    struct lq_report_failure failure = {.code = LQ_EXIT_USAGE};
+    struct lq_report_failure result = {.code = LQ_EXIT_USAGE};
     uint64_t until_ms = lq_time_now_ms() + wait_ms;
+    enum lq_admin_outcome outcome;
 
     if (!lq_server_addresses_endpoints_override(cli)) {
-        failure.code = lq_server_addresses_admins(cli, ret_admins) ? LQ_EXIT_OK : LQ_EXIT_USAGE;
-        return failure;
+        result.code = lq_server_addresses_admins(cli, ret_admins) ? LQ_EXIT_OK : LQ_EXIT_USAGE;
+        return result;
     }
     if (!lq_best_node_query_init(&selector, cli)) {
-        return failure;
+        return result;
     }
-    selector.lookup_ms = selector.is_guessing ? LQ_RESOLVE_SOLE_MS : LQ_RESOLVE_MS;
+    selector.lookup_ms = selector.evidence.is_guessing ? LQ_RESOLVE_SOLE_MS : LQ_RESOLVE_MS;
     do {
-        failure = choose(&selector, others, ret_admins);
-    } while (failure.code == LQ_EXIT_UNAVAILABLE && lq_fetch_pause(until_ms, PAUSE_MS));
-    for (size_t i = 0; i < selector.n && failure.code != LQ_EXIT_OK; i++) {
-        add(ret_admins, selector.items[i].address);
+        outcome = choose(group, ret_admins);
+        result = outcome == LQ_CHOICE_REFUSE ? lq_report_explain(&selector)
+                                             : (struct lq_report_failure){.code = LQ_EXIT_OK};
+    } while (result.code == LQ_EXIT_UNAVAILABLE && lq_fetch_pause(until_ms, PAUSE_MS));
+    if (outcome == LQ_CHOICE_WARN) {
+        warn_unchecked(ret_admins, &result);
     }
-    if (failure.code == LQ_EXIT_OK && failure.message[0] != '\0') {
-        lq_out_warn("warning: %s", failure.message);
-    }
-    lq_best_node_query_done(&selector);
-    return failure;
-}
-
-struct lq_report_failure lq_admin_target_find(const struct lq_cli *cli, uint32_t wait_ms,
-                                              struct lq_endpoints *ret_admins)
-{
-    return find(cli, wait_ms, KEEP_OTHERS, ret_admins);
+    is_unchecked = outcome != LQ_CHOICE_CHECKED;
+    return result;
 }
 
 enum lq_exit lq_admin_target_to_read(const struct lq_cli *cli, uint32_t wait_ms,
                                      struct lq_endpoints *ret_admins)
 {
-    struct lq_report_failure failure = find(cli, wait_ms, SKIP_OTHERS, ret_admins);
+    struct lq_report_failure failure =
+        lq_admin_target_find(cli, LQ_FOR_READING, wait_ms, ret_admins);
 
     if (failure.result != NULL) {
         return lq_out_fail(cli, failure.result, failure.code, "%s", failure.message);
@@ -181,23 +132,16 @@ enum lq_exit lq_admin_target_to_read(const struct lq_cli *cli, uint32_t wait_ms,
     return failure.code;
 }
 
-static bool may_be_other_cluster(struct lq_best_node_query *selector)
+bool lq_admin_target_await_check(uint64_t until_ms, struct lq_endpoints *admins)
 {
-    if (lq_best_node_query_match(selector)) {
-        return false;
+    while (is_unchecked && lq_fetch_pause(until_ms, PAUSE_MS)) {
+        is_unchecked = choose(LQ_FOR_READING, admins) != LQ_CHOICE_CHECKED;
     }
-    for (size_t i = 0; i < selector->n; i++) {
-        if (selector->items[i].has_missed_ping) {
-            return true;
-        }
-    }
-    return selector->has_late_lookup || (selector->probe_error[0] != '\0' &&
-                                         lq_server_addresses_endpoints_override(selector->cli));
+    return !is_unchecked;
 }
 
 bool lq_admin_target_to_change(const struct lq_cli *cli, struct lq_endpoints *ret_admins)
 {
-    static struct lq_best_node_query selector;
     char why[LQ_FETCH_REASON_MAX];
 
     if (!lq_server_addresses_admins(cli, ret_admins)) {
@@ -209,7 +153,7 @@ bool lq_admin_target_to_change(const struct lq_cli *cli, struct lq_endpoints *re
     if (cli->endpoints.source != LQ_CLI_DEFAULT &&
         lq_endpoints_parse(&selector.endpoints, cli->endpoints.text, LQ_ENDPOINTS_PORT, why,
                            sizeof why) &&
-        may_be_other_cluster(&selector)) {
+        choose(LQ_FOR_CHANGING, ret_admins) == LQ_CHOICE_WARN) {
         bool is_silent = selector.probe_error[0] != '\0';
         lq_out_warn(
             "warning: this command goes to %.300s, which is not among the servers "
@@ -218,6 +162,5 @@ bool lq_admin_target_to_change(const struct lq_cli *cli, struct lq_endpoints *re
             cli->admin.text, cli->endpoints.text, is_silent ? " (" : "", selector.probe_error,
             is_silent ? ")" : "");
     }
-    lq_best_node_query_done(&selector);
     return true;
 }

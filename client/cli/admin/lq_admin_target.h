@@ -9,13 +9,16 @@
  * addresses of nodes that are down. Waits up to `wait_ms` for an endpoint to respond. The result's
  * `code` is LQ_EXIT_OK on success, and its `message` then has the warning that was printed, if any.
  * A usage error is already printed, and has no `result`. After any other failure, `ret_admins` has the addresses that were tried. */
-struct lq_report_failure lq_admin_target_find(const struct lq_cli *cli, uint32_t wait_ms,
-                                              struct lq_endpoints *ret_admins);
+struct lq_report_failure lq_admin_target_find(const struct lq_cli *cli, enum lq_admin_group group,
+                                              uint32_t wait_ms, struct lq_endpoints *ret_admins);
 
-/* Like lq_admin_target_find, but prints every failure, and returns the exit code. It also skips other
- * clusters in a configured list, with a warning, since the caller may use any one address. */
+/* Calls lq_admin_target_find with LQ_FOR_READING, prints any failure, and returns the exit code. */
 enum lq_exit lq_admin_target_to_read(const struct lq_cli *cli, uint32_t wait_ms,
                                      struct lq_endpoints *ret_admins);
+
+/* Returns false if lq_admin_target_to_read had to check its addresses and could not. In that case,
+ * first tries again until `until_ms`, which may be 0, and updates `admins`. */
+bool lq_admin_target_await_check(uint64_t until_ms, struct lq_endpoints *admins);
 
 /* For a command that changes something: calls lq_server_addresses_admins, and warns if the configured
  * endpoints lead to other servers. */

@@ -32,11 +32,14 @@ void lq_best_node_query_set_admins(struct lq_best_node_query *selector,
                                    const struct lq_endpoints *admins)
 {
     selector->n = admins->n;
+    selector->evidence.is_overridden = lq_server_addresses_endpoints_override(selector->cli);
     for (size_t i = 0; i < admins->n; i++) {
         lq_endpoints_text(admins, i, selector->items[i].address, sizeof selector->items[i].address);
-        for (size_t k = 0; k < selector->endpoints.n && selector->is_guessing; k++) {
+        for (size_t k = 0; k < selector->endpoints.n && selector->evidence.is_guessing; k++) {
             if (strcmp(selector->endpoints.items[k].host, admins->items[i].host) == 0) {
                 selector->item_of[k] = i;
+                selector->items[i].port.is_likely |=
+                    strcmp(selector->endpoints.items[k].port, LQ_ENDPOINTS_PORT) == 0;
             }
         }
     }
@@ -46,11 +49,11 @@ bool lq_best_node_query_init(struct lq_best_node_query *selector, const struct l
 {
     struct lq_endpoints admins;
 
-    *selector = (struct lq_best_node_query){.cli = cli,
-                                            .lookup_ms = LQ_RESOLVE_SOLE_MS,
-                                            .is_guessing = cli->admin.source == LQ_CLI_DEFAULT,
-                                            .must_match_endpoints =
-                                                lq_server_addresses_endpoints_override(cli)};
+    *selector = (struct lq_best_node_query){
+        .cli = cli,
+        .lookup_ms = LQ_RESOLVE_SOLE_MS,
+        .evidence.is_guessing = cli->admin.source == LQ_CLI_DEFAULT,
+        .must_match_endpoints = lq_server_addresses_endpoints_override(cli)};
     if (!lq_server_addresses_both(cli, &selector->endpoints, &admins)) {
         return false;
     }
@@ -91,7 +94,7 @@ void lq_best_node_query_record_failure(struct lq_source *source)
         source->state = LQ_SOURCE_DENIED;
     } else if (call->json == NULL) {
         source->state = LQ_SOURCE_FAILED;
-        source->matches_endpoints = false;
+        source->port.reply = LQ_PORT_FAILED;
     } else if (call->status == 404 && lq_json_is_text(call->json, "error", "not_found")) {
         set_state(source, LQ_SOURCE_UNSUPPORTED,
                   "runs release 0.1.0, which cannot report on locks");
@@ -136,109 +139,120 @@ static uint64_t sooner(const struct lq_best_node_query *selector, uint64_t until
     return soon_ms < until_ms && !selector->waits_for_all ? soon_ms : until_ms;
 }
 
-/* ---- Matching admin addresses to endpoints. */
+/* ---- Gathering the evidence for lq_admin_choice.h. */
 
-static size_t count_matching(const struct lq_best_node_query *selector)
+static size_t count_matching(const struct lq_source *sources, size_t n)
 {
-    size_t n = 0;
-    for (size_t i = 0; i < selector->n; i++) {
-        n += selector->items[i].matches_endpoints;
+    size_t n_matching = 0;
+    for (size_t i = 0; i < n; i++) {
+        n_matching += lq_port_matches(sources[i].port.reply);
     }
-    return n;
+    return n_matching;
 }
 
-static void set_foreign(struct lq_source *source, const struct lq_admin_port_match *probe)
-{
-    set_state(source, probe->n_pending > 0 ? LQ_SOURCE_ABANDONED : LQ_SOURCE_FOREIGN,
-              "does not belong to any reachable server among the endpoints");
-}
-
-static void handle_nonce(struct lq_source *source, struct lq_admin_port_match *probe)
+static enum lq_port_reply read_seen(struct lq_source *source)
 {
     const json_t *seen = json_object_get(source->call.json, "seen");
-    if (source->call.status != 200 || !json_is_boolean(seen)) {
-        lq_best_node_query_record_failure(source);
-    } else if (json_is_true(seen)) {
-        source->matches_endpoints = true;
-    } else {
-        source->has_missed_ping = true;
-        set_foreign(source, probe);
+
+    if (source->call.status == 200 && json_is_boolean(seen)) {
+        return json_is_true(seen) ? LQ_PORT_SAW_PING : LQ_PORT_MISSED_PING;
     }
+    lq_best_node_query_record_failure(source);
+    return source->state == LQ_SOURCE_UNSUPPORTED ? LQ_PORT_TOO_OLD
+           : source->state == LQ_SOURCE_FAILED    ? LQ_PORT_FAILED
+                                                  : LQ_PORT_UNKNOWN;
 }
 
-static void handle_status(struct lq_source *source, struct lq_admin_port_match *probe)
+static enum lq_port_reply read_status(struct lq_source *source, struct lq_admin_port_match *probe)
 {
     struct lq_reply_status status;
+    struct lq_reply_members members;
+
     if (source->call.status != 200 || !lq_reply_status(source->call.json, &status)) {
         lq_best_node_query_record_failure(source);
-    } else if (lq_admin_port_match_has_instance(probe, status.instance_id)) {
-        source->matches_endpoints = true;
-    } else if (!status.is_ready && status.instance_id[0] != '\0' &&
-               strcmp(status.instance_id, status.cluster_id) == 0) {
+        return LQ_PORT_NO_STATUS;
+    }
+    if (lq_admin_port_match_has_instance(probe, status.instance_id)) {
+        /* A node that is joining may know of one member too, but that is another node. */
+        bool is_alone = lq_reply_members(source->call.json, &members) && members.n == 1 &&
+                        members.items[0].node == status.node;
+        return is_alone ? LQ_PORT_CLONE : LQ_PORT_SAME_INSTANCE;
+    }
+    if (status.instance_id[0] == '\0') {
+        return status.is_standalone ? LQ_PORT_OTHER_INSTANCE : LQ_PORT_MISSED_PING;
+    }
+    if (!status.is_ready && strcmp(status.instance_id, status.cluster_id) == 0) {
         /* A restarted node may report its cluster ID instead, until it has applied its log. */
         set_state(source, LQ_SOURCE_FAILED,
                   "is not ready, so it is unknown whether it belongs to the endpoints");
-    } else {
-        source->is_other_cluster = status.is_standalone || status.instance_id[0] != '\0';
-        set_foreign(source, probe);
+        return LQ_PORT_NO_STATUS;
     }
+    return LQ_PORT_OTHER_INSTANCE;
 }
 
-/* Handles the responses, and frees `http`. A match leaves the other nodes only a short time. */
+/* Records the responses, and frees `http`. A match leaves the other nodes only a short time. */
 static void collect(const struct lq_best_node_query *selector, struct lq_fetch *http,
-                    struct lq_admin_port_match *probe,
-                    void (*handle)(struct lq_source *source, struct lq_admin_port_match *probe))
+                    struct lq_admin_port_match *probe)
 {
-    uint64_t until_ms = LQ_NEVER;
-
-    for (;;) {
-        struct lq_fetch_call *call;
-        until_ms = count_matching(selector) > 0 ? sooner(selector, until_ms, GRACE_MS) : until_ms;
-        call = lq_fetch_next(http, until_ms);
+    for (uint64_t until_ms = LQ_NEVER;;) {
+        if (count_matching(selector->items, selector->n) > 0) {
+            until_ms = sooner(selector, until_ms, GRACE_MS);
+        }
+        struct lq_fetch_call *call = lq_fetch_next(http, until_ms);
         if (call == NULL) {
             break;
         }
-        handle(call->user, probe);
+        struct lq_source *source = call->user;
+        source->port.reply = source->port.reply == LQ_PORT_NO_STATUS ? read_status(source, probe)
+                                                                     : read_seen(source);
+        if (source->state == LQ_SOURCE_ABANDONED && !lq_port_matches(source->port.reply)) {
+            set_state(source, probe->n_pending > 0 ? LQ_SOURCE_ABANDONED : LQ_SOURCE_FOREIGN,
+                      "does not belong to any reachable server among the endpoints");
+        }
+        lq_fetch_done(call);
     }
     lq_fetch_free(http);
 }
 
-/* For each item without a match, asks the source with the same index whether it has seen the ping. */
+/* For each item without a match, asks the source with the same index whether it has seen the ping.
+ * If the item's host has not answered, a sole member there may have done so at another address, so
+ * it is asked about that ping. */
 static void query_nonce(const struct lq_best_node_query *selector, struct lq_source *sources,
                         struct lq_admin_port_match *probe)
 {
     struct lq_fetch *http = lq_fetch_new(selector->interrupt);
+    bool may_be_alias = sources == selector->items && lq_admin_port_match_has_instance(probe, NULL);
     char path[64];
 
     for (size_t i = 0; i < selector->n; i++) {
         const struct lq_admin_port_match_group *group =
-            &probe->groups[selector->is_guessing ? i : 0];
-        sources[i].has_missed_ping = sources[i].is_other_cluster = false;
-        if (!selector->items[i].matches_endpoints) {
-            (void)snprintf(path, sizeof path, "/v1/ping?nonce=%" PRIu64, group->nonce);
-            sources[i].was_pinged = group->is_confirmed;
+            &probe->groups[selector->evidence.is_guessing ? i : 0];
+        if (!lq_port_matches(selector->items[i].port.reply)) {
+            (void)snprintf(path, sizeof path, "/v1/ping?nonce=%" PRIu64,
+                           may_be_alias && !group->is_confirmed ? probe->confirmed_nonce
+                                                                : group->nonce);
+            sources[i].port.reply = LQ_PORT_UNKNOWN;
+            sources[i].port.was_pinged = group->is_confirmed;
             begin(http, &sources[i], path, LQ_FETCH_MS);
         }
     }
-    collect(selector, http, probe, handle_nonce);
+    collect(selector, http, probe);
 }
 
 /* Asks those of the `n` sources that have missed the ping for their instance ID. */
 static void query_instance(const struct lq_best_node_query *selector, struct lq_source *sources,
                            size_t n, struct lq_admin_port_match *probe)
 {
-    struct lq_fetch *http;
+    struct lq_fetch *http = lq_fetch_new(selector->interrupt);
 
-    if (!lq_admin_port_match_has_instance(probe, NULL)) {
-        return;
-    }
-    http = lq_fetch_new(selector->interrupt);
     for (size_t i = 0; i < n; i++) {
-        if (sources[i].has_missed_ping) {
+        if (sources[i].port.reply == LQ_PORT_MISSED_PING &&
+            lq_admin_port_match_has_instance(probe, NULL)) {
+            sources[i].port.reply = LQ_PORT_NO_STATUS;
             begin(http, &sources[i], "/v1/status", LQ_FETCH_MS);
         }
     }
-    collect(selector, http, probe, handle_status);
+    collect(selector, http, probe);
 }
 
 /* By default a server's admin port listens only on loopback. If that port has seen the ping to a host
@@ -248,7 +262,6 @@ static void try_loopback(struct lq_best_node_query *selector, struct lq_admin_po
 {
     struct lq_source tries[LQ_ENDPOINTS_MAX] = {0};
     const char *address = selector->cli->admin.text;
-    bool has_match = count_matching(selector) > 0;
 
     for (size_t i = 0; i < selector->n; i++) {
         if (strcmp(selector->items[i].address, address) == 0) {
@@ -257,24 +270,24 @@ static void try_loopback(struct lq_best_node_query *selector, struct lq_admin_po
         (void)snprintf(tries[i].address, sizeof tries[i].address, "%s", address);
     }
     query_nonce(selector, tries, probe);
-    for (size_t i = 0; i < selector->n; i++) {
-        has_match = has_match || tries[i].matches_endpoints;
+    if (count_matching(selector->items, selector->n) + count_matching(tries, selector->n) == 0) {
+        query_instance(selector, tries, 1, probe);
     }
-    query_instance(selector, tries, has_match ? 0 : 1, probe);
     for (size_t i = 0; i < selector->n; i++) {
-        if (selector->loopback != LQ_SOURCE_ANSWERED) {
-            selector->loopback = tries[i].matches_endpoints ? LQ_SOURCE_ANSWERED : tries[i].state;
-            if (tries[i].matches_endpoints) {
+        if (!lq_port_matches(selector->evidence.loopback)) {
+            selector->evidence.loopback = tries[i].port.reply;
+            if (lq_port_matches(tries[i].port.reply)) {
                 memcpy(selector->items[i].address, tries[i].address, sizeof tries[i].address);
-                selector->items[i].matches_endpoints = true;
+                selector->items[i].port.reply = tries[i].port.reply;
             }
         }
         lq_fetch_done(&tries[i].call);
     }
 }
 
-bool lq_best_node_query_match(struct lq_best_node_query *selector)
+void lq_best_node_query_gather(struct lq_best_node_query *selector)
 {
+    struct lq_admin_evidence *evidence = &selector->evidence;
     struct lq_admin_port_match probe;
 
     lq_admin_port_match_init(&probe, &selector->endpoints, selector->item_of, selector->lookup_ms);
@@ -284,30 +297,41 @@ bool lq_best_node_query_match(struct lq_best_node_query *selector)
         uint64_t grace_ms = sooner(selector, LQ_NEVER, GRACE_MS);
         while (lq_admin_port_match_next(&probe, grace_ms, selector->interrupt)) {
         }
+        evidence->has_pending_ping = probe.n_pending > 0;
         query_nonce(selector, selector->items, &probe);
         query_instance(selector, selector->items, selector->n, &probe);
-        if (selector->is_guessing) {
+        if (evidence->is_guessing) {
             try_loopback(selector, &probe);
         }
-        if (count_matching(selector) > 0) {
+        if (count_matching(selector->items, selector->n) > 0) {
             break;
         }
     }
+    evidence->has_late_lookup = probe.has_late_lookup;
+    evidence->ping = probe.n_confirmed > 0  ? LQ_PING_ANSWERED
+                     : probe.denial != NULL ? LQ_PING_TLS_REJECTED
+                                            : LQ_PING_UNANSWERED;
     lq_text_escape(selector->probe_error, sizeof selector->probe_error,
                    probe.n_confirmed > 0 ? "" : probe.reason);
-    selector->has_late_lookup = probe.has_late_lookup;
-    selector->is_probe_denied = probe.n_confirmed == 0 && probe.denial != NULL;
-    if (selector->is_probe_denied) {
+    if (evidence->ping == LQ_PING_TLS_REJECTED) {
         lq_cli_tls_explain(probe.denial, selector->probe_error, sizeof selector->probe_error);
     }
     lq_admin_port_match_done(&probe);
     selector->checked_ms = lq_time_now_ms();
-    return count_matching(selector) > 0;
+}
+
+struct lq_admin_evidence lq_best_node_query_evidence(const struct lq_best_node_query *selector)
+{
+    struct lq_admin_evidence evidence = selector->evidence;
+    for (evidence.n = 0; evidence.n < selector->n; evidence.n++) {
+        evidence.ports[evidence.n] = selector->items[evidence.n].port;
+    }
+    return evidence;
 }
 
 static bool is_check_due(const struct lq_best_node_query *selector)
 {
-    size_t n_matching = count_matching(selector);
+    size_t n_matching = count_matching(selector->items, selector->n);
     return selector->must_match_endpoints && n_matching < selector->n &&
            (n_matching == 0 || selector->waits_for_all ||
             lq_time_now_ms() - selector->checked_ms >= CHECK_AGAIN_MS);
@@ -324,6 +348,9 @@ static bool is_better(const struct lq_source *source, const struct lq_source *be
 {
     if (source->as_of.is_ready != best->as_of.is_ready) {
         return source->as_of.is_ready;
+    }
+    if (source->is_preferred != best->is_preferred) {
+        return source->is_preferred;
     }
     if (leads(source) != leads(best)) {
         return leads(source);
@@ -350,25 +377,32 @@ struct lq_source *lq_best_node_query_query(struct lq_best_node_query *selector,
     struct lq_fetch *http = lq_fetch_new(selector->interrupt);
     struct lq_source *best = NULL;
     struct lq_fetch_call *call;
-    uint64_t until_ms = LQ_NEVER;
+    uint64_t until_ms = LQ_NEVER, grace_ms = GRACE_UNREADY_MS;
+    size_t n_preferred = 0; /* that have yet to respond */
 
     if (mode != LQ_BEST_NODE_QUERY_AGAIN && is_check_due(selector)) {
-        (void)lq_best_node_query_match(selector);
+        lq_best_node_query_gather(selector);
     }
+    struct lq_admin_evidence evidence = lq_best_node_query_evidence(selector);
+    struct lq_admin_choice choice = lq_admin_choose(LQ_FOR_LOCKS, &evidence);
     for (size_t i = 0; i < selector->n; i++) {
         struct lq_source *source = &selector->items[i];
-        bool is_eligible =
-            (source->matches_endpoints || !selector->must_match_endpoints) &&
-            (mode != LQ_BEST_NODE_QUERY_AGAIN || source->state == LQ_SOURCE_ANSWERED);
-        if (is_eligible) {
+        source->is_preferred = choice.ports[i] == LQ_USE_PREFERRED;
+        if ((choice.ports[i] >= LQ_USE_YES || !selector->must_match_endpoints) &&
+            (mode != LQ_BEST_NODE_QUERY_AGAIN || source->state == LQ_SOURCE_ANSWERED)) {
             begin(http, source, query->path, LQ_FETCH_MS);
+            n_preferred += source->is_preferred;
         }
     }
     while ((call = lq_fetch_next(http, until_ms)) != NULL) {
         struct lq_source *source = call->user;
+        n_preferred -= source->is_preferred;
         if (accept_response(source, query)) {
             best = best == NULL || is_better(source, best) ? source : best;
-            until_ms = sooner(selector, until_ms, grace_after(source, mode));
+            grace_ms = lq_earlier(grace_ms, grace_after(source, mode));
+        }
+        if (best != NULL && (best->is_preferred || n_preferred == 0)) {
+            until_ms = sooner(selector, until_ms, grace_ms);
         }
     }
     lq_fetch_free(http);

@@ -2,6 +2,7 @@
 #ifndef LQ_BEST_NODE_QUERY_H
 #define LQ_BEST_NODE_QUERY_H
 
+#include "lq_admin_choice.h"
 #include "lq_cli.h"
 #include "lq_fetch.h"
 #include "lq_query_url.h"
@@ -22,10 +23,8 @@ enum lq_source_state {
 struct lq_source {
     enum lq_source_state state;
     char address[LQ_ENDPOINT_TEXT_MAX];
-    bool matches_endpoints; /* confirmed to belong to a server in --endpoints */
-    bool was_pinged;        /* an endpoint that it may belong to has responded to the ping */
-    bool has_missed_ping;   /* this server has not seen that ping */
-    bool is_other_cluster;  /* it is standalone, or its instance ID is not the endpoints' */
+    struct lq_port_evidence port;
+    bool is_preferred;
     /* In the state LQ_SOURCE_ANSWERED, `call.json` is validated and lives until the next query.
      * Otherwise `call.reason` has the error. */
     struct lq_fetch_call call;
@@ -42,13 +41,8 @@ struct lq_best_node_query {
     const struct lq_cli *cli;
     struct lq_endpoints endpoints;
     char probe_error[LQ_FETCH_REASON_MAX]; /* why no endpoint answered the ping, or "" */
-    bool is_probe_denied;                  /* `probe_error` is a TLS rejection */
-    bool has_late_lookup; /* an endpoint was not pinged, because its lookup took too long */
-    /* No admin address is configured, so each item stands for one host of the endpoints. */
-    bool is_guessing;
-    size_t item_of[LQ_ENDPOINTS_MAX]; /* for each endpoint; all 0 unless `is_guessing` */
-    /* The state of the default address: ANSWERED once an item has moved there. */
-    enum lq_source_state loopback;
+    struct lq_admin_evidence evidence;     /* without the ports, which are in `items` */
+    size_t item_of[LQ_ENDPOINTS_MAX];      /* for each endpoint; all 0 unless guessing */
     uint64_t checked_ms;
     size_t n;
     struct lq_source items[LQ_ENDPOINTS_MAX];
@@ -63,9 +57,10 @@ void lq_best_node_query_done(struct lq_best_node_query *selector);
 void lq_best_node_query_set_admins(struct lq_best_node_query *selector,
                                    const struct lq_endpoints *admins);
 
-/* Checks which admin addresses belong to the endpoints, and returns true if any does. Queries do this
- * by themselves if `must_match_endpoints` is set. */
-bool lq_best_node_query_match(struct lq_best_node_query *selector);
+/* Pings the endpoints, and asks the admin ports about it. Queries do this by themselves if
+ * `must_match_endpoints` is set. */
+void lq_best_node_query_gather(struct lq_best_node_query *selector);
+struct lq_admin_evidence lq_best_node_query_evidence(const struct lq_best_node_query *selector);
 
 enum lq_best_node_query_mode {
     LQ_BEST_NODE_QUERY_BEST, /* query all nodes, but stop once the leader responds */
@@ -75,8 +70,8 @@ enum lq_best_node_query_mode {
 };
 
 /* Queries the nodes concurrently and returns the node with the best response, or NULL if no node
- * responded. The leader is preferred, then the first ready node, then the node with the highest
- * applied index. */
+ * responded. Ready nodes come first, then those that saw the ping, then the leader. Among equals,
+ * the first ready node wins, or else the highest applied index. */
 struct lq_source *lq_best_node_query_query(struct lq_best_node_query *selector,
                                            const struct lq_query *query,
                                            enum lq_best_node_query_mode mode);

@@ -175,7 +175,7 @@ enum lq_exit lq_cmd_status(const struct lq_cli *cli)
     static struct lq_status_poll view;
     static struct lq_endpoints admins;
     enum lq_exit code, written;
-    struct lq_report_failure failure = lq_admin_target_find(cli, 0, &admins);
+    struct lq_report_failure failure = lq_admin_target_find(cli, LQ_FOR_STATUS, 0, &admins);
     if (failure.code != LQ_EXIT_OK) {
         return failure.result == NULL ? failure.code : fail(cli, &failure, &admins);
     }

@@ -29,7 +29,7 @@ static void explain_no_response(const struct lq_best_node_query *selector,
     }
     APPEND(
         failure, "). %s",
-        selector->is_guessing && selector->must_match_endpoints
+        selector->evidence.is_guessing && selector->must_match_endpoints
             ? "The endpoints respond, so set --admin or LOQUET_ADMIN to the nodes' admin addresses"
             : "Check --admin or LOQUET_ADMIN, and that loquetd is running");
 }
@@ -43,10 +43,16 @@ struct lq_report_failure lq_report_explain(const struct lq_best_node_query *sele
     for (size_t i = 1; i < selector->n; i++) {
         worst = selector->items[i].state > worst->state ? &selector->items[i] : worst;
     }
-    if (selector->is_probe_denied || worst->state == LQ_SOURCE_DENIED) {
+    if (selector->evidence.ping == LQ_PING_TLS_REJECTED) {
         failure = (struct lq_report_failure){"denied", LQ_EXIT_DENIED, ""};
-        APPEND(&failure, "%.300s: %s%s", selector->is_probe_denied ? endpoints : worst->address,
-               selector->is_probe_denied ? selector->probe_error : worst->call.reason,
+        APPEND(&failure, "%.300s: %s%s%s", endpoints, selector->probe_error,
+               lq_cli_tls_advice(selector->cli),
+               selector->cli->command->group == LQ_CLI_CLUSTER
+                   ? ". To use an admin address directly, pass --admin without --endpoints"
+                   : "");
+    } else if (worst->state == LQ_SOURCE_DENIED) {
+        failure = (struct lq_report_failure){"denied", LQ_EXIT_DENIED, ""};
+        APPEND(&failure, "%.300s: %s%s", worst->address, worst->call.reason,
                lq_cli_tls_advice(selector->cli));
     } else if (selector->probe_error[0] != '\0') {
         APPEND(&failure,

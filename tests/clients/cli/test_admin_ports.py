@@ -4,6 +4,7 @@ import contextlib
 import itertools
 import json
 import pathlib
+import shutil
 import socket
 from typing import NamedTuple
 
@@ -12,7 +13,7 @@ from tests.support import lqadmin, lqcluster, lqnamespaces, lqpki
 from tests.support.lqproxy import Proxy
 
 HOSTS = {"here": "127.0.0.1", "a": "127.0.0.2", "b": "127.0.0.3", "c": "127.0.0.4", "lb": "127.0.0.5"}
-OTHER_SERVER, UNAVAILABLE = 78, 69
+OTHER_SERVER, UNAVAILABLE, DENIED = 78, 69, 79
 
 
 class Row(NamedTuple):
@@ -51,6 +52,9 @@ ROWS = [
     Row("the endpoint is standalone", "here", {"here": "memory"}, {"here": "n1"}, OTHER_SERVER),
     Row("another cluster is configured", "lb", {"lb": "n1"}, {"a": "x1"}, OTHER_SERVER, configured="a"),
     Row("another cluster among the configured", "lb", {"lb": "n1"}, {"a": "x1", "b": "n2"}, "a,b", configured="a,b", status=77),
+    Row("the original of a clone here", "a", {"a": "clone"}, {"here": "durable"}, UNAVAILABLE),
+    Row("the original of a clone is configured", "a", {"a": "clone"}, {"b": "durable"}, OTHER_SERVER, configured="b"),
+    Row("the original of a clone at a dead endpoint", "a:9311,b", {"b": "clone"}, {"a": "durable"}, OTHER_SERVER),
     # Undecided.
     Row("configured", "lb", {}, NODES, "a,b", configured="a,b", is_unchecked=True),
     Row("the host of a full server", "a", {"a": "silent"}, {"a": "n1", "here": "x1"}, "a", is_unchecked=True),
@@ -73,29 +77,72 @@ class AdminPorts(CliCase):
         """They accept both plaintext and TLS."""
         self.ca = lqpki.Authority(self.folder)
         options = [*self.ca.node(hosts=list(HOSTS.values())).flags(), "--plain"]
-        ours, other, durable = (self.enterContext(lqcluster.Cluster(n, [*options, "--election-ms=1000"])) for n in (3, 2, 1))
+        ours, other = (self.enterContext(lqcluster.Cluster(n, [*options, "--election-ms=1000"])) for n in (3, 2))
+        durable = self.enterContext(lqcluster.Node(1, self.folder + "/durable", options).configure_durable()).wait_ready()
         memory = self.enterContext(lqadmin.Single(*options))
-        nodes = {"n1": ours[1], "n2": ours[2], "n3": ours[3], "x1": other[1], "durable": durable[1]}
+        nodes = {"n1": ours[1], "n2": ours[2], "n3": ours[3], "x1": other[1], "durable": durable}
+        nodes["clone"] = self.start_clone(durable)
         self.cluster_id = ours[1].status()["cluster_id"]
         silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         self.ports = {name: {7311: node.client, 7313: node.admin} for name, node in nodes.items()}
         self.ports |= {"memory": {7311: memory.address, 7313: memory.admin}, "silent": {7311: silent.getsockname()}}
 
+    def start_clone(self, original):
+        clone = lqcluster.Node(1, self.folder + "/clone", original.extra)
+        original.stop()
+        shutil.copytree(original.data_dir, clone.data_dir)
+        original.start().wait_ready()
+        return self.enterContext(clone.configure_durable()).wait_ready()
+
+    @contextlib.contextmanager
+    def set_up(self, endpoints, client, admin, configured=""):
+        with contextlib.ExitStack() as proxies:
+            for port, servers in (7311, client), (7313, admin):
+                for host, name in servers.items():
+                    proxies.enter_context(Proxy(self.ports[name][port], (HOSTS[host], port)))
+            file = pathlib.Path(self.folder, "loquet.conf")
+            file.write_text(f'admin = "{addresses(configured)}";' if configured else "")
+            self.environment.update(LOQUET_CONFIG=str(file), LOQUET_ADMIN="", LOQUET_ENDPOINTS=addresses(endpoints))
+            yield
+
     def test_choice(self):
         self.start_servers()
+        for check in self.check_clone_in_list, self.check_two_addresses, self.check_preference, self.check_rejected_certificate:
+            with self.subTest(check.__name__):
+                check()
         for tls, row in itertools.product(({}, self.ca.client().environment()), ROWS):
             self.environment.update(tls)
-            with self.subTest(row.name, tls=bool(tls)), contextlib.ExitStack() as proxies:
-                for port, servers in (7311, row.client), (7313, row.admin):
-                    for host, name in servers.items():
-                        proxies.enter_context(Proxy(self.ports[name][port], (HOSTS[host], port)))
-                file = pathlib.Path(self.folder, "loquet.conf")
-                file.write_text(f'admin = "{addresses(row.configured)}";' if row.configured else "")
-                self.environment.update(LOQUET_CONFIG=str(file), LOQUET_ADMIN="", LOQUET_ENDPOINTS=addresses(row.endpoints))
+            with self.subTest(row.name, tls=bool(tls)), self.set_up(row.endpoints, row.client, row.admin, row.configured):
                 self.check_status(row)
                 if "silent" not in row.client.values():  # each command would wait for it
                     self.check_other_commands(row)
                     self.check_warning(row)
+
+    def check_clone_in_list(self):
+        with self.set_up("b", {"b": "clone"}, {"a": "durable", "b": "clone"}, "a,b"):
+            for words in ("locks",), ("snapshot", "save", self.folder + "/backup"):
+                self.assertEqual(json.loads(self.loquet(*words, "--json")[1])["admin"], addresses("b:7313"))
+            self.assertIn("may be another cluster", self.loquet("member", "promote", 1)[2])
+
+    def check_two_addresses(self):
+        """A single server that answers at another of its addresses is no clone."""
+        with self.set_up("a,b", {"b": "durable"}, {"a": "durable"}):
+            self.assertEqual(self.ask("locks")["admin"], addresses("a:7313"))
+
+    def check_preference(self):
+        """The nodes that missed the ping could be of a copy of the whole cluster."""
+        for host, node in NODES.items():
+            with self.set_up("lb", {"lb": node}, NODES, "a,b,c"):
+                self.assertEqual(self.ask("locks")["admin"], addresses(host + ":7313"))
+
+    def check_rejected_certificate(self):
+        stranger = self.enterContext(lqadmin.Single(*lqpki.Authority(self.folder, "other CA").node().flags()))
+        self.ports["stranger"] = {7311: stranger.address}
+        for configured, tls in itertools.product(("", "a"), ([], self.ca.client().flags())):
+            with self.set_up("a", {"a": "stranger"}, {"a": "n1"}, configured):
+                for words in ("status",), ("member", "list"), ("snapshot", "save", self.folder + "/backup"):
+                    self.assertSays(self.loquet(*words, *tls), DENIED, "pass --admin")
+                self.assertEqual(self.loquet("status", "--admin", HOSTS["a"], *tls)[0], 0)
 
     def check_status(self, row):
         code, out, err = self.loquet("status", "--json")
