@@ -126,7 +126,38 @@ static enum lq_exit inspect(const struct lq_cli *cli, const char *path)
 
 /* ---- `loquet snapshot save` */
 
-static enum lq_exit write_file(const struct lq_cli *cli, const struct lq_endpoints *admins,
+static uint32_t wait_ms_of(const struct lq_cli *cli)
+{
+    return (cli->used & LQ_CLI_WAIT) != 0 ? cli->wait_ms : 0;
+}
+
+/* Like lq_download, but a snapshot from an unchecked address must fit the backups that exist. If it
+ * does not, the rest of --wait goes to waiting for the endpoints. */
+static enum lq_exit download_guarded(const struct lq_cli *cli, struct lq_endpoints *admins,
+                                     const struct lq_atomic_file *temp, struct lq_fetched *fetched)
+{
+    const char *given = cli->arguments[1];
+    enum lq_exit code = lq_download(cli, admins, temp, fetched);
+
+    if (code != LQ_EXIT_OK || lq_admin_target_await_check(0, admins) ||
+        (cli->keep == 0 ? lq_retention_may_replace(given, &fetched->backup)
+                        : lq_retention_may_add(given, &fetched->backup))) {
+        return code;
+    }
+    fetched->awaits_result = false; /* it is not that cluster's backup that has failed */
+    if (lq_admin_target_await_check(cli->began_ms + wait_ms_of(cli), admins)) {
+        return lq_download(cli, admins, temp, fetched);
+    }
+    return lq_out_fail(
+        cli, "unreachable", LQ_EXIT_UNAVAILABLE,
+        "nothing was saved: the unchecked admin address %s has cluster instance %s, "
+        "but '%.1000s' holds %s. If that address is right, pass it as --admin without --endpoints",
+        fetched->admin, fetched->backup.instance_id, given,
+        cli->keep == 0 ? "another cluster's backup or is unreadable"
+                       : "only backups of other clusters");
+}
+
+static enum lq_exit write_file(const struct lq_cli *cli, struct lq_endpoints *admins,
                                const char *path, struct lq_fetched *ret_fetched)
 {
     struct lq_atomic_file temp;
@@ -144,7 +175,7 @@ static enum lq_exit write_file(const struct lq_cli *cli, const struct lq_endpoin
     }
     error = lq_atomic_file_init(&temp, path);
     if (error == 0) {
-        code = lq_download(cli, admins, &temp, ret_fetched);
+        code = download_guarded(cli, admins, &temp, ret_fetched);
         error = code == LQ_EXIT_OK ? lq_atomic_file_replace(&temp) : 0;
         lq_atomic_file_done(&temp);
     }
@@ -267,8 +298,7 @@ static enum lq_exit save(const struct lq_cli *cli, const char *given)
     char named[PATH_MAX];
     const char *path = cli->keep == 0 ? given : named;
     struct lq_retention_pruned pruned = {0};
-    uint32_t wait_ms = (cli->used & LQ_CLI_WAIT) != 0 ? cli->wait_ms : 0;
-    enum lq_exit code = lq_admin_target_to_read(cli, wait_ms, &admins);
+    enum lq_exit code = lq_admin_target_to_read(cli, wait_ms_of(cli), &admins);
     int error;
 
     if (code != LQ_EXIT_OK) {

@@ -17,6 +17,9 @@
      16U) /* 16 bytes for the instance ID and max_lease (feature level 3) */
 #define CHUNK_LEN ((size_t)256 * 1024)
 
+/* A cluster that is created empty records its members at index 1 or 2. */
+#define FIRST_MEMBERS_INDEX_MAX 2
+
 #define TOO_NEW   "is damaged, or was written by a later release than this program"
 #define MALFORMED "is damaged: its checksum matches, but its content is invalid"
 
@@ -144,7 +147,7 @@ static const char *read_state(struct lq_reader frame, uint64_t state_len, struct
     return problem == NULL && backup->locks > state_len ? MALFORMED : problem;
 }
 
-bool lq_backup_instance(const uint8_t *bytes, size_t len, char ret_instance_id[17])
+bool lq_backup_read_header(const uint8_t *bytes, size_t len, struct lq_backup *ret_backup)
 {
     struct lq_reader reader = lq_reader_of(bytes, len);
     struct lq_backup backup = {0};
@@ -156,8 +159,22 @@ bool lq_backup_instance(const uint8_t *bytes, size_t len, char ret_instance_id[1
             NULL) {
         return false;
     }
-    memcpy(ret_instance_id, backup.instance_id, sizeof backup.instance_id);
+    *ret_backup = backup;
     return true;
+}
+
+enum lq_backup_relation lq_backup_relate(const struct lq_backup *old, const struct lq_backup *fresh)
+{
+    bool has_instance = old->level >= LQ_LEVEL_INSTANCE; /* otherwise an upgrade may assign one */
+
+    if (strcmp(old->instance_id, has_instance ? fresh->instance_id : fresh->cluster_id) == 0) {
+        return LQ_BACKUP_SAME_CLUSTER;
+    }
+    /* A restore continues the log and the tokens, and uses one value for both IDs. */
+    return fresh->members_index > FIRST_MEMBERS_INDEX_MAX && fresh->last_token >= old->last_token &&
+                   (!has_instance || strcmp(fresh->instance_id, fresh->cluster_id) == 0)
+               ? LQ_BACKUP_MAY_SUCCEED
+               : LQ_BACKUP_UNRELATED;
 }
 
 const char *lq_backup_read(const uint8_t *bytes, size_t len, struct lq_backup *ret_backup)

@@ -32,7 +32,17 @@ struct lq_backup {
  * On error, `*ret_backup` is undefined. */
 const char *lq_backup_read(const uint8_t *bytes, size_t len, struct lq_backup *ret_backup);
 
-/* Extracts the instance ID, verifying only the header. Returns false if the ID cannot be read. */
-bool lq_backup_instance(const uint8_t *bytes, size_t len, char ret_instance_id[17]);
+/* Like lq_backup_read, but verifies only the header, and sets neither `len` nor `check`. Returns
+ * false if the header cannot be read. */
+bool lq_backup_read_header(const uint8_t *bytes, size_t len, struct lq_backup *ret_backup);
+
+enum lq_backup_relation {
+    LQ_BACKUP_UNRELATED,
+    LQ_BACKUP_MAY_SUCCEED, /* the new backup's cluster may have been restored from the old one's */
+    LQ_BACKUP_SAME_CLUSTER,
+};
+
+enum lq_backup_relation lq_backup_relate(const struct lq_backup *old,
+                                         const struct lq_backup *fresh);
 
 #endif

@@ -67,24 +67,23 @@ int lq_retention_name(const char *folder, char ret_path[PATH_MAX])
 }
 
 struct pruning {
-    int fd;            /* the directory */
-    const char *saved; /* file name of the new snapshot */
-    uint32_t room;     /* how many more old snapshots to keep */
-    /* The new snapshot's cluster instance id. Each creation or restore gets a new id. */
-    char instance_id[17];
+    int fd;                 /* the directory */
+    const char *saved;      /* file name of the new snapshot */
+    uint32_t room;          /* how many more old snapshots to keep */
+    struct lq_backup fresh; /* its header; each creation or restore gets a new instance ID */
     struct lq_retention_pruned counts;
     int error; /* the last errno value, or 0 */
 };
 
-/* Reads the instance ID of a snapshot, or stores "" if the file has none. Returns 0 or an errno
+/* Reads the header of a snapshot. The instance ID is "" if the file has none. Returns 0 or an errno
  * value. */
-static int read_instance(int folder_fd, const char *name, char ret_id[17])
+static int read_header(int folder_fd, const char *name, struct lq_backup *ret_backup)
 {
     int fd = openat(folder_fd, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK), error = 0;
     struct stat info;
     void *bytes;
 
-    ret_id[0] = '\0';
+    ret_backup->instance_id[0] = '\0';
     if (fd < 0) {
         return errno;
     }
@@ -92,7 +91,7 @@ static int read_instance(int folder_fd, const char *name, char ret_id[17])
         bytes = mmap(NULL, (size_t)info.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
         error = bytes == MAP_FAILED ? errno : 0;
         if (error == 0) {
-            (void)lq_backup_instance(bytes, (size_t)info.st_size, ret_id);
+            (void)lq_backup_read_header(bytes, (size_t)info.st_size, ret_backup);
             (void)munmap(bytes, (size_t)info.st_size);
         }
     }
@@ -100,13 +99,46 @@ static int read_instance(int folder_fd, const char *name, char ret_id[17])
     return error;
 }
 
+bool lq_retention_may_replace(const char *path, const struct lq_backup *fresh)
+{
+    struct lq_backup old;
+    int error = read_header(AT_FDCWD, path, &old);
+
+    return error != 0 ? error == ENOENT
+                      : old.instance_id[0] == '\0' ||
+                            lq_backup_relate(&old, fresh) == LQ_BACKUP_SAME_CLUSTER;
+}
+
+bool lq_retention_may_add(const char *folder, const struct lq_backup *fresh)
+{
+    int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct dirent **entries = NULL;
+    bool has_any = false, has_related = false;
+
+    if (fd < 0) {
+        return true; /* saving reports the error */
+    }
+    for (int n = scandirat(fd, ".", &entries, NULL, alphasort); n-- > 0;) {
+        struct lq_backup old;
+        if (!has_related && fnmatch(SAVED, entries[n]->d_name, 0) == 0 &&
+            read_header(fd, entries[n]->d_name, &old) == 0 && old.instance_id[0] != '\0') {
+            has_any = true;
+            has_related = lq_backup_relate(&old, fresh) != LQ_BACKUP_UNRELATED;
+        }
+        free(entries[n]);
+    }
+    free(entries);
+    (void)close(fd);
+    return has_related || !has_any;
+}
+
 /* Returns true if the file has a cluster instance id that differs from that of the new snapshot, or
  * if the file is unreadable. */
 static bool is_foreign(const struct pruning *pruning, const char *name)
 {
-    char id[17];
-    return read_instance(pruning->fd, name, id) != 0 ||
-           (id[0] != '\0' && strcmp(id, pruning->instance_id) != 0);
+    struct lq_backup old;
+    return read_header(pruning->fd, name, &old) != 0 ||
+           (old.instance_id[0] != '\0' && strcmp(old.instance_id, pruning->fresh.instance_id) != 0);
 }
 
 static void prune_entry(struct pruning *pruning, const char *name)
@@ -146,7 +178,7 @@ int lq_retention_prune(const char *folder, const char *saved, uint32_t keep,
     }
     /* The lock keeps two concurrent saves from removing each other's files. */
     (void)flock(pruning.fd, LOCK_EX);
-    if (read_instance(pruning.fd, pruning.saved, pruning.instance_id) == 0) {
+    if (read_header(pruning.fd, pruning.saved, &pruning.fresh) == 0) {
         n = scandirat(pruning.fd, ".", &entries, NULL, alphasort);
         pruning.error = n < 0 ? errno : 0;
     }

@@ -14,6 +14,13 @@ int lq_retention_check(int fd, struct lq_backup *ret_backup, const char **ret_pr
 /* Creates `folder` if it is missing, and writes a timestamped path inside it to `ret_path`. */
 int lq_retention_name(const char *folder, char ret_path[PATH_MAX]);
 
+/* These two guard existing backups against `fresh`, a snapshot that may be of the wrong cluster.
+ *
+ * A file may be replaced unless it is unreadable, or a snapshot of another cluster. A folder with
+ * timestamped snapshots needs one of the same cluster, or of one that it may be restored from. */
+bool lq_retention_may_replace(const char *path, const struct lq_backup *fresh);
+bool lq_retention_may_add(const char *folder, const struct lq_backup *fresh);
+
 struct lq_retention_pruned {
     size_t n_removed;
     size_t n_foreign; /* snapshots of other cluster instances, which were kept */

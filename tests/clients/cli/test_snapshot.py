@@ -11,6 +11,8 @@ from tests.clients.cli import admins
 from tests.clients.cli.clicase import PATIENCE, TERM, CliCase
 from tests.support import lqcluster, lqprograms
 from tests.support.lqadmin import Single
+from tests.support.lqports import free_port
+from tests.support.lqproxy import Proxy
 
 BUSY = (503, {"error": "busy", "message": "not yet"})
 
@@ -70,6 +72,38 @@ class Snapshot(CliCase):
         token = self.output("acquire", "other")
         self.assertIn(": 2 locks of cluster", self.output("snapshot", "save", self.file))
         self.assertIn("\nlocks: 2\nlast token: " + token, self.output("snapshot", "inspect", self.file))
+
+    def start_durable(self, name):
+        server = self.enterContext(Single("--durable", "--data-dir", f"{self.folder}/{name}"))
+        self.assertEqual(self.loquet("cluster", "end-quarantine", "--admin", server.admin_text())[0], 0)
+        return server
+
+    def test_an_unchecked_save_spares_the_backups_of_another_cluster(self):
+        kept = pathlib.Path(self.folder, "kept")
+        self.assertEqual(self.shell("$LOQUETD --restore backup --drill --to restored --durable").returncode, 0)
+        other, restored = self.start_durable("other"), self.start_durable("restored")
+
+        def save(node, *words):
+            return self.loquet("snapshot", "save", *words, "--admin", "%s:%d" % node.admin, "--endpoints", f"127.0.0.1:{free_port()}")
+
+        for node in other, restored:
+            self.assertSays(save(node, self.file), 69, "nothing was saved", "--admin")
+        self.assertEqual(self.file.read_bytes(), self.good)
+        for node, code, n_files in (self.node, 0, 1), (other, 69, 1), (restored, 0, 2), (restored, 0, 2), (self.node, 0, 2):
+            self.assertEqual((save(node, "--keep", 1, kept)[0], len(os.listdir(kept))), (code, n_files))
+        self.assertIsNone(other.ask("GET", "/v1/status")[1]["backup_failed_ago_ms"])
+        self.assertEqual(save(self.node, self.file)[0], 0)
+        self.assertEqual(self.save("--admin", other.admin_text())[0], 0)
+        self.file.write_bytes(b"")
+        self.assertEqual([save(self.node, path)[0] for path in (self.file, self.folder + "/new")], [0, 0])
+
+    def test_a_refused_unchecked_save_waits_for_the_endpoints(self):
+        other, port = self.start_durable("other"), free_port()
+        run = self.start("snapshot", "save", self.file, "--wait", PATIENCE, "--admin", other.admin_text(), f"--endpoints=127.0.0.1:{port}")
+        self.assertIn("unchecked", run.stderr.readline())
+        with Proxy(other.address, ("127.0.0.1", port)):
+            self.assertEqual(run.end()[0], 0)
+        self.assertEqual(self.ask("snapshot", "inspect", self.file)["cluster_id"], other.ask("GET", "/v1/status")[1]["cluster_id"])
 
     def test_documented_commands(self):
         page = (pathlib.Path(__file__).resolve().parents[3] / "docs/backup.md").read_text(encoding="utf-8")
