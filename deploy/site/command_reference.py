@@ -26,11 +26,13 @@ def inline(text: str) -> str:
 
 
 def block(text: str) -> str:
-    """Converts a paragraph, a list of rows or a piece of code, with its title if it has one."""
+    """Converts a paragraph, a list of rows, a table or a piece of code, with its title if it has one."""
     title = TITLE.match(text)
     heading, body = (f"**{inline(title[1])}**\n\n", text[title.end() :]) if title else ("", text)
     if title and title[1] == "Examples":
         return heading + fenced(re.sub(r"(?m)^  ", "", body), "sh")
+    if body.startswith("    |"):
+        return heading + re.sub(r"(?m)^    ", "", body) + "\n"
     if body.startswith(("usage: ", "    ")):
         return heading + fenced(re.sub(r"(?m)^(usage: |    )", "", body), "text")
     if body.startswith("  "):

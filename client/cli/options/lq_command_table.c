@@ -599,7 +599,7 @@ const struct lq_cli_command lq_cli_commands[] = {
                "Exit codes, with the JSON result:\n"
                "  65    damaged: the file is corrupt, or the nodes sent corrupt data\n"
                "  69    unreachable, unavailable, unsupported: no node responds, is ready, or\n"
-               "        is new enough\n"
+               "        is new enough, or an unchecked node does not fit the existing backups\n"
                "  73    file: the path is unusable, a link or a device, the output is\n"
                "        incomplete, or the backup was saved but --keep cannot delete older ones\n"
                "  75    busy: no node produced a snapshot in time; its disk may be full\n"

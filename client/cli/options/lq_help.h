@@ -2,7 +2,8 @@
  *
  * client/man/make_man.py turns this text into the manual page, and deploy/site/command_reference.py
  * into docs/reference/commands.md. Its layout therefore matters: a line that ends with a colon is a
- * title, and a row has two spaces before its term and at least two after. */
+ * title, and a row has two spaces before its term and at least two after. Code, and tables in
+ * Markdown, are indented by four. */
 #ifndef LQ_HELP_H
 #define LQ_HELP_H
 
