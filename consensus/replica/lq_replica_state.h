@@ -410,6 +410,7 @@ struct lq_cursor {
 struct lq_lead {
     bool is_leading;
     bool is_ready;        /* all entries of earlier terms have been applied */
+    uint64_t ready_ms;    /* when `is_ready` was set */
     uint64_t first_index; /* index of this term's first entry; 0: not proposed yet */
     uint64_t proposed;    /* index of the latest entry that this leader proposed */
     uint64_t proposed_ms;

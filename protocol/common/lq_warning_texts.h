@@ -15,10 +15,10 @@
     "node %" PRIu32 " runs at %s, but its member address is %s: restart it there, or run loquet "  \
     "member update %" PRIu32 " %s"
 
-/* For a sole voter beside a cluster that it may have belonged to. Takes its node ID twice. */
+/* For a sole voter beside a cluster that it may have belonged to. Takes its node ID twice. It erases
+ * data, so it must follow the advice for unrelated clusters. */
 #define LQ_ADVICE_REBUILT                                                                          \
-    "If node %" PRIu32 " was set up again, stop it, empty only its data directory, start it "      \
-    "without durable, and run loquet member replace %" PRIu32                                      \
-    ". If the clusters are unrelated, correct the addresses"
+    "Only if node %" PRIu32 " was in the other cluster and was set up again: stop it, empty only " \
+    "its data directory, start it without durable, and run loquet member replace %" PRIu32
 
 #endif

@@ -66,7 +66,8 @@ const char *lq_node_describe_second_cluster(struct lq_node *node, const char *ad
 {
     (void)snprintf(
         node->not_ready, sizeof node->not_ready,
-        "another cluster responds at %.200s, which is in initial_cluster. " LQ_ADVICE_REBUILT,
+        "another cluster responds at %.180s, which is in initial_cluster. If it is unrelated, "
+        "remove that address there and restart. " LQ_ADVICE_REBUILT,
         address, node->id, node->id);
     return node->not_ready;
 }

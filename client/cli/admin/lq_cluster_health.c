@@ -142,8 +142,9 @@ static void check_second_cluster(struct lq_health *health, const struct lq_healt
         strcmp(sole->status.cluster_id, other->status.cluster_id) != 0) {
         uint32_t id = sole->status.node;
         json_t *note =
-            json_sprintf("node %" PRIu32 " at %s is a cluster of its own. " LQ_ADVICE_REBUILT, id,
-                         sole->admin, id, id);
+            json_sprintf("node %" PRIu32 " at %s is a cluster of its own. If the clusters are "
+                         "unrelated, correct the addresses. " LQ_ADVICE_REBUILT,
+                         id, sole->admin, id, id);
         health->second_cluster = json_string_value(note);
         (void)json_array_append_new(health->notes, note);
     }

@@ -206,6 +206,7 @@ void lq_lead_applied(struct lq_replica *replica)
                          replica->applied >= lead->first_index;
     if (becomes_ready) {
         lead->is_ready = true;
+        lead->ready_ms = replica->now_ms;
         lq_lead_restart_pace(replica);
         request_resend_from_all(replica);
     }

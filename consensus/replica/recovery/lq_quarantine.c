@@ -60,28 +60,55 @@ static bool was_restored(const struct lq_replica *replica)
     return instance->is_restored || instance->is_drill || has_had_late_quarantine(instance);
 }
 
-/* Returns whether this node is a sole voter that was never restored, but is configured with peers. */
+/* The table keeps the origin of every node that has ever registered, even after its removal. */
+static bool has_been_member(const struct lq_replica *replica, uint32_t node)
+{
+    struct lq_origin_state origin;
+    return node == replica->options.node || lq_table_origin(replica->table, node, &origin);
+}
+
+/* A cluster grows from its lowest node ID, so one that has had a lower ID has moved to this node. */
+static bool is_first_node(const struct lq_replica *replica)
+{
+    struct lq_origin_state lowest;
+    return !lq_table_next_origin(replica->table, 0, &lowest) ||
+           lowest.id.node >= replica->options.node;
+}
+
+/* Returns whether this first node is a sole voter that was never restored, and is configured with a
+ * peer that has never been its member. */
 static bool may_be_rebuilt(const struct lq_replica *replica)
 {
     const struct lq_members *members = lq_replica_members(replica);
     const struct lq_members *configured = &replica->options.configured;
-    const struct lq_member *self = lq_members_find(members, replica->options.node);
-    size_t n_peers = configured->n - (lq_members_find(configured, replica->options.node) != NULL);
     bool is_sole_voter =
-        self != NULL && self->role == LQ_ROLE_VOTER && lq_members_n_voters(members) == 1;
-    return is_sole_voter && n_peers > 0 && !was_restored(replica);
+        lq_members_is_voter(members, replica->options.node) && lq_members_n_voters(members) == 1;
+    for (size_t i = 0; is_sole_voter && i < configured->n; i++) {
+        if (!has_been_member(replica, configured->items[i].node)) {
+            return is_first_node(replica) && !was_restored(replica);
+        }
+    }
+    return false;
+}
+
+/* After a start, the entries that show a former member may not be applied yet. Until they are, the
+ * node neither probes nor serves. */
+static bool awaits_log(const struct lq_replica *replica)
+{
+    return !replica->lead.is_ready && may_be_rebuilt(replica);
 }
 
 static bool looks_for_others(const struct lq_replica *replica)
 {
-    return is_probing(replica) || may_be_rebuilt(replica);
+    return is_probing(replica) || (replica->lead.is_ready && may_be_rebuilt(replica));
 }
 
 /* Lists the addresses at which a conflicting cluster may be running:
  * - The members from before the restore.
  * - The initial members in this node's configuration. After a restore on new machines, each of
- *   those machines may have restored the same backup as a separate cluster.
- * The ids in the result are not real node ids. */
+ *   those machines may have restored the same backup as a separate cluster. Without a restore,
+ *   only those that have never been members count.
+ * The ids in the result need not be real node ids. */
 static void former_members(const struct lq_replica *replica, struct lq_members *ret_members)
 {
     const struct lq_instance *instance = lq_table_instance(replica->table);
@@ -91,8 +118,15 @@ static void former_members(const struct lq_replica *replica, struct lq_members *
         !lq_members_decode(ret_members, instance->former_members, instance->former_len)) {
         ret_members->n = 0;
     }
-    if (looks_for_others(replica)) {
+    if (is_probing(replica)) {
         lq_members_add_addresses(ret_members, configured, own == NULL ? "" : own->address);
+    } else if (looks_for_others(replica)) {
+        for (size_t i = 0; i < configured->n; i++) {
+            const struct lq_member *peer = &configured->items[i];
+            if (!has_been_member(replica, peer->node)) {
+                (void)lq_members_add(ret_members, peer->node, peer->address, LQ_ROLE_SPARE);
+            }
+        }
     }
 }
 
@@ -108,8 +142,10 @@ static bool is_second_cluster(const struct lq_replica *replica)
 
 static bool awaits_probes(const struct lq_replica *replica)
 {
+    uint64_t since_ms =
+        is_probing(replica) ? replica->quarantine.started_ms : replica->lead.ready_ms;
     return looks_for_others(replica) && !replica->quarantine.has_probed_all &&
-           replica->now_ms < replica->quarantine.started_ms + FIRST_ROUND_MS;
+           replica->now_ms < since_ms + FIRST_ROUND_MS;
 }
 
 struct lq_quarantine_status lq_replica_quarantine(const struct lq_replica *replica)
@@ -139,7 +175,7 @@ struct lq_quarantine_status lq_replica_quarantine(const struct lq_replica *repli
  * - A conflicting cluster may be serving clients, and no quarantine covers that. */
 bool lq_quarantine_may_open_origins(const struct lq_replica *replica)
 {
-    if (is_second_cluster(replica)) {
+    if (awaits_log(replica) || is_second_cluster(replica)) {
         return false;
     }
     if (lq_quarantine_is_active(replica)) {

@@ -8,9 +8,9 @@
  * responds, the leader restarts the quarantine, because that cluster may have granted locks until
  * then. A node that reports that it has had no leader since it started does not count.
  *
- * A sole voter that was never restored probes the configured initial members too, because it may be
- * one of their cluster's nodes that was set up again. While that cluster responds, it closes all
- * origins and so serves no request. The table allows it no new quarantine. */
+ * A sole voter that was never restored probes the initial members that have never been its own,
+ * because it may be their cluster's first node that was set up again. While that cluster responds, it
+ * closes all origins and so serves no request. The table allows it no new quarantine. */
 #ifndef LQ_QUARANTINE_H
 #define LQ_QUARANTINE_H
 

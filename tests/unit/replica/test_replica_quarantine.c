@@ -263,6 +263,54 @@ LQ_LOOP_TEST(a_sole_voter_grants_nothing_while_another_cluster_responds, 0, 2)
     ck_assert_uint_ne(lq_nodes_holder(&nodes, 1, "key"), 0);
 }
 
+static const struct {
+    uint32_t survivor;
+    enum lq_change_kind kind;
+    uint32_t listed; /* the initial member at whose address the other cluster responds */
+    bool has_snapshot, serves;
+} shrunk[] = {
+    {1, LQ_CHANGE_REMOVE, 3, false, true}, {1, LQ_CHANGE_REMOVE, 3, true, true},
+    {1, LQ_CHANGE_DEMOTE, 3, true, true},  {2, LQ_CHANGE_REMOVE, 9, false, true},
+    {1, LQ_CHANGE_REMOVE, 9, true, false}, /* a rebuilt node that had standbys stores the same */
+};
+
+LQ_TABLE_TEST(a_shrunk_cluster_is_not_mistaken_for_a_rebuilt_node, shrunk)
+{
+    const uint32_t survivor = shrunk[_i].survivor;
+    struct lq_members probed;
+    ck_assert(lq_members_add(&nodes.options.configured, shrunk[_i].listed, "old:1", LQ_ROLE_VOTER));
+    ck_assert(lq_members_add(&nodes.options.configured, 2, "old:2", LQ_ROLE_VOTER));
+    nodes.options.snapshot_entries = shrunk[_i].has_snapshot ? 8 : 10000;
+    (void)lq_nodes_form(&nodes, 3);
+    lq_nodes_lead(&nodes, survivor);
+    for (uint32_t id = survivor % 3 + 1; id != survivor; id = id % 3 + 1) {
+        nodes.nodes[id].may_stop = true;
+        ck_assert_int_eq(lq_replica_change(leader_replica(), shrunk[_i].kind, id, NULL),
+                         LQ_CHANGE_STARTED);
+        lq_nodes_advance(&nodes, 200);
+        lq_nodes_kill(&nodes, id);
+    }
+    append_entries(40);
+    ck_assert_uint_eq(lq_members_n_voters(lq_replica_members(leader_replica())), 1);
+    ck_assert_int_eq(lq_nodes_status(&nodes, survivor).snapshot_index > 0, shrunk[_i].has_snapshot);
+    other_answers(2000);
+    ck_assert_int_eq(lq_replica_not_ready(leader_replica()) == NULL, shrunk[_i].serves);
+
+    restart_node(survivor);
+    nodes.nodes[survivor].holds_disk = true; /* a slow start must not use up the wait for probes */
+    lq_replica_to_probe(replica_of(survivor), &probed);
+    ck_assert_uint_eq(probed.n, 0);
+    lq_replica_probed_all(replica_of(survivor));
+    lq_nodes_advance(&nodes, 3500);
+    nodes.nodes[survivor].holds_disk = false;
+    lq_nodes_advance(&nodes, 1000);
+    ck_assert_int_eq(lq_replica_not_ready(leader_replica()) == NULL, shrunk[_i].serves);
+    lq_replica_to_probe(leader_replica(), &probed);
+    ck_assert_uint_eq(probed.n, !shrunk[_i].serves);
+    other_answers(4000);
+    ck_assert_int_eq(lq_replica_not_ready(leader_replica()) == NULL, shrunk[_i].serves);
+}
+
 LQ_TEST(a_forced_end_stops_the_probes_of_a_restored_sole_voter)
 {
     struct lq_instance instance;
