@@ -119,6 +119,12 @@ static void check_volume(json_t *warnings, const struct lq_volume *volume, const
              "it: " LQ_VOLUME_MEMORY_ADVICE,
              who);
     }
+    if (volume->is_on_overlay) {
+        warn(warnings, "data_on_overlay",
+             "the data directory of %s is on overlayfs, so replacing the container erases "
+             "it: " LQ_VOLUME_OVERLAY_ADVICE,
+             who);
+    }
     if (volume->is_nearly_full) {
         warn(warnings, "low_disk",
              "the disk of %s is nearly full (%" PRIu64 " MiB free%s): " LQ_VOLUME_FULL_ADVICE, who,

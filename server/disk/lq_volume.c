@@ -2,6 +2,10 @@
 
 #include <linux/magic.h>
 
+#ifndef OVERLAYFS_SUPER_MAGIC /* missing from older kernel headers */
+#define OVERLAYFS_SUPER_MAGIC 0x794c7630
+#endif
+
 /* A tenth of the disk should be free. On a large disk, the threshold of the alert LoquetDiskLow is
  * enough. A small one also needs room for the next segment and its spare. */
 #define FREE_DIVISOR  10
@@ -20,6 +24,7 @@ struct lq_volume lq_volume_of(const struct statfs *status, uint64_t segment_byte
     bool lacks_inodes = status->f_files > 0 && status->f_ffree < FREE_INODES;
     return (struct lq_volume){.is_in_memory =
                                   status->f_type == TMPFS_MAGIC || status->f_type == RAMFS_MAGIC,
+                              .is_on_overlay = status->f_type == OVERLAYFS_SUPER_MAGIC,
                               .is_nearly_full = is_low || lacks_segments || lacks_inodes,
                               .lacks_inodes = lacks_inodes,
                               .free_bytes = free_bytes};

@@ -6,11 +6,13 @@
 #include <stdint.h>
 #include <sys/vfs.h>
 
-#define LQ_VOLUME_MEMORY_ADVICE "stop the server, and move the directory to a disk"
-#define LQ_VOLUME_FULL_ADVICE   "free some space, but delete nothing in the data directory"
+#define LQ_VOLUME_MEMORY_ADVICE  "stop the server, and move the directory to a disk"
+#define LQ_VOLUME_OVERLAY_ADVICE "stop the server, and move the directory to a volume"
+#define LQ_VOLUME_FULL_ADVICE    "free some space, but delete nothing in the data directory"
 
 struct lq_volume {
-    bool is_in_memory; /* tmpfs or ramfs */
+    bool is_in_memory;  /* tmpfs or ramfs */
+    bool is_on_overlay; /* usually a container's writable layer */
     bool is_nearly_full;
     bool lacks_inodes; /* implies `is_nearly_full` */
     uint64_t free_bytes;

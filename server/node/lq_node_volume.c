@@ -41,6 +41,11 @@ void lq_node_volume_start(struct lq_node *node, uv_loop_t *loop)
         lq_log(LQ_LOG_WARN, "the data directory is in memory (tmpfs), so a reboot erases it",
                LQ_TEXT("data_dir", node->dir.path), LQ_TEXT("advice", LQ_VOLUME_MEMORY_ADVICE));
     }
+    if (node->volume.latest.is_on_overlay) {
+        lq_log(LQ_LOG_WARN,
+               "the data directory is on overlayfs, so replacing the container erases it",
+               LQ_TEXT("data_dir", node->dir.path), LQ_TEXT("advice", LQ_VOLUME_OVERLAY_ADVICE));
+    }
 }
 
 void lq_node_volume_iterate(struct lq_node *node)

@@ -9,7 +9,11 @@ import { bytes, count, duration, foreign } from "./text.js";
 export const DISK_TROUBLE = { slow_disk: ["slow disk", "warn"], hung_disk: ["hung disk", "bad"], full_disk: ["full disk", "bad"] };
 
 /** @type {Record<string, string[]>} the same for the warnings about a disk that still works */
-const DISK_WARNINGS = { low_disk: ["nearly full", "warn"], data_in_memory: ["in memory", "warn"] };
+const DISK_WARNINGS = {
+  low_disk: ["nearly full", "warn"],
+  data_in_memory: ["in memory", "warn"],
+  data_on_overlay: ["no volume", "warn"],
+};
 
 /** @param {string} id @param {Content} title @param {string} value @param {string} tone @param {string} remark */
 function item(id, title, value, tone, remark = "") {

@@ -29,7 +29,7 @@ class NewCluster(PageCase):
         self.open(node)
         self.see("#health.good", "Ready")
         self.see("#nodes", "This is a durable server")
-        self.assertEqual(self.texts("#warnings li"), [])
+        self.assertEqual(self.texts("#warnings li:not([data-id=data_on_overlay])"), [])  # the tests may run in a container
         node.stop()
         node.configure().start()
         self.see("#nodes", "no peer address yet")
