@@ -5,16 +5,20 @@
 # and a program that links one of the environment's stops working when that changes. So a build leaves them out, unless the user
 # evidently means them to be used, or it cannot do without them.
 
+# A distribution's own conda has the system as its base environment, which no build can leave out.
+is_user_prefix() {
+    [[ $1 != "$deps"/* && ! $1/ -ef /usr && ! $1/ -ef / ]]
+}
+
 find_user_environments() {
     local folder folders
     user_environments=()
     IFS=: read -r -a folders <<<"$PATH"
     for folder in "${folders[@]%/}"; do
         folder=${folder%/bin}
-        [[ $folder != /usr && $folder != "$deps"/* && -d $folder/conda-meta ]] || continue
-        user_environments+=("$folder")
+        if [ -d "$folder/conda-meta" ] && is_user_prefix "$folder"; then user_environments+=("$folder"); fi
     done
-    [[ ${CONDA_PREFIX:-} != /?* || $CONDA_PREFIX == "$deps"/* || " ${user_environments[*]} " == *" $CONDA_PREFIX "* ]] ||
+    [[ ${CONDA_PREFIX:-} != /?* || " ${user_environments[*]} " == *" $CONDA_PREFIX "* ]] || ! is_user_prefix "$CONDA_PREFIX" ||
         user_environments+=("$CONDA_PREFIX")
 }
 

@@ -187,6 +187,11 @@ class Machine(unittest.TestCase):
                 if name in ("compiler", "only-in-path"):
                     self.assertEqual(self.install("build", **active), "")
 
+    def test_the_system_is_no_conda_environment(self):
+        bare = {"PATH": "/usr/bin", "PKG_CONFIG_LIBDIR": str(self.home)}
+        usual = self.script("check-deps.sh", status=1, **bare)
+        self.assertEqual(self.script("check-deps.sh", status=1, CONDA_PREFIX="/usr", **bare), usual)
+
     def test_a_cache_from_a_conda_environment_is_replaced_once_it_fails(self):
         self.project("project(p C)\nadd_library(programs a.c)")
         prefix, _ = self.conda_environment("notebook", {"cc": CONDA_CC})
