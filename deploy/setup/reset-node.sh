@@ -14,7 +14,7 @@
 # The old data goes to a new directory /var/lib/loquet.old.*, which you can delete once the new cluster is serving.
 # cluster_id and bootstrap are removed from /etc/loquet/loquetd.conf and the files that it includes. If a backup is unusable,
 # the node stays stopped with its data. The backups in a directory are compared by their contents, and damaged ones are skipped
-# with a warning. If they are of unrelated clusters, name a file.
+# with a warning. Those of this node's cluster are preferred to an unrelated cluster's. To choose another, name a file.
 #
 # Exit status: 0 on success, 64 for a usage error, 1 for any other failure.
 set -euo pipefail
@@ -71,25 +71,49 @@ run_loquetd() {
     loquetd --config "$config" "$@"
 }
 
-# Prints "TOKEN INDEX CLUSTER LOCKS MEMBERS_INDEX I" for the newest backup of each cluster among $files, oldest first. Names and
+# Prints "TOKEN INDEX CLUSTER LOCKS ORIGIN I" for the newest backup of each cluster among $files, oldest first. Names and
 # file times can be wrong, so the contents decide: the last fencing token never decreases, even across a restore, and the log
-# index breaks a tie.
+# index breaks a tie. A restore continues the log indexes, and makes the instance ID the cluster ID. So ORIGIN is "empty" if the
+# members date from the start of the log, "bootstrap" if the IDs differ, and otherwise "unknown".
 newest_backups() {
-    local i found fields='cluster: ([0-9a-f]{16}),.*up to index ([0-9]+) of term [0-9]+'
+    local i found origin fields='cluster: ([0-9a-f]{16}),.*up to index ([0-9]+) of term [0-9]+'
     fields+='(.membership: since index ([0-9]+))?.locks: ([0-9]+).last token: ([0-9]+)'
     for i in "${!files[@]}"; do
         if found=$(env -i PATH="$PATH" loquet snapshot inspect --config /dev/null -- "${files[i]}" 2>&1) && [[ $found =~ $fields ]]; then
             set -- "${BASH_REMATCH[@]:1}"
-            echo "$6 $2 $1 $5 ${4:-unknown} $i"
+            origin=unknown
+            if [[ $found =~ $'\n'instance:\ ([0-9a-f]{16}) && ${BASH_REMATCH[1]} != "$1" ]]; then origin=bootstrap; fi
+            if [[ $4 == [12] ]]; then origin=empty; fi
+            echo "$6 $2 $1 $5 $origin $i"
         else
             warn "WARNING: skipped a file of unknown age: ${found#loquet: }"
         fi
     done | sort -k1,1nr -k2,2nr -k6,6nr | sort -suk3,3 | sort -k1,1n -k2,2n
 }
 
+# Removes the clusters that are unrelated to $own from $rows: of the two, the newer was never restored. If that takes the newest
+# backup or $fallback, the last remaining name becomes $fallback, and $skipped is set.
+drop_unrelated() {
+    local row cluster origin i last=0 kept='' own_origin is_newer=''
+    read -r _ own_origin _ <<<"${rows#* "$own" }"
+    while read -r row; do
+        read -r _ _ cluster _ origin i <<<"$row"
+        [ -n "$is_newer" ] || origin=$own_origin
+        if [[ $cluster == "$own" || $origin == unknown ]]; then
+            kept+=${kept:+$'\n'}$row last=$((i > last ? i : last))
+        elif [[ -n $is_newer || ${files[i]} == "$fallback" ]]; then
+            warn "WARNING: skipped ${files[i]}, which is unrelated to this node's cluster, $own. To restore it, name that file"
+            [[ -n $fallback && $fallback != "${files[i]}" ]] || skipped=yes
+        fi
+        [ "$cluster" != "$own" ] || is_newer=yes
+    done <<<"$rows"
+    rows=$kept
+    [ -z "$skipped" ] || fallback=${files[last]}
+}
+
 # Replaces the directory $backup by its newest backup.
 choose_backup() {
-    local file files=() i rows cluster own index locks members_index doubt='' by_name=("$backup"/*.snapshot) fallback=''
+    local file files=() i rows cluster oldest own index locks origin doubt='' by_name=("$backup"/*.snapshot) fallback='' skipped=''
     for file in "$backup"/.* "$backup"/*; do
         if [[ -f $file && (-s $file || ${file##*/} != .*) ]]; then files+=("$file"); fi
     done
@@ -106,16 +130,17 @@ choose_backup() {
             warn "  ${files[i]}: cluster $cluster, index $index, $locks locks"
             if [ "${files[i]}" = "${by_name[-1]}" ]; then fallback=${files[i]}; fi
         done <<<"$rows"
-        read -r _ _ cluster _ members_index _ <<<"${rows##*$'\n'}"
+        read -r _ _ oldest _ <<<"$rows"
         own=$(sed -n 's/^cluster \([0-9a-f]\{16\}\)$/\1/p' "$data/identity" 2>/dev/null || true)
+        if [[ $rows == *" $own "* ]]; then drop_unrelated; fi
+        read -r _ _ cluster _ origin _ <<<"${rows##*$'\n'}"
         [[ $own == "$cluster" || $rows != *" $own "* ]] || doubt="the newest is not of this node's cluster, $own"
-        # A restored cluster continues the log indexes of its backup.
-        [[ $members_index != [12] ]] || doubt="cluster $cluster was created empty, so it has nothing of the earlier ones"
+        [[ $origin != empty || $cluster == "$oldest" ]] || doubt="cluster $cluster was created empty, so it has nothing of the earlier ones"
     fi
     if [ -z "$doubt" ]; then
         backup=${files[${rows##* }]}
     elif [ -n "$fallback" ]; then # Earlier releases chose it, and may have been right.
-        warn "WARNING: $doubt. Taking $fallback, the last by name. If you need another cluster's, run this again with its file"
+        warn "WARNING: $doubt. Taking $fallback, the last${skipped:+ of the rest} by name. If you need another cluster's, run this again with its file"
         backup=$fallback
     else
         die 1 "$doubt: name a file"

@@ -108,6 +108,29 @@ class Reset(DurableCase):
         (self.backups / "b").rename(self.backups / "b.snapshot")
         self.assertRegex(self.assertRestores("b.snapshot"), "WARNING: .*created empty")
 
+    def test_its_own_backup_is_preferred_to_those_of_unrelated_clusters(self):
+        identities = {}
+        for name in ("z.snapshot", "a.snapshot", "m.snapshot"):
+            self.node.kill()
+            shutil.rmtree(self.data)
+            self.save(self.restart(), name=self.backups / name)
+            identities[name] = (self.data / "identity").read_text()
+        for name, identity in identities.items():
+            (self.data / "identity").write_text(identity)
+            self.assertRestores(name)
+        self.wait_for_quarantine(self.node.start())
+        self.save(self.end_quarantine(self.node), name=self.backups / "successor.snapshot")
+        (self.data / "identity").write_text(identities["m.snapshot"])
+        self.assertIn("WARNING: the newest is not of this node's cluster", self.assertRestores("successor.snapshot"))
+
+    def test_the_directories_of_the_file_system_stay(self):
+        self.restart()
+        names = {".snapshot", ".zfs", "lost+found"}
+        for name in names:
+            (self.data / name).mkdir()
+        self.reset("--recover")
+        self.assertLess(names, set(os.listdir(self.data)))
+
     def test_it_needs_neither_loquet_nor_jq(self):
         tools = self.root / "bin"
         tools.mkdir()
