@@ -32,6 +32,9 @@
  * existence, and the first process of a container may never reap them. */
 #define KILLED_GROUP_MS 500
 
+/* How long a search may probe PIDs once it can no longer delay the first KILL. */
+#define PROBE_MS 100
+
 struct process {
     struct lq_process stat;
     bool is_descendant;
@@ -49,6 +52,7 @@ static struct {
     bool are_visible; /* /proc shows all processes */
     pid_t group;      /* 0 before the command has started, and once `is_group_gone` is set */
     bool is_group_gone;
+    bool is_killing;          /* KILL has been sent, and is repeated until no descendant is left */
     uint64_t group_killed_ms; /* 0 until the group has had KILL */
     /* Only without a subreaper: */
     char marker[64];    /* NAME=VALUE in the command's environment */
@@ -71,7 +75,7 @@ static void add_hidden_children(struct table *table)
     pid_t self = getpid(), children[LQ_PROCESS_CHILDREN_MAX];
     size_t n = descendants.are_visible || lq_process_can_list_children()
                    ? lq_process_list_children(children)
-                   : lq_process_probe_children(children);
+                   : lq_process_probe_children(descendants.is_killing ? PROBE_MS : 0, children);
 
     for (size_t i = 0; i < n; i++) {
         pid_t pid = children[i];
@@ -382,4 +386,5 @@ void lq_descendants_signal(int number, const struct lq_descendants_filter *filte
     if (is_for_group && list != NULL && signal_group(number) && list->n == 0) {
         add_to_list(list, &(struct lq_process){.pid = hidden.group, .name = "process group"});
     }
+    descendants.is_killing |= number == SIGKILL;
 }

@@ -1,11 +1,14 @@
 #include "lq_process.h"
 
+#include "lq_time.h"
+
 #include <dirent.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -42,7 +45,7 @@ enum {
 /* Probing a PID takes up to a microsecond, so this many fit well into the shortest time from TERM to KILL. */
 #define PIDS_NEAR 4096
 
-/* How often to probe further although there are near children, which may be unkillable. */
+/* How often to probe further although there are known children, which may be unkillable. */
 #define WIDE_PROBE_EVERY 8
 
 /* Parses the fields after the process name: the state letter, then numbers. */
@@ -165,44 +168,100 @@ size_t lq_process_list_children(pid_t ret_pids[LQ_PROCESS_CHILDREN_MAX])
     return n;
 }
 
-/* Appends our children from `first` up to `end` to the `n` in `pids`. Returns their new number. */
-static size_t probe(pid_t first, pid_t end, pid_t pids[LQ_PROCESS_CHILDREN_MAX], size_t n)
+/* A bit for each PID that a probe found in use. Such a process may become our child when its parent
+ * dies, and is then found without another pass over all PIDs. */
+static uint64_t used_pids[PIDS_MAX / 64];
+
+static bool is_child(pid_t pid)
 {
     siginfo_t unused;
 
-    for (pid_t pid = first; pid < end && n < LQ_PROCESS_CHILDREN_MAX; pid++) {
-        /* getpgid rules out an unused PID faster. */
-        if (getpgid(pid) >= 0 &&
-            waitid(P_PID, (id_t)pid, &unused, WEXITED | WNOHANG | WNOWAIT) == 0) {
-            pids[n++] = pid;
+    return waitid(P_PID, (id_t)pid, &unused, WEXITED | WNOHANG | WNOWAIT) == 0;
+}
+
+/* Updates `used_pids` for `n` PIDs from `first`. Returns true if any of them is our child. */
+static bool probe(pid_t first, pid_t n)
+{
+    bool has_child = false;
+
+    for (pid_t i = 0; i < n; i++) {
+        pid_t pid = (first + i) % PIDS_MAX;
+        uint64_t bit = UINT64_C(1) << (pid % 64);
+
+        if (pid != 0 && getpgid(pid) >= 0) {
+            used_pids[pid / 64] |= bit;
+            has_child = has_child || is_child(pid);
+        } else {
+            used_pids[pid / 64] &= ~bit;
+        }
+    }
+    return has_child;
+}
+
+static size_t list_probed_children(pid_t ret_pids[LQ_PROCESS_CHILDREN_MAX])
+{
+    size_t n = 0;
+
+    for (pid_t word = 0; word < PIDS_MAX / 64; word++) {
+        for (uint64_t bits = used_pids[word]; bits != 0; bits &= bits - 1) {
+            pid_t pid = 64 * word + __builtin_ctzll(bits);
+
+            if (n < LQ_PROCESS_CHILDREN_MAX && is_child(pid)) {
+                ret_pids[n++] = pid;
+            }
         }
     }
     return n;
 }
 
-/* Probes the lowest PIDs, those after our own, and a different part of the rest each time. PIDs rise
- * from our own until they wrap around. No two ranges overlap. */
-static size_t probe_widely(pid_t ret_pids[LQ_PROCESS_CHILDREN_MAX])
+/* Probes the PIDs that were assigned last. A child without an exit signal shows where they end. */
+static bool probe_latest(void)
 {
-    static pid_t offset;
-    pid_t self = getpid(), near = self > PIDS_DEFAULT ? self : PIDS_DEFAULT;
-    size_t n = probe(1, PIDS_DEFAULT, ret_pids, 0);
-    pid_t far;
+    pid_t last = (pid_t)syscall(SYS_clone, 0L, 0L, 0L, 0L, 0L);
 
-    n = probe(near, self + PIDS_DEFAULT, ret_pids, n);
-    offset = offset % (PIDS_MAX - PIDS_DEFAULT) + PIDS_DEFAULT;
-    far = self + offset;
-    n = probe(far, far + PIDS_DEFAULT, ret_pids, n);
-    far -= PIDS_MAX;
-    return probe(far > PIDS_DEFAULT ? far : PIDS_DEFAULT, far + PIDS_DEFAULT, ret_pids, n);
+    if (last == 0) {
+        _exit(0);
+    }
+    return last > 0 && waitpid(last, NULL, __WALL) == last &&
+           probe(last + PIDS_MAX - PIDS_NEAR, PIDS_NEAR);
 }
 
-size_t lq_process_probe_children(pid_t ret_pids[LQ_PROCESS_CHILDREN_MAX])
+/* Probes the lowest PIDs and those after our own. PIDs rise from our own until they wrap around. */
+static void probe_likely(void)
+{
+    pid_t self = getpid();
+
+    (void)probe(0, self < PIDS_DEFAULT ? self : PIDS_DEFAULT);
+    (void)probe(self, PIDS_DEFAULT);
+}
+
+/* Continues the pass over all other PIDs, until it finds a child or the time is up. */
+static void probe_rest(uint64_t until_ms)
+{
+    static pid_t offset;
+
+    do {
+        offset = offset % (PIDS_MAX - PIDS_DEFAULT) + PIDS_DEFAULT;
+    } while (!probe(getpid() + offset, PIDS_DEFAULT) && lq_time_now_ms() < until_ms);
+}
+
+size_t lq_process_probe_children(uint64_t spare_ms, pid_t ret_pids[LQ_PROCESS_CHILDREN_MAX])
 {
     static unsigned n_calls;
-    size_t n = probe(getpid(), getpid() + PIDS_NEAR, ret_pids, 0);
+    static bool has_probed_likely;
+    bool is_wide = ++n_calls % WIDE_PROBE_EVERY == 0, will_repeat = spare_ms > 0;
+    bool has_child = probe(getpid(), PIDS_NEAR) ||
+                     (will_repeat && (list_probed_children(ret_pids) > 0 || probe_latest()));
 
-    return ++n_calls % WIDE_PROBE_EVERY != 0 && n > 0 ? n : probe_widely(ret_pids);
+    if (is_wide || !has_child) {
+        if (is_wide || !will_repeat || !has_probed_likely) {
+            probe_likely();
+            has_probed_likely = true;
+            spare_ms = 0;
+        }
+        probe_rest(lq_time_now_ms() + spare_ms);
+    }
+    return list_probed_children(ret_pids);
 }
 
 bool lq_process_can_see_all(void)

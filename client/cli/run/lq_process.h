@@ -27,8 +27,8 @@ size_t lq_process_list_children(pid_t ret_pids[LQ_PROCESS_CHILDREN_MAX]);
 bool lq_process_can_list_children(void);
 
 /* Like lq_process_list_children, but needs no /proc. Trying every PID takes seconds, so a call may miss
- * children that later ones find. */
-size_t lq_process_probe_children(pid_t ret_pids[LQ_PROCESS_CHILDREN_MAX]);
+ * children that later ones find. A caller that repeats the call may let it search for `spare_ms`. */
+size_t lq_process_probe_children(uint64_t spare_ms, pid_t ret_pids[LQ_PROCESS_CHILDREN_MAX]);
 
 /* Returns true if /proc lists the processes of our PID namespace, and seems to hide none. */
 bool lq_process_can_see_all(void);

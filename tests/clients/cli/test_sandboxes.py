@@ -143,8 +143,12 @@ class NoSubreaper(SandboxCase):
         self.assertNotIn("may outlive", self.loquet("run", "k", "true", prefix=EMULATED)[2])
 
     def test_the_processes_of_another_run_are_spared(self):
+        """They start later, because a run does not look for its marker in processes that are older than it."""
+        first = self.start("run", "k", "sh", "-c", "echo; exec sleep 60", prefix=EMULATED)
+        first.stdout.readline()
         run, _, pids = self.start_job(EMULATED, '"$@"', "away")
-        self.assertEqual(self.loquet("run", "k", "true", prefix=EMULATED)[0], 0)
+        first.terminate()
+        self.assertEqual(first.end()[0], 128 + TERM)
         self.assertEqual(list(filter(runs, pids)), pids)
         run.terminate()
         run.end()
@@ -182,6 +186,17 @@ class Proc(SandboxCase):
         if outcome[0] == 9:
             self.skipTest("the next PID cannot be chosen")
         self.assertSays(outcome, 0, "sent TERM to ? (PID 20001)")
+
+    def test_generations_with_distant_pids(self):
+        """Each becomes a child only when its parent is killed, and must not need another pass over all PIDs."""
+        prefix = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc", *after("mount --bind /proc /mnt; " + NO_PROC)]
+        skip_to = "echo %d >/mnt/sys/kernel/ns_last_pid || exit 9; "
+        chain = "(" + "setsid --fork --wait " * 12 + "sh -c 'echo; exec sleep 600' &) | read line; "
+        script = skip_to % 40000 + chain + skip_to % 4000000 + chain
+        status, _, err = self.loquet("run", "--grace", "100ms", "k", "sh", "-c", script, prefix=prefix)
+        if status == 9:
+            self.skipTest("the next PID cannot be chosen")
+        self.assertEqual(status, 0, err)
 
     def test_the_group_is_stopped_without_a_subreaper_too(self):
         self.assertEnds([*after(NO_PROC), *EMULATED], '"$@"; true')
