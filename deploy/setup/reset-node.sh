@@ -82,7 +82,7 @@ newest_backups() {
         if found=$(env -i PATH="$PATH" loquet snapshot inspect --config /dev/null -- "${files[i]}" 2>&1) && [[ $found =~ $fields ]]; then
             set -- "${BASH_REMATCH[@]:1}"
             origin=unknown
-            if [[ $found =~ $'\n'instance:\ ([0-9a-f]{16}) && ${BASH_REMATCH[1]} != "$1" ]]; then origin=bootstrap; fi
+            if [[ $found =~ $'\ninstance: '([0-9a-f]{16}) && ${BASH_REMATCH[1]} != "$1" ]]; then origin=bootstrap; fi
             if [[ $4 == [12] ]]; then origin=empty; fi
             echo "$6 $2 $1 $5 $origin $i"
         else
