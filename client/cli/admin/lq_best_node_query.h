@@ -22,8 +22,8 @@ enum lq_source_state {
 
 struct lq_source {
     enum lq_source_state state;
-    char address[LQ_ENDPOINT_TEXT_MAX];
     struct lq_port_evidence port;
+    char address[LQ_ENDPOINT_TEXT_MAX];
     bool is_preferred;
     /* In the state LQ_SOURCE_ANSWERED, `call.json` is validated and lives until the next query.
      * Otherwise `call.reason` has the error. */
