@@ -194,6 +194,11 @@ const char *lq_eviction_address(const struct lq_evictable *member)
     return member->source->address;
 }
 
+uint64_t lq_eviction_hash(const struct lq_evictable *member)
+{
+    return member->source->hash;
+}
+
 struct lq_evictable *lq_eviction_nth(const struct lq_eviction_set *set, const char *address,
                                      size_t n)
 {
@@ -226,6 +231,13 @@ void lq_eviction_skip_next(struct lq_eviction_set *set)
     struct lq_list *link = &next_source(set)->in_round_robin;
     lq_list_remove(link);
     lq_list_append(&set->round_robin, link);
+}
+
+void lq_eviction_make_next(struct lq_eviction_set *set, const struct lq_evictable *member)
+{
+    struct lq_list *link = &member->source->in_round_robin;
+    lq_list_remove(link);
+    lq_list_append(set->round_robin.next, link); /* inserts it before the first source */
 }
 
 struct lq_evictable *lq_eviction_take_next(struct lq_eviction_set *set, enum lq_queue_end end)

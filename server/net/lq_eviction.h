@@ -102,6 +102,9 @@ static inline bool lq_eviction_is_flooded(const struct lq_eviction_set *set, uin
 /* Returns the address of a member. The string is valid while the member is in its set. */
 const char *lq_eviction_address(const struct lq_evictable *member);
 
+/* Returns the keyed hash of a member's address. */
+uint64_t lq_eviction_hash(const struct lq_evictable *member);
+
 /* Returns the member from `address` that has `n` older members from that address, or NULL. */
 struct lq_evictable *lq_eviction_nth(const struct lq_eviction_set *set, const char *address,
                                      size_t n);
@@ -122,5 +125,8 @@ struct lq_evictable *lq_eviction_peek_next(const struct lq_eviction_set *set);
 
 /* Moves the next source to the end of the order. The set must not be empty. */
 void lq_eviction_skip_next(struct lq_eviction_set *set);
+
+/* Makes the source of `member` the next one. */
+void lq_eviction_make_next(struct lq_eviction_set *set, const struct lq_evictable *member);
 
 #endif

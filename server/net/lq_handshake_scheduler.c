@@ -6,6 +6,10 @@
 /* Limits the handshakes that jump the queue, so that a burst resumes in its original order. */
 #define JUMPED_MAX (LQ_STALLED_HANDSHAKES_MAX - LQ_SHARED_HANDSHAKES_MAX)
 
+/* Shedding leaves this many connections queued. A long backlog would otherwise replace the whole
+ * queue at once, including the connections of addresses that have only one. */
+#define QUEUED_MIN 4
+
 static struct lq_scheduled *in_stage(struct lq_evictable *member)
 {
     return LQ_CONTAINER(member, struct lq_scheduled, in_stage);
@@ -13,7 +17,7 @@ static struct lq_scheduled *in_stage(struct lq_evictable *member)
 
 void lq_handshake_scheduler_init(struct lq_handshake_scheduler *scheduler, uint64_t seed)
 {
-    *scheduler = (struct lq_handshake_scheduler){0};
+    *scheduler = (struct lq_handshake_scheduler){.queue_since_ms = LQ_NEVER};
     lq_eviction_init(&scheduler->all, LQ_GRACE_MS, seed);
     for (int stage = 0; stage < LQ_STAGES; stage++) {
         lq_eviction_init(&scheduler->stages[stage], LQ_GRACE_MS, seed);
@@ -26,6 +30,77 @@ void lq_handshake_scheduler_done(struct lq_handshake_scheduler *scheduler)
     for (int stage = 0; stage < LQ_STAGES; stage++) {
         lq_eviction_done(&scheduler->stages[stage]);
     }
+}
+
+/* ---- Overload. */
+
+static size_t count_queued(const struct lq_handshake_scheduler *scheduler)
+{
+    return scheduler->stages[LQ_STAGE_QUEUED].count + scheduler->stages[LQ_STAGE_LATE].count;
+}
+
+static uint64_t elapsed_ms(uint64_t since_ms, uint64_t now_ms)
+{
+    return now_ms - lq_earlier(since_ms, now_ms);
+}
+
+struct lq_handshake_load lq_handshake_scheduler_load(const struct lq_handshake_scheduler *scheduler,
+                                                     uint64_t now_ms)
+{
+    const struct lq_evictable *victim = lq_eviction_victim(&scheduler->all);
+    return (struct lq_handshake_load){.busy_ms = elapsed_ms(scheduler->queue_since_ms, now_ms),
+                                      .n_queued = count_queued(scheduler),
+                                      .n_active = scheduler->stages[LQ_STAGE_STARTED].count +
+                                                  scheduler->stages[LQ_STAGE_ANSWERED].count,
+                                      .largest_address =
+                                          victim == NULL ? "" : lq_eviction_address(victim)};
+}
+
+/* Notes when the queue begins and ends. Returns when to check again, or LQ_NEVER. */
+static uint64_t track_queue(struct lq_handshake_scheduler *scheduler, uint64_t now_ms)
+{
+    if (count_queued(scheduler) > 0) {
+        scheduler->queue_since_ms = lq_earlier(scheduler->queue_since_ms, now_ms);
+    } else if (now_ms < scheduler->full_until_ms) {
+        return scheduler->full_until_ms;
+    } else {
+        scheduler->queue_since_ms = LQ_NEVER;
+        scheduler->is_shedding = false;
+    }
+    return LQ_NEVER;
+}
+
+/* A connection that leaves well before its turn proves nothing: a client that has dialed several
+ * times closes its later connections when the first one is served. */
+void lq_handshake_scheduler_abandoned(struct lq_handshake_scheduler *scheduler,
+                                      struct lq_scheduled *conn, uint64_t now_ms)
+{
+    if (elapsed_ms(scheduler->queue_since_ms, now_ms) >= LQ_HANDSHAKE_BUSY_MS &&
+        elapsed_ms(conn->in_all.since_ms, now_ms) >= scheduler->latest_wait_ms) {
+        scheduler->is_shedding = true;
+    }
+    lq_handshake_scheduler_remove(scheduler, conn);
+}
+
+static void record_turn(struct lq_handshake_scheduler *scheduler, const struct lq_scheduled *conn,
+                        uint64_t now_ms)
+{
+    uint64_t hash = lq_eviction_hash(&conn->in_all);
+    scheduler->turns[hash % LQ_HANDSHAKE_TURNS] = (struct lq_handshake_turn){hash, now_ms};
+    scheduler->latest_wait_ms = elapsed_ms(conn->in_all.since_ms, now_ms);
+}
+
+/* Returns whether `conn` is alone from its address in its queue, and the address had no recent turn.
+ * A flood from one address fails one test or the other, however soon it closes its connections. */
+static bool is_newcomer(const struct lq_handshake_scheduler *scheduler,
+                        const struct lq_scheduled *conn)
+{
+    uint64_t hash = lq_eviction_hash(&conn->in_all);
+    const struct lq_handshake_turn *turn = &scheduler->turns[hash % LQ_HANDSHAKE_TURNS];
+    return lq_eviction_nth(&scheduler->stages[conn->stage], lq_eviction_address(&conn->in_all),
+                           1) == NULL &&
+           (turn->address_hash != hash ||
+            elapsed_ms(turn->at_ms, conn->in_all.since_ms) >= LQ_HANDSHAKE_BUSY_MS);
 }
 
 /* ---- Moving connections between stages. */
@@ -65,6 +140,9 @@ void lq_handshake_scheduler_enqueue(struct lq_handshake_scheduler *scheduler,
                    lq_eviction_is_flooded(&scheduler->stages[LQ_STAGE_ANSWERED], arrived_ms);
     LQ_CHECK(conn->stage == LQ_STAGE_SILENT);
     move(scheduler, conn, is_late ? LQ_STAGE_LATE : LQ_STAGE_QUEUED);
+    if (scheduler->is_shedding && is_newcomer(scheduler, conn)) {
+        lq_eviction_make_next(&scheduler->stages[conn->stage], &conn->in_stage);
+    }
 }
 
 void lq_handshake_scheduler_answered(struct lq_handshake_scheduler *scheduler,
@@ -141,8 +219,7 @@ static uint64_t queue_stalled_at_ms(const struct lq_handshake_scheduler *schedul
                                                       : lq_eviction_due_ms(answered, now_ms);
 }
 
-struct lq_schedule lq_handshake_scheduler_make_room(struct lq_handshake_scheduler *scheduler,
-                                                    uint64_t now_ms)
+static struct lq_schedule evict_stalled(struct lq_handshake_scheduler *scheduler, uint64_t now_ms)
 {
     struct lq_evictable *victim = lq_eviction_victim(&scheduler->all);
     struct lq_scheduled *conn;
@@ -155,6 +232,38 @@ struct lq_schedule lq_handshake_scheduler_make_room(struct lq_handshake_schedule
         lq_handshake_scheduler_is_queued(conn) ? queue_stalled_at_ms(scheduler, now_ms) : now_ms;
     return from_ms > now_ms ? (struct lq_schedule){.again_ms = from_ms}
                             : evict_if_due(scheduler, conn, now_ms);
+}
+
+/* Evicts from the longer queue, which must not be empty. The victim has not stalled, so the grace
+ * period of the others stays as it is. */
+static struct lq_schedule evict_queued(struct lq_handshake_scheduler *scheduler, uint64_t now_ms)
+{
+    const struct lq_eviction_set *queued = &scheduler->stages[LQ_STAGE_QUEUED];
+    const struct lq_eviction_set *late = &scheduler->stages[LQ_STAGE_LATE];
+    struct lq_scheduled *conn =
+        in_stage(lq_eviction_victim(late->count > queued->count ? late : queued));
+    uint64_t due_ms = conn->in_all.since_ms + LQ_EVICTION_GRACE_MIN_MS;
+    if (due_ms > now_ms) {
+        return (struct lq_schedule){.again_ms = due_ms};
+    }
+    lq_handshake_scheduler_remove(scheduler, conn);
+    return (struct lq_schedule){.evict = conn, .again_ms = now_ms};
+}
+
+struct lq_schedule lq_handshake_scheduler_make_room(struct lq_handshake_scheduler *scheduler,
+                                                    uint64_t now_ms)
+{
+    struct lq_schedule first = evict_stalled(scheduler, now_ms), second;
+    if (first.evict != NULL || count_queued(scheduler) <= QUEUED_MIN) {
+        return first;
+    }
+    scheduler->full_until_ms = now_ms + LQ_HANDSHAKE_BUSY_MS;
+    if (!scheduler->is_shedding) {
+        return first;
+    }
+    second = evict_queued(scheduler, now_ms);
+    second.again_ms = lq_earlier(first.again_ms, second.again_ms);
+    return second;
 }
 
 /* ---- Starting handshakes. */
@@ -188,6 +297,13 @@ static uint64_t find_queued(struct lq_handshake_scheduler *scheduler, uint64_t n
     return again_ms;
 }
 
+static struct lq_scheduled *take_next(struct lq_handshake_scheduler *scheduler,
+                                      enum lq_handshake_stage stage, enum lq_queue_end end)
+{
+    return in_stage(lq_eviction_take_next(&scheduler->stages[stage],
+                                          scheduler->is_shedding ? LQ_QUEUE_NEWEST : end));
+}
+
 /* Late connections are taken from both ends. A legitimate client thus rarely waits for all the
  * stalled connections from its own address, and newer connections cannot starve it. */
 struct lq_schedule lq_handshake_scheduler_next(struct lq_handshake_scheduler *scheduler,
@@ -195,19 +311,21 @@ struct lq_schedule lq_handshake_scheduler_next(struct lq_handshake_scheduler *sc
 {
     struct lq_eviction_set *late = &scheduler->stages[LQ_STAGE_LATE];
     enum lq_queue_end end = LQ_QUEUE_OLDEST;
+    uint64_t track_ms = track_queue(scheduler, now_ms);
     uint64_t queued_ms = find_queued(scheduler, now_ms, &end);
     struct lq_schedule schedule;
     if (queued_ms > now_ms && late->count == 0) {
-        return (struct lq_schedule){.again_ms = queued_ms};
+        return (struct lq_schedule){.again_ms = lq_earlier(queued_ms, track_ms)};
     }
     schedule = free_session(scheduler, now_ms);
     if (schedule.again_ms > now_ms) {
         return schedule;
     }
     scheduler->started_late = late->count > 0 && (queued_ms > now_ms || !scheduler->started_late);
-    schedule.start = in_stage(
-        scheduler->started_late ? lq_eviction_take_next(late, LQ_QUEUE_BOTH_ENDS)
-                                : lq_eviction_take_next(&scheduler->stages[LQ_STAGE_QUEUED], end));
+    schedule.start = scheduler->started_late
+                         ? take_next(scheduler, LQ_STAGE_LATE, LQ_QUEUE_BOTH_ENDS)
+                         : take_next(scheduler, LQ_STAGE_QUEUED, end);
+    record_turn(scheduler, schedule.start, now_ms);
     schedule.start->jumped_queue = !scheduler->started_late && end == LQ_QUEUE_NEWEST;
     scheduler->n_jumped += schedule.start->jumped_queue;
     move(scheduler, schedule.start, LQ_STAGE_STARTED);

@@ -60,15 +60,34 @@ void lq_handshaker_make_room(struct lq_handshaker *handshaker, size_t n)
     LQ_CHECK(eventfd_write(handshaker->wakeup_fd, 1) == 0);
 }
 
+static void log_overload(enum lq_port_kind port, const struct lq_overload_report *report)
+{
+    const char *advice =
+        report->n_active >= LQ_SHARED_HANDSHAKES_MAX
+            ? "clients are slow to finish their handshakes: look for a stalled client or a flood"
+            : "reuse connections, spread clients over time and nodes, use a P-256 key, or block a "
+              "flood";
+    lq_log(LQ_LOG_WARN, "overloaded with TLS handshakes; new connections wait or fail",
+           LQ_TEXT("port", lq_port_name(port)), LQ_NUMBER("queued", report->n_queued),
+           LQ_NUMBER("abandoned_total", report->n_abandoned),
+           LQ_TEXT("largest_address", report->largest_address), LQ_TEXT("advice", advice));
+}
+
 static void on_returned(uv_async_t *async)
 {
     struct lq_handshaker *handshaker = LQ_CONTAINER(async, struct lq_handshaker, async);
     struct lq_list returned;
+    struct lq_overload_report overload;
     struct lq_pending_conn *conn;
     lq_list_init(&returned);
     LQ_CHECK(pthread_mutex_lock(&handshaker->mutex) == 0);
     lq_list_splice(&returned, &handshaker->returned);
+    overload = handshaker->overload;
+    handshaker->overload.n_queued = 0;
     LQ_CHECK(pthread_mutex_unlock(&handshaker->mutex) == 0);
+    if (overload.n_queued > 0) {
+        log_overload(handshaker->port, &overload);
+    }
     while ((conn = pop_conn(&returned)) != NULL) {
         if (conn->fault.why[0] != '\0') {
             lq_security_refused(handshaker->security, handshaker->port, conn->address,

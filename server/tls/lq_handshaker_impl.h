@@ -33,11 +33,20 @@ struct lq_pending_conn {
     uint64_t deadline_ms;
     struct lq_scheduled scheduled; /* in state HANDSHAKING */
     bool is_evicted;
+    bool is_delayed;        /* its handshake started while the port was busy */
     struct lq_buffer alert; /* in state REFUSED: the TLS alert to send */
     int epoll_fd;           /* the epoll descriptor that watches this connection, or -1 */
     char address[LQ_STREAM_ADDRESS];
     /* why the connection failed; `fault.why` is empty if there is nothing to log */
     struct lq_tls_fault fault;
+};
+
+/* What the thread asks the event loop to log about an overloaded port. */
+struct lq_overload_report {
+    size_t n_queued; /* 0 if there is nothing to log */
+    size_t n_active;
+    uint64_t n_abandoned;
+    char largest_address[LQ_STREAM_ADDRESS];
 };
 
 struct lq_handshaker {
@@ -50,6 +59,7 @@ struct lq_handshaker {
     struct lq_list added, returned;
     /* the thread evicts connections until it has at most this many; SIZE_MAX if there is room */
     size_t shared_target;
+    struct lq_overload_report overload;
     bool is_stopping;
 
     /* Used only by the event loop. */
@@ -70,6 +80,8 @@ struct lq_handshaker {
     size_t target; /* the thread's copy of `shared_target` */
     struct lq_handshake_scheduler scheduler;
     uint64_t alert_at_ms; /* when the most recently scheduled TLS alert is due */
+    uint64_t n_abandoned; /* connections that were closed or timed out in the queue */
+    uint64_t next_report_ms;
 };
 
 /* The thread's main function. Returns once `is_stopping` is set and `wakeup_fd` is signaled. */

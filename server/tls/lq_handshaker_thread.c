@@ -20,6 +20,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <stdio.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
@@ -30,6 +31,10 @@
 
 /* Maximum number of events per call of epoll_wait. */
 #define EVENTS_MAX 64
+
+/* A port is reported as overloaded once its queue has not been empty for OVERLOAD_MS. */
+#define OVERLOAD_MS        2000
+#define REPORT_INTERVAL_MS 10000
 
 static void move(struct lq_handshaker *handshaker, struct lq_pending_conn *conn,
                  enum lq_pending_state state, uint64_t deadline_ms)
@@ -82,6 +87,39 @@ static bool watch(struct lq_handshaker *handshaker, struct lq_pending_conn *conn
     return true;
 }
 
+/* ---- Overload. */
+
+/* Returns when to call it again, or LQ_NEVER. */
+static uint64_t report_overload(struct lq_handshaker *handshaker, uint64_t now_ms)
+{
+    struct lq_handshake_load load = lq_handshake_scheduler_load(&handshaker->scheduler, now_ms);
+    struct lq_overload_report *report = &handshaker->overload;
+    uint64_t due_ms = load.n_queued == 0 ? LQ_NEVER
+                                         : lq_later(now_ms - load.busy_ms + OVERLOAD_MS,
+                                                    handshaker->next_report_ms);
+    if (due_ms > now_ms) {
+        return due_ms;
+    }
+    handshaker->next_report_ms = now_ms + REPORT_INTERVAL_MS;
+    LQ_CHECK(pthread_mutex_lock(&handshaker->mutex) == 0);
+    report->n_queued = load.n_queued;
+    report->n_active = load.n_active;
+    report->n_abandoned = handshaker->n_abandoned;
+    (void)snprintf(report->largest_address, sizeof report->largest_address, "%s",
+                   load.largest_address);
+    LQ_CHECK(pthread_mutex_unlock(&handshaker->mutex) == 0);
+    LQ_CHECK(uv_async_send(&handshaker->async) == 0);
+    return handshaker->next_report_ms;
+}
+
+/* Drops a connection that was closed or timed out in the queue. That is no fault of the client. */
+static void drop_abandoned(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
+{
+    handshaker->n_abandoned++;
+    lq_handshake_scheduler_abandoned(&handshaker->scheduler, &conn->scheduled, lq_clock_ms());
+    drop(handshaker, conn);
+}
+
 /* ---- Advancing handshakes when their sockets are ready. */
 
 static void refuse(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
@@ -113,6 +151,15 @@ static void wait_for_client(struct lq_handshaker *handshaker, struct lq_pending_
     (void)watch(handshaker, conn, handshaker->active_epoll, events);
 }
 
+/* Returns whether a client that has disconnected may have rejected the certificate, which some do
+ * without an alert. If it closed its socket without reading the server's response, its kernel has
+ * reset the connection, or has not acknowledged the response. */
+static bool may_distrust(const struct lq_pending_conn *conn)
+{
+    return conn->scheduled.stage == LQ_STAGE_ANSWERED && !conn->is_delayed &&
+           !lq_stream_is_dead(&conn->stream) && lq_stream_is_all_acknowledged(&conn->stream);
+}
+
 /* Advances the handshake. The caller must not use `conn` afterward. */
 static void advance(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
 {
@@ -130,12 +177,19 @@ static void advance(struct lq_handshaker *handshaker, struct lq_pending_conn *co
         wait_for_client(handshaker, conn, EPOLLOUT);
         break;
     case LQ_HANDSHAKE_FAILED:
-        refuse(handshaker, conn);
+        if (lq_tls_is_canceled(&conn->stream)) {
+            drop(handshaker, conn);
+        } else {
+            refuse(handshaker, conn);
+        }
         break;
     case LQ_HANDSHAKE_CLOSED:
-        (void)lq_tls_fail(&conn->fault, 0,
-                          "the client disconnected during the handshake; it may not trust this "
-                          "server's certificate");
+        if (may_distrust(conn)) {
+            (void)lq_tls_fail(
+                &conn->fault, 0,
+                "the client disconnected during the handshake; it no longer needed the "
+                "connection, or may not trust this server's certificate");
+        }
         drop(handshaker, conn);
         break;
     }
@@ -161,9 +215,11 @@ static void start(struct lq_handshaker *handshaker, struct lq_pending_conn *conn
 {
     struct pollfd hangup = {.fd = conn->stream.fd, .events = POLLRDHUP};
     if (poll(&hangup, 1, 0) > 0) {
-        drop(handshaker, conn); /* the client has disconnected, so skip the cryptography */
+        drop_abandoned(handshaker, conn); /* the client is gone, so skip the cryptography */
         return;
     }
+    conn->is_delayed = lq_handshake_scheduler_load(&handshaker->scheduler, lq_clock_ms()).busy_ms >=
+                       LQ_HANDSHAKE_BUSY_MS;
     lq_tls_accept(&conn->stream, conn->trust, handshaker->port);
     lq_tls_set_revocations(&conn->stream, lq_revoked_subjects_set(conn->revoked));
     advance(handshaker, conn);
@@ -187,7 +243,7 @@ static void serve(struct lq_handshaker *handshaker, int epoll_fd, int max)
         if (conn->state == LQ_PENDING_ALERTED) {
             drain(handshaker, conn);
         } else if (lq_handshake_scheduler_is_queued(&conn->scheduled)) {
-            drop(handshaker, conn); /* a queued connection is polled only for a disconnect */
+            drop_abandoned(handshaker, conn); /* it is polled only for a disconnect */
         } else if (conn->stream.tls == NULL) {
             classify(handshaker, conn);
         } else {
@@ -218,11 +274,14 @@ static void expire(struct lq_handshaker *handshaker, struct lq_pending_conn *con
     case LQ_PENDING_HANDSHAKING:
         if (is_silent(conn)) {
             hand_back(handshaker, conn);
-            break;
+        } else if (lq_handshake_scheduler_is_queued(&conn->scheduled)) {
+            drop_abandoned(handshaker, conn);
+        } else {
+            (void)lq_tls_fail(&conn->fault, 0, "the handshake timed out after %d s%s",
+                              LQ_HANDSHAKE_MS / 1000,
+                              conn->is_delayed ? ", on an overloaded port" : "");
+            drop(handshaker, conn);
         }
-        (void)lq_tls_fail(&conn->fault, 0, "the handshake timed out after %d s",
-                          LQ_HANDSHAKE_MS / 1000);
-        drop(handshaker, conn);
         break;
     case LQ_PENDING_REFUSED:
         send_alert(conn);
@@ -345,6 +404,7 @@ void *lq_handshaker_run(void *context)
         serve(handshaker, handshaker->new_epoll, EVENTS_MAX);
         next_ms = make_room(handshaker, now_ms);
         next_ms = lq_earlier(next_ms, expire_due(handshaker));
+        next_ms = lq_earlier(next_ms, report_overload(handshaker, now_ms));
         /* This comes last. A new handshake can change the deadlines above, and the result then
          * repeats the loop at once. */
         next_ms = lq_earlier(next_ms, start_next(handshaker, now_ms));

@@ -54,7 +54,8 @@ static ssize_t pull(void *context, void *bytes, size_t cap)
     if (!tls->is_established) {
         ssize_t n = recv(tls->fd, bytes, cap, 0);
         const uint8_t *body = bytes;
-        tls->plaintext_alert = n == 2 && body[0] == GNUTLS_AL_FATAL ? body[1] : 0;
+        bool is_alert = n == 2 && (body[0] == GNUTLS_AL_FATAL || body[1] == GNUTLS_A_USER_CANCELED);
+        tls->plaintext_alert = is_alert ? body[1] : 0;
         tls->read_error = n < 0 && !is_transient(errno) ? errno : 0;
         return n;
     }

@@ -36,6 +36,9 @@ enum lq_handshake_result lq_tls_handshake_step(struct lq_stream *stream);
  * ClientHello is complete. */
 bool lq_tls_has_responded(const struct lq_stream *stream);
 
+/* Returns whether a handshake failed because the remote side canceled it, as Java does on closing. */
+bool lq_tls_is_canceled(const struct lq_stream *stream);
+
 /* Returns the TLS error that failed the handshake or a read, or NULL if there was none. */
 const struct lq_tls_fault *lq_tls_fault(const struct lq_stream *stream);
 

@@ -194,6 +194,12 @@ bool lq_tls_has_responded(const struct lq_stream *stream)
     return (int)gnutls_handshake_get_last_out(stream->tls->session) != -1;
 }
 
+bool lq_tls_is_canceled(const struct lq_stream *stream)
+{
+    return gnutls_alert_get(stream->tls->session) == GNUTLS_A_USER_CANCELED ||
+           stream->tls->plaintext_alert == GNUTLS_A_USER_CANCELED;
+}
+
 enum lq_handshake_result lq_tls_handshake_step(struct lq_stream *stream)
 {
     struct lq_tls *tls = stream->tls;

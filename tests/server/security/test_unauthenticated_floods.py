@@ -7,19 +7,21 @@ import base64
 import contextlib
 import http.client
 import os
+import select
 import socket
 import ssl
 import time
 
 from tests.cluster.scenarios import test_peer_port
-from tests.server.security.securecase import SecureCase
+from tests.server.security.securecase import REFUSED, SecureCase
 from tests.support import lqadmin, lqtls, lqwire
 from tests.support.lqprocess import allow_all_files
 from tests.support.lqwait import wait_until
 
 EVICTED = "evicted an unauthenticated connection to make room"
+OVERLOADED = "overloaded with TLS handshakes; new connections wait or fail"
 LIVEZ = b"GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n"
-ACTIVE_HANDSHAKES = 256
+ACTIVE_HANDSHAKES, STALLED_HANDSHAKES, SHARED_HANDSHAKES = 256, 208, 192
 # With 1,024 descriptors, the admin and peer ports allow 65 pending handshakes and 64 connections.
 FEW_DESCRIPTORS = ["prlimit", "--nofile=1024:1024"]
 FLOOD = 160
@@ -27,6 +29,7 @@ GRACE = 1.0
 ONE_SOURCE, MANY_SOURCES = 1, 250
 # A ClientHello that announces 32 KB and stops just short of that.
 LARGE_HELLO = b"\x16\3\1\x40\0\1\0\x7f\0" + bytes(16380) + b"\x16\3\1\x3e\0" + bytes(15000)
+USER_CANCELED = b"\x15\3\3\0\2\1\x5a"
 
 
 def client_hello():
@@ -205,6 +208,44 @@ class Resources(FloodCase):
         self.flood(server.address, LARGE_HELLO, count=ACTIVE_HANDSHAKES + 300)
         self.probed(server, self.worker)
         self.assertEvicted(server, "client", 300)
+
+
+class Overload(FloodCase):
+    def test_a_lasting_queue_is_logged_once_and_served_newest_first(self):
+        server = self.single()
+        socks = self.flood(server.address, client_hello(), count=ACTIVE_HANDSHAKES)
+
+        def unanswered():
+            poll = select.poll()
+            for sock in socks:
+                poll.register(sock, select.POLLIN)
+            answered = dict(poll.poll(0))
+            return [sock for sock in socks if sock.fileno() not in answered]
+
+        server.logged(OVERLOADED, port="client", largest_address="127.0.0.2")
+        wait_until("no more handshakes can start", lambda: len(unanswered()) == ACTIVE_HANDSHAKES - STALLED_HANDSHAKES)
+        oldest, *others, newest = unanswered()
+        oldest.shutdown(socket.SHUT_WR)
+        self.assertRaises(ConnectionResetError, oldest.recv, 1)  # its ClientHello was never read
+        for _ in range(STALLED_HANDSHAKES - SHARED_HANDSHAKES + 1):
+            socks.pop(0).close()
+        wait_until("another handshake starts", lambda: len(unanswered()) <= len(others))
+        self.assertNotIn(newest, unanswered())
+        self.assertEqual(sum(OVERLOADED in line for line in server.lines), 1)
+
+    def test_only_a_client_that_read_the_certificate_is_said_to_distrust_it(self):
+        server = self.single()
+        unread, canceled, distrustful = self.flood(server.address, client_hello(), MANY_SOURCES, count=3)
+        self.flood(server.address, client_hello()[:50], count=1)[0].close()
+        unread.recv(1, socket.MSG_PEEK)
+        unread.close()
+        canceled.recv(65536)
+        canceled.sendall(USER_CANCELED)
+        self.assertEqual(canceled.recv(1), b"")
+        distrustful.recv(65536)
+        distrustful.close()
+        self.assertLogged(server, REFUSED, "may not trust", address="127.0.0.4")
+        self.assertEqual(sum(REFUSED in line for line in server.lines), 1)
 
 
 class Bursts(FloodCase):
