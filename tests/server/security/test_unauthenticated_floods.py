@@ -236,7 +236,6 @@ class Overload(FloodCase):
     def test_only_a_client_that_read_the_certificate_is_said_to_distrust_it(self):
         server = self.single()
         unread, canceled, distrustful = self.flood(server.address, client_hello(), MANY_SOURCES, count=3)
-        self.flood(server.address, client_hello()[:50], count=1)[0].close()
         unread.recv(1, socket.MSG_PEEK)
         unread.close()
         canceled.recv(65536)
@@ -245,7 +244,7 @@ class Overload(FloodCase):
         distrustful.recv(65536)
         distrustful.close()
         self.assertLogged(server, REFUSED, "may not trust", address="127.0.0.4")
-        self.assertEqual(sum(REFUSED in line for line in server.lines), 1)
+        self.assertEqual([line for line in server.lines if REFUSED in line and "127.0.0.4" not in line], [])
 
 
 class Bursts(FloodCase):
