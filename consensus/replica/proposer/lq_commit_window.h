@@ -8,14 +8,35 @@
  *
  * A sustained load hides the unloaded latency, so a node probes for it: it pauses its bulk requests
  * until its pipeline has drained, and for one more round trip. Probes follow cluster time, because
- * a node that probed alone would mistake the others' queue for distance. */
+ * a node that probed alone would mistake the others' queue for distance.
+ *
+ * Renewals do not pause, so with many locks a slow cluster never drains. The window therefore has a
+ * floor, which needs no probe. It follows the latency of commits, whichever disk or link causes it:
+ * - If the node was using little of its window, the latency is not that of its own queue. The floor
+ *   follows it at once.
+ * - Otherwise only a part counts. Queuing makes latency grow at most in proportion to the load, so
+ *   if a commit takes L with N commands in flight, a probe would measure at least
+ *   L * LQ_WINDOW_MIN / N. While the window stays full, the floor falls to the allowance for that.
+ * A flood fills the window, and so ends up with no more than a probe would give it. */
 #ifndef LQ_COMMIT_WINDOW_H
 #define LQ_COMMIT_WINDOW_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
+/* The floor is measured in rounds. A round ends when a command that was submitted in it is applied. */
+struct lq_commit_floor {
+    uint64_t size;
+    uint64_t since_ms;   /* start of the current round */
+    uint64_t n_peak;     /* the most commands in flight since then */
+    uint64_t latency_ms; /* of the command that ended the previous round */
+    uint64_t least_ms;   /* the part of that latency that the load cannot explain */
+    bool was_quiet;      /* the previous round used little of the window */
+    bool was_full;       /* it used all of it */
+};
+
 struct lq_commit_window {
+    struct lq_commit_floor floor;
     uint64_t size;
     uint64_t base_ms;   /* the latency from submitting a command to applying it, without load */
     uint64_t since_ms;  /* start of the current measurement of the commit rate */
