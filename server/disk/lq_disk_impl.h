@@ -81,6 +81,7 @@ struct lq_disk_journal {
 struct lq_disk_spare {
     int fd;             /* open while the file is being filled; otherwise -1 */
     uint64_t len, done; /* target size and bytes written so far */
+    uint64_t sync_from; /* chunks before this offset get no sync of their own */
     bool is_direct;     /* `fd` has O_DIRECT */
     bool is_ready;
 };

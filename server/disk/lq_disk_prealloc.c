@@ -20,6 +20,11 @@
 #include <errno.h>
 #include <fcntl.h>
 
+/* After a chunk that took this long, the next SLOW_BYTES (a default segment) share one sync.
+ * Otherwise the file would take minutes, and all commits would wait for it. */
+#define SLOW_CHUNK_US 500000
+#define SLOW_BYTES    (UINT64_C(8) << 20)
+
 /* ---- Creating the spare file, which becomes the next journal segment. */
 
 static void discard_spare(struct lq_disk *disk)
@@ -73,8 +78,8 @@ static int grow(struct lq_disk *disk, bool is_awaited)
         set_direct(spare, false);
         error = lq_file_write(spare->fd, disk->zeros, len, spare->done);
     }
-    if (error == 0 && !spare->is_direct && !is_awaited) { /* dirty pages must not pile up */
-        error = lq_file_sync_data(spare->fd);
+    if (error == 0 && !spare->is_direct && !is_awaited && spare->done >= spare->sync_from) {
+        error = lq_file_sync_data(spare->fd); /* dirty pages must not pile up */
     }
     spare->done += len;
     return error != 0 || spare->done < spare->len ? error : complete(disk);
@@ -108,7 +113,7 @@ static bool handle_error(struct lq_disk *disk, int error)
 
 uint64_t lq_disk_spare_idle(struct lq_disk *disk)
 {
-    uint64_t len = disk->wanted_spare_bytes, start_us = lq_clock_us();
+    uint64_t len = disk->wanted_spare_bytes, start_us = lq_clock_us(), took_us;
     int error;
     if (len == 0 || disk->has_failed || is_spare_ready(disk, len)) {
         return UINT64_MAX;
@@ -117,7 +122,15 @@ uint64_t lq_disk_spare_idle(struct lq_disk *disk)
     if (handle_error(disk, error)) {
         disk->wanted_spare_bytes = 0;
     }
-    return error != 0 ? UINT64_MAX : lq_clock_us() - start_us;
+    if (error != 0) {
+        return UINT64_MAX;
+    }
+    took_us = lq_clock_us() - start_us;
+    if (took_us >= SLOW_CHUNK_US && !disk->spare.is_direct) {
+        disk->spare.sync_from = disk->spare.done + SLOW_BYTES;
+        return 0;
+    }
+    return took_us;
 }
 
 /* ---- The replica's requests to allocate and delete segments. */

@@ -169,3 +169,34 @@ LQ_TEST(results_before_a_failure_are_delivered)
     expect_result(LQ_DISK_WRITTEN);
     expect_failure("cannot remove");
 }
+
+/* ---- A slow disk. */
+
+static atomic_int n_slow_syncs;
+
+static int slow_fdatasync(int fd)
+{
+    if (n_slow_syncs++ == 0) {
+        uv_sleep(600);
+    }
+    return fdatasync(fd);
+}
+
+LQ_TEST(a_slow_disk_fills_the_spare_file_without_a_sync_per_chunk)
+{
+    enum { LEN = 1 << 20, N_CHUNKS = 4 };
+    stop_disk();
+    lq_file_calls.fdatasync = slow_fdatasync;
+    start_disk();
+    journal.segment_bytes = LEN;
+    submit((struct lq_effect){.kind = LQ_EFFECT_ALLOCATE, .len = LEN});
+    expect_result(LQ_DISK_ALLOCATED);
+    n_writes = 0;
+    submit_segment();
+    expect_result(LQ_DISK_SEGMENT_READY);
+    for (int ms = 0; ms < 30000 && n_writes < N_CHUNKS; ms++) {
+        uv_sleep(1);
+    }
+    ck_assert_int_eq(n_writes, N_CHUNKS);
+    ck_assert_int_eq(n_slow_syncs, 1);
+}
