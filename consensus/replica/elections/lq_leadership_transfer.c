@@ -19,6 +19,9 @@
 /* A voter does better than the leader if its syncs are faster by this factor. */
 #define BETTER_FACTOR 3
 
+/* Allocating a journal file, and starting it, each take up to this many syncs. */
+#define SEGMENT_SYNCS 3
+
 /* ---- Choosing the target. */
 
 /* A leader that cannot write proposes nothing anyway, so it keeps trying. */
@@ -106,15 +109,17 @@ static uint32_t find_successor(const struct lq_replica *replica, uint64_t own_sy
 static uint32_t find_due_successor(struct lq_replica *replica)
 {
     const struct lq_report own = lq_reports_own(replica);
-    uint64_t sync_ms = lq_later(own.usual_sync_ms,
-                                lq_sync_times_pending_ms(&replica->sync_times, replica->loop_ms));
+    uint64_t pending_ms = lq_sync_times_pending_ms(&replica->sync_times, replica->loop_ms);
+    uint64_t n_syncs = replica->store.state == LQ_STORE_WRITING ? 1 : SEGMENT_SYNCS;
+    uint64_t sync_ms = lq_later(own.usual_sync_ms, (pending_ms + n_syncs - 1) / n_syncs);
     bool must_hand_over = !lq_report_can_write(&own) ||
                           (replica->is_leaving && !replica->proposer.is_open) ||
                           has_useless_quorum(replica);
     if (must_hand_over) {
         return find_successor(replica, 0);
     }
-    if (sync_ms < HANDOVER_TIMEOUTS * (uint64_t)replica->options.election_ms ||
+    if (lq_later(sync_ms, pending_ms) <
+            HANDOVER_TIMEOUTS * (uint64_t)replica->options.election_ms ||
         !may_be_outpaced(replica, sync_ms)) {
         return 0; /* commits would be no faster after the election */
     }

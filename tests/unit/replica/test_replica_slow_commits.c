@@ -1,5 +1,6 @@
 /* Tests that a cluster with default timeouts keeps serving when its links or disks turn slow, and that
  * this tolerance does not prolong a partition. */
+#include "lq_replica_impl.h"
 #include "lq_test.h"
 #include "support/replica_slow_disks_fixture.h"
 
@@ -54,6 +55,34 @@ LQ_TABLE_TEST(a_latency_jump_keeps_the_leader_and_pauses_grants_briefly, jumps)
         if (lq_rig_recv_count(client, LQ_OP_ACQUIRE) > 0) {
             granted_ms = ms + STEP_MS;
         }
+    }
+}
+
+/* Starting a journal file takes three syncs, and the nodes need not do so at the same time. */
+LQ_TEST(a_leader_that_starts_a_journal_file_stays_among_equally_slow_disks)
+{
+    uint64_t term = lq_nodes_status(&nodes, 1).term;
+    set_sync_times(2000, 2000, 2000);
+    work(6000);
+    for (int i = 0; i < 2000 && replica_of(1)->store.state != LQ_STORE_BEGINNING; i++) {
+        work(100);
+    }
+    ck_assert_int_eq(replica_of(1)->store.state, LQ_STORE_BEGINNING);
+    sync_ms[1] = 6500;
+    for (uint64_t ms = 0; ms < 6500; ms += STEP_MS) {
+        step_in_service(term);
+        ck_assert_uint_eq(replica_of(1)->transfer_to, 0);
+    }
+}
+
+/* Otherwise a command would miss the next write, and wait for a third sync. */
+LQ_TEST(the_leader_keeps_proposing_during_slow_syncs)
+{
+    set_sync_times(2000, 2000, 2000);
+    for (unsigned ms = 0; ms < 4000; ms += LQ_INFLIGHT_PAUSE_MS) {
+        lq_rig_send_text(client, "A 0 30 7 key");
+        advance(LQ_INFLIGHT_PAUSE_MS + 1);
+        ck_assert_uint_eq(replica_of(1)->lead.queue_bytes, 0);
     }
 }
 
