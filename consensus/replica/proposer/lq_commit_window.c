@@ -15,6 +15,10 @@
 /* A probe takes up to this many round trips: to drain, to measure, and to measure the rate again. */
 #define PROBE_ROUNDS 4
 
+/* A window of the right size is committed in fewer round trips than this, even beside those of
+ * other flooded nodes. */
+#define OVERSIZED_ROUNDS 8
+
 void lq_commit_window_init(struct lq_commit_window *window)
 {
     *window = (struct lq_commit_window){
@@ -77,12 +81,31 @@ static void update_floor(struct lq_commit_window *window, const struct lq_commit
         .was_quiet = !is_full && n_peak < lq_later(LQ_WINDOW_MIN, floor->size / QUIET_PARTS)};
 }
 
+static bool probes_fill_period(uint64_t latency_ms)
+{
+    return PROBE_ROUNDS * latency_ms >= LQ_WINDOW_PROBE_MS;
+}
+
+/* Returns whether a full window is far too large for its latency, and may never be measured as a
+ * whole, because each probe restarts the measurement. */
+static bool is_oversized(const struct lq_commit_window *window,
+                         const struct lq_commit_sample *sample)
+{
+    uint64_t elapsed_ms = sample->now_ms - window->since_ms;
+    return !window->is_probing && sample->n_applied + sample->n_in_flight >= window->size &&
+           probes_fill_period(sample->latency_ms) &&
+           elapsed_ms / OVERSIZED_ROUNDS >= lq_later(window->base_ms, MEASURE_MS);
+}
+
 void lq_commit_window_update(struct lq_commit_window *window, const struct lq_commit_sample *sample)
 {
     uint64_t period = sample->cluster_ms / LQ_WINDOW_PROBE_MS;
     uint64_t elapsed_ms = sample->now_ms - window->since_ms;
     update_floor(window, sample);
     if (period != window->period) {
+        if (is_oversized(window, sample)) {
+            resize(window, elapsed_ms);
+        }
         window->period = period;
         window->is_probing = true;
         window->has_drained = false;
@@ -106,7 +129,7 @@ void lq_commit_window_update(struct lq_commit_window *window, const struct lq_co
  * period, the pause would never end, and renewals would stay unread behind the paused requests. */
 static uint64_t probe_size(const struct lq_commit_floor *floor)
 {
-    return PROBE_ROUNDS * floor->latency_ms >= LQ_WINDOW_PROBE_MS ? floor->size : LQ_WINDOW_MIN;
+    return probes_fill_period(floor->latency_ms) ? floor->size : LQ_WINDOW_MIN;
 }
 
 int64_t lq_commit_window_room(const struct lq_commit_window *window, uint64_t n_in_flight)
