@@ -36,9 +36,9 @@ BENCHMARKS, SIZING, RESULTS = "docs/benchmarks.md", "docs/sizing.md", "tests/ben
 # The default sections, in the order in which they run, and their pages.
 PAGES = {
     "machine": BENCHMARKS, "throughput": BENCHMARKS, "latency": BENCHMARKS, "connections": RESULTS, "failover": BENCHMARKS,
-    "progress": BENCHMARKS, "holding": RESULTS, "disks": BENCHMARKS, "isolation": RESULTS, "release": RESULTS, "standalone": RESULTS,
-    "durable": RESULTS, "tls": RESULTS, "http": RESULTS, "waiters": RESULTS, "watchers": RESULTS, "notice": RESULTS,
-    "capacity": SIZING, "values": SIZING,
+    "progress": BENCHMARKS, "holding": RESULTS, "disks": BENCHMARKS, "fleet": RESULTS, "isolation": RESULTS, "release": RESULTS,
+    "standalone": RESULTS, "durable": RESULTS, "tls": RESULTS, "http": RESULTS, "waiters": RESULTS, "watchers": RESULTS,
+    "notice": RESULTS, "capacity": SIZING, "values": SIZING,
 }  # fmt: skip
 SECTIONS = {name: importlib.import_module("tests.bench.sections." + name) for name in (*PAGES, "background")}
 

@@ -79,11 +79,12 @@ class Verdicts(unittest.TestCase):
     def test_a_lock_that_loquet_loses_fails_the_run(self):
         disk = {"sync_ms": 10, "slow_ms": 10, "restart_ms": 10, "slow_lost": 0, "restart_lost": 0}
         holding = {"cores": 1, "bytes": 1e6, "lost": 0}  # misses its goals
+        fleet = {"locks": 1, "sync_ms": 2000, "calm_connections": 1, "peak_connections": 1, "lost": 0}
         flood = {"calm": {}, "pairs_per_s": 1, "jobs": 1, "elections": 1, "peak_bytes": 1, "lost": 0}
         for section, key, good, field, status in (
             ("disks", "loquet/10", disk, "slow_lost", 1), ("disks", "loquet/2000", disk, "restart_lost", 1),
             ("disks", "etcd/10", disk, "slow_lost", 0), ("holding", "c/kill", holding, "lost", 1),
-            ("isolation", "loquet/320", flood, "lost", 1),
+            ("isolation", "loquet/320", flood, "lost", 1), ("fleet", "loquet", fleet, "lost", 1),
         ):  # fmt: skip
             self.assertEqual([show(section, {key: series(good, {**good, field: lost})})[0] for lost in (0, 1)], [0, status], key)
 
