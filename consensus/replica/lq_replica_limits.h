@@ -15,10 +15,12 @@
  * command waits for two commits: that of an entry in flight, and that of its own entry. When
  * commits are slow, this adds much latency. The leader may therefore exceed LQ_INFLIGHT_MAX by
  * proposing one more entry every LQ_INFLIGHT_PAUSE_MS, up to a total of LQ_INFLIGHT_SLOW_MAX.
- * That lasts for 10 s, the longest commit timeout. */
-#define LQ_INFLIGHT_MAX      4
-#define LQ_INFLIGHT_PAUSE_MS 20
-#define LQ_INFLIGHT_SLOW_MAX 512
+ * Entries with client commands may continue to LQ_INFLIGHT_CLIENTS_MAX, which lasts for 10 s, the
+ * longest commit timeout. */
+#define LQ_INFLIGHT_MAX         4
+#define LQ_INFLIGHT_PAUSE_MS    20
+#define LQ_INFLIGHT_SLOW_MAX    64
+#define LQ_INFLIGHT_CLIENTS_MAX 512
 
 /* Maximum size of a command entry, regardless of the journal segment size. It is half the maximum
  * size of a peer message. */

@@ -443,8 +443,9 @@ uint64_t lq_lead_next_proposal_ms(const struct lq_replica *replica)
     uint64_t n_in_flight =
         lead->proposed > replica->applied ? lead->proposed - replica->applied : 0;
     uint64_t pause_ms = lead->pause_ms;
-    bool is_blocked = n_in_flight >= LQ_INFLIGHT_SLOW_MAX ||
-                      replica->applied < lead->barrier_index ||
+    uint64_t n_max =
+        lq_list_is_empty(&lead->queue) ? LQ_INFLIGHT_SLOW_MAX : LQ_INFLIGHT_CLIENTS_MAX;
+    bool is_blocked = n_in_flight >= n_max || replica->applied < lead->barrier_index ||
                       (lead->n_controls == 0 && lq_dead_origins_block_commands(replica));
     if (is_blocked) {
         return LQ_NEVER;
