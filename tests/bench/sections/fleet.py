@@ -72,8 +72,8 @@ def render(data: dict) -> str:
     rows = {
         "Locks lost": lambda runs: "{lost:,} of {locks:,}".format(**max(runs, key=lambda run: run["lost"])),
         "Sync, as the nodes saw it, ms": lambda runs: figure(runs, lambda run: run["sync_ms"]),
-        "Connections before": lambda runs: figure(runs, lambda run: run["calm_connections"]),
-        "Connections at the peak": lambda runs: figure(runs, lambda run: run["peak_connections"]),
+        "Connections before": lambda runs: format(max(run["calm_connections"] for run in runs), ","),
+        "Connections at the peak": lambda runs: format(max(run["peak_connections"] for run in runs), ","),
     }
     return table(["A minute of slow syncs", "Result"], [[title, cell(data, "loquet", text)] for title, text in rows.items()])
 
