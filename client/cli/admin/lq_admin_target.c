@@ -132,12 +132,17 @@ enum lq_exit lq_admin_target_to_read(const struct lq_cli *cli, uint32_t wait_ms,
     return failure.code;
 }
 
-bool lq_admin_target_await_check(uint64_t until_ms, struct lq_endpoints *admins)
+enum lq_exit lq_admin_target_await_check(uint64_t until_ms, struct lq_endpoints *admins)
 {
     while (is_unchecked && lq_fetch_pause(until_ms, PAUSE_MS)) {
-        is_unchecked = choose(LQ_FOR_READING, admins) != LQ_CHOICE_CHECKED;
+        enum lq_admin_outcome outcome = choose(LQ_FOR_READING, admins);
+        if (outcome == LQ_CHOICE_REFUSE &&
+            lq_report_explain(&selector).code != LQ_EXIT_UNAVAILABLE) {
+            return lq_report_fail(&selector);
+        }
+        is_unchecked = outcome != LQ_CHOICE_CHECKED;
     }
-    return !is_unchecked;
+    return is_unchecked ? LQ_EXIT_UNAVAILABLE : LQ_EXIT_OK;
 }
 
 bool lq_admin_target_to_change(const struct lq_cli *cli, struct lq_endpoints *ret_admins)

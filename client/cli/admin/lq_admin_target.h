@@ -16,9 +16,10 @@ struct lq_report_failure lq_admin_target_find(const struct lq_cli *cli, enum lq_
 enum lq_exit lq_admin_target_to_read(const struct lq_cli *cli, uint32_t wait_ms,
                                      struct lq_endpoints *ret_admins);
 
-/* Returns false if lq_admin_target_to_read had to check its addresses and could not. In that case,
- * first tries again until `until_ms`, which may be 0, and updates `admins`. */
-bool lq_admin_target_await_check(uint64_t until_ms, struct lq_endpoints *admins);
+/* If lq_admin_target_to_read could not check its addresses, tries again until `until_ms`, which may
+ * be 0, and updates `admins`. Returns LQ_EXIT_UNAVAILABLE if they stay unchecked. Prints any other
+ * failure. */
+enum lq_exit lq_admin_target_await_check(uint64_t until_ms, struct lq_endpoints *admins);
 
 /* For a command that changes something: calls lq_server_addresses_admins, and warns if the configured
  * endpoints lead to other servers. */

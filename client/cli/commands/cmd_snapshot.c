@@ -139,14 +139,15 @@ static enum lq_exit download_guarded(const struct lq_cli *cli, struct lq_endpoin
     const char *given = cli->arguments[1];
     enum lq_exit code = lq_download(cli, admins, temp, fetched);
 
-    if (code != LQ_EXIT_OK || lq_admin_target_await_check(0, admins) ||
+    if (code != LQ_EXIT_OK || lq_admin_target_await_check(0, admins) == LQ_EXIT_OK ||
         (cli->keep == 0 ? lq_retention_may_replace(given, &fetched->backup)
                         : lq_retention_may_add(given, &fetched->backup))) {
         return code;
     }
     fetched->awaits_result = false; /* it is not that cluster's backup that has failed */
-    if (lq_admin_target_await_check(cli->began_ms + wait_ms_of(cli), admins)) {
-        return lq_download(cli, admins, temp, fetched);
+    code = lq_admin_target_await_check(cli->began_ms + wait_ms_of(cli), admins);
+    if (code != LQ_EXIT_UNAVAILABLE) {
+        return code == LQ_EXIT_OK ? lq_download(cli, admins, temp, fetched) : code;
     }
     return lq_out_fail(
         cli, "unreachable", LQ_EXIT_UNAVAILABLE,

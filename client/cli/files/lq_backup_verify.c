@@ -12,10 +12,9 @@
 #include <stdio.h>
 #include <xxhash.h>
 
-#define STATE_HEAD_LEN                                                                             \
-    (LQ_SNAPSHOT_HEADER_LEN +                                                                      \
-     16U) /* 16 bytes for the instance ID and max_lease (feature level 3) */
-#define CHUNK_LEN ((size_t)256 * 1024)
+/* From feature level 3, the instance ID, max_lease and the quarantine's length follow the header. */
+#define STATE_HEAD_LEN (LQ_SNAPSHOT_HEADER_LEN + 24U)
+#define CHUNK_LEN      ((size_t)256 * 1024)
 
 /* A cluster that is created empty records its members at index 1 or 2. */
 #define FIRST_MEMBERS_INDEX_MAX 2
@@ -127,6 +126,7 @@ static const char *read_state_head(const uint8_t head[STATE_HEAD_LEN], uint64_t 
         (void)snprintf(backup->instance_id, sizeof backup->instance_id, "%016" PRIx64,
                        lq_read_u64(&reader));
         backup->max_lease_ms = lq_read_u64(&reader);
+        backup->lacks_quarantine = reader.left >= sizeof(uint64_t) && lq_read_u64(&reader) == 0;
     }
     return reader.failed || header.version == 0 || backup->level < header.version ||
                    backup->max_lease_ms > INT64_MAX
@@ -170,9 +170,10 @@ enum lq_backup_relation lq_backup_relate(const struct lq_backup *old, const stru
     if (strcmp(old->instance_id, has_instance ? fresh->instance_id : fresh->cluster_id) == 0) {
         return LQ_BACKUP_SAME_CLUSTER;
     }
-    /* A restore continues the log and the tokens, and uses one value for both IDs. */
+    /* A restore continues the log and the tokens, uses one value for both IDs, and has a quarantine. */
     return fresh->members_index > FIRST_MEMBERS_INDEX_MAX && fresh->last_token >= old->last_token &&
-                   (!has_instance || strcmp(fresh->instance_id, fresh->cluster_id) == 0)
+                   (!has_instance || (strcmp(fresh->instance_id, fresh->cluster_id) == 0 &&
+                                      !fresh->lacks_quarantine))
                ? LQ_BACKUP_MAY_SUCCEED
                : LQ_BACKUP_UNRELATED;
 }

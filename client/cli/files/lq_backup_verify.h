@@ -17,6 +17,7 @@ struct lq_backup {
     uint64_t max_lease_ms; /* 0 if not recorded */
     uint64_t index, term;  /* the last Raft log entry included */
     uint8_t level;
+    bool lacks_quarantine; /* it records that its cluster never had one */
     uint64_t locks, last_token;
     uint64_t len, check;    /* file size and checksum */
     uint64_t members_index; /* the log index at which the members last changed */

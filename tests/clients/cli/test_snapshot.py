@@ -97,12 +97,25 @@ class Snapshot(CliCase):
         self.file.write_bytes(b"")
         self.assertEqual([save(self.node, path)[0] for path in (self.file, self.folder + "/new")], [0, 0])
 
+    def test_a_change_of_members_is_not_mistaken_for_a_restore(self):
+        words = "snapshot", "save", "--keep", 1, self.folder + "/kept"
+        self.assertEqual(self.loquet(*words)[0], 0)
+        other = self.enterContext(lqcluster.Node(1, self.folder + "/other", []).configure_durable()).wait_ready()
+        other.stop()
+        other.configure("--initial-cluster=1=" + other.peer_text).start().wait_ready()
+        admin = "--admin=%s:%d" % other.admin
+        self.assertEqual(self.loquet("member", "update", 1, other.peer_text, admin)[0], 0)
+        self.assertEqual(self.loquet("acquire", "k", "--endpoints=%s:%d" % other.client)[0], 0)
+        self.assertSays(self.loquet(*words, admin, f"--endpoints=127.0.0.1:{free_port()}"), 69, "nothing was saved")
+
     def test_a_refused_unchecked_save_waits_for_the_endpoints(self):
-        other, port = self.start_durable("other"), free_port()
-        run = self.start("snapshot", "save", self.file, "--wait", PATIENCE, "--admin", other.admin_text(), f"--endpoints=127.0.0.1:{port}")
-        self.assertIn("unchecked", run.stderr.readline())
-        with Proxy(other.address, ("127.0.0.1", port)):
-            self.assertEqual(run.end()[0], 0)
+        other = self.start_durable("other")
+        for server, code in (self.node.client, 78), (other.address, 0):
+            port = free_port()
+            run = self.start("snapshot", "save", self.file, "--wait", PATIENCE, "--admin", other.admin_text(), f"--endpoints=127.0.0.1:{port}")
+            self.assertIn("unchecked", run.stderr.readline())
+            with Proxy(server, ("127.0.0.1", port)):
+                self.assertEqual(run.end()[0], code)
         self.assertEqual(self.ask("snapshot", "inspect", self.file)["cluster_id"], other.ask("GET", "/v1/status")[1]["cluster_id"])
 
     def test_documented_commands(self):
