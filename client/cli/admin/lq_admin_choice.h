@@ -19,7 +19,7 @@ enum lq_port_reply {
     LQ_PORT_NO_STATUS,      /* it has not told its instance ID */
     LQ_PORT_OTHER_INSTANCE, /* or a standalone server */
     LQ_PORT_SAME_INSTANCE,
-    LQ_PORT_CLONE, /* the same instance ID, but no other member that could have answered */
+    LQ_PORT_CLONE, /* the same instance ID, but all of its members have missed the ping */
 };
 
 struct lq_port_evidence {

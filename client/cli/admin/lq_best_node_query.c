@@ -173,10 +173,12 @@ static enum lq_port_reply read_status(struct lq_source *source, struct lq_admin_
         return LQ_PORT_NO_STATUS;
     }
     if (lq_admin_port_match_has_instance(probe, status.instance_id)) {
-        /* A node that is joining may know of one member too, but that is another node. */
-        bool is_alone = lq_reply_members(source->call.json, &members) && members.n == 1 &&
-                        members.items[0].node == status.node;
-        return is_alone ? LQ_PORT_CLONE : LQ_PORT_SAME_INSTANCE;
+        source->node = status.node;
+        source->n_members = lq_reply_members(source->call.json, &members) ? (uint32_t)members.n : 0;
+        for (size_t i = 0; i < source->n_members; i++) {
+            source->members[i] = members.items[i].node;
+        }
+        return LQ_PORT_SAME_INSTANCE;
     }
     if (status.instance_id[0] == '\0') {
         return status.is_standalone ? LQ_PORT_OTHER_INSTANCE : LQ_PORT_MISSED_PING;
@@ -188,6 +190,32 @@ static enum lq_port_reply read_status(struct lq_source *source, struct lq_admin_
         return LQ_PORT_NO_STATUS;
     }
     return LQ_PORT_OTHER_INSTANCE;
+}
+
+/* Returns whether every member of the source's cluster has missed the ping. Guessed addresses are
+ * asked about different pings, so their replies do not add up. */
+static bool is_clone(const struct lq_best_node_query *selector, const struct lq_source *source)
+{
+    bool has_missed = source->n_members > 0;
+
+    for (size_t m = 0; m < source->n_members && has_missed; m++) {
+        has_missed = source->members[m] == source->node;
+        for (size_t i = 0; i < selector->n && !selector->evidence.is_guessing; i++) {
+            has_missed |= selector->items[i].n_members == source->n_members &&
+                          selector->items[i].node == source->members[m];
+        }
+    }
+    return has_missed;
+}
+
+static void set_reply(struct lq_source *source, enum lq_port_reply reply,
+                      const struct lq_admin_port_match *probe)
+{
+    source->port.reply = reply;
+    if (source->state == LQ_SOURCE_ABANDONED && !lq_port_matches(reply)) {
+        set_state(source, probe->n_pending > 0 ? LQ_SOURCE_ABANDONED : LQ_SOURCE_FOREIGN,
+                  "does not belong to any reachable server among the endpoints");
+    }
 }
 
 /* Records the responses, and frees `http`. A match leaves the other nodes only a short time. */
@@ -203,12 +231,8 @@ static void collect(const struct lq_best_node_query *selector, struct lq_fetch *
             break;
         }
         struct lq_source *source = call->user;
-        source->port.reply = source->port.reply == LQ_PORT_NO_STATUS ? read_status(source, probe)
-                                                                     : read_seen(source);
-        if (source->state == LQ_SOURCE_ABANDONED && !lq_port_matches(source->port.reply)) {
-            set_state(source, probe->n_pending > 0 ? LQ_SOURCE_ABANDONED : LQ_SOURCE_FOREIGN,
-                      "does not belong to any reachable server among the endpoints");
-        }
+        bool is_status = source->port.reply == LQ_PORT_NO_STATUS;
+        set_reply(source, is_status ? read_status(source, probe) : read_seen(source), probe);
         lq_fetch_done(call);
     }
     lq_fetch_free(http);
@@ -246,6 +270,7 @@ static void query_instance(const struct lq_best_node_query *selector, struct lq_
     struct lq_fetch *http = lq_fetch_new(selector->interrupt);
 
     for (size_t i = 0; i < n; i++) {
+        sources[i].n_members = 0;
         if (sources[i].port.reply == LQ_PORT_MISSED_PING &&
             lq_admin_port_match_has_instance(probe, NULL)) {
             sources[i].port.reply = LQ_PORT_NO_STATUS;
@@ -253,6 +278,11 @@ static void query_instance(const struct lq_best_node_query *selector, struct lq_
         }
     }
     collect(selector, http, probe);
+    for (size_t i = 0; i < n; i++) {
+        if (is_clone(selector, &sources[i])) {
+            set_reply(&sources[i], LQ_PORT_CLONE, probe);
+        }
+    }
 }
 
 /* By default a server's admin port listens only on loopback. If that port has seen the ping to a host

@@ -25,6 +25,8 @@ struct lq_source {
     struct lq_port_evidence port;
     char address[LQ_ENDPOINT_TEXT_MAX];
     bool is_preferred;
+    /* From its status, if it has missed the latest ping but has the endpoints' instance ID. */
+    uint32_t node, n_members, members[LQ_REPLY_MEMBERS_MAX];
     /* In the state LQ_SOURCE_ANSWERED, `call.json` is validated and lives until the next query.
      * Otherwise `call.reason` has the error. */
     struct lq_fetch_call call;

@@ -101,7 +101,7 @@ static const char configuration[] =
     "and admin comes from a file. force-release, reserve and unreserve always check.\n"
     "\n"
     "A server belongs to the endpoints if it saw a ping that was sent to them, or if\n"
-    "it has their instance ID and is not its cluster's only member.\n"
+    "it has their instance ID, unless all members of its cluster missed the ping.\n"
     "\n"
     "    | Situation                 | Locks   | Read cluster   | Change cluster |\n"
     "    | ------------------------- | ------- | -------------- | -------------- |\n"

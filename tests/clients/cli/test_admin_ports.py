@@ -6,6 +6,7 @@ import json
 import pathlib
 import shutil
 import socket
+import threading
 from typing import NamedTuple
 
 from tests.clients.cli.clicase import CliCase
@@ -107,7 +108,8 @@ class AdminPorts(CliCase):
 
     def test_choice(self):
         self.start_servers()
-        for check in self.check_clone_in_list, self.check_two_addresses, self.check_preference, self.check_rejected_certificate:
+        for check in (self.check_clone_in_list, self.check_clone_of_cluster, self.check_two_addresses, self.check_preference,
+                      self.check_rejected_certificate):
             with self.subTest(check.__name__):
                 check()
         for tls, row in itertools.product(({}, self.ca.client().environment()), ROWS):
@@ -123,6 +125,23 @@ class AdminPorts(CliCase):
             for words in ("locks",), ("snapshot", "save", self.folder + "/backup"):
                 self.assertEqual(json.loads(self.loquet(*words, "--json")[1])["admin"], addresses("b:7313"))
             self.assertIn("may be another cluster", self.loquet("member", "promote", 1)[2])
+
+    def check_clone_of_cluster(self):
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        self.ports["copy"] = {7311: listener.getsockname()}
+
+        def answer():
+            """Echoes the nonce itself, and asks a node only for the instance ID."""
+            with listener.accept()[0] as client, socket.create_connection(self.ports["n1"][7311]) as node:
+                pings = client.recv(30, socket.MSG_WAITALL)
+                node.sendall(pings[10:20])
+                client.sendall(pings[:10] + node.recv(10, socket.MSG_WAITALL))
+                client.recv(1)
+
+        for configured, code in ("a,b,c", OTHER_SERVER), ("a,b", 0):
+            threading.Thread(target=answer, daemon=True).start()
+            with self.set_up("lb", {"lb": "copy"}, NODES, configured):
+                self.assertEqual(self.loquet("locks")[0], code)
 
     def check_two_addresses(self):
         """A single server that answers at another of its addresses is no clone."""
