@@ -107,6 +107,12 @@
 #define LQ_STAGGER_MAX_MS     250
 #define LQ_TLS_STAGGER_MAX_MS 1000
 
+/* The most redials in progress (lq_redial.h). If an address picks among three nodes at random, six
+ * dials all reach the same bad one once in 729 times. Their shortest stagger is the minimum that RFC
+ * 8305 recommends, and spares a healthy nearby server however short the wait is. */
+#define LQ_REDIALS_MAX           5
+#define LQ_REDIAL_STAGGER_MIN_MS 100
+
 /* A timer that is late by LQ_STALL_MIN_MS shows that the client was not running. Its servers then
  * get up to LQ_STALL_CREDIT_MS more to respond, which allows for one lost packet. */
 #define LQ_STALL_MIN_MS    100

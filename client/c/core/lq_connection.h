@@ -116,6 +116,7 @@ struct lq_connection {
     /* The attempt to connect is slow. It continues while other addresses are
      * tried (lq_dial_race.h). */
     bool is_parked;
+    bool is_redial; /* it was dialed beside a silent dial to the same address (lq_redial.h) */
     /* The connection is in doubt: it is open, but its server has been silent or not ready for so long
      * that its waiting claims and releases race against new connections (lq_connection_doubt_ms). */
     bool is_doubted;

@@ -60,6 +60,7 @@ static void mark_probed(struct lq_core *core, struct lq_connection *connection, 
     if (connection->phase == LQ_CONNECTION_PROBING) {
         /* the server is alive, but may not be ready to execute requests */
         open_connection(core, connection);
+        lq_redial_end(core, connection, now_ms);
         if (core->selection.is_proven) {
             lq_dial_race_close_parked(core);
         }

@@ -258,5 +258,6 @@ uint64_t lq_core_due_ms(const struct lq_core *core)
     if (has_work) {
         return 0;
     }
-    return lq_earlier(lq_core_timer_ms(core), lq_router_dial_ms(core));
+    return lq_earlier(lq_core_timer_ms(core),
+                      lq_earlier(lq_router_dial_ms(core), lq_redial_due_ms(core)));
 }

@@ -15,6 +15,7 @@
  *     lq_operation_deadline.c   deadlines and cancellation
  *     lq_router_failure.c       lost, silent, unready and outdated servers
  *     lq_dial_race.c            setting slow connection attempts aside to try other servers
+ *     lq_redial.c               further dials to silent addresses
  *     lq_retry.c                whether an unanswered or failed request is retried
  *     lq_operation_response.c   what each response means, and completion of requests
  *     lq_background_release.c   releases and abandons that no caller waits for
@@ -48,6 +49,7 @@
 #include "lq_limits.h"
 #include "lq_list.h"
 #include "lq_operation.h"
+#include "lq_redial.h"
 #include "lq_server_selection.h"
 #include "lq_tls_backoff.h"
 
@@ -106,6 +108,7 @@ struct lq_core {
     struct lq_claim_source claims;
 
     struct lq_server_selection selection;
+    struct lq_redial redial;
     struct lq_first_contact first_contact;
     struct lq_tls_backoff_address addresses[LQ_ADDRESSES_MAX];
     uint64_t waits_from_ms; /* earliest time to dial a connection for waiting acquires */

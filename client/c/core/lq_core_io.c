@@ -105,6 +105,16 @@ bool lq_core_is_watching(const struct lq_core *core)
 
 /* ---- Connections. */
 
+static struct lq_connection *start_dial(struct lq_core *core, uint64_t now_ms)
+{
+    while (now_ms >= lq_router_dial_ms(core)) {
+        if (!lq_dial_race_skip_dial(core, now_ms)) {
+            return lq_router_dial(core, now_ms);
+        }
+    }
+    return lq_redial_start(core, now_ms);
+}
+
 struct lq_connection *lq_core_next_dial(struct lq_core *core, uint64_t now_ms, size_t *ret_address)
 {
     struct lq_connection *connection;
@@ -112,12 +122,10 @@ struct lq_connection *lq_core_next_dial(struct lq_core *core, uint64_t now_ms, s
     core->now_ms = now_ms;
     lq_instance_conflict_check(core, now_ms);
     lq_router_refuse_unsupported(core, now_ms);
-    do {
-        if (now_ms < lq_router_dial_ms(core)) {
-            return NULL;
-        }
-    } while (lq_dial_race_skip_dial(core, now_ms));
-    connection = lq_router_dial(core, now_ms);
+    connection = start_dial(core, now_ms);
+    if (connection == NULL) {
+        return NULL;
+    }
     lq_first_contact_dialed(core, connection->address, now_ms);
     *ret_address = connection->address;
     return connection;

@@ -125,7 +125,8 @@ void lq_dial_race_progress(struct lq_core *core, struct lq_connection *connectio
         restart_stagger(core, connection, now_ms);
         return;
     }
-    if (!core->selection.is_proven) {
+    bool overtakes = connection->is_redial && connection->address == core->selection.at;
+    if (!core->selection.is_proven || overtakes) {
         lq_dial_race_switch(core, connection->address, now_ms);
     }
     if (connection->address == core->selection.at) {

@@ -10,7 +10,7 @@
  *
  * The client returns to a parked connection if its server is the first to respond, or if its
  * address is next to be tried again. The client closes a parked connection once another server is
- * usable.
+ * usable. When no address is left to try, the race continues in lq_redial.h.
  *
  * A silent server may have moved. So a dial that is overdue also has the host names resolved again,
  * and a new address is dialed out of turn. */

@@ -303,7 +303,7 @@ static void not_connected(struct lq_core *core, struct lq_operation *request, ui
         await_lookup(core, request, now_ms);
     }
     bool gives_up = all_tried && (is_hopeless || now_ms >= request->redial_until_ms);
-    if (gives_up) {
+    if (gives_up && (is_hopeless || !lq_server_selection_extend_round(&core->selection, now_ms))) {
         lq_router_withdraw(core, request, now_ms);
         lq_operation_fail(core, request, now_ms);
     }

@@ -297,15 +297,21 @@ void lq_router_count_dial(struct lq_core *core, struct lq_connection *connection
     core->n_dialing[connection->kind]++;
 }
 
-struct lq_connection *lq_router_dial(struct lq_core *core, uint64_t now_ms)
+void lq_router_add_dial(struct lq_core *core, struct lq_connection *connection, uint64_t now_ms)
 {
-    struct lq_connection *connection = lq_connection_new(core->selection.at);
-
-    lq_router_count_dial(core, connection);
+    core->redial.by_ms = lq_stagger_deadline_ms(core);
     connection->due_ms = now_ms + LQ_DIAL_TIMEOUT_MS;
     lq_list_append(&core->open, &connection->link);
     connection->dialed_ms = now_ms;
     lq_stagger_start(core, connection, now_ms);
     lq_core_set_timer(&core->connections, &connection->timer, due_ms(connection));
+}
+
+struct lq_connection *lq_router_dial(struct lq_core *core, uint64_t now_ms)
+{
+    struct lq_connection *connection = lq_connection_new(core->selection.at);
+
+    lq_router_count_dial(core, connection);
+    lq_router_add_dial(core, connection, now_ms);
     return connection;
 }

@@ -79,6 +79,9 @@ void lq_router_count_dial(struct lq_core *core, struct lq_connection *connection
 /* Creates a connection to the current address, for the driver to dial. */
 struct lq_connection *lq_router_dial(struct lq_core *core, uint64_t now_ms);
 
+/* Takes ownership of a new connection, which is counted or parked, and starts its timers. */
+void lq_router_add_dial(struct lq_core *core, struct lq_connection *connection, uint64_t now_ms);
+
 /* Marks a connection as closed, and moves it from all other lists to the `closed` list. The caller
  * must deal with any requests on the connection. */
 void lq_router_mark_closed(struct lq_core *core, struct lq_connection *connection);

@@ -69,6 +69,8 @@ uint64_t lq_server_selection_random(struct lq_server_selection *selection)
 void lq_server_selection_connected(struct lq_server_selection *selection)
 {
     selection->is_proven = true;
+    selection->ready_in = selection->failures;
+    selection->failed_dials = 0;
 }
 
 void lq_server_selection_failed_at(struct lq_server_selection *selection, size_t address)
@@ -109,6 +111,16 @@ bool lq_server_selection_all_failed(const struct lq_server_selection *selection,
     return true;
 }
 
+bool lq_server_selection_extend_round(struct lq_server_selection *selection, uint64_t now_ms)
+{
+    if (selection->failed_dials > LQ_REDIALS_MAX) {
+        return false;
+    }
+    selection->backoff_ms = LQ_BACKOFF_MIN_MS;
+    selection->not_before_ms = lq_earlier(selection->not_before_ms, now_ms + LQ_BACKOFF_MIN_MS);
+    return true;
+}
+
 bool lq_server_selection_leave(struct lq_server_selection *selection, size_t address)
 {
     if (address != selection->at || selection->n == 1) {
@@ -126,7 +138,7 @@ void lq_server_selection_try(struct lq_server_selection *selection, size_t addre
 void lq_server_selection_use(struct lq_server_selection *selection, size_t address)
 {
     begin_attempt(selection, address);
-    selection->is_proven = true;
+    lq_server_selection_connected(selection);
     selection->not_before_ms = 0;
 }
 

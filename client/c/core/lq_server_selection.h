@@ -26,6 +26,8 @@ struct lq_server_selection {
     size_t failed;                          /* failures in the current pass over the addresses */
     uint64_t failures;                      /* total number of failures */
     uint64_t failed_in[LQ_ADDRESSES_MAX];   /* value of `failures` at each address's last failure */
+    uint64_t ready_in;                      /* value of `failures` when a server was last ready */
+    uint64_t failed_dials;                  /* since then, except extra ones (lq_redial.h) */
     uint64_t response_ms[LQ_ADDRESSES_MAX]; /* how long each address took for its last response */
     uint64_t attempt;                       /* increases with each new attempt to connect */
     bool is_proven;         /* a connection to the current address has become usable */
@@ -68,6 +70,11 @@ void lq_server_selection_failed_at(struct lq_server_selection *selection, size_t
 /* Returns whether every address has failed since an earlier moment. `failures` is the value that
  * `selection->failures` had at that moment. */
 bool lq_server_selection_all_failed(const struct lq_server_selection *selection, uint64_t failures);
+
+/* Called before a request fails because every address has failed. An address may stand for several
+ * nodes, so this returns true, and shortens the backoff, unless more than LQ_REDIALS_MAX dials have
+ * failed since a server was last ready. */
+bool lq_server_selection_extend_round(struct lq_server_selection *selection, uint64_t now_ms);
 
 /* Stops using `address` and advances to the next address. Does nothing if `address` is not the
  * current address, or is the only one. Returns whether it advanced. */

@@ -32,7 +32,7 @@ bool lq_stagger_shorten(const struct lq_core *core, struct lq_connection *connec
     return true;
 }
 
-static uint64_t earliest_deadline_ms(const struct lq_core *core)
+uint64_t lq_stagger_deadline_ms(const struct lq_core *core)
 {
     uint64_t by_ms = LQ_NEVER;
 
@@ -54,7 +54,7 @@ void lq_stagger_start(const struct lq_core *core, struct lq_connection *connecti
     }
     connection->lookup_ms = LQ_NEVER;
     connection->stagger_ms = now_ms + longest_ms(connection);
-    (void)lq_stagger_shorten(core, connection, earliest_deadline_ms(core));
+    (void)lq_stagger_shorten(core, connection, lq_stagger_deadline_ms(core));
     if (core->selection.n == 1 && connection->phase != LQ_CONNECTION_OPEN) {
         connection->lookup_ms = core->resolved_ms != 0 ? connection->stagger_ms : LQ_NEVER;
         connection->stagger_ms = LQ_NEVER;

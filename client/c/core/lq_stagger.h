@@ -7,6 +7,9 @@
 
 #include "lq_connection.h"
 
+/* Returns the deadline of the most urgent unsent request, or LQ_NEVER. */
+uint64_t lq_stagger_deadline_ms(const struct lq_core *core);
+
 /* Sets `connection->stagger_ms`. A parked connection has no stagger, and neither has a new
  * connection to the only address. If that address has a host name, `connection->lookup_ms` is set
  * instead. The caller must update the connection's timer. */
