@@ -72,7 +72,7 @@ void lq_server_selection_failed_at(struct lq_server_selection *selection, size_t
 bool lq_server_selection_all_failed(const struct lq_server_selection *selection, uint64_t failures);
 
 /* Called before a request fails because every address has failed. An address may stand for several
- * nodes, so this returns true, and shortens the backoff, unless more than LQ_REDIALS_MAX dials have
+ * nodes, so this returns true, and shortens the backoff, if 1 to LQ_REDIALS_MAX dials have
  * failed since a server was last ready. */
 bool lq_server_selection_extend_round(struct lq_server_selection *selection, uint64_t now_ms);
 

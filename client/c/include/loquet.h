@@ -192,7 +192,7 @@ struct loquet_request {
  *
  * The client skips servers that are unreachable or have no leader. A cluster in quarantine counts
  * as having no leader. With a wait, the client retries with backoff until the wait expires, then
- * returns TIMEOUT. With a wait of 0, it tries each server once, then returns BUSY if it reached a
+ * returns TIMEOUT. With a wait of 0, it tries every server, then returns BUSY if it reached a
  * server and CLOSED otherwise. It also returns CLOSED while it has live connections to two
  * different cluster instances. `ret_why` distinguishes all of these cases from a lock that another
  * client holds.

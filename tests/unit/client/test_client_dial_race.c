@@ -70,10 +70,10 @@ LQ_LOOP_TEST(any_attempt_may_win, 0, 3)
         connections[i] = connect_frozen(1000 + 250 * i, &probes[i]);
     }
     lq_core_tick(core, 1750);
-    expect_no_dial(1750); /* every address has an attempt already */
+    ck_assert(dial(1750)->is_redial); /* every address has an attempt already */
     answer(connections[_i], probes[_i], 'P', 1760);
     ck_assert_int_eq(written(connections[_i], 1760).op, 'A');
-    ck_assert_uint_eq(closed(), 2);
+    ck_assert_uint_eq(closed(), 3);
 }
 
 LQ_TEST(short_wait_hurries_a_race)
@@ -98,6 +98,59 @@ LQ_TEST(unready_server_does_not_win)
     (void)dial(1251);
     answer(slow, slow_probe, 'P', 1252);
     ck_assert_int_eq(written(slow, 1252).op, 'A');
+}
+
+/* ---- Redials. */
+
+LQ_LOOP_TEST(redial_stagger_follows_the_wait, 0, 3)
+{
+    static const uint32_t waits_ms[] = {60000, 2000, 300}, staggers_ms[] = {250, 200, 100};
+
+    use_addresses(1);
+    (void)acquire(waits_ms[_i], 30, 1000);
+    (void)dial(1000);
+    ck_assert_uint_eq(lq_core_due_ms(core), 1000 + staggers_ms[_i]);
+}
+
+LQ_LOOP_TEST(any_dial_to_one_address_may_win, 0, 1 + LQ_REDIALS_MAX)
+{
+    struct lq_connection *connections[1 + LQ_REDIALS_MAX];
+    struct lq_frame probes[1 + LQ_REDIALS_MAX];
+
+    use_addresses(1);
+    (void)acquire(0, 30, 1000);
+    for (uint64_t i = 0; i <= LQ_REDIALS_MAX; i++) {
+        connections[i] = connect_frozen(1000 + 250 * i, &probes[i]);
+        expect_no_dial(1249 + 250 * i);
+    }
+    expect_no_dial(4000);
+    answer(connections[_i], probes[_i], 'P', 4000);
+    ck_assert_int_eq(written(connections[_i], 4000).op, 'A');
+    ck_assert_uint_eq(closed(), LQ_REDIALS_MAX);
+}
+
+LQ_TEST(name_without_an_address_is_not_redialed)
+{
+    use_addresses(1);
+    (void)acquire(0, 30, 1000);
+    lq_core_awaits_address(core, dial(1000));
+    expect_no_dial(3000);
+}
+
+LQ_TEST(only_the_first_call_of_an_outage_gets_further_dials)
+{
+    uint64_t now_ms = 1000;
+
+    use_addresses(1);
+    (void)acquire(0, 30, now_ms);
+    for (int i = 0; i <= LQ_REDIALS_MAX; i++, now_ms += LQ_BACKOFF_MIN_MS) {
+        expect_nothing(now_ms);
+        lq_core_lost(core, dial(now_ms), now_ms, LQ_WHY_DIAL, ECONNREFUSED);
+    }
+    expect(LOQUET_CLOSED, now_ms);
+    (void)acquire(0, 30, 2000);
+    lq_core_lost(core, dial(2000), 2000, LQ_WHY_DIAL, ECONNREFUSED);
+    expect(LOQUET_CLOSED, 2000);
 }
 
 /* ---- The probe of a quiet connection. */
@@ -289,6 +342,7 @@ LQ_LOOP_TEST(failure_waits_for_one_lookup, 0, 3)
 {
     use_addresses(1);
     lq_core_resolved(core, 1);
+    assume_outage();
     (void)acquire(0, 30, 2000);
     lq_core_lost(core, dial(2000), 2000, LQ_WHY_DIAL, ECONNREFUSED);
     expect_nothing(2000);

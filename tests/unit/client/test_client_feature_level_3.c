@@ -185,6 +185,7 @@ static struct lq_connection *connect_unready(uint8_t reason, uint64_t now_ms)
 
 LQ_TEST(acquire_fails_in_quarantine_without_being_sent)
 {
+    assume_outage();
     (void)acquire(0, 30, 0);
     expect_silence(connect_unready(LQ_REASON_QUARANTINE, 0), 0);
     expect_why(LOQUET_BUSY, LQ_WHY_QUARANTINE, 0);

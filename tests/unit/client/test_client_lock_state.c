@@ -309,6 +309,7 @@ LQ_TEST(unanswered_grant_confirmation_may_still_execute)
     answer(connection, frame, 'A', 17000);
     (void)written(connection, 17000);
     lq_core_lost(core, connection, 17001, LQ_WHY_EOF, 0);
+    assume_outage();
     lq_core_lost(core, dial(17001), 17001, LQ_WHY_DIAL, 111);
     expect(LOQUET_ACQUIRED, 17001);
     ck_assert_uint_eq(outcome.n_stray, 1);

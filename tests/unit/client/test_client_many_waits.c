@@ -70,6 +70,7 @@ LQ_LOOP_TEST(all_requests_share_the_only_connection, 0, 4)
 
 LQ_TEST(without_any_connection_the_limit_is_an_error)
 {
+    assume_outage();
     (void)acquire(0, 30, 1000);
     lq_core_out_of_descriptors(core, dial(1000), 1000, EMFILE);
     expect(LOQUET_CLOSED, 1000);

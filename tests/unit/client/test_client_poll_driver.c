@@ -1,4 +1,5 @@
 /* Tests the poll driver with real sockets. This one thread plays both the client and the server. */
+#include "lq_core_impl.h"
 #include "lq_frame.h"
 #include "lq_key.h"
 #include "lq_limits.h"
@@ -384,6 +385,7 @@ LQ_TEST(self_connection)
     address = own_address(fd);
     ck_assert_int_eq(connect(fd, (struct sockaddr *)&address, sizeof address), 0);
 
+    driver.cluster.core->selection.failed_dials = LQ_REDIALS_MAX; /* one more fails the request */
     ck_assert_ptr_nonnull(submit(LQ_GOAL_ACQUIRE, "k"));
     connection = lq_core_next_dial(driver.cluster.core, lq_time_now_ms(), &unused);
     ck_assert_ptr_nonnull(connection);

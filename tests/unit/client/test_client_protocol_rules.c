@@ -322,6 +322,7 @@ LQ_TEST(unsent_acquire_goes_to_another_address)
 LQ_TEST(each_server_is_tried_once)
 {
     use_addresses(3);
+    assume_outage();
     (void)acquire(0, 30, 1000);
     for (int i = 0; i < 3; i++) {
         expect_nothing(1000);

@@ -43,6 +43,7 @@ LQ_LOOP_TEST(ready_server_is_preferred, 0, 2)
 
 LQ_TEST(no_ready_server_without_wait)
 {
+    assume_outage();
     (void)acquire(0, 30, 1000);
     for (uint64_t i = 0; i < 3; i++) {
         expect_nothing(1000 + i);
@@ -83,6 +84,7 @@ LQ_TEST(no_ready_server_during_wait)
 /* The error from an unreachable address must not hide the reason that a reachable server gave. */
 LQ_LOOP_TEST(reachable_server_provides_the_reason, 0, 3)
 {
+    assume_outage();
     (void)acquire(0, 30, 1000);
     for (int i = 0; i < 3; i++) {
         if (i == _i) {

@@ -77,7 +77,7 @@ LQ_TEST(dial_times_out)
     (void)submit(LQ_GOAL_RELEASE, 1000);
     (void)dial(1000);
     ck_assert(lq_core_is_waiting(core));
-    ck_assert_uint_eq(lq_core_due_ms(core), 1000 + LQ_DIAL_TIMEOUT_MS);
+    ck_assert_uint_eq(lq_core_timer_ms(core), 1000 + LQ_DIAL_TIMEOUT_MS);
     lq_core_tick(core, 1000 + LQ_DIAL_TIMEOUT_MS);
     ck_assert_uint_eq(closed(), 1);
     ck_assert_uint_gt(core->selection.not_before_ms, 3000);
@@ -184,6 +184,7 @@ LQ_TEST(each_request_tries_every_address)
 {
     struct lq_request_params params;
     use_addresses(3);
+    assume_outage();
     (void)acquire(60000, 30, 1000); /* keeps the core dialing */
     lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, 111);
     lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, 111);
@@ -227,6 +228,7 @@ LQ_TEST(addresses_are_replaced)
 LQ_TEST(each_address_is_tried_after_a_replacement)
 {
     use_addresses(3);
+    assume_outage();
     (void)acquire(0, 30, 1000);
     lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, 111);
     lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, 111);

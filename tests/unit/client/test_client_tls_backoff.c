@@ -58,23 +58,28 @@ LQ_LOOP_TEST(first_to_answer_is_used, 0, 2)
     ck_assert_uint_ne(connections[0]->address, connections[1]->address);
     for (uint64_t now_ms = 2000; now_ms < 10900; now_ms += 100) {
         lq_core_tick(core, now_ms);
+        if (now_ms >= 3000 && now_ms <= 7000 && now_ms % LQ_TLS_STAGGER_MAX_MS == 0) {
+            ck_assert(start_handshake(now_ms)->is_redial);
+        }
         expect_no_dial(now_ms);
         ck_assert_uint_eq(closed(), 0);
     }
     ck_assert_int_eq(written(finish_handshake(connections[_i], true, 10900), 10900).op, 'A');
     ck_assert(lq_core_is_closed(connections[1 - _i]));
+    ck_assert_uint_eq(closed(), 1 + LQ_REDIALS_MAX);
 }
 
 LQ_TEST(handshake_outlives_its_request)
 {
     struct lq_connection *connection;
     use_addresses(1);
+    assume_outage();
     (void)acquire(0, 30, 1000);
     connection = start_handshake(1000);
     lq_core_tick(core, 6000);
     expect(LOQUET_CLOSED, 6000);
     (void)acquire(0, 30, 7000);
-    expect_no_dial(7000);
+    expect_no_first_dial(7000);
     lq_core_tick(core, 999 + LQ_HANDSHAKE_TIMEOUT_MS);
     ck_assert(!lq_core_is_closed(connection));
     lq_core_tick(core, 1000 + LQ_HANDSHAKE_TIMEOUT_MS);
@@ -89,7 +94,7 @@ LQ_TEST(slow_server_beside_a_dead_one)
     slow = start_handshake(1000);
     lq_core_tick(core, 2000);
     lq_core_lost(core, dial(2000), 2000, LQ_WHY_DIAL, ECONNREFUSED);
-    expect_no_dial(2000);
+    expect_no_first_dial(2000);
     expect_nothing(2000);
     ck_assert_int_eq(written(finish_handshake(slow, true, 2500), 2500).op, 'A');
 }

@@ -106,6 +106,19 @@ void expect_no_dial(uint64_t now_ms)
     ck_assert_ptr_null(lq_core_next_dial(core, now_ms, &address));
 }
 
+void expect_no_first_dial(uint64_t now_ms)
+{
+    size_t address;
+    struct lq_connection *connection = lq_core_next_dial(core, now_ms, &address);
+
+    ck_assert(connection == NULL || connection->is_redial);
+}
+
+void assume_outage(void)
+{
+    core->selection.failed_dials = LQ_REDIALS_MAX;
+}
+
 void write_some(struct lq_connection *connection, uint64_t now_ms, size_t len)
 {
     size_t n;

@@ -54,6 +54,12 @@ struct lq_connection *dial(uint64_t now_ms);
 
 void expect_no_dial(uint64_t now_ms);
 
+/* Like expect_no_dial, but allows a redial (lq_redial.h), which stays silent. */
+void expect_no_first_dial(uint64_t now_ms);
+
+/* Acts as if dials had been failing for a while, so that a request tries each address only once. */
+void assume_outage(void);
+
 /* Writes `len` bytes of the connection's output. */
 void write_some(struct lq_connection *connection, uint64_t now_ms, size_t len);
 
