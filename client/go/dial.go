@@ -18,16 +18,50 @@ func dialTCP(ctx context.Context, address string) (net.Conn, error) {
 	return dialer.DialContext(ctx, "tcp", address)
 }
 
-// dial connects to s and adds the connection to the router. timeout limits the handshake.
-func (rt *router) dial(s *server, class connClass, timeout time.Duration) {
+// A pendingDial is a dial in progress.
+type pendingDial struct {
+	server   *server
+	class    connClass
+	isRedial bool
+	cancel   context.CancelFunc
+}
+
+// startDial runs d in the background. The caller must hold rt.mu.
+func (rt *router) startDial(d *pendingDial, now time.Time) {
+	ctx, cancel := context.WithCancel(rt.lifetime)
+	d.cancel = cancel
+	d.server.dials[d.class]++
+	d.server.redialFrom[d.class] = now
+	rt.dialing = append(rt.dialing, d)
+	rt.spawn(func() { rt.dial(ctx, d) })
+}
+
+// endDial aborts d if it is still running, and stops counting it. The caller must hold rt.mu.
+func (rt *router) endDial(d *pendingDial) {
+	if i := slices.Index(rt.dialing, d); i >= 0 {
+		rt.dialing = slices.Delete(rt.dialing, i, i+1)
+		d.server.dials[d.class]--
+		d.cancel()
+	}
+}
+
+// dial connects and adds the connection to the router, unless ctx is done first.
+func (rt *router) dial(ctx context.Context, d *pendingDial) {
+	s, class := d.server, d.class
 	c := &connection{router: rt, server: s, class: class, ready: true, wake: make(chan struct{}, 1), open: map[tag][]*request{}}
 	c.watches = map[uint64]*request{}
-	reason, err := c.connect(timeout)
+	reason, err := c.connect(ctx)
 	rt.mu.Lock()
 	defer rt.unlock()
-	s.dials[class]--
+	isWanted := ctx.Err() == nil
+	rt.endDial(d)
+	if isWanted && err == nil && c.ready {
+		rt.endRedials(d)
+	} else if isWanted && !rt.isExtra(d) {
+		rt.failedDials++
+	}
 	isSurplus := class == waitClass && rt.waitConnsLeft() <= 0 && slices.ContainsFunc(rt.conns[class], (*connection).isResponsive)
-	if err == nil && rt.lifetime.Err() == nil && !isSurplus {
+	if err == nil && isWanted && !isSurplus {
 		s.dialedAt[class] = time.Now()
 		rt.add(c, reason)
 		return
@@ -35,7 +69,7 @@ func (rt *router) dial(s *server, class connClass, timeout time.Duration) {
 	if c.socket != nil {
 		c.socket.Close()
 	}
-	if err != nil && rt.lifetime.Err() == nil {
+	if err != nil && isWanted {
 		rt.recordScarcity(s, err)
 		rt.failed(s, dialError(s.endpoint, err))
 	}
@@ -92,10 +126,10 @@ func (c *connection) suspendExceptReleases(why *Error) {
 	}
 }
 
-// connect opens the socket and performs the handshake, for which it allows timeout in running time.
-func (c *connection) connect(timeout time.Duration) (reason byte, err error) {
-	rt := c.router
-	if err := rt.within(dialTimeout, func(ctx context.Context) (err error) {
+// connect opens the socket and performs the handshake. Its timeouts count running time.
+func (c *connection) connect(ctx context.Context) (reason byte, err error) {
+	rt, timeout := c.router, pingTimeout
+	if err := rt.within(ctx, dialTimeout, func(ctx context.Context) (err error) {
 		c.socket, err = rt.dialSocket(ctx, net.JoinHostPort(c.server.ip, c.server.port))
 		return err
 	}); err != nil {
@@ -103,12 +137,13 @@ func (c *connection) connect(timeout time.Duration) (reason byte, err error) {
 	}
 	c.stream = c.socket
 	if rt.tls != nil {
+		timeout = handshakeTimeout
 		c.config = rt.tls.configFor(c.server.host)
 		c.stream = tls.Client(c.socket, c.config)
 	}
 	c.responses = bufio.NewScanner(c)
 	c.responses.Split(splitResponses)
-	err = rt.within(timeout, func(ctx context.Context) (err error) {
+	err = rt.within(ctx, timeout, func(ctx context.Context) (err error) {
 		defer context.AfterFunc(ctx, func() { c.socket.Close() })()
 		reason, err = c.handshake()
 		return err

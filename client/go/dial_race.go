@@ -13,6 +13,11 @@ func (rt *router) race(class connClass, now time.Time, except *server) time.Dura
 	if class == waitClass && now.Before(rt.waitDialAfter) && rt.shortestTimeLeft(now) > 8*reconnectJitter {
 		return rt.waitDialAfter.Sub(now)
 	}
+	return min(rt.dialNext(class, now, except), rt.redial(class, now, except))
+}
+
+// dialNext is the part of race that dials each address once.
+func (rt *router) dialNext(class connClass, now time.Time, except *server) time.Duration {
 	pause, stagger := maxTimerDelay, rt.stagger(now, maxStagger)
 	for i := range rt.servers {
 		at := (rt.at + i) % len(rt.servers)
@@ -36,7 +41,7 @@ func (rt *router) race(class connClass, now time.Time, except *server) time.Dura
 
 // startDials makes sure that a dial to s is in progress. If s works, it starts enough dials for the queued waits.
 func (rt *router) startDials(s *server, class connClass, now time.Time) {
-	wanted, timeout := 1, pingTimeout
+	wanted := 1
 	if class == waitClass && s.works {
 		room := rt.waitConnsLeft()
 		for _, other := range rt.servers {
@@ -46,17 +51,15 @@ func (rt *router) startDials(s *server, class connClass, now time.Time) {
 		}
 		wanted = max(min((rt.queues[waitKind].len()+waitsPerConnection-1)/waitsPerConnection, maxDials, room), 1)
 	}
-	if rt.tls != nil {
-		timeout = handshakeTimeout
-	}
 	if s.dials[class] == 0 {
 		s.dialedAt[class] = now
 	}
-	for ; s.dials[class] < wanted; s.dials[class]++ {
+	for s.dials[class] < wanted {
 		if s.ip == "" {
+			s.dials[class]++
 			rt.resolveName(s, now)
 		} else {
-			rt.spawn(func() { rt.dial(s, class, timeout) })
+			rt.startDial(&pendingDial{server: s, class: class}, now)
 		}
 	}
 }

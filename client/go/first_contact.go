@@ -33,14 +33,15 @@ func (rt *router) expectContact(now time.Time) {
 
 // checkContact warns as soon as every address has failed, because a program may exit when its first call does.
 func (rt *router) checkContact() {
-	if !slices.ContainsFunc(rt.servers, func(s *server) bool { return s.why == nil }) {
+	allFailed := !slices.ContainsFunc(rt.servers, func(s *server) bool { return s.why == nil })
+	if allFailed && (rt.allRefuseTLS() || !rt.mayHaveOtherNodes()) {
 		rt.warnOfNoContact()
 	}
 }
 
 // closeContact warns if the client is closed after it has waited for a server in vain.
 func (rt *router) closeContact() {
-	if time.Since(rt.contact.began) >= maxStagger {
+	if time.Since(rt.contact.began) >= maxStagger || rt.failedDials >= uint64(len(rt.servers)) {
 		rt.warnOfNoContact()
 	}
 	rt.settleContact()

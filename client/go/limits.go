@@ -76,6 +76,8 @@ const (
 	maxWaitConnections = 64
 	maxStagger         = 250 * time.Millisecond // longest wait for one server before also trying the next
 	maxTLSStagger      = time.Second            // the same for a TLS handshake; longer, so that a reconnect storm is not multiplied
+	minRedialStagger   = 100 * time.Millisecond // so that a healthy nearby server is dialed only once, however short the wait is
+	maxRedials         = 5                      // further dials to addresses that are silent or have failed
 	minStagger         = 5 * time.Millisecond
 	probeAfter         = time.Second      // a connection that was silent this long is pinged before it carries an acquire
 	shortagePause      = time.Second      // how long requests share connections after a new one was refused

@@ -23,7 +23,7 @@ type request struct {
 	deadline time.Time     // the request is not sent after this time, and an acquire stops waiting at this time
 	timeout  time.Duration // if nonzero, all attempts of an idempotent request are also limited to this much running time
 	overtime time.Time     // until this time, the timeout starts again while a server may still respond
-	once     bool          // try each server only once, instead of retrying until the deadline
+	once     bool          // make only one round of dials, instead of retrying until the deadline
 	// An extend-only renewal may leave a longer lease than requested. If that happens and mustShorten is set, the
 	// client sends a second renewal, of the kind that can shorten a lease.
 	mustShorten bool

@@ -48,8 +48,10 @@ type router struct {
 	queues        [numKinds]requestQueue
 	conns         [numClasses][]*connection
 	servers       []*server
-	at            int                  // index in servers of the server in use, or of the next one to try
-	failures      uint64               // total number of server failures so far
+	at            int    // index in servers of the server in use, or of the next one to try
+	failures      uint64 // total number of server failures so far
+	dialing       []*pendingDial
+	failedDials   uint64               // since a server was last ready, except extra ones
 	lookups       map[endpoint]*lookup // has an entry for each endpoint with a host name
 	waitDialAfter time.Time            // connections for waiting acquires are not dialed before this time
 	mayConflict   bool                 // a server has reported a cluster instance ID that may differ from the others

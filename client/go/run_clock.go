@@ -81,10 +81,10 @@ func (rt *router) isBacklogged(r *request) bool {
 	return r.conn != nil && r.conn.hasBacklog()
 }
 
-// within runs step with a context that is canceled after timeout in running time, or when the router closes. If that
+// within runs step with a context that is canceled after timeout in running time, or when ctx is done. If that
 // happens before step returns, within returns [os.ErrDeadlineExceeded].
-func (rt *router) within(timeout time.Duration, step func(context.Context) error) error {
-	ctx, cancel := context.WithCancel(rt.lifetime)
+func (rt *router) within(ctx context.Context, timeout time.Duration, step func(context.Context) error) error {
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	next := rt.countdown(timeout)
 	go func() {

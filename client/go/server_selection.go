@@ -25,7 +25,8 @@ type server struct {
 	failure  uint64 // value of the counter router.failures when this server last failed
 	why      *Error // the last failure; reset to nil when the server becomes ready
 
-	responseTime time.Duration // how long its latest response took; a waiting acquire only lowers this
+	redialFrom   [numClasses]time.Time // when its latest dial began or succeeded
+	responseTime time.Duration         // how long its latest response took; a waiting acquire only lowers this
 }
 
 func (s *server) refusesTLS() bool { return s.why != nil && s.why.Kind == ErrTLS }
@@ -45,7 +46,7 @@ func (rt *router) resetBackoff() {
 
 // reached records that s is ready.
 func (rt *router) reached(s *server) {
-	s.works, s.why = true, nil
+	s.works, s.why, rt.failedDials = true, nil, 0
 	rt.settleContact()
 	if at := slices.Index(rt.servers, s); at >= 0 && !rt.servers[rt.at].works {
 		rt.at = at
@@ -113,10 +114,27 @@ func (rt *router) allRefuseTLS() bool {
 	return true
 }
 
+// mayHaveOtherNodes reports whether too few dials have failed to show that all nodes behind the addresses are down.
+func (rt *router) mayHaveOtherNodes() bool {
+	return rt.failedDials <= maxRedials && slices.ContainsFunc(rt.servers, func(s *server) bool { return s.ip != "" })
+}
+
+// extendRound reports whether a request for which every address has failed gets further dials, and if so keeps the backoff
+// short.
+func (rt *router) extendRound() bool {
+	if !rt.mayHaveOtherNodes() {
+		return false
+	}
+	for _, s := range rt.servers {
+		s.backoff = 0
+	}
+	return true
+}
+
 // failHopeless fails the queued requests that are not worth retrying. A request is failed if all of these hold:
 //   - No connection could carry it, and no lookup may yet find another address.
 //   - Every server has failed since the request was queued.
-//   - The request tries each server only once, or TLS has failed with every endpoint.
+//   - The request gets only one round of dials, which is over, or TLS has failed with every endpoint.
 func (rt *router) failHopeless() {
 	if rt.isRefreshing() {
 		return
@@ -133,7 +151,8 @@ func (rt *router) failHopeless() {
 		if keepsWaiting || slices.ContainsFunc(conns, mayCarry) {
 			continue
 		}
-		for _, r := range rt.queues[kind].extract(func(r *request) bool { return r.since < oldest && (r.once || refused) }) {
+		isHopeless := func(r *request) bool { return r.since < oldest && (refused || r.once && !rt.extendRound()) }
+		for _, r := range rt.queues[kind].extract(isHopeless) {
 			r.finish(why)
 		}
 	}

@@ -26,6 +26,9 @@ class ConnectionGroup {
   notBefore = 0;
   /** Until this time, the group makes do with the connections that exist, because a dial has hit a limit. */
   shortUntil = 0;
+  /** The running time at which the latest redial began, or the latest dial succeeded. */
+  redialFrom = -Infinity;
+  redialCount = 0;
   /** The earliest `wantedBy` in the queue. It may belong to a request that has left the queue. */
   #earliest = Infinity;
 

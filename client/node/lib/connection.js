@@ -62,6 +62,8 @@ class Connection {
   slow = false;
   /** Whether the connection was dialed because another attempt was slow. */
   isRacer = false;
+  /** Whether it was dialed beside a silent dial to the same address, and has no result yet. */
+  isRedial = false;
   /** Whether the 'connected' event was emitted. */
   reported = false;
   /** The shortest measured round-trip time. */

@@ -5,7 +5,7 @@
 
 const { now, runningTime } = require('./clock');
 const { Connection } = require('./connection');
-const { REDIAL_MS, STAGGER_MAX_MS, STAGGER_MIN_MS, TLS_STAGGER_MAX_MS } = require('./limits');
+const { RACE_RETRY_MS, STAGGER_MAX_MS, STAGGER_MIN_MS, TLS_STAGGER_MAX_MS } = require('./limits');
 
 /**
  * @import {ConnectionGroup} from './connection-group'
@@ -39,9 +39,9 @@ function staggerLeft({ servers, receivedAt }, attempt, time) {
 function nextServer({ servers }, attempts, time) {
   return servers.inOrder().find((server) => {
     if (!server.address || time < server.refusedUntil) return false;
-    const mayRedial = server.failedAt < startOf(attempts[0]) || runningTime(time) - server.failedAt >= REDIAL_MS;
+    const mayRetry = server.failedAt < startOf(attempts[0]) || runningTime(time) - server.failedAt >= RACE_RETRY_MS;
     const isOpening = attempts.some((attempt) => attempt.state === 'opening' && attempt.server === server);
-    return mayRedial && !isOpening;
+    return mayRetry && !isOpening;
   });
 }
 

@@ -5,6 +5,7 @@ const { now } = require('./clock');
 const { Connection } = require('./connection');
 const { race } = require('./dial-race');
 const limits = require('./limits');
+const { redial } = require('./redial');
 
 /**
  * @import {ConnectionGroup} from './connection-group'
@@ -48,7 +49,7 @@ class Dialer {
    */
   dial(group, needsOne) {
     if (!group.waits && this.#mustAllowExit(group)) return now() + limits.STAGGER_MAX_MS;
-    return Math.min(this.#dialCurrent(group, needsOne), race(this.#router, group));
+    return Math.min(this.#dialCurrent(group, needsOne), race(this.#router, group), redial(this.#router, group));
   }
 
   /**

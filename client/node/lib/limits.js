@@ -54,8 +54,12 @@ module.exports = {
   STAGGER_MAX_MS: 250,
   TLS_STAGGER_MAX_MS: 1000,
   STAGGER_MIN_MS: 5,
+  /** The most further dials to addresses that are silent or have failed, since each may stand for several nodes. */
+  REDIALS_MAX: 5,
+  /** However short the wait is, a healthy nearby server is dialed only once. */
+  REDIAL_STAGGER_MIN_MS: 100,
   /** A race dials a server that has failed again after this long. */
-  REDIAL_MS: 500,
+  RACE_RETRY_MS: 500,
   /** How long a request that has tried every known address waits for names to be resolved again. */
   LOOKUP_MS: 1000,
   /** While an attempt is overdue, the host names are resolved again at this interval. */

@@ -10,7 +10,7 @@
 'use strict';
 
 const { BackgroundReleases } = require('./background-release');
-const { Alarm, now, onAbort } = require('./clock');
+const { Alarm, now, onAbort, runningTime } = require('./clock');
 const { Connection } = require('./connection');
 const { ConnectionGroup } = require('./connection-group');
 const { Dialer } = require('./dialer');
@@ -22,6 +22,7 @@ const { HeldLocks } = require('./held-locks');
 const { conflict } = require('./instance-conflict');
 const limits = require('./limits');
 const { after, immediately, soon } = require('./real-timers');
+const { isExtra } = require('./redial');
 const { RenewalQueue } = require('./renewal-queue');
 const { ServerSelection } = require('./server-selection');
 const { WaitMonitor } = require('./wait-monitor');
@@ -269,11 +270,13 @@ class Router {
     this.lastReady = connection;
     this.#firstContact.cancel();
     const hasWon = (group.queue.size > 0 && others.some(({ slow }) => slow)) || this.monitor.doubtsServerInUse;
-    if (!this.servers.confirmed || hasWon) this.servers.use(server);
+    if (!this.servers.confirmed || hasWon || connection.isRedial) this.servers.use(server);
     if (server === this.servers.current) {
       for (const other of others) if (other.isVerifying && other.slow) other.retire();
       this.#endRace(connection);
     }
+    connection.isRedial = false;
+    group.redialFrom = runningTime();
     this.#onServerChange();
     if (!group.waits && others.some(({ usable }) => usable)) connection.retire();
     if (connection.usable && !connection.reported) {
@@ -311,7 +314,11 @@ class Router {
     if (!connection.established) this.#dialer.onFailure(failure, [...this.#waits.queue, ...this.#immediate.queue]);
     if (connection.established && connection.state === 'closed') servers.lookUpAll(); // The name may have moved.
     // If an established connection breaks, the server is not marked as failed, because a new connection may succeed.
-    if (!connection.established || connection.state === 'open') servers.recordFailure(server, failure);
+    if (!connection.established || connection.state === 'open') {
+      servers.recordFailure(server, failure);
+      if (!isExtra(connection)) servers.failedDials++;
+    }
+    connection.isRedial = false;
     if (server === servers.current) {
       // A claim does not wait, because its unknown attempt may be blocking the key.
       const mustSpread = servers.confirmed && this.credentials && this.level < LEVEL_CLAIMS;
@@ -359,9 +366,10 @@ class Router {
   }
 
   /** @param {Connection} winner Closes the attempts that have lost the race against this connection. */
-  #endRace({ group, server }) {
+  #endRace({ group, server, isRedial }) {
     for (const other of group.connections) {
-      if (other.state === 'opening' && (other.isRacer || other.server !== server)) other.retire();
+      const hasLost = isRedial || other.isRedial || other.isRacer || other.server !== server;
+      if (other.state === 'opening' && hasLost) other.retire();
     }
   }
 
@@ -427,7 +435,8 @@ class Router {
     // A test should not have to sit out the timeout of a release while its FakeServer is unavailable.
     const all = servers.allRefuseTls() || (this.simulation !== undefined && !group.waits);
     if (!all && (group.waits || servers.isResolving)) return;
-    group.refuse(servers.explain(), ({ kind, since }) => (all || kind === 'once') && servers.allFailedSince(since));
+    group.refuse(servers.explain(), ({ kind, since }) => (
+      servers.allFailedSince(since) && (all || (kind === 'once' && !servers.extendRound()))));
   }
 }
 

@@ -8,7 +8,7 @@ const { now, runningTime } = require('./clock');
 const { withoutContext } = require('./context');
 const { TlsError } = require('./errors');
 const failures = require('./failures');
-const { ADDRESSES_MAX, BACKOFF_MIN_MS, LOOKUP_GAP_MS, LOOKUP_MS, TLS_BACKOFF_MS } = require('./limits');
+const { ADDRESSES_MAX, BACKOFF_MIN_MS, LOOKUP_GAP_MS, LOOKUP_MS, REDIALS_MAX, TLS_BACKOFF_MS } = require('./limits');
 
 /**
  * @import {Endpoint} from './arguments'
@@ -42,6 +42,8 @@ class ServerSelection {
   /** Whether the current server has reported being ready at any time since it was selected. */
   confirmed = false;
   failureCount = 0;
+  /** The dials that have failed since a server was last ready, except extra ones. */
+  failedDials = 0;
   pausedUntil = 0;
   #failedInRound = 0;
   #refreshAt = 0;
@@ -86,7 +88,7 @@ class ServerSelection {
     if (server !== this.current) this.generation++;
     this.current = server;
     this.confirmed = true;
-    this.pausedUntil = server.refusedUntil = server.failureNumber = 0;
+    this.pausedUntil = this.failedDials = server.refusedUntil = server.failureNumber = 0;
     server.failure = undefined;
   }
 
@@ -140,6 +142,16 @@ class ServerSelection {
   /** @param {number} failureCount an earlier value of `this.failureCount` */
   allFailedSince(failureCount) {
     return this.#all.every((server) => server.failureNumber > failureCount || server.refusedUntil > now());
+  }
+
+  /**
+   * Returns whether a request for which every address has failed gets further dials, and if so keeps the backoff short.
+   * An address may stand for several nodes, so one failure does not show that all are down.
+   */
+  extendRound() {
+    if (this.failedDials > REDIALS_MAX || !this.#all.some(({ address }) => address)) return false;
+    this.#backoff = BACKOFF_MIN_MS;
+    return true;
   }
 
   /**

@@ -21,6 +21,7 @@ from .._wire import (ACQUIRES, LEVEL_CLAIMS, LEVEL_DETAILS, LEVEL_EXTEND_ONLY, L
                      OP_UNWATCH, OP_VALUE, OP_WATCH, OP_WHO)
 from .claim import Claim
 from .instance_conflict import INSTANCE_CONFLICT, OTHER_INSTANCE, are_unrelated, conflict
+from .redial import end_redials
 from .refusals import CLOSE_REASONS, NOT_READY, REASONS, pool_mismatch, request_failure
 from .request import Failure, Request, RetryPolicy, WatchRequest
 from .server_selection import Server
@@ -90,6 +91,7 @@ class Connection:
         self._interrupted = False  # After an interruption, a response may be handled a second time.
         self.load = 0  # the number of sent requests that a caller is still waiting for
         self.established = False
+        self.is_redial = False  # It was dialed beside a silent dial to the same address.
         # Whether the server replied to the probe with INFO. If so, it is 0.2.0 or later and supports FAILED, SHARE, EXTEND and WHO.
         self.has_info = False
         self.ready: bool = True  # Whether the server reports that it can commit requests.
@@ -408,6 +410,8 @@ class Connection:
         self.established, self._querying_reason = True, False
         self._slow_pong = limits.DOUBT_ROUND_TRIPS * self.round_trip
         self.server.dials -= 1
+        if self.ready:
+            end_redials(self._router, self)
 
     def _report_state(self, why_not_ready: str = NOT_READY) -> None:
         self._update_usable()

@@ -26,6 +26,7 @@ from .._wire import ACQUIRES, LEVEL_CLAIMS, LEVEL_WATCH, OP_RELEASE
 from .connection import Connection
 from .first_contact import FirstContact
 from .instance_conflict import are_unrelated
+from .redial import is_extra, start_redial
 from .request import Failure, Request, RetryPolicy
 from .request_queue import RequestQueue
 from .scheduler import Alarm, Operation, Scheduler
@@ -220,7 +221,7 @@ class Router:
 
         def is_hopeless(request: Request) -> bool:
             has_had_its_round = request.policy is RetryPolicy.ONE_ROUND and request.queued_at <= round_began
-            return (may_deny and self._is_denied(request)) or has_had_its_round
+            return (may_deny and self._is_denied(request)) or (has_had_its_round and not self.servers.extend_round())
 
         self._fail_queued(self.servers.explain(), is_hopeless)
 
@@ -258,7 +259,7 @@ class Router:
 
     def _dial_next(self) -> float:
         """Starts the dials that are due. Returns the time at which to call this method again."""
-        now, running, again, queue = self.scheduler.now, self.scheduler.running, inf, self.queue
+        now, queue = self.scheduler.now, self.queue
         if left := self._await_probes():
             return now + left
         needs_one_now = bool(queue.idempotent or queue.attempts or self._standby or self.monitor.doubted)
@@ -267,15 +268,21 @@ class Router:
         room = max(self._room_for_waits(), 1)
         for_waits = min(ceil(len(queue.waits) / limits.WAITS_PER_CONNECTION), room)
         wanted = min(needs_one_now + for_waits, limits.DIALS_MAX)
-        stagger = self._stagger(limits.TLS_STAGGER_MAX if self.config.tls else limits.STAGGER_MAX)
-        for server in self.servers.rotation if wanted else ():
+        if not wanted:
+            return inf
+        longest = limits.TLS_STAGGER_MAX if self.config.tls else limits.STAGGER_MAX
+        return min(self._race(wanted, self._stagger(longest)), start_redial(self, longest))
+
+    def _race(self, wanted: int, stagger: float) -> float:
+        now, running, again = self.scheduler.now, self.scheduler.running, inf
+        for server in self.servers.rotation:
             if now < server.not_before:
                 again = min(again, server.not_before)
                 continue
             if not server.dials:
                 server.dialed_at = running
             for _ in range(server.dials, wanted if self._works(server) else 1):
-                self._dial(server)
+                self.dial(server)
             if (left := server.dialed_at + stagger - running) > limits.EPSILON:
                 return min(again, now + left)
             if server.address:
@@ -290,11 +297,12 @@ class Router:
                 self.look_up(endpoint)
         return self._refresh_at if self.servers.resolved_at else inf
 
-    def _dial(self, server: Server) -> None:
+    def dial(self, server: Server, *, is_redial: bool = False) -> None:
         server.dials += 1
         self._first_contact.expect()
         if server.address:
             connection = Connection(self, server)
+            connection.is_redial, server.redial_from = is_redial, self.scheduler.running
             self.connections.append(connection)
             self.changed[connection] = None
             self.sweep_soon()
@@ -331,7 +339,7 @@ class Router:
         server, first = connection.server, self.servers.rotation[0]
         server.clear_failure()
         self._first_contact.cancel()
-        self.level = connection.level
+        self.level, self.servers.failed_dials = connection.level, 0
         if self.level >= LEVEL_WATCH:
             self.scheduler.ready.extend(self.awaiting_level)
             self.awaiting_level.clear()
@@ -376,6 +384,7 @@ class Router:
                 jitter = min(limits.RECONNECT_JITTER, self._stagger(inf))
                 self._waits_not_before = self.scheduler.now + self.config.rng.uniform(0, jitter)
         self.look_up(server.endpoint)
+        self.servers.failed_dials += not is_extra(self, connection)
         self._fail_over(server, failure)
         self._fail_hopeless()
         self.sweep_soon()

@@ -31,6 +31,7 @@ class Server:
         self.failure: Failure | None = None
         self.failed_at = self.not_before = -inf
         self.dialed_at = -inf  # by the running clock
+        self.redial_from = -inf  # when its latest dial began or succeeded, by the running clock
         self.backoff = limits.BACKOFF_MIN
         self.response_time = 0.0  # how long its latest response took; a waiting acquire only lowers this
         self.dials = 0  # the number of dials in progress; for an unresolved name, 1 during its lookup
@@ -65,6 +66,7 @@ class ServerSelection:
         self.rotation = [Server(*each) for each in endpoints.items()]
         # When the last lookup of each host name ended. Numeric endpoints have no entry.
         self.resolved_at = {endpoint: -inf for endpoint, address in endpoints.items() if address is None}
+        self.failed_dials = 0  # since a server was last ready, except extra ones
         self.rotate_to(rng.choice(self.rotation))
 
     def rotate_to(self, server: Server, offset: int = 0) -> None:
@@ -76,6 +78,17 @@ class ServerSelection:
     def round_began(self) -> float:
         """Returns the latest time since which every address has failed and every name has been resolved again."""
         return min([server.failed_at for server in self.rotation] + list(self.resolved_at.values()))
+
+    def extend_round(self) -> bool:
+        """Returns whether a request for which every address has failed gets further dials, and if so keeps the backoff short.
+
+        An address may stand for several nodes, so one failure does not show that all are down.
+        """
+        if self.failed_dials > limits.REDIALS_MAX or not any(server.address for server in self.rotation):
+            return False
+        for server in self.rotation:
+            server.backoff = limits.BACKOFF_MIN
+        return True
 
     def all_deny(self, since: float) -> bool:
         """Returns whether TLS has failed with every endpoint since the time `since`, or shortly before it.

@@ -33,6 +33,8 @@ public final class Connection {
     /** The part of the load that consists of releases. */
     int releases;
     boolean established;
+    /** It was dialed beside a silent dial to the same address. */
+    boolean isRedial;
     /** Whether the server responded to the probe with INFO, which means that it is 0.2.0 or later. */
     boolean hasInfo;
     /** Whether the server reports that it can commit requests. */
@@ -390,6 +392,9 @@ public final class Connection {
         established = true;
         queryingReason = false;
         server.dials--;
+        if (ready) {
+            router.dialer.redials.end(this);
+        }
     }
 
     private void reportState(String whyNotReady) {

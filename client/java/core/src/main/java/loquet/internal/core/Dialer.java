@@ -14,6 +14,7 @@ import java.util.Set;
  * unnoticed, so it must respond to a ping (a probe) before it carries an acquire. That ping is the first entrant of the same race.
  */
 final class Dialer {
+    final Redials redials;
     private final Core core;
     private final Scheduler scheduler;
     private final Router router;
@@ -29,6 +30,7 @@ final class Dialer {
         this.core = core;
         this.scheduler = core.scheduler;
         this.router = router;
+        redials = new Redials(scheduler, router);
     }
 
     boolean isIdle(Connection connection) {
@@ -69,12 +71,12 @@ final class Dialer {
         }
         int forWaits = (router.queue.waits.size() + Limits.WAITS_PER_CONNECTION - 1) / Limits.WAITS_PER_CONNECTION;
         int wanted = Math.min((needsShared ? 1 : 0) + Math.min(forWaits, Math.max(router.roomForWaits(), 1)), Limits.DIALS_MAX);
-        return wanted == 0 ? Limits.NEVER : race(wanted);
+        double longest = core.config.tls() ? Limits.TLS_STAGGER_MAX : Limits.STAGGER_MAX;
+        return wanted == 0 ? Limits.NEVER : Math.min(race(wanted, stagger(longest)), redials.start(longest));
     }
 
-    private double race(int wanted) {
+    private double race(int wanted, double stagger) {
         double again = Limits.NEVER;
-        double stagger = stagger(core.config.tls() ? Limits.TLS_STAGGER_MAX : Limits.STAGGER_MAX);
         for (Server server : router.servers.rotation) {
             if (scheduler.now < server.notBefore) {
                 again = Math.min(again, server.notBefore);
@@ -140,15 +142,22 @@ final class Dialer {
     }
 
     private void dial(Server server) {
-        server.dials++;
         if (server.address == null) {
+            server.dials++;
             lookUp(server.endpoint);
         } else {
-            Connection connection = new Connection(core, server);
-            router.connections.add(connection);
-            core.changed.add(connection);
-            router.sweepSoon();
+            connect(server);
         }
+    }
+
+    Connection connect(Server server) {
+        server.dials++;
+        server.redialFrom = scheduler.running;
+        Connection connection = new Connection(core, server);
+        router.connections.add(connection);
+        core.changed.add(connection);
+        router.sweepSoon();
+        return connection;
     }
 
     /** Delays the dials for waits by a random time, so that the clients of a failed server do not all start handshakes at once. */

@@ -60,6 +60,10 @@ public final class Limits {
     static final double STAGGER_MIN = 0.005;
     /** The stagger with TLS is longer, so that a reconnect storm does not multiply. */
     static final double TLS_STAGGER_MAX = 1;
+    /** The most further dials to addresses that are silent or have failed, since each may stand for several nodes. */
+    static final int REDIALS_MAX = 5;
+    /** However short the wait is, a healthy nearby server is dialed only once. */
+    static final double REDIAL_STAGGER_MIN = 0.1;
     /** While a dial is overdue, the host names are resolved again at this interval. */
     static final double LOOKUP_GAP = 1;
     /** The most concurrent dials to a healthy server. */

@@ -20,7 +20,7 @@ import loquet.internal.wire.Reason;
 final class Request {
     /** When a request stops looking for a usable server before its deadline. */
     enum Retry {
-        /** After every server has failed once. */
+        /** After every server has failed, unless {@link ServerSelection#extendRound} allows more dials. */
         ONE_ROUND,
         /** Only if TLS fails with every server. */
         UNLESS_DENIED,

@@ -249,7 +249,7 @@ final class Router {
         boolean mayDeny = servers.allDeny(Limits.LONG_AGO);
         Predicate<Request> denied = request -> mayDeny && isDenied(request);
         Predicate<Request> triedAll = request -> request.retry == Request.Retry.ONE_ROUND && request.queuedAt <= roundBegan;
-        failQueued(servers.explain(), denied.or(triedAll));
+        failQueued(servers.explain(), denied.or(request -> triedAll.test(request) && !servers.extendRound()));
         if (queue.isEmpty()) {
             firstContact.warnIfAllFailed();
         }
@@ -286,6 +286,7 @@ final class Router {
         Server server = connection.server;
         Server preferred = servers.preferred();
         server.clearFailure();
+        servers.failedDials = 0;
         firstContact.end();
         boolean preferredIsSlower = preferred.dials > 0 && preferred.dialedAt < server.dialedAt;
         if (!works(preferred) || preferredIsSlower) {
@@ -331,6 +332,9 @@ final class Router {
             }
         }
         dialer.lookUp(server.endpoint);
+        if (!dialer.redials.isExtra(connection)) {
+            servers.failedDials++;
+        }
         dialer.failOver(server, failure);
         failHopeless();
         sweepSoon();

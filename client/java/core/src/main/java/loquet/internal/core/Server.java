@@ -14,6 +14,8 @@ final class Server {
     double notBefore = Limits.LONG_AGO;
     /** By the running clock. */
     double dialedAt = Limits.LONG_AGO;
+    /** When its latest dial began or succeeded, by the running clock. */
+    double redialFrom = Limits.LONG_AGO;
     /** How long its latest response took. A waiting acquire only lowers this. */
     double responseTime;
     /** The number of dials in progress. For an unresolved name, it is 1 during the lookup. */

@@ -18,6 +18,8 @@ final class ServerSelection {
     final List<Server> rotation = new ArrayList<>();
     /** When the last lookup of each host name ended. Numeric endpoints have no entry. */
     final Map<Endpoint, Double> resolvedAt = new HashMap<>();
+    /** The dials that have failed since a server was last ready, except extra ones. */
+    long failedDials;
 
     private final SplittableRandom random;
 
@@ -58,6 +60,18 @@ final class ServerSelection {
             began = Math.min(began, server.failedAt);
         }
         return began;
+    }
+
+    /**
+     * Returns whether a request for which every address has failed gets further dials, and if so keeps the backoff short. An address may
+     * stand for several nodes, so one failure does not show that all are down.
+     */
+    boolean extendRound() {
+        if (failedDials > Limits.REDIALS_MAX || rotation.stream().allMatch(server -> server.address == null)) {
+            return false;
+        }
+        rotation.forEach(server -> server.backoff.reset());
+        return true;
     }
 
     /**

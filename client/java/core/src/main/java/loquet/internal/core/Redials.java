@@ -1,0 +1,70 @@
+package loquet.internal.core;
+
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Dials a silent address again, because it may stand for several nodes (the "race connections" rule).
+ *
+ * <p>Once every address is being dialed or has failed, the race continues with redials: further dials to the silent addresses, in turn. An
+ * overloaded server is silent too, so redials are few and spaced, and are closed as soon as any dial succeeds.
+ */
+final class Redials {
+    private final Scheduler scheduler;
+    private final Router router;
+
+    Redials(Scheduler scheduler, Router router) {
+        this.scheduler = scheduler;
+        this.router = router;
+    }
+
+    /** Starts a redial if one is due. {@code longest} limits the stagger. Returns the time at which to call this method again. */
+    double start(double longest) {
+        Server next = null;
+        double from = Limits.LONG_AGO;
+        for (Server server : router.servers.rotation) {
+            if (!server.wasTried()) {
+                return Limits.NEVER;
+            }
+            if (server.dials > 0 && server.address != null && scheduler.now >= server.notBefore) {
+                from = Math.max(from, server.redialFrom);
+                next = next == null || server.redialFrom < next.redialFrom ? server : next;
+            }
+        }
+        if (next == null) {
+            return Limits.NEVER;
+        }
+        double share = (router.queue.earliestDeadline() - scheduler.now) / (2 * Limits.REDIALS_MAX);
+        double stagger = Math.max(Math.min(longest, share), Limits.REDIAL_STAGGER_MIN);
+        double left = from + stagger - scheduler.running;
+        if (left > Limits.EPSILON) {
+            return scheduler.now + left;
+        }
+        if (dials().stream().filter(each -> each.isRedial).count() >= Limits.REDIALS_MAX) {
+            return Limits.NEVER;
+        }
+        router.dialer.connect(next).isRedial = true;
+        return scheduler.now + stagger;
+    }
+
+    /** Closes the redials, and the dials that a redial has overtaken, because {@code winner} has found a ready server. */
+    void end(Connection winner) {
+        winner.server.redialFrom = scheduler.running;
+        for (Connection other : dials()) {
+            if (other.isRedial || winner.isRedial && other.server == winner.server) {
+                other.close();
+            }
+        }
+    }
+
+    /** Returns whether the connection is a redial, and the first dial to its address may yet succeed. */
+    boolean isExtra(Connection connection) {
+        return connection.isRedial && dials().stream().anyMatch(each -> each.server == connection.server && !each.isRedial);
+    }
+
+    private List<Connection> dials() {
+        List<Connection> dials = new ArrayList<>(router.connections);
+        dials.removeIf(each -> each.established);
+        return dials;
+    }
+}
