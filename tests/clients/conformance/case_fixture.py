@@ -25,6 +25,7 @@ SLACK = 0.6  # timing tolerance in seconds; it does not apply to the end of a le
 CANCEL_MARGIN = 1.25  # seconds that a client waits for the response to a cancel (the "cancel at the deadline" rule)
 # Even with the best clock, a client may consider a lock held for at most this fraction of the lease.
 MAX_CLAIMED_FRACTION = 0.98
+REDIALS = 5  # the most redials in progress (the "race connections" rule)
 POLL = 0.03
 ROUND_TRIP = 0.1  # seconds within which a scripted server's response reaches the client, unless the machine stalls
 LEVEL_3 = {"level": 3, "instance": 7}  # the traits of a server that supports every frame but those of claims

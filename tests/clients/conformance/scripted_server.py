@@ -177,9 +177,10 @@ class Server:
         self.is_old = False  # Behave like 0.1.0, which has no INFO or FAILED frames.
         self.is_frozen = False  # Accept connections and data, but send nothing.
         self.is_down = False  # Reset new connections. The port stays bound, so that no other case can get it.
+        self.pick_node = lambda: self  # Returns the server that gets a new connection. A load balancer picks another.
 
     async def start(self):
-        self.listener = await asyncio.get_running_loop().create_server(lambda: Connection(self), sock=self.socket)
+        self.listener = await asyncio.get_running_loop().create_server(lambda: Connection(self.pick_node()), sock=self.socket)
 
     def connections(self):
         return [conn for conn in self.scene.connections if conn.server is self]

@@ -5,7 +5,7 @@ import os
 import re
 import ssl
 
-from tests.clients.conformance.case_fixture import case, sleep_until, took, until
+from tests.clients.conformance.case_fixture import REDIALS, case, sleep_until, took, until
 from tests.clients.conformance.driver_process import Late, need
 from tests.support import frames, lqpki
 
@@ -139,7 +139,8 @@ async def needed(s):
 async def slow_handshake(s, servers):
     ca = await listen(s, servers, reads_after=6)
     await s.hold(await s.client(**ca.client().given()), wait=12)
-    need(len(s.connections) <= 2 * servers, f"the client started {len(s.connections)} handshakes", Late)
+    need(len(s.connections) <= servers + REDIALS, f"the client started {len(s.connections)} handshakes", Late)
+    need(s.seen("A")[0].conn is s.connections[0], "the first handshake did not win", Late)
 
 
 @case("A frozen server does not cause a lost lock, even though its handshake never completes")

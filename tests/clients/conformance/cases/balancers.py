@@ -1,0 +1,113 @@
+"""The "race connections" rule where an address stands for several nodes: a bad node fails no call and costs no lock."""
+
+import asyncio
+
+from tests.clients.conformance.case_fixture import LEVEL_4, REDIALS, SLACK, case, took, until
+from tests.clients.conformance.cases.tls import serving
+from tests.clients.conformance.driver_process import Late, need
+from tests.support import lqpki
+
+FAULTS = {"frozen": {"is_frozen": True}, "hung": {"reads_after": 60}, "unready": {"ready": 0}, "down": {"is_down": True}}
+
+
+async def behind_balancers(s, picks, addresses=1, tls=0):
+    """Returns a client and a node. New connections reach that node for each "b" (bad) in `picks`, and otherwise a good one."""
+    ca = tls and lqpki.Authority(s.folder())
+    await s.listen(2 + addresses, tls=ca and serving(ca.node()), **LEVEL_4)
+    bad, good, *balancers = s.servers
+    picks = iter(picks)
+    for balancer in balancers:
+        balancer.pick_node = lambda: bad if next(picks, None) == "b" else good
+    return await s.client([each.address for each in balancers], **(ca.client().given() if ca else {})), bad
+
+
+@case("A call without a wait gets past five dials to a bad node", fault=("hung", "unready", "down"), addresses=(1, 2), tls=(0, 1))
+async def new_client(s, fault, addresses, tls):
+    client, bad = await behind_balancers(s, "b" * REDIALS, addresses, tls)
+    vars(bad).update(FAULTS[fault])
+    await s.hold(client)
+    await s.only(1, "A", 0)
+
+
+@case("A redial wins against a frozen node, also behind a proxy that ends TLS, and the losers are closed", tls=(0, 1))
+async def losers_are_closed(s, tls):
+    client, bad = await behind_balancers(s, "bbb", tls=tls)
+    bad.is_frozen = True
+    await s.hold(client, wait=4)
+    await until("the end of the other dials", lambda: all(conn.closed for conn in bad.connections()), SLACK)
+
+
+@case("A hedged renewal gets past the frozen node that granted the lock", addresses=(1, 2), tls=(0, 1))
+async def renewal(s, addresses, tls):
+    client, bad = await behind_balancers(s, "b" * REDIALS, addresses, tls)
+    lock = await s.hold(client, lease=10, keep=1)
+    vars(bad).update(FAULTS["frozen"], **FAULTS["hung"])
+    s.serve("K")
+    await asyncio.sleep(10)
+    await client.check(lock).gives("ok")
+
+
+@case("A waiting call that has lost its connection gets past a frozen node")
+async def reconnect(s):
+    client, bad = await behind_balancers(s, "bbbb")
+    call = client.acquire(wait=4)
+    first = await s.next("A")
+    bad.is_frozen = True
+    s.serve("A")
+    first.conn.cut()
+    await call.gives("ok")
+
+
+@case("Dials that hang delay no wait when others to the same address have succeeded")
+async def many_waits(s):
+    client, bad = await behind_balancers(s, "g" + "b" * 8)
+    bad.is_frozen = True
+    calls = [client.acquire(f"job{i}", wait=20) for i in range(64)]
+    await until("every acquire", lambda: len(s.seen("A")) >= len(calls), 3)
+    for request in s.seen("A"):
+        s.grant(request)
+    for call in calls:
+        await call.gives("ok")
+
+
+@case("Redials are spaced and bounded, and the first dial may still win", tls=(0, 1))
+async def slow_server(s, tls):
+    client, _ = await behind_balancers(s, "", tls=tls)
+    s.on_probe, stagger = lambda conn: None, 1 if tls else 0.25
+    s.serve("A")
+    call = client.acquire(wait=60)
+    await until("every redial", lambda: len(s.connections) > REDIALS)
+    await asyncio.sleep(stagger + SLACK)
+    first, *redials = s.connections
+    need(len(redials) == REDIALS, f"the client made {len(redials)} redials", Late)
+    need(redials[-1].opened - call.began >= 0.9 * REDIALS * stagger, "the redials came too soon", Late)
+    first.complete_handshake()
+    await call.gives("ok")
+    await until("the end of the redials", lambda: all(conn.closed for conn in redials), SLACK)
+
+
+@case("Refused redials do not fail a call whose first dial is slow")
+async def redials_refused(s):
+    client, bad = await behind_balancers(s, "g" + "b" * 99)
+    bad.is_down, s.on_probe = True, lambda conn: None
+    s.serve("A")
+    call = client.acquire()
+    await until("more failures than end a call", lambda: len(bad.connections()) > REDIALS + 1)
+    s.connections[0].complete_handshake()
+    await call.gives("ok")
+
+
+@case("A call without a wait fails soon if every node is bad", fault=("unready", "down"))
+async def all_bad(s, fault):
+    client, bad = await behind_balancers(s, "b" * 99)
+    vars(bad).update(FAULTS[fault])
+    took(await client.acquire().gives("unavailable"), 0, 0.1)
+    need(len(s.connections) == 1 + REDIALS, f"the client dialed {len(s.connections)} times", Late)
+
+
+@case("A short wait causes no redial")
+async def short_wait(s):
+    client = await s.start(is_frozen=True)
+    await client.acquire(wait=0.08).gives("unavailable")
+    await asyncio.sleep(0.5)
+    need(len(s.connections) <= 1, f"the client dialed {len(s.connections)} times", Late)
