@@ -135,6 +135,7 @@ func (c *connection) connect(ctx context.Context) (reason byte, err error) {
 	}); err != nil {
 		return 0, err
 	}
+	c.noteProgress()
 	c.stream = c.socket
 	if rt.tls != nil {
 		timeout = handshakeTimeout
@@ -153,6 +154,13 @@ func (c *connection) connect(ctx context.Context) (reason byte, err error) {
 	return reason, err
 }
 
+// noteProgress postpones the next redial, because the TCP or TLS handshake has ended.
+func (c *connection) noteProgress() {
+	c.router.mu.Lock()
+	defer c.router.mu.Unlock()
+	c.server.redialFrom[c.class] = time.Now()
+}
+
 // handshake sends pings and waits for the pong. No request may be sent earlier, because a successful write proves
 // little: the kernel of a frozen server still accepts data, and a TLS server may still reject the client certificate.
 // In both cases an acquire would have an unknown outcome.
@@ -165,6 +173,7 @@ func (c *connection) handshake() (reason byte, err error) {
 	reasonQuery := requestFrame{op: opExtendOnly}
 	// If the write fails, the read below fails too, and may return the server's reason.
 	_, _ = c.stream.Write(probe.appendTo(probe3.appendTo(nil)))
+	c.noteProgress()
 	for sentAt := time.Now(); ; {
 		switch a, err := c.next(); {
 		case err != nil:

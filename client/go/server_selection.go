@@ -25,7 +25,7 @@ type server struct {
 	failure  uint64 // value of the counter router.failures when this server last failed
 	why      *Error // the last failure; reset to nil when the server becomes ready
 
-	redialFrom   [numClasses]time.Time // when its latest dial began or succeeded
+	redialFrom   [numClasses]time.Time // when a dial to it last began or made progress
 	responseTime time.Duration         // how long its latest response took; a waiting acquire only lowers this
 }
 

@@ -24,6 +24,7 @@ void lq_core_tls_started(struct lq_core *core, struct lq_connection *connection,
     if (connection->phase == LQ_CONNECTION_DIALING && !connection->is_secure) {
         lq_server_selection_choose_direction(&core->selection);
         connection->is_secure = true;
+        connection->heard_ms = now_ms;
         connection->due_ms = now_ms + LQ_HANDSHAKE_TIMEOUT_MS;
         restart_stagger(core, connection, now_ms);
     }

@@ -8,6 +8,7 @@ struct dials {
     bool is_dialed[LQ_ADDRESSES_MAX];
     bool may_redial[LQ_ADDRESSES_MAX];
     const struct lq_connection *latest; /* of those whose address may be redialed, or NULL */
+    uint64_t step_ms; /* when one of those last began, or completed its TCP or TLS handshake */
     size_t n_redials;
 };
 
@@ -26,6 +27,7 @@ static struct dials dials_of(const struct lq_core *core)
         if (!awaits_lookup && core->now_ms >= core->addresses[dial->address].backoff_until_ms) {
             dials.may_redial[dial->address] = true;
             dials.latest = dial;
+            dials.step_ms = lq_later(dials.step_ms, lq_later(dial->dialed_ms, dial->heard_ms));
         }
     }
     return dials;
@@ -50,9 +52,10 @@ static bool has_untried_address(const struct lq_core *core, const struct dials *
     return false;
 }
 
-static uint64_t stagger_end_ms(const struct lq_core *core, const struct lq_connection *latest)
+static uint64_t stagger_end_ms(const struct lq_core *core, const struct dials *dials)
 {
-    uint64_t from_ms = lq_later(latest->dialed_ms, core->redial.from_ms);
+    const struct lq_connection *latest = dials->latest;
+    uint64_t from_ms = lq_later(dials->step_ms, core->redial.from_ms);
     uint64_t share_ms = (lq_later(core->redial.by_ms, from_ms) - from_ms) / 2 / LQ_REDIALS_MAX;
     uint64_t longest_ms = latest->is_secure ? LQ_TLS_STAGGER_MAX_MS : LQ_STAGGER_MAX_MS;
 
@@ -70,7 +73,7 @@ uint64_t lq_redial_due_ms(const struct lq_core *core)
         has_untried_address(core, &dials)) {
         return LQ_NEVER;
     }
-    return lq_later(stagger_end_ms(core, dials.latest), core->scarce_until_ms);
+    return lq_later(stagger_end_ms(core, &dials), core->scarce_until_ms);
 }
 
 struct lq_connection *lq_redial_start(struct lq_core *core, uint64_t now_ms)

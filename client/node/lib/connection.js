@@ -64,6 +64,8 @@ class Connection {
   isRacer = false;
   /** Whether it was dialed beside a silent dial to the same address, and has no result yet. */
   isRedial = false;
+  /** The running time at which the dial began, or completed its TCP or TLS handshake. */
+  progressAt = 0;
   /** Whether the 'connected' event was emitted. */
   reported = false;
   /** The shortest measured round-trip time. */
@@ -109,7 +111,7 @@ class Connection {
     this.label = server.endpoint.label;
     this.generation = servers.generation;
 
-    this.attemptStart = this.#quietSince = runningTime();
+    this.attemptStart = this.progressAt = this.#quietSince = runningTime();
     this.#socket = withoutContext(() => withRealTicks(() => this.#connect()));
     this.#identity = credentials?.identity ?? 'this client';
     this.#alarm.set(now() + limits.DIAL_TIMEOUT_MS);
@@ -124,11 +126,11 @@ class Connection {
     socket.unref(); // Pending calls keep the process alive; idle connections must not.
     socket.on('connect', () => {
       socket.setNoDelay(true).setKeepAlive(true, limits.PING_TIMEOUT_MS);
-      this.#quietSince = runningTime();
+      this.progressAt = this.#quietSince = runningTime();
       this.#openingTimeout = credentials ? limits.TLS_STAGGER_MAX_MS + limits.HANDSHAKE_TIMEOUT_MS : limits.PING_TIMEOUT_MS;
     });
     socket.on(credentials ? 'secureConnect' : 'connect', () => {
-      this.#pingedAt = runningTime();
+      this.progressAt = this.#pingedAt = runningTime();
       socket.write(Buffer.concat([wire.PROBE_3, wire.PROBE].map((id) => wire.encode({ op: Op.PING, id, text: '' }))));
     });
     socket.on('data', (bytes) => this.#read(bytes));

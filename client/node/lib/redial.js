@@ -1,8 +1,8 @@
 // Dials a silent address again, because it may stand for several nodes (the "race connections" rule).
 //
 // Once every address is being dialed or has failed, the race continues with redials: further dials to the silent addresses,
-// in turn. An overloaded server is silent too, so redials are few and spaced, and the router closes them as soon as the race
-// has a winner.
+// in turn. An overloaded server is silent too, so redials are few and spaced, and the router closes them as soon as the
+// race has a winner.
 'use strict';
 
 const { now, runningTime } = require('./clock');
@@ -32,7 +32,7 @@ function redial(router, group) {
   const longest = latest.isInTlsHandshake ? TLS_STAGGER_MAX_MS : STAGGER_MAX_MS;
   const share = group.queue.size > 0 ? group.timeLeft(time) / (2 * REDIALS_MAX) : Infinity;
   const stagger = Math.max(Math.min(longest, share), REDIAL_STAGGER_MIN_MS);
-  const left = Math.max(latest.attemptStart ?? 0, group.redialFrom) + stagger - runningTime(time);
+  const left = Math.max(group.redialFrom, ...dials.map(({ progressAt }) => progressAt)) + stagger - runningTime(time);
   if (left > 0) return time + left;
 
   const connection = new Connection(router, silent[group.redialCount++ % silent.length], group);

@@ -129,6 +129,20 @@ LQ_LOOP_TEST(any_dial_to_one_address_may_win, 0, 1 + LQ_REDIALS_MAX)
     ck_assert_uint_eq(closed(), LQ_REDIALS_MAX);
 }
 
+LQ_TEST(progress_postpones_a_redial)
+{
+    struct lq_connection *connection;
+
+    use_addresses(1);
+    (void)acquire(60000, 30, 1000);
+    connection = dial(1000);
+    lq_core_tls_started(core, connection, 1200);
+    expect_no_dial(2199);
+    lq_core_connected(core, connection, 2199);
+    expect_no_dial(3198);
+    ck_assert(dial(3199)->is_redial);
+}
+
 LQ_TEST(name_without_an_address_is_not_redialed)
 {
     use_addresses(1);

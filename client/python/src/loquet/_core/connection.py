@@ -90,8 +90,8 @@ class Connection:
         self._querying_reason = False  # True while the handshake waits for the server to say why it is not ready.
         self._interrupted = False  # After an interruption, a response may be handled a second time.
         self.load = 0  # the number of sent requests that a caller is still waiting for
-        self.established = False
-        self.is_redial = False  # It was dialed beside a silent dial to the same address.
+        self.established: bool = False
+        self.is_redial: bool = False  # It was dialed beside a silent dial to the same address.
         # Whether the server replied to the probe with INFO. If so, it is 0.2.0 or later and supports FAILED, SHARE, EXTEND and WHO.
         self.has_info = False
         self.ready: bool = True  # Whether the server reports that it can commit requests.
@@ -111,11 +111,13 @@ class Connection:
 
     def connected(self) -> None:
         """Reports that the TCP connection is open. A TLS handshake may follow."""
+        self.server.redial_from = self._scheduler.running
         self.opens_by = self._scheduler.running + (limits.HANDSHAKE_TIMEOUT if self._router.config.tls else limits.PING_TIMEOUT)
 
     def opened(self, identity: str | None) -> None:
         """Reports that the transport can carry frames. `identity` is the name in the client's certificate."""
         self._identity, self.pinged_at = identity, self._scheduler.running
+        self.server.redial_from = self._scheduler.running
         self.write(wire.encode(OP_PING, b"", wire.PROBE_3) + wire.encode(OP_PING, b"", wire.PROBE))
 
     def refused(self, text: str) -> None:

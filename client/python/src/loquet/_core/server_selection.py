@@ -31,7 +31,7 @@ class Server:
         self.failure: Failure | None = None
         self.failed_at = self.not_before = -inf
         self.dialed_at = -inf  # by the running clock
-        self.redial_from = -inf  # when its latest dial began or succeeded, by the running clock
+        self.redial_from = -inf  # when a dial to it last began or made progress, by the running clock
         self.backoff = limits.BACKOFF_MIN
         self.response_time = 0.0  # how long its latest response took; a waiting acquire only lowers this
         self.dials = 0  # the number of dials in progress; for an unresolved name, 1 during its lookup

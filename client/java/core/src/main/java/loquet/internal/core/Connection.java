@@ -35,6 +35,8 @@ public final class Connection {
     boolean established;
     /** It was dialed beside a silent dial to the same address. */
     boolean isRedial;
+    /** The TLS handshake is waiting for this client, and not for the server. */
+    boolean isComputing;
     /** Whether the server responded to the probe with INFO, which means that it is 0.2.0 or later. */
     boolean hasInfo;
     /** Whether the server reports that it can commit requests. */
@@ -92,11 +94,18 @@ public final class Connection {
         opensBy = scheduler.running + (core.config.tls() ? Limits.HANDSHAKE_TIMEOUT : Limits.PING_TIMEOUT);
     }
 
+    /** Reports that a worker thread begins or ends a slow step of the TLS handshake. */
+    public void setComputing(boolean computing) {
+        isComputing = computing;
+        server.redialFrom = scheduler.running;
+    }
+
     /** Reports that the transport can carry frames. {@code certificateName} is the name in the client's certificate, or null. */
     public void opened(String certificateName) {
         identity = Objects.requireNonNullElse(certificateName, "this client");
         core.claims.discard(); // Copies of a process that is restored from a snapshot must connect anew, and must not share claims.
         liveness.probed();
+        server.redialFrom = scheduler.running;
         write(Frame.of(Op.PING, "", Protocol.PROBE_3));
         write(Frame.of(Op.PING, "", Protocol.PROBE));
     }

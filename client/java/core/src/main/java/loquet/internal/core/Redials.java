@@ -43,7 +43,9 @@ final class Redials {
         if (dials().stream().filter(each -> each.isRedial).count() >= Limits.REDIALS_MAX) {
             return Limits.NEVER;
         }
-        router.dialer.connect(next).isRedial = true;
+        if (dials().stream().noneMatch(each -> each.isComputing)) { // Another handshake would only slow down a JVM that is short of CPU.
+            router.dialer.connect(next).isRedial = true;
+        }
         return scheduler.now + stagger;
     }
 

@@ -14,7 +14,7 @@ final class Server {
     double notBefore = Limits.LONG_AGO;
     /** By the running clock. */
     double dialedAt = Limits.LONG_AGO;
-    /** When its latest dial began or succeeded, by the running clock. */
+    /** When a dial to it last began or made progress, by the running clock. */
     double redialFrom = Limits.LONG_AGO;
     /** How long its latest response took. A waiting acquire only lowers this. */
     double responseTime;

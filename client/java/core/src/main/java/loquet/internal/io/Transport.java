@@ -155,9 +155,11 @@ final class Transport {
     /** Has a worker do the slow parts of a handshake, which read files, compute keys, and may call an application's trust manager. */
     private void pauseFor(Runnable work) {
         paused = true;
+        connection.setComputing(true);
         setInterest(0);
         network.offload(work, () -> {
             paused = false;
+            connection.setComputing(false);
             try {
                 advanceTls();
                 flush();
