@@ -266,7 +266,8 @@ class Doubting(Claims):
                 self.sessions[connection].output.clear()
             self.wait(4 if ending == "timeout" else 0.1)
             self.assertEqual((self.router.monitor.doubted, self.router.monitor.when, len(self.of("R"))), ({}, inf, 1), ending)
-            self.assertLessEqual(len(self.sessions), 3)
+            self.assertLessEqual(sum(not each.is_redial for each in self.sessions), 3)
+            self.assertLessEqual(sum(each.is_redial for each in self.sessions), limits.REDIALS_MAX)
 
     def test_a_server_that_is_not_ready_is_left_after_a_second(self):
         for outage, attempts in ((0.9, [1]), (1.1, [1, 2])):
