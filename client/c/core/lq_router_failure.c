@@ -30,8 +30,9 @@ static bool record_address_failure(struct lq_core *core, struct lq_connection *c
         lq_router_avoid(core, connection);
         return false;
     }
+    core->selection.is_dial_failure = lq_connection_is_dialing(connection);
     core->selection.failed_dials +=
-        lq_connection_is_dialing(connection) && !lq_redial_is_extra(core, connection);
+        core->selection.is_dial_failure && !lq_redial_is_extra(core, connection);
     if (connection->is_parked) {
         lq_server_selection_failed_at(&core->selection, connection->address);
         core->wants_lookup |= why == LQ_WHY_PING_TIMEOUT || why == LQ_WHY_DIAL;

@@ -113,7 +113,7 @@ bool lq_server_selection_all_failed(const struct lq_server_selection *selection,
 
 bool lq_server_selection_extend_round(struct lq_server_selection *selection, uint64_t now_ms)
 {
-    if (selection->failed_dials == 0 || selection->failed_dials > LQ_REDIALS_MAX) {
+    if (!selection->is_dial_failure || selection->failed_dials > LQ_REDIALS_MAX) {
         return false;
     }
     selection->backoff_ms = LQ_BACKOFF_MIN_MS;

@@ -21,13 +21,14 @@
 #include <stdint.h>
 
 struct lq_server_selection {
-    size_t n;                               /* number of addresses, indexed from 0 */
-    size_t at;                              /* the current address, in use or next to be tried */
-    size_t failed;                          /* failures in the current pass over the addresses */
-    uint64_t failures;                      /* total number of failures */
-    uint64_t failed_in[LQ_ADDRESSES_MAX];   /* value of `failures` at each address's last failure */
-    uint64_t ready_in;                      /* value of `failures` when a server was last ready */
-    uint64_t failed_dials;                  /* since then, except extra ones (lq_redial.h) */
+    size_t n;                             /* number of addresses, indexed from 0 */
+    size_t at;                            /* the current address, in use or next to be tried */
+    size_t failed;                        /* failures in the current pass over the addresses */
+    uint64_t failures;                    /* total number of failures */
+    uint64_t failed_in[LQ_ADDRESSES_MAX]; /* value of `failures` at each address's last failure */
+    uint64_t ready_in;                    /* value of `failures` when a server was last ready */
+    uint64_t failed_dials;                /* since then, except extra ones (lq_redial.h) */
+    bool is_dial_failure; /* the latest failure was not that of an open connection */
     uint64_t response_ms[LQ_ADDRESSES_MAX]; /* how long each address took for its last response */
     uint64_t attempt;                       /* increases with each new attempt to connect */
     bool is_proven;         /* a connection to the current address has become usable */
@@ -72,8 +73,8 @@ void lq_server_selection_failed_at(struct lq_server_selection *selection, size_t
 bool lq_server_selection_all_failed(const struct lq_server_selection *selection, uint64_t failures);
 
 /* Called before a request fails because every address has failed. An address may stand for several
- * nodes, so this returns true, and shortens the backoff, if 1 to LQ_REDIALS_MAX dials have
- * failed since a server was last ready. */
+ * nodes, so this returns true, and shortens the backoff, if a dial has just failed, and at most
+ * LQ_REDIALS_MAX have since a server was last ready. */
 bool lq_server_selection_extend_round(struct lq_server_selection *selection, uint64_t now_ms);
 
 /* Stops using `address` and advances to the next address. Does nothing if `address` is not the
