@@ -189,6 +189,8 @@ struct lq_request_params {
     /* RELEASE: the lease's conservative expiry, or 0. If the release begins before it, NOT_HELD for
      * a resent attempt counts as RELEASED. */
     uint64_t ends_ms;
+    /* RENEW: when the lock counts as lost, or 0. It hastens the hedges, but ends nothing. */
+    uint64_t lost_ms;
     /* RELEASE: without a definite response, continue in the background. `lease_ms` is then the longest
      * lease that the lock may have, or 0 if that is unknown. */
     bool is_persistent;
@@ -200,8 +202,6 @@ struct lq_request_params {
     /* ACQUIRE, RENEW: 1,000 to LQ_LEASE_MAX_MS. RENEW also accepts 0, which keeps the lease's
      * current length and leaves its expiry unknown to the client. */
     uint32_t lease_ms;
-    /* RENEW: when the lock counts as lost, or 0. It hastens the hedges, but ends nothing. */
-    uint64_t lost_ms;
     /* RENEW: if true, the renewal need not shorten a lease that ends later than requested */
     bool extends_only;
     uint32_t wait_ms; /* ACQUIRE: 0 to LQ_WAIT_MAX_MS; determines the deadline */

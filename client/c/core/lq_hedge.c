@@ -24,24 +24,6 @@ static uint64_t scale(uint64_t duration_ms, double factor)
     return (uint64_t)((double)duration_ms * factor);
 }
 
-/* Returns the time from the latest attempt until `by_ms`, or until the lock is lost if that comes first. */
-static uint64_t time_left_ms(const struct lq_operation *request, uint64_t by_ms)
-{
-    if (request->hedge.wanted_by_ms > request->encoded_ms) {
-        by_ms = lq_earlier(by_ms, request->hedge.wanted_by_ms);
-    }
-    return by_ms - request->encoded_ms;
-}
-
-uint64_t lq_hedge_late_ms(const struct lq_operation *request)
-{
-    uint64_t left_ms =
-        lq_earlier(time_left_ms(request, request->step_by_ms), LQ_REQUEST_TIMEOUT_MS);
-
-    return request->encoded_ms +
-           lq_later(scale(left_ms, LQ_HEDGE_LATE_FRACTION), LQ_RESPONSE_TIMEOUT_MIN_MS);
-}
-
 /* Returns whether the request has borrowed the connection of waiting acquires. */
 static bool is_among_waits(const struct lq_connection *connection)
 {
@@ -66,7 +48,8 @@ static uint64_t hedge_ms(const struct lq_core *core, const struct lq_operation *
 {
     size_t address = request->connection->address;
     uint64_t usual_ms = address == SIZE_MAX ? 0 : core->selection.response_ms[address];
-    uint64_t left_ms = time_left_ms(request, lq_later(request->step_by_ms, request->overtime_ms));
+    uint64_t left_ms =
+        lq_operation_time_left_ms(request, lq_later(request->step_by_ms, request->overtime_ms));
     double fraction =
         request->overtime_ms != 0 ? LQ_HEDGE_RENEWAL_FRACTION : LQ_HEDGE_SLOW_FRACTION;
     uint64_t slow_ms = lq_earlier(scale(usual_ms, LQ_HEDGE_SLOW_FACTOR), scale(left_ms, fraction));

@@ -14,9 +14,6 @@
 
 #include "lq_operation.h"
 
-/* Returns from when the response to the frame that was just sent is late. */
-uint64_t lq_hedge_late_ms(const struct lq_operation *request);
-
 /* Sends a late request again, or pings its server and sets the time of the next check. */
 void lq_hedge_tick(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 

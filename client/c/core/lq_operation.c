@@ -6,7 +6,6 @@
 #include "lq_connection.h"
 #include "lq_core_impl.h"
 #include "lq_feature_level.h"
-#include "lq_hedge.h"
 #include "lq_mem.h"
 
 /* ---- Timers. */
@@ -150,6 +149,24 @@ void lq_operation_renumber(struct lq_core *core, struct lq_operation *request)
     }
 }
 
+uint64_t lq_operation_time_left_ms(const struct lq_operation *request, uint64_t by_ms)
+{
+    if (request->hedge.wanted_by_ms > request->encoded_ms) {
+        by_ms = lq_earlier(by_ms, request->hedge.wanted_by_ms);
+    }
+    return by_ms - request->encoded_ms;
+}
+
+/* Returns from when the response to an idempotent frame is late. */
+static uint64_t late_ms(const struct lq_operation *request)
+{
+    uint64_t left_ms =
+        lq_earlier(lq_operation_time_left_ms(request, request->step_by_ms), LQ_REQUEST_TIMEOUT_MS);
+    uint64_t part_ms = (uint64_t)((double)left_ms * LQ_HEDGE_LATE_FRACTION);
+
+    return request->encoded_ms + lq_later(part_ms, LQ_RESPONSE_TIMEOUT_MIN_MS);
+}
+
 void lq_operation_sent(struct lq_core *core, struct lq_operation *request)
 {
     struct lq_operation_outcome *outcome = &request->outcome;
@@ -176,7 +193,7 @@ void lq_operation_sent(struct lq_core *core, struct lq_operation *request)
                request->role == LQ_OPERATION_WATCH) {
         request->failover_ms = LQ_NEVER;
     } else {
-        request->failover_ms = lq_hedge_late_ms(request);
+        request->failover_ms = late_ms(request);
     }
     lq_operation_set_timer(core, request);
 }

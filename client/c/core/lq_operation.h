@@ -165,6 +165,10 @@ void lq_operation_set_timer(struct lq_core *core, struct lq_operation *request);
  * `step_by_ms`, so the caller must set the request's timer. */
 bool lq_operation_prolong(struct lq_operation *request, uint64_t now_ms);
 
+/* Returns the time from the latest attempt until `by_ms`, or until an explicit renewal's lock is lost
+ * if that comes first. */
+uint64_t lq_operation_time_left_ms(const struct lq_operation *request, uint64_t by_ms);
+
 /* Adapts a queued request to its connection's server, just before it is encoded. */
 void lq_operation_prepare(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
