@@ -55,9 +55,11 @@ func (rt *router) dial(ctx context.Context, d *pendingDial) {
 	defer rt.unlock()
 	isWanted := ctx.Err() == nil
 	rt.endDial(d)
+	s.awaitsFirstDial = rt.isExtra(d)
+	defer func() { s.awaitsFirstDial = false }()
 	if isWanted && err == nil && c.ready {
 		rt.endRedials(d)
-	} else if isWanted && !rt.isExtra(d) {
+	} else if isWanted && !s.awaitsFirstDial {
 		rt.failedDials++
 	}
 	isSurplus := class == waitClass && rt.waitConnsLeft() <= 0 && slices.ContainsFunc(rt.conns[class], (*connection).isResponsive)

@@ -27,6 +27,8 @@ type server struct {
 
 	redialFrom   [numClasses]time.Time // when a dial to it last began or made progress
 	responseTime time.Duration         // how long its latest response took; a waiting acquire only lowers this
+
+	awaitsFirstDial bool // set while the result of an extra dial is handled, whose failure must not end the round
 }
 
 func (s *server) refusesTLS() bool { return s.why != nil && s.why.Kind == ErrTLS }
@@ -88,7 +90,10 @@ func (rt *router) failed(s *server, why *Error) {
 	now := time.Now()
 	rt.skipServer(s)
 	rt.failures++
-	s.failure, s.why = rt.failures, why
+	s.why = why
+	if !s.awaitsFirstDial {
+		s.failure = rt.failures
+	}
 	if s.refusesTLS() {
 		s.resumeAt = now.Add(tlsBackoff*3/4 + jitter(tlsBackoff/2))
 	} else if !now.Before(s.resumeAt) { // Connections that fail together increase the backoff only once.

@@ -31,8 +31,10 @@ static bool record_address_failure(struct lq_core *core, struct lq_connection *c
         return false;
     }
     core->selection.is_dial_failure = lq_connection_is_dialing(connection);
-    core->selection.failed_dials +=
-        core->selection.is_dial_failure && !lq_redial_is_extra(core, connection);
+    if (core->selection.is_dial_failure && lq_redial_is_extra(core, connection)) {
+        return true; /* the round lasts until the first dial ends */
+    }
+    core->selection.failed_dials += core->selection.is_dial_failure;
     if (connection->is_parked) {
         lq_server_selection_failed_at(&core->selection, connection->address);
         core->wants_lookup |= why == LQ_WHY_PING_TIMEOUT || why == LQ_WHY_DIAL;

@@ -315,8 +315,10 @@ class Router {
     if (connection.established && connection.state === 'closed') servers.lookUpAll(); // The name may have moved.
     // If an established connection breaks, the server is not marked as failed, because a new connection may succeed.
     if (!connection.established || connection.state === 'open') {
+      const { failureNumber } = server;
       servers.recordFailure(server, failure);
-      if (!isExtra(connection)) servers.failedDials++;
+      if (isExtra(connection)) server.failureNumber = failureNumber; // The round lasts until the first dial ends.
+      else servers.failedDials++;
     }
     connection.isRedial = false;
     if (server === servers.current) {

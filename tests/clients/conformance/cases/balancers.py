@@ -3,6 +3,7 @@
 import asyncio
 
 from tests.clients.conformance.case_fixture import LEVEL_4, REDIALS, SLACK, case, took, until
+from tests.clients.conformance.cases.quotas import CONNECTION_QUOTA
 from tests.clients.conformance.cases.tls import serving
 from tests.clients.conformance.driver_process import Late, need
 from tests.support import lqpki
@@ -93,6 +94,18 @@ async def redials_refused(s):
     s.serve("A")
     call = client.acquire()
     await until("more failures than end a call", lambda: len(bad.connections()) > REDIALS + 1)
+    s.connections[0].complete_handshake()
+    await call.gives("ok")
+
+
+@case("Nor do they if the other addresses are dead")
+async def redials_refused_beside_dead_servers(s):
+    s.dead_server()
+    s.dead_server()
+    s.on_probe = lambda conn: conn is s.connections[0] or conn.end(CONNECTION_QUOTA)
+    s.serve("A")
+    call = (await s.start(**LEVEL_4)).acquire()
+    await until("several redials", lambda: len(s.connections) > 4 or call.ended)
     s.connections[0].complete_handshake()
     await call.gives("ok")
 

@@ -384,8 +384,12 @@ class Router:
                 jitter = min(limits.RECONNECT_JITTER, self._stagger(inf))
                 self._waits_not_before = self.scheduler.now + self.config.rng.uniform(0, jitter)
         self.look_up(server.endpoint)
-        self.servers.failed_dials += not is_extra(self, connection)
+        failed_at = server.failed_at
         self._fail_over(server, failure)
+        if is_extra(self, connection):
+            server.failed_at = failed_at  # The round lasts until the first dial ends.
+        else:
+            self.servers.failed_dials += 1
         self._fail_hopeless()
         self.sweep_soon()
         self.dispatch()

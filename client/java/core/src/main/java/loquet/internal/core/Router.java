@@ -332,10 +332,13 @@ final class Router {
             }
         }
         dialer.lookUp(server.endpoint);
-        if (!dialer.redials.isExtra(connection)) {
+        double failedAt = server.failedAt;
+        dialer.failOver(server, failure);
+        if (dialer.redials.isExtra(connection)) {
+            server.failedAt = failedAt; // The round lasts until the first dial ends.
+        } else {
             servers.failedDials++;
         }
-        dialer.failOver(server, failure);
         failHopeless();
         sweepSoon();
         dispatch();
