@@ -318,7 +318,7 @@ class Router {
       const { failureNumber } = server;
       servers.recordFailure(server, failure);
       if (isExtra(connection)) server.failureNumber = failureNumber; // The round lasts until the first dial ends.
-      else servers.failedDials++;
+      else if (!connection.reported) servers.failedDials++;
     }
     connection.isRedial = false;
     if (server === servers.current) {

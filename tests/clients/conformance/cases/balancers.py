@@ -71,6 +71,25 @@ async def many_waits(s):
         await call.gives("ok")
 
 
+@case("Connections that fail with their node do not use up the further dials", fault=("unready", "down"))
+async def busy_client(s, fault):
+    client, bad = await behind_balancers(s, "b" * 99)
+    await s.hold(client)
+    for i in range(64):
+        client.acquire(f"job{i}", wait=20)
+    await until("every acquire", lambda: len(s.seen("A")) > 64)
+    picks = iter([bad] * 4)
+    s.servers[2].pick_node = lambda: next(picks, s.servers[1])
+    s.serve("AC")
+    before = len(s.connections)
+    if fault == "down":
+        bad.crash()
+    else:
+        bad.announce(0)
+    await until("a new dial", lambda: len(s.connections) > before)
+    await client.acquire("other").gives("ok")
+
+
 @case("Redials are spaced and bounded, and the first dial may still win", tls=(0, 1))
 async def slow_server(s, tls):
     client, _ = await behind_balancers(s, "", tls=tls)

@@ -338,6 +338,7 @@ class Router:
         """Records that the server of `connection` is ready. Switches to that server if the preferred one is failing or slow."""
         server, first = connection.server, self.servers.rotation[0]
         server.clear_failure()
+        connection.was_ready = True
         self._first_contact.cancel()
         self.level, self.servers.failed_dials = connection.level, 0
         if self.level >= LEVEL_WATCH:
@@ -388,7 +389,7 @@ class Router:
         self._fail_over(server, failure)
         if is_extra(self, connection):
             server.failed_at = failed_at  # The round lasts until the first dial ends.
-        else:
+        elif not connection.was_ready:
             self.servers.failed_dials += 1
         self._fail_hopeless()
         self.sweep_soon()

@@ -35,6 +35,8 @@ public final class Connection {
     boolean established;
     /** It was dialed beside a silent dial to the same address. */
     boolean isRedial;
+    /** If so, its failure is not that of a dial. */
+    boolean wasReady;
     /** The TLS handshake is waiting for this client, and not for the server. */
     boolean isComputing;
     /** Whether the server responded to the probe with INFO, which means that it is 0.2.0 or later. */

@@ -287,6 +287,7 @@ final class Router {
         Server preferred = servers.preferred();
         server.clearFailure();
         servers.failedDials = 0;
+        connection.wasReady = true;
         firstContact.end();
         boolean preferredIsSlower = preferred.dials > 0 && preferred.dialedAt < server.dialedAt;
         if (!works(preferred) || preferredIsSlower) {
@@ -336,7 +337,7 @@ final class Router {
         dialer.failOver(server, failure);
         if (dialer.redials.isExtra(connection)) {
             server.failedAt = failedAt; // The round lasts until the first dial ends.
-        } else {
+        } else if (!connection.wasReady) {
             servers.failedDials++;
         }
         failHopeless();
