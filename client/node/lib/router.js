@@ -155,7 +155,12 @@ class Router {
    */
   failOver(from) {
     if (from.usable && this.servers.count > 1) this.servers.next();
-    if (from.usable) this.#suspectSince = now() - limits.RESPONSE_TIMEOUT_MIN_MS;
+    if (from.usable) {
+      this.#suspectSince = now() - limits.RESPONSE_TIMEOUT_MIN_MS;
+      for (const other of this.#waits.usable()) {
+        if (other !== from && other.receivedAt <= this.#suspectSince && other.awaited.size === 0) other.verify();
+      }
+    }
     from.retire();
     this.#onServerChange();
   }
