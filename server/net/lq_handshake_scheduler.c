@@ -75,7 +75,12 @@ static uint64_t track_queue(struct lq_handshake_scheduler *scheduler, uint64_t n
 void lq_handshake_scheduler_abandoned(struct lq_handshake_scheduler *scheduler,
                                       struct lq_scheduled *conn, uint64_t now_ms)
 {
-    if (elapsed_ms(scheduler->queue_since_ms, now_ms) >= LQ_HANDSHAKE_BUSY_MS &&
+    bool is_behind_others =
+        lq_handshake_scheduler_is_queued(conn) &&
+        lq_eviction_nth(&scheduler->stages[conn->stage], lq_eviction_address(&conn->in_all), 0) !=
+            &conn->in_stage;
+    if (!is_behind_others &&
+        elapsed_ms(scheduler->queue_since_ms, now_ms) >= LQ_HANDSHAKE_BUSY_MS &&
         elapsed_ms(conn->in_all.since_ms, now_ms) >= scheduler->latest_wait_ms) {
         scheduler->is_shedding = true;
     }

@@ -152,3 +152,21 @@ LQ_LOOP_TEST(a_storm_is_served_in_order_although_spare_dials_close, 0, 2)
         ck_assert_uint_eq(storm[i].started_ms - storm[i].arrived_ms, (i + 1) * COST_MS);
     }
 }
+
+LQ_TEST(a_short_wait_of_another_address_does_not_reorder_a_storm)
+{
+    enum { STORM = 100 };
+    for (int i = 0; i < STORM; i++) {
+        dial(0, LQ_HANDSHAKE_MS);
+    }
+    pass(1000);
+    for (uint64_t i = 0; i < 10; i++) {
+        dial(0, 500 + i * COST_MS);
+    }
+    pass(500);
+    dial(1, LQ_HANDSHAKE_MS);
+    pass(LQ_HANDSHAKE_MS);
+    for (int i = 1; i < STORM; i++) {
+        ck_assert_uint_gt(clients[i].started_ms, clients[i - 1].started_ms);
+    }
+}
