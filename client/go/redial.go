@@ -26,17 +26,26 @@ func (rt *router) redial(class connClass, now time.Time, except *server) time.Du
 	if len(silent) == 0 || rt.countRedials(class) >= maxRedials {
 		return maxTimerDelay
 	}
-	longest := maxStagger
-	if rt.tls != nil {
-		longest = maxTLSStagger
-	}
-	stagger := max(min(longest, rt.shortestTimeLeft(now)/(2*maxRedials)), minRedialStagger)
 	slices.SortFunc(silent, func(a, b *server) int { return a.redialFrom[class].Compare(b.redialFrom[class]) })
+	stagger := rt.redialStagger(silent[0], now)
 	if left := stagger - now.Sub(silent[len(silent)-1].redialFrom[class]); left > 0 {
 		return left
 	}
 	rt.startDial(&pendingDial{server: silent[0], class: class, isRedial: true}, now)
 	return stagger
+}
+
+func (rt *router) redialStagger(s *server, now time.Time) time.Duration {
+	stagger := maxStagger
+	if isOutage := rt.failedDials > maxRedials && s.why != nil; isOutage || rt.tls != nil {
+		stagger = maxRedialStagger
+	}
+	for kind := range rt.queues {
+		if q := &rt.queues[kind]; q.len() > 0 && requestKind(kind) != watchKind { // A watch is repeated without a limit.
+			stagger = min(stagger, q.wantedBy(now).Sub(now)/maxRedials)
+		}
+	}
+	return max(stagger, minRedialStagger)
 }
 
 func (rt *router) countRedials(class connClass) (count int) {

@@ -11,8 +11,9 @@ import (
 // A requestQueue holds the requests that wait for a connection, in FIFO order. It also knows which of them has the
 // least time left.
 type requestQueue struct {
-	fifo    list.List
-	urgency urgencyHeap
+	fifo     list.List
+	urgency  urgencyHeap
+	earliest time.Time // for wantedBy: the earliest since the queue was empty
 }
 
 func (q *requestQueue) len() int { return len(q.urgency) }
@@ -23,7 +24,23 @@ func (q *requestQueue) first() *request { return q.fifo.Front().Value.(*request)
 // earliestDue returns when the most urgent request times out. The queue must not be empty.
 func (q *requestQueue) earliestDue() time.Time { return q.urgency[0].due }
 
+// wantedBy returns when it is too late for the most urgent request to get a connection. For a renewal, that is when its
+// lock is lost. That request may have left, but the queue must not be empty.
+func (q *requestQueue) wantedBy(now time.Time) time.Time {
+	if q.earliest.After(now) {
+		return q.earliest
+	}
+	return q.earliestDue()
+}
+
 func (q *requestQueue) push(r *request) {
+	by := r.due
+	if r.overtime.After(by) {
+		by = r.overtime
+	}
+	if q.len() == 0 || by.Before(q.earliest) {
+		q.earliest = by
+	}
 	r.element = q.fifo.PushBack(r)
 	heap.Push(&q.urgency, r)
 }

@@ -174,12 +174,13 @@ static void renew(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms)
 
     lq_core_set_timer(&core->due_leases, &lease->turn, LQ_NEVER);
     core->n_renewals++;
-    lease->renewal = lq_operation_begin(core, &params, LQ_OPERATION_LEASE, now_ms);
+    lease->renewal = lq_operation_new(core, &params, LQ_OPERATION_LEASE, now_ms);
     lease->renewal->lease = lease;
     lease->renewal->overtime_ms = kill_ms(lease);
     lease->renewal->is_capped = lease->is_capped;
     lease->began_ms = now_ms;
     lease->hinted_ms = LQ_NEVER;
+    lq_operation_start(core, lease->renewal, LQ_OP_RENEW, until_ms);
     lq_router_borrow(core, lease->renewal);
     lq_heap_move(&core->leases, &lease->timer, due_ms(lease));
 }

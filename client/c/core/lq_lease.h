@@ -65,6 +65,9 @@ struct lq_lease {
     uint64_t hold_until_ms; /* the maximum hold time, or LQ_NEVER */
     /* the servers have rejected a renewal because the lease exceeds their current maximum */
     bool is_capped;
+    /* A job is terminated at the plan's `lease_term_ms`, so renewals must find a server before then.
+     * The caller may set it after lq_core_start_auto_renewal. */
+    bool has_job;
     bool left_stray; /* an automatic renewal went unanswered and may still be executed */
     enum lq_lease_state state;
     enum loquet_loss loss; /* valid in the state LQ_LEASE_LOST */

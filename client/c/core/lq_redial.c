@@ -42,10 +42,15 @@ static bool awaits_dial(const struct lq_core *core)
            core->n_dialing[LQ_CONNECTION_COMMON] + core->n_dialing[LQ_CONNECTION_WAITING] > 0;
 }
 
+static bool has_failed(const struct lq_core *core, size_t address)
+{
+    return core->selection.failed_in[address] > core->selection.ready_in;
+}
+
 static bool has_untried_address(const struct lq_core *core, const struct dials *dials)
 {
     for (size_t i = 0; i < core->selection.n; i++) {
-        if (!dials->is_dialed[i] && core->selection.failed_in[i] <= core->selection.ready_in) {
+        if (!dials->is_dialed[i] && !has_failed(core, i)) {
             return true;
         }
     }
@@ -56,8 +61,11 @@ static uint64_t stagger_end_ms(const struct lq_core *core, const struct dials *d
 {
     const struct lq_connection *latest = dials->latest;
     uint64_t from_ms = lq_later(dials->step_ms, core->redial.from_ms);
-    uint64_t share_ms = (lq_later(core->redial.by_ms, from_ms) - from_ms) / 2 / LQ_REDIALS_MAX;
-    uint64_t longest_ms = latest->is_secure ? LQ_TLS_STAGGER_MAX_MS : LQ_STAGGER_MAX_MS;
+    uint64_t share_ms = (lq_later(core->redial.by_ms, from_ms) - from_ms) / LQ_REDIALS_MAX;
+    bool is_outage =
+        core->selection.failed_dials > LQ_REDIALS_MAX && has_failed(core, latest->address);
+    uint64_t longest_ms =
+        latest->is_secure || is_outage ? LQ_REDIAL_STAGGER_MAX_MS : LQ_STAGGER_MAX_MS;
 
     return lq_later(from_ms + lq_later(lq_earlier(share_ms, longest_ms), LQ_REDIAL_STAGGER_MIN_MS),
                     latest->excused_until_ms);

@@ -11,7 +11,7 @@
 
 struct lq_redial {
     uint64_t from_ms; /* when the latest redial began, or the latest dial succeeded */
-    uint64_t by_ms;   /* the deadline of the most urgent unsent request */
+    uint64_t by_ms;   /* the earliest lq_stagger_wanted_by_ms of the unsent requests */
     size_t address;   /* the address of the latest redial */
 };
 

@@ -299,7 +299,7 @@ void lq_router_count_dial(struct lq_core *core, struct lq_connection *connection
 
 void lq_router_add_dial(struct lq_core *core, struct lq_connection *connection, uint64_t now_ms)
 {
-    core->redial.by_ms = lq_stagger_deadline_ms(core);
+    core->redial.by_ms = lq_stagger_urgency(core).wanted_by_ms;
     connection->due_ms = now_ms + LQ_DIAL_TIMEOUT_MS;
     lq_list_append(&core->open, &connection->link);
     connection->dialed_ms = now_ms;

@@ -270,7 +270,7 @@ static void insert(struct lq_core *core, struct lq_operation *request)
 
     core->is_unsorted[kind] |= queue->prev != queue && number_at(queue->prev) > request->number;
     lq_list_append(queue, &request->link);
-    core->redial.by_ms = lq_earlier(core->redial.by_ms, request->step_by_ms);
+    core->redial.by_ms = lq_earlier(core->redial.by_ms, lq_stagger_wanted_by_ms(core, request));
     if (kind == LQ_CONNECTION_WAITING) {
         core->n_queued_waits++;
         lq_tls_backoff_limit_jitter(core, request);

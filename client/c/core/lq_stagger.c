@@ -1,6 +1,7 @@
 #include "lq_stagger.h"
 
 #include "lq_core_impl.h"
+#include "lq_lease.h"
 
 /* Returns whether the server has done its part of the TLS handshake, and so is not frozen. */
 static bool is_verifying(const struct lq_connection *connection)
@@ -32,17 +33,35 @@ bool lq_stagger_shorten(const struct lq_core *core, struct lq_connection *connec
     return true;
 }
 
-uint64_t lq_stagger_deadline_ms(const struct lq_core *core)
+uint64_t lq_stagger_wanted_by_ms(const struct lq_core *core, const struct lq_operation *request)
 {
-    uint64_t by_ms = LQ_NEVER;
+    if (request->role == LQ_OPERATION_WATCH) {
+        return LQ_NEVER;
+    }
+    if (request->lease != NULL) {
+        const struct lq_renewal_plan *plan = &request->lease->plan;
+        return request->lease->has_job && plan->lease_term_ms > core->now_ms ? plan->lease_term_ms
+                                                                             : plan->lease_kill_ms;
+    }
+    return request->hedge.wanted_by_ms > core->now_ms
+               ? lq_earlier(request->step_by_ms, request->hedge.wanted_by_ms)
+               : request->step_by_ms;
+}
+
+struct lq_urgency lq_stagger_urgency(const struct lq_core *core)
+{
+    struct lq_urgency urgency = {LQ_NEVER, LQ_NEVER};
 
     for (size_t kind = 0; kind < LQ_CONNECTION_N_KINDS; kind++) {
         const struct lq_list *queue = &core->queues[kind];
         for (struct lq_list *at = queue->next; at != queue; at = at->next) {
-            by_ms = lq_earlier(by_ms, LQ_CONTAINER(at, struct lq_operation, link)->step_by_ms);
+            const struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
+            urgency.deadline_ms = lq_earlier(urgency.deadline_ms, request->step_by_ms);
+            urgency.wanted_by_ms =
+                lq_earlier(urgency.wanted_by_ms, lq_stagger_wanted_by_ms(core, request));
         }
     }
-    return by_ms;
+    return urgency;
 }
 
 void lq_stagger_start(const struct lq_core *core, struct lq_connection *connection, uint64_t now_ms)
@@ -54,7 +73,7 @@ void lq_stagger_start(const struct lq_core *core, struct lq_connection *connecti
     }
     connection->lookup_ms = LQ_NEVER;
     connection->stagger_ms = now_ms + longest_ms(connection);
-    (void)lq_stagger_shorten(core, connection, lq_stagger_deadline_ms(core));
+    (void)lq_stagger_shorten(core, connection, lq_stagger_urgency(core).deadline_ms);
     if (core->selection.n == 1 && connection->phase != LQ_CONNECTION_OPEN) {
         connection->lookup_ms = core->resolved_ms != 0 ? connection->stagger_ms : LQ_NEVER;
         connection->stagger_ms = LQ_NEVER;

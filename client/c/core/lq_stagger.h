@@ -7,8 +7,16 @@
 
 #include "lq_connection.h"
 
-/* Returns the deadline of the most urgent unsent request, or LQ_NEVER. */
-uint64_t lq_stagger_deadline_ms(const struct lq_core *core);
+/* Returns when it is too late for a request to get a connection. For a renewal, that is when its lock
+ * is lost. A watch is repeated without a limit, and gets LQ_NEVER. */
+uint64_t lq_stagger_wanted_by_ms(const struct lq_core *core, const struct lq_operation *request);
+
+/* The earliest times among the unsent requests, or LQ_NEVER. */
+struct lq_urgency {
+    uint64_t deadline_ms, wanted_by_ms;
+};
+
+struct lq_urgency lq_stagger_urgency(const struct lq_core *core);
 
 /* Sets `connection->stagger_ms`. A parked connection has no stagger, and neither has a new
  * connection to the only address. If that address has a host name, `connection->lookup_ms` is set

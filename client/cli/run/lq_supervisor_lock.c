@@ -116,6 +116,7 @@ static void update_renewal(struct lq_supervisor *supervisor, size_t index, uint6
     }
     lq_core_interrupt_auto_renewal(core_of(supervisor), lease);
     lq_core_start_auto_renewal(core_of(supervisor), lease, &params, &known);
+    lease->has_job = true;
     if (supervisor->report.continued_unlocked) {
         lease->instance = held->instance; /* another may have given the token to someone else */
     }

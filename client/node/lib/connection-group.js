@@ -31,6 +31,8 @@ class ConnectionGroup {
   redialCount = 0;
   /** The earliest `wantedBy` in the queue. It may belong to a request that has left the queue. */
   #earliest = Infinity;
+  /** The same for `timeToConnect`. */
+  #connectBy = Infinity;
 
   /** @param {boolean} waits whether the group is for waiting acquires */
   constructor(waits) {
@@ -40,6 +42,8 @@ class ConnectionGroup {
   /** @param {Request} request */
   add(request) {
     if (this.queue.size === 0 || request.wantedBy < this.#earliest) this.#earliest = request.wantedBy;
+    const connectBy = request.purpose === 'renewal' ? request.deadline : request.wantedBy;
+    if (this.queue.size === 0 || connectBy < this.#connectBy) this.#connectBy = connectBy;
     if (this.queue.size === 0) this.queue = new Set(); // See PendingRequests.add.
     this.queue.add(request);
   }
@@ -52,6 +56,11 @@ class ConnectionGroup {
       this.#earliest = Math.max(earliest, time + RESCAN_MS);
     }
     return this.#earliest - time;
+  }
+
+  /** @param {number} time Like `timeLeft`, but a renewal has until its lock is lost. */
+  timeToConnect(time) {
+    return this.#connectBy > time ? this.#connectBy - time : this.timeLeft(time);
   }
 
   usable() {

@@ -58,6 +58,8 @@ module.exports = {
   REDIALS_MAX: 5,
   /** However short the wait is, a healthy nearby server is dialed only once. */
   REDIAL_STAGGER_MIN_MS: 100,
+  /** The longest stagger of a redial with TLS or in an outage, when other clients are dialing too. */
+  REDIAL_STAGGER_MAX_MS: 2000,
   /** A race dials a server that has failed again after this long. */
   RACE_RETRY_MS: 500,
   /** How long a request that has tried every known address waits for names to be resolved again. */

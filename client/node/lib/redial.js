@@ -7,7 +7,7 @@
 
 const { now, runningTime } = require('./clock');
 const { Connection } = require('./connection');
-const { REDIALS_MAX, REDIAL_STAGGER_MIN_MS, STAGGER_MAX_MS, TLS_STAGGER_MAX_MS } = require('./limits');
+const { REDIALS_MAX, REDIAL_STAGGER_MAX_MS, REDIAL_STAGGER_MIN_MS, STAGGER_MAX_MS } = require('./limits');
 
 /** @import {ConnectionGroup} from './connection-group' */
 
@@ -29,8 +29,9 @@ function redial(router, group) {
   if (silent.length === 0 || hasUntried || dials.filter(({ isRedial }) => isRedial).length >= REDIALS_MAX) return Infinity;
 
   const latest = dials[dials.length - 1];
-  const longest = latest.isInTlsHandshake ? TLS_STAGGER_MAX_MS : STAGGER_MAX_MS;
-  const share = group.queue.size > 0 ? group.timeLeft(time) / (2 * REDIALS_MAX) : Infinity;
+  const isOutage = router.servers.failedDials > REDIALS_MAX && latest.server.failure;
+  const longest = latest.isInTlsHandshake || isOutage ? REDIAL_STAGGER_MAX_MS : STAGGER_MAX_MS;
+  const share = group.queue.size > 0 ? group.timeToConnect(time) / REDIALS_MAX : Infinity;
   const stagger = Math.max(Math.min(longest, share), REDIAL_STAGGER_MIN_MS);
   const left = Math.max(group.redialFrom, ...dials.map(({ progressAt }) => progressAt)) + stagger - runningTime(time);
   if (left > 0) return time + left;

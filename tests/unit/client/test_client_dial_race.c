@@ -104,7 +104,7 @@ LQ_TEST(unready_server_does_not_win)
 
 LQ_LOOP_TEST(redial_stagger_follows_the_wait, 0, 3)
 {
-    static const uint32_t waits_ms[] = {60000, 2000, 300}, staggers_ms[] = {250, 200, 100};
+    static const uint32_t waits_ms[] = {60000, 1000, 300}, staggers_ms[] = {250, 200, 100};
 
     use_addresses(1);
     (void)acquire(waits_ms[_i], 30, 1000);
@@ -137,10 +137,10 @@ LQ_TEST(progress_postpones_a_redial)
     (void)acquire(60000, 30, 1000);
     connection = dial(1000);
     lq_core_tls_started(core, connection, 1200);
-    expect_no_dial(2199);
-    lq_core_connected(core, connection, 2199);
-    expect_no_dial(3198);
-    ck_assert(dial(3199)->is_redial);
+    expect_no_dial(3199);
+    lq_core_connected(core, connection, 3199);
+    expect_no_dial(5198);
+    ck_assert(dial(5199)->is_redial);
 }
 
 LQ_TEST(name_without_an_address_is_not_redialed)

@@ -58,7 +58,7 @@ LQ_LOOP_TEST(first_to_answer_is_used, 0, 2)
     ck_assert_uint_ne(connections[0]->address, connections[1]->address);
     for (uint64_t now_ms = 2000; now_ms < 10900; now_ms += 100) {
         lq_core_tick(core, now_ms);
-        if (now_ms >= 3000 && now_ms <= 7000 && now_ms % LQ_TLS_STAGGER_MAX_MS == 0) {
+        if (now_ms > 2000 && now_ms % LQ_REDIAL_STAGGER_MAX_MS == 0) {
             ck_assert(start_handshake(now_ms)->is_redial);
         }
         expect_no_dial(now_ms);
@@ -66,7 +66,7 @@ LQ_LOOP_TEST(first_to_answer_is_used, 0, 2)
     }
     ck_assert_int_eq(written(finish_handshake(connections[_i], true, 10900), 10900).op, 'A');
     ck_assert(lq_core_is_closed(connections[1 - _i]));
-    ck_assert_uint_eq(closed(), 1 + LQ_REDIALS_MAX);
+    ck_assert_uint_eq(closed(), 5); /* with four redials */
 }
 
 LQ_TEST(handshake_outlives_its_request)

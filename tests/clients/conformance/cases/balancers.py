@@ -2,7 +2,7 @@
 
 import asyncio
 
-from tests.clients.conformance.case_fixture import LEVEL_4, REDIALS, SLACK, case, took, until
+from tests.clients.conformance.case_fixture import LEVEL_4, REDIALS, SLACK, between, case, took, until
 from tests.clients.conformance.cases.quotas import CONNECTION_QUOTA
 from tests.clients.conformance.cases.tls import serving
 from tests.clients.conformance.driver_process import Late, need
@@ -90,10 +90,10 @@ async def busy_client(s, fault):
     await client.acquire("other").gives("ok")
 
 
-@case("Redials are spaced and bounded, and the first dial may still win", tls=(0, 1))
-async def slow_server(s, tls):
-    client, _ = await behind_balancers(s, "", tls=tls)
-    s.on_probe, stagger = lambda conn: None, 1 if tls else 0.25
+@case("Redials are spaced and bounded, and the first dial may still win")
+async def slow_server(s):
+    client, _ = await behind_balancers(s, "")
+    s.on_probe, stagger = lambda conn: None, 0.25
     s.serve("A")
     call = client.acquire(wait=60)
     await until("every redial", lambda: len(s.connections) > REDIALS)
@@ -104,6 +104,27 @@ async def slow_server(s, tls):
     first.complete_handshake()
     await call.gives("ok")
     await until("the end of the redials", lambda: all(conn.closed for conn in redials), SLACK)
+
+
+@case("With TLS, a holder that has time redials only every 2 s, so that a reconnect storm does not multiply")
+async def storm(s):
+    client, node = await behind_balancers(s, "b" * 99, tls=1)
+    await s.hold(client, lease=30, keep=1)
+    renewal = await s.next("K")  # The first event of the lock's watch causes it.
+    node.reads_after, before = 60, len(s.connections)
+    renewal.conn.cut()
+    await until("two redials", lambda: len(s.connections) >= before + 3)
+    between("the second redial came", s.connections[before + 2].opened - s.connections[before].opened, 4, 4)
+
+
+@case("In an outage, redials do not defeat the backoff from a server that is slow to say that it is not ready")
+async def slow_failures(s):
+    client = await s.start(ready=0, **LEVEL_4)
+    client.acquire(wait=60)
+    await until("an outage", lambda: len(s.connections) > 2 + REDIALS)
+    s.on_probe, before = lambda conn: asyncio.get_running_loop().call_later(0.6, conn.complete_handshake), len(s.connections)
+    await asyncio.sleep(5)
+    need(len(s.connections) - before <= 5, f"the client dialed {len(s.connections) - before} times in 5 s", Late)
 
 
 @case("Refused redials do not fail a call whose first dial is slow")
@@ -117,7 +138,7 @@ async def redials_refused(s):
     await call.gives("ok")
 
 
-@case("Nor do they if the other addresses are dead")
+@case("Refused redials do not fail such a call if the other addresses are dead either")
 async def redials_refused_beside_dead_servers(s):
     s.dead_server()
     s.dead_server()

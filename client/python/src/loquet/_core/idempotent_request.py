@@ -98,6 +98,7 @@ class IdempotentRequest:
         request = Request(operation, self._op, self._number, self._key, self._real_deadline())
         request.lease_ms, request.policy, request.extend_ms = self._lease_ms, self.policy, self.extend_ms
         request.claim, request.granted_by, request.token = self.claim, self.granted_by, self.token
+        request.wanted_by = min(max(request.deadline, self.overtime), self.wanted_by)
         return request
 
     def _real_deadline(self) -> float:

@@ -17,14 +17,16 @@ if TYPE_CHECKING:
     from .router import Router
 
 
-def start_redial(router: Router, longest: float) -> float:
-    """Starts a redial if one is due. `longest` limits the stagger. Returns the time at which to call this function again."""
+def start_redial(router: Router) -> float:
+    """Starts a redial if one is due. Returns the time at which to call this function again."""
     now, servers = router.scheduler.now, router.servers.rotation
     silent = [each for each in servers if each.dials and each.address and now >= each.not_before]
     has_untried = any(not each.dials and not each.failure for each in servers)
     if not silent or has_untried or sum(each.is_redial for each in _dials(router)) >= limits.REDIALS_MAX:
         return inf
-    share = (router.queue.earliest_deadline() - now) / (2 * limits.REDIALS_MAX)
+    is_outage = router.servers.failed_dials > limits.REDIALS_MAX and all(each.failure for each in silent)
+    longest = limits.REDIAL_STAGGER_MAX if router.config.tls or is_outage else limits.STAGGER_MAX
+    share = (router.queue.wanted_by(now) - now) / limits.REDIALS_MAX
     stagger = max(min(longest, share), limits.REDIAL_STAGGER_MIN)
     left = max(each.redial_from for each in silent) + stagger - router.scheduler.running
     if left > limits.EPSILON:

@@ -115,6 +115,7 @@ class RenewalQueue:
         requested_ms = 0 if lease.capped else lease.lease_ms
         request = Request(lease, renewal_op(requested_ms), lease.token, lease.key, now + seconds)
         request.lease_ms, request.extend_ms, request.policy = requested_ms, lease.lease_ms, RetryPolicy.ENDLESS
+        request.wanted_by = deadline
         self._running[lease] = tuple.__new__(_Timing, (slow_at, now, scheduler.running, deadline))
         lease.attempt, lease.hinted = request, False
         if slow_at < self._sweeper.when:

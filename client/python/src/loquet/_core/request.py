@@ -47,7 +47,7 @@ class RetryPolicy(enum.Enum):
 class Request:
     __slots__ = ("operation", "op", "number", "key", "deadline", "lease_ms", "limit", "extend_ms", "waits", "policy", "queued_at",
                  "sent_at", "sent_running", "connection", "response", "failure", "is_open", "unwanted", "abandoned", "value", "claim",
-                 "granted_by", "pool", "sends_list", "token")
+                 "granted_by", "pool", "sends_list", "token", "wanted_by")
     value: bytes  # set only for acquires
     sends_list: bool  # set only for acquires; whether a server has asked for the pool's list
     token: int  # set only for idempotent requests; the token that a check asks about
@@ -60,6 +60,7 @@ class Request:
         self.number = number
         self.key = key
         self.deadline = deadline
+        self.wanted_by = deadline  # when it is too late for a connection; for a renewal, when its lock is lost
         # Parameters. The creator sets those that apply to the opcode.
         self.lease_ms = 0
         self.limit = 1

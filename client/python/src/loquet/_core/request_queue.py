@@ -21,6 +21,7 @@ class RequestQueue:
         self.lanes = (self.idempotent, self.attempts, self.waits)
         self._deadlines: list[tuple[float, int, Request]] = []  # a heap, which may still contain removed requests
         self._order = itertools.count()
+        self._wanted_by = inf  # the earliest since the queue was empty
 
     def lane(self, request: Request) -> OrderedDict[Request, None]:
         return self.waits if request.waits else self.attempts if request.op in ACQUIRES or request.streams else self.idempotent
@@ -31,6 +32,8 @@ class RequestQueue:
             heapify(live)
             self._deadlines = live
         heappush(self._deadlines, (request.deadline, next(self._order), request))
+        if not request.streams:  # A watch is repeated without a limit.
+            self._wanted_by = min(self._wanted_by, request.wanted_by)
         self.requests[request] = None
         self.lane(request)[request] = None
 
@@ -39,6 +42,11 @@ class RequestQueue:
         self.requests.pop(request, None)
         if not self.requests:
             self._deadlines.clear()
+            self._wanted_by = inf
+
+    def wanted_by(self, now: float) -> float:
+        """Returns when it is too late for the most urgent request to get a connection. That request may have left."""
+        return self._wanted_by if self._wanted_by > now else self.earliest_deadline()
 
     def earliest_deadline(self) -> float:
         while self._deadlines and self._deadlines[0][2] not in self.requests:

@@ -271,7 +271,7 @@ class Router:
         if not wanted:
             return inf
         longest = limits.TLS_STAGGER_MAX if self.config.tls else limits.STAGGER_MAX
-        return min(self._race(wanted, self._stagger(longest)), start_redial(self, longest))
+        return min(self._race(wanted, self._stagger(longest)), start_redial(self))
 
     def _race(self, wanted: int, stagger: float) -> float:
         now, running, again = self.scheduler.now, self.scheduler.running, inf

@@ -30,7 +30,7 @@ final class Dialer {
         this.core = core;
         this.scheduler = core.scheduler;
         this.router = router;
-        redials = new Redials(scheduler, router);
+        redials = new Redials(core, router);
     }
 
     boolean isIdle(Connection connection) {
@@ -72,7 +72,7 @@ final class Dialer {
         int forWaits = (router.queue.waits.size() + Limits.WAITS_PER_CONNECTION - 1) / Limits.WAITS_PER_CONNECTION;
         int wanted = Math.min((needsShared ? 1 : 0) + Math.min(forWaits, Math.max(router.roomForWaits(), 1)), Limits.DIALS_MAX);
         double longest = core.config.tls() ? Limits.TLS_STAGGER_MAX : Limits.STAGGER_MAX;
-        return wanted == 0 ? Limits.NEVER : Math.min(race(wanted, stagger(longest)), redials.start(longest));
+        return wanted == 0 ? Limits.NEVER : Math.min(race(wanted, stagger(longest)), redials.start());
     }
 
     private double race(int wanted, double stagger) {

@@ -87,6 +87,7 @@ final class IdempotentRequest extends Operation<Request> {
     private void attempt() {
         boolean needsFreshId = op == Op.WATCH || op == Op.ABANDON || op == Op.CHECK;
         request = new Request(this, op, needsFreshId ? core.nextId() : number, realDeadline());
+        request.wantedBy = Math.min(Math.max(request.deadline, overtime), wantedBy);
         request.retry = retry;
         request.leaseMs = leaseMs;
         request.extendMs = extendMs;

@@ -64,6 +64,8 @@ public final class Limits {
     static final int REDIALS_MAX = 5;
     /** However short the wait is, a healthy nearby server is dialed only once. */
     static final double REDIAL_STAGGER_MIN = 0.1;
+    /** The longest stagger of a redial with TLS or in an outage, when other clients are dialing too. */
+    static final double REDIAL_STAGGER_MAX = 2;
     /** While a dial is overdue, the host names are resolved again at this interval. */
     static final double LOOKUP_GAP = 1;
     /** The most concurrent dials to a healthy server. */

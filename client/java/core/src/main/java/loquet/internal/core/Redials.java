@@ -12,14 +12,16 @@ import java.util.List;
 final class Redials {
     private final Scheduler scheduler;
     private final Router router;
+    private final boolean usesTls;
 
-    Redials(Scheduler scheduler, Router router) {
-        this.scheduler = scheduler;
+    Redials(Core core, Router router) {
+        scheduler = core.scheduler;
+        usesTls = core.config.tls();
         this.router = router;
     }
 
-    /** Starts a redial if one is due. {@code longest} limits the stagger. Returns the time at which to call this method again. */
-    double start(double longest) {
+    /** Starts a redial if one is due. Returns the time at which to call this method again. */
+    double start() {
         Server next = null;
         double from = Limits.LONG_AGO;
         for (Server server : router.servers.rotation) {
@@ -34,7 +36,9 @@ final class Redials {
         if (next == null) {
             return Limits.NEVER;
         }
-        double share = (router.queue.earliestDeadline() - scheduler.now) / (2 * Limits.REDIALS_MAX);
+        boolean isOutage = router.servers.failedDials > Limits.REDIALS_MAX && next.failure != null;
+        double longest = usesTls || isOutage ? Limits.REDIAL_STAGGER_MAX : Limits.STAGGER_MAX;
+        double share = (router.queue.wantedBy(scheduler.now) - scheduler.now) / Limits.REDIALS_MAX;
         double stagger = Math.max(Math.min(longest, share), Limits.REDIAL_STAGGER_MIN);
         double left = from + stagger - scheduler.running;
         if (left > Limits.EPSILON) {

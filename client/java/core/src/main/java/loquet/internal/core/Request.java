@@ -35,6 +35,8 @@ final class Request {
     final long number;
     final String key;
     double deadline;
+    /** When it is too late for a connection. For a renewal, that is when its lock is lost. */
+    double wantedBy;
 
     // Parameters. The creator sets those that apply to the opcode.
     Retry retry = Retry.UNLESS_DENIED;
@@ -81,6 +83,7 @@ final class Request {
         this.number = number;
         this.key = operation.key;
         this.deadline = deadline;
+        wantedBy = deadline;
     }
 
     boolean isOpen() {

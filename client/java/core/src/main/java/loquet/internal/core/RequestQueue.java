@@ -19,6 +19,8 @@ final class RequestQueue {
     /** Every request, with the deadline that it had when it was added. */
     private final Map<Request, Double> deadlines = new LinkedHashMap<>();
     private final TreeMap<Double, Integer> deadlineCounts = new TreeMap<>();
+    /** The earliest since the queue was empty. */
+    private double wantedBy = Limits.NEVER;
 
     Set<Request> lane(Request request) {
         if (request.isAcquire()) {
@@ -28,6 +30,9 @@ final class RequestQueue {
     }
 
     void add(Request request) {
+        if (!request.isWatch()) { // A watch is repeated without a limit.
+            wantedBy = Math.min(wantedBy, request.wantedBy);
+        }
         lane(request).add(request);
         deadlines.put(request, request.deadline);
         deadlineCounts.merge(request.deadline, 1, Integer::sum);
@@ -38,6 +43,9 @@ final class RequestQueue {
         if (deadline != null) {
             lane(request).remove(request);
             deadlineCounts.computeIfPresent(deadline, (time, count) -> count == 1 ? null : count - 1);
+        }
+        if (isEmpty()) {
+            wantedBy = Limits.NEVER;
         }
     }
 
@@ -55,6 +63,11 @@ final class RequestQueue {
 
     List<Request> snapshot() {
         return List.copyOf(deadlines.keySet());
+    }
+
+    /** Returns when it is too late for the most urgent request to get a connection. That request may have left. */
+    double wantedBy(double now) {
+        return wantedBy > now ? wantedBy : earliestDeadline();
     }
 
     double earliestDeadline() {
