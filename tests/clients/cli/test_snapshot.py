@@ -112,7 +112,8 @@ class Snapshot(CliCase):
         other = self.start_durable("other")
         for server, code in (self.node.client, 78), (other.address, 0):
             port = free_port()
-            run = self.start("snapshot", "save", self.file, "--wait", PATIENCE, "--admin", other.admin_text(), f"--endpoints=127.0.0.1:{port}")
+            run = self.start("snapshot", "save", self.file, "--wait", PATIENCE, "--admin", other.admin_text(),
+                             f"--endpoints=127.0.0.1:{port}")
             self.assertIn("unchecked", run.stderr.readline())
             with Proxy(server, ("127.0.0.1", port)):
                 self.assertEqual(run.end()[0], code)
