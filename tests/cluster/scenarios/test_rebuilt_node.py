@@ -21,7 +21,8 @@ class Rebuilt(test_durable.DurableCase):
         first.kill()
         shutil.rmtree(self.data)
         first.configure_durable().start().wait_ready()
-        advice = "node 1 at %s:%d is a cluster of its own.* correct the addresses.* empty only its data directory.* member replace 1" % first.admin
+        advice = "node 1 at %s:%d is a cluster of its own" % first.admin
+        advice += ".* correct the addresses.* empty only its data directory.* member replace 1"
         self.assertRegex(str(self.loquet(nodes, "status", code=77)["notes"]), advice)
         first.stop()
         first.configure(initial_cluster(*nodes)).start()
@@ -29,7 +30,8 @@ class Rebuilt(test_durable.DurableCase):
         first.logged("not serving: another cluster responds at an initial member's address")
         self.assertRegex(self.loquet(nodes, "cluster", "join", code=78)["message"], advice)
         for words in (("member", "add", "3", third.peer_text), ("cluster", "end-quarantine", "--force")):
-            self.assertRegex(self.loquet([first], *words, code=78)["message"], "another cluster responds.* remove that address.* empty only.* replace 1$")
+            self.assertRegex(self.loquet([first], *words, code=78)["message"],
+                             "another cluster responds.* remove that address.* empty only.* replace 1$")
         self.assertEqual([node.wait_ready().status()["replaced_by"] for node in (second, third)], [None, None])
 
         second.kill()
