@@ -67,6 +67,11 @@ class DriverLoad(ProgramLoad):
     """Runs conformance drivers that contend for the same keys. `mix` comes from drivers(), and the `level` option is
     the cluster's feature level."""
 
+    def __init__(self, *arguments, **options):
+        """Returns once all drivers run. They start in turn, each within its own time limit."""
+        super().__init__(*arguments, **options)
+        self.process.stdout.readline()
+
     def command(self, nodes, mix, seed, name, options):
         self.programs, self.callers = list(mix), 2 * len(mix)
         arguments = {"out": self.out, "seed": seed, "addresses": [node.client for node in nodes], "drivers": mix, **options}

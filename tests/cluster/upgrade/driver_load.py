@@ -102,6 +102,7 @@ async def record(out, seed, addresses, level, drivers):
                 jobs.append(hold_throughout(client, finished))
             if level >= 4:
                 jobs.append(share_pool(client, pool_for(drivers), taken, finished))
+        print("started", flush=True)
         await together(jobs)
 
 
