@@ -39,6 +39,7 @@ type connection struct {
 	// held.
 	ready, draining, closed bool
 
+	isExtra       bool                // it comes from an extra dial (see redial.go), and has never been ready
 	suspected     bool                // an acquire could not wait any longer for the pong; see router_assign.go
 	barred        bool                // suspected, and not even used as a last resort, because its server is in doubt
 	inDoubt       bool                // the connection is in router.inDoubt
@@ -283,12 +284,12 @@ func (c *connection) suspend(why *Error) {
 	c.endWatches(why)
 	c.armWatchdog()
 	c.announce(false, why)
-	c.router.failed(c.server, why)
+	c.serverFailed(why)
 }
 
 // resume records that the server is ready.
 func (c *connection) resume() {
-	c.ready = true
+	c.ready, c.isExtra = true, false
 	c.announce(!c.draining, nil)
 	c.router.reached(c.server)
 	c.router.setLevel(c.level)
@@ -351,7 +352,7 @@ func (c *connection) closeFailed(why *Error) {
 	c.close(why)
 	isUnproven := !c.answered && c.ready && c.pinged.IsZero()
 	if isUnproven && time.Since(c.openedAt) < probeAfter {
-		c.router.failed(c.server, why)
+		c.serverFailed(why)
 	} else if inUse {
 		c.router.skipServer(c.server)
 	}

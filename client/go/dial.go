@@ -55,11 +55,10 @@ func (rt *router) dial(ctx context.Context, d *pendingDial) {
 	defer rt.unlock()
 	isWanted := ctx.Err() == nil
 	rt.endDial(d)
-	s.awaitsFirstDial = rt.isExtra(d)
-	defer func() { s.awaitsFirstDial = false }()
+	c.isExtra = rt.isExtra(d)
 	if isWanted && err == nil && c.ready {
 		rt.endRedials(d)
-	} else if isWanted && !s.awaitsFirstDial {
+	} else if isWanted && !c.isExtra {
 		rt.failedDials++
 	}
 	isSurplus := class == waitClass && rt.waitConnsLeft() <= 0 && slices.ContainsFunc(rt.conns[class], (*connection).isResponsive)
@@ -73,7 +72,7 @@ func (rt *router) dial(ctx context.Context, d *pendingDial) {
 	}
 	if err != nil && isWanted {
 		rt.recordScarcity(s, err)
-		rt.failed(s, dialError(s.endpoint, err))
+		c.serverFailed(dialError(s.endpoint, err))
 	}
 }
 

@@ -27,8 +27,6 @@ type server struct {
 
 	redialFrom   [numClasses]time.Time // when a dial to it last began or made progress
 	responseTime time.Duration         // how long its latest response took; a waiting acquire only lowers this
-
-	awaitsFirstDial bool // set while the result of an extra dial is handled, whose failure must not end the round
 }
 
 func (s *server) refusesTLS() bool { return s.why != nil && s.why.Kind == ErrTLS }
@@ -85,15 +83,26 @@ func (rt *router) drainServer(s *server) {
 	})
 }
 
-// failed records a failure of s and starts its backoff.
+// failed records a failure of s, which ends its turn in this round, and starts its backoff.
 func (rt *router) failed(s *server, why *Error) {
+	rt.failures++
+	s.failure = rt.failures
+	rt.backOff(s, why)
+}
+
+// serverFailed records a failure of c's server. After an extra dial, the round lasts until the first dial ends.
+func (c *connection) serverFailed(why *Error) {
+	if c.isExtra {
+		c.router.backOff(c.server, why)
+	} else {
+		c.router.failed(c.server, why)
+	}
+}
+
+func (rt *router) backOff(s *server, why *Error) {
 	now := time.Now()
 	rt.skipServer(s)
-	rt.failures++
 	s.why = why
-	if !s.awaitsFirstDial {
-		s.failure = rt.failures
-	}
 	if s.refusesTLS() {
 		s.resumeAt = now.Add(tlsBackoff*3/4 + jitter(tlsBackoff/2))
 	} else if !now.Before(s.resumeAt) { // Connections that fail together increase the backoff only once.

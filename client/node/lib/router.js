@@ -320,10 +320,9 @@ class Router {
     if (connection.established && connection.state === 'closed') servers.lookUpAll(); // The name may have moved.
     // If an established connection breaks, the server is not marked as failed, because a new connection may succeed.
     if (!connection.established || connection.state === 'open') {
-      const { failureNumber } = server;
-      servers.recordFailure(server, failure);
-      if (isExtra(connection)) server.failureNumber = failureNumber; // The round lasts until the first dial ends.
-      else if (!connection.reported) servers.failedDials++;
+      const counts = !isExtra(connection); // The round lasts until the first dial ends.
+      servers.recordFailure(server, failure, { counts });
+      if (counts && !connection.reported) servers.failedDials++;
     }
     connection.isRedial = false;
     if (server === servers.current) {

@@ -105,10 +105,11 @@ class ServerSelection {
    * Records that a server is unusable.
    * @param {Server} server
    * @param {Failure} failure
+   * @param {{counts?: boolean}} [options] whether the server has now had its turn in this round
    */
-  recordFailure(server, failure) {
+  recordFailure(server, failure, { counts = true } = {}) {
     server.failure = failure;
-    server.failureNumber = ++this.failureCount;
+    if (counts) server.failureNumber = ++this.failureCount;
     server.failedAt = runningTime();
     if (failure.type === TlsError) server.refusedUntil = now() + TLS_BACKOFF_MS * (0.75 + Math.random() / 2);
   }

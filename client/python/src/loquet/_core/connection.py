@@ -91,7 +91,7 @@ class Connection:
         self._interrupted = False  # After an interruption, a response may be handled a second time.
         self.load = 0  # the number of sent requests that a caller is still waiting for
         self.established: bool = False
-        self.was_ready: bool = False  # If so, its failure is not that of a dial.
+        self.was_ready: bool = False  # Whether its server has ever been ready. Until then, a failure counts as a failed dial.
         self.is_redial: bool = False  # It was dialed beside a silent dial to the same address.
         # Whether the server replied to the probe with INFO. If so, it is 0.2.0 or later and supports FAILED, SHARE, EXTEND and WHO.
         self.has_info = False

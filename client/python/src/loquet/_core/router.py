@@ -322,7 +322,7 @@ class Router:
             self.servers.rotate_to(moved)
         for server in self.servers.rotation:
             if server.endpoint == endpoint and not server.address:
-                server.dials = 0
+                server.dials, server.failed_at = 0, self.scheduler.now
                 self._fail_over(server, endpoint.unresolved(problem))
         self._fail_hopeless()
         self.dispatch()
@@ -385,12 +385,10 @@ class Router:
                 jitter = min(limits.RECONNECT_JITTER, self._stagger(inf))
                 self._waits_not_before = self.scheduler.now + self.config.rng.uniform(0, jitter)
         self.look_up(server.endpoint)
-        failed_at = server.failed_at
+        if not is_extra(self, connection):  # The round lasts until the first dial ends.
+            server.failed_at = self.scheduler.now
+            self.servers.failed_dials += not connection.was_ready
         self._fail_over(server, failure)
-        if is_extra(self, connection):
-            server.failed_at = failed_at  # The round lasts until the first dial ends.
-        elif not connection.was_ready:
-            self.servers.failed_dials += 1
         self._fail_hopeless()
         self.sweep_soon()
         self.dispatch()

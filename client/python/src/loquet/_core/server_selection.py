@@ -46,7 +46,7 @@ class Server:
         return self.failure is not None and self.failure.error is TlsError
 
     def fail(self, failure: Failure, now: float, rng: random.Random) -> None:
-        self.failure, self.failed_at = failure, now
+        self.failure = failure
         if self.is_denied():
             self.not_before = now + limits.BACKOFF_MAX * rng.uniform(0.9, 1.2)
         elif now >= self.not_before:  # Connections that fail together increase the backoff only once.

@@ -35,7 +35,7 @@ public final class Connection {
     boolean established;
     /** It was dialed beside a silent dial to the same address. */
     boolean isRedial;
-    /** If so, its failure is not that of a dial. */
+    /** Whether its server has ever been ready. Until then, a failure counts as a failed dial. */
     boolean wasReady;
     /** The TLS handshake is waiting for this client, and not for the server. */
     boolean isComputing;

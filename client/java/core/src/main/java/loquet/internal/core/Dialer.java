@@ -186,6 +186,7 @@ final class Dialer {
         for (Server server : List.copyOf(router.servers.rotation)) {
             if (server.endpoint.equals(endpoint) && server.address == null) {
                 server.dials = 0;
+                server.failedAt = scheduler.now;
                 failOver(server, server.unresolved(problem));
             }
         }

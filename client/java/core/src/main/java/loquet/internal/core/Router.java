@@ -333,13 +333,11 @@ final class Router {
             }
         }
         dialer.lookUp(server.endpoint);
-        double failedAt = server.failedAt;
-        dialer.failOver(server, failure);
-        if (dialer.redials.isExtra(connection)) {
-            server.failedAt = failedAt; // The round lasts until the first dial ends.
-        } else if (!connection.wasReady) {
-            servers.failedDials++;
+        if (!dialer.redials.isExtra(connection)) { // The round lasts until the first dial ends.
+            server.failedAt = scheduler.now;
+            servers.failedDials += connection.wasReady ? 0 : 1;
         }
+        dialer.failOver(server, failure);
         failHopeless();
         sweepSoon();
         dispatch();

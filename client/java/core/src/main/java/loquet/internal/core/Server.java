@@ -50,7 +50,6 @@ final class Server {
 
     void fail(Failure cause, double now, SplittableRandom random) {
         failure = cause;
-        failedAt = now;
         if (isDenied()) {
             notBefore = now + Limits.BACKOFF_MAX * random.nextDouble(1, 1.2);
         } else if (now >= notBefore) { // Connections that fail together increase the backoff only once.
