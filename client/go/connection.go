@@ -278,6 +278,7 @@ func (c *connection) drain(why *Error) {
 // suspend stops using the connection because its server is not ready.
 func (c *connection) suspend(why *Error) {
 	if c.ready {
+		c.router.lostAt = time.Now()
 		c.ready, c.suspendedRun = false, c.router.running.read(time.Now())
 	}
 	c.requeue()
@@ -349,6 +350,9 @@ func (c *connection) closeFailed(why *Error) {
 		return
 	}
 	inUse := c.isUsable()
+	if inUse {
+		c.router.lostAt = time.Now()
+	}
 	c.close(why)
 	isUnproven := !c.answered && c.ready && c.pinged.IsZero()
 	if isUnproven && time.Since(c.openedAt) < probeAfter {

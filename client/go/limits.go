@@ -78,6 +78,7 @@ const (
 	maxTLSStagger      = time.Second            // the same for a TLS handshake; longer, so that a reconnect storm is not multiplied
 	minRedialStagger   = 100 * time.Millisecond // so that a healthy nearby server is dialed only once, however short the wait is
 	maxRedialStagger   = 2 * time.Second        // with TLS or in an outage, when other clients are dialing too
+	maxRedialPause     = 5 * time.Second        // longest time without redials after losing a TLS connection
 	maxRedials         = 5                      // further dials to addresses that are silent or have failed
 	minStagger         = 5 * time.Millisecond
 	probeAfter         = time.Second      // a connection that was silent this long is pinged before it carries an acquire

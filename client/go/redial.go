@@ -27,25 +27,37 @@ func (rt *router) redial(class connClass, now time.Time, except *server) time.Du
 		return maxTimerDelay
 	}
 	slices.SortFunc(silent, func(a, b *server) int { return a.redialFrom[class].Compare(b.redialFrom[class]) })
-	stagger := rt.redialStagger(silent[0], now)
-	if left := stagger - now.Sub(silent[len(silent)-1].redialFrom[class]); left > 0 {
+	wantedBy := rt.wantedBy(now)
+	stagger := max(min(wantedBy.Sub(now)/maxRedials, rt.longestRedialStagger(silent[0])), minRedialStagger)
+	left := stagger - now.Sub(silent[len(silent)-1].redialFrom[class])
+	if rt.tls != nil {
+		// A node's clients all lose it at once, and then queue for TLS handshakes, where redials only add load.
+		// So the first dial gets half of the time to itself.
+		left = max(left, rt.lostAt.Add(min(wantedBy.Sub(rt.lostAt)/2, maxRedialPause)).Sub(now))
+	}
+	if left > 0 {
 		return left
 	}
 	rt.startDial(&pendingDial{server: silent[0], class: class, isRedial: true}, now)
 	return stagger
 }
 
-func (rt *router) redialStagger(s *server, now time.Time) time.Duration {
-	stagger := maxStagger
+func (rt *router) longestRedialStagger(s *server) time.Duration {
 	if isOutage := rt.failedDials > maxRedials && s.why != nil; isOutage || rt.tls != nil {
-		stagger = maxRedialStagger
+		return maxRedialStagger
 	}
+	return maxStagger
+}
+
+// wantedBy returns when it is too late for the most urgent request to get a connection. A watch is repeated without a limit.
+func (rt *router) wantedBy(now time.Time) time.Time {
+	left := time.Hour
 	for kind := range rt.queues {
-		if q := &rt.queues[kind]; q.len() > 0 && requestKind(kind) != watchKind { // A watch is repeated without a limit.
-			stagger = min(stagger, q.wantedBy(now).Sub(now)/maxRedials)
+		if q := &rt.queues[kind]; q.len() > 0 && requestKind(kind) != watchKind {
+			left = min(left, q.wantedBy(now).Sub(now))
 		}
 	}
-	return max(stagger, minRedialStagger)
+	return now.Add(left)
 }
 
 func (rt *router) countRedials(class connClass) (count int) {

@@ -52,6 +52,7 @@ type router struct {
 	failures      uint64 // total number of server failures so far
 	dialing       []*pendingDial
 	failedDials   uint64               // since a server was last ready, except extra ones
+	lostAt        time.Time            // when a ready server was last lost
 	lookups       map[endpoint]*lookup // has an entry for each endpoint with a host name
 	waitDialAfter time.Time            // connections for waiting acquires are not dialed before this time
 	mayConflict   bool                 // a server has reported a cluster instance ID that may differ from the others

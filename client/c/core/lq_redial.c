@@ -71,6 +71,15 @@ static uint64_t stagger_end_ms(const struct lq_core *core, const struct dials *d
                     latest->excused_until_ms);
 }
 
+/* A node's clients all lose it at once, and then queue for TLS handshakes, where redials only add
+ * load. So the first dial gets half of the time to itself. */
+static uint64_t pause_end_ms(const struct lq_redial *redial)
+{
+    uint64_t half_ms = (lq_later(redial->by_ms, redial->lost_ms) - redial->lost_ms) / 2;
+
+    return redial->lost_ms == 0 ? 0 : redial->lost_ms + lq_earlier(half_ms, LQ_REDIAL_PAUSE_MAX_MS);
+}
+
 uint64_t lq_redial_due_ms(const struct lq_core *core)
 {
     if (!awaits_dial(core)) {
@@ -81,7 +90,8 @@ uint64_t lq_redial_due_ms(const struct lq_core *core)
         has_untried_address(core, &dials)) {
         return LQ_NEVER;
     }
-    return lq_later(stagger_end_ms(core, &dials), core->scarce_until_ms);
+    return lq_later(stagger_end_ms(core, &dials),
+                    lq_later(pause_end_ms(&core->redial), core->scarce_until_ms));
 }
 
 struct lq_connection *lq_redial_start(struct lq_core *core, uint64_t now_ms)

@@ -12,6 +12,7 @@
 struct lq_redial {
     uint64_t from_ms; /* when the latest redial began, or the latest dial succeeded */
     uint64_t by_ms;   /* the earliest lq_stagger_wanted_by_ms of the unsent requests */
+    uint64_t lost_ms; /* when a ready TLS connection was last lost, or 0 */
     size_t address;   /* the address of the latest redial */
 };
 

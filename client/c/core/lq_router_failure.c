@@ -21,6 +21,9 @@ static bool was_stale(const struct lq_connection *connection, enum lq_why why)
 static bool record_address_failure(struct lq_core *core, struct lq_connection *connection,
                                    enum lq_why why, uint64_t now_ms)
 {
+    if (connection->is_secure && lq_connection_is_usable(connection)) {
+        core->redial.lost_ms = now_ms;
+    }
     if (was_stale(connection, why)) {
         core->wants_lookup |= connection->liveness == LQ_LIVENESS_QUIET;
         return false;

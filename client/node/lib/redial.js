@@ -7,7 +7,7 @@
 
 const { now, runningTime } = require('./clock');
 const { Connection } = require('./connection');
-const { REDIALS_MAX, REDIAL_STAGGER_MAX_MS, REDIAL_STAGGER_MIN_MS, STAGGER_MAX_MS } = require('./limits');
+const { REDIALS_MAX, REDIAL_PAUSE_MAX_MS, REDIAL_STAGGER_MAX_MS, REDIAL_STAGGER_MIN_MS, STAGGER_MAX_MS } = require('./limits');
 
 /** @import {ConnectionGroup} from './connection-group' */
 
@@ -31,8 +31,14 @@ function redial(router, group) {
   const latest = dials[dials.length - 1];
   const isOutage = router.servers.failedDials > REDIALS_MAX && latest.server.failure;
   const longest = latest.isInTlsHandshake || isOutage ? REDIAL_STAGGER_MAX_MS : STAGGER_MAX_MS;
-  const share = group.queue.size > 0 ? group.timeToConnect(time) / REDIALS_MAX : Infinity;
-  const stagger = Math.max(Math.min(longest, share), REDIAL_STAGGER_MIN_MS);
+  const timeLeft = group.queue.size > 0 ? group.timeToConnect(time) : Infinity;
+  // A node's clients all lose it at once, and then queue for TLS handshakes, where redials only add load.
+  // So the first dial gets half of the time to itself.
+  const { lostAt } = router.servers;
+  const pauseEnd = lostAt + Math.min((time + timeLeft - lostAt) / 2, REDIAL_PAUSE_MAX_MS);
+  if (router.credentials && time < pauseEnd) return pauseEnd;
+
+  const stagger = Math.max(Math.min(longest, timeLeft / REDIALS_MAX), REDIAL_STAGGER_MIN_MS);
   const left = Math.max(group.redialFrom, ...dials.map(({ progressAt }) => progressAt)) + stagger - runningTime(time);
   if (left > 0) return time + left;
 

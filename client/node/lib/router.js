@@ -326,6 +326,7 @@ class Router {
     }
     connection.isRedial = false;
     if (server === servers.current) {
+      if (servers.confirmed && connection.reported) servers.lostAt = now();
       // A claim does not wait, because its unknown attempt may be blocking the key.
       const mustSpread = servers.confirmed && this.credentials && this.level < LEVEL_CLAIMS;
       if (mustSpread) this.#waits.notBefore = now() + Math.random() * limits.RECONNECT_JITTER_MS;

@@ -44,6 +44,8 @@ class ServerSelection {
   failureCount = 0;
   /** The dials that have failed since a server was last ready, except extra ones. */
   failedDials = 0;
+  /** When a ready server was last lost. */
+  lostAt = -Infinity;
   pausedUntil = 0;
   #failedInRound = 0;
   #refreshAt = 0;

@@ -1,5 +1,5 @@
 """Tests a reconnection storm. Clients are connected to the leader, which is killed just before they renew. They all
-reconnect to the other nodes at once, and no lock may be lost.
+reconnect to the other nodes at once, directly or through one HAProxy address, and no lock may be lost.
 
 Handshakes are limited by the CPU, so the lease leaves as much time as OpenSSL needs for one per client, on one core of this
 machine. On two cores, the storm takes up to half of that. No code of Loquet takes part in the measurement, so a much slower server
@@ -11,16 +11,33 @@ Intended for LQ_TLS=1. LQ_STORM_CLIENTS sets the number of clients.
 import contextlib
 import math
 import os
+import socket
 import ssl
 import subprocess
 import time
 
 from tests.clients.c.librarycase import ClusterCase
+from tests.server.http.proxycase import installed
 from tests.support import lqpki, lqprograms
 
 CLIENTS = int(os.environ.get("LQ_STORM_CLIENTS") or 100)
 IN_A_PROCESS = min(250, 1 + CLIENTS // 8)
 KILL_AFTER = 0.32  # of the lease; just before the renewals, which are due after a third
+HAPROXY = """
+global
+    maxconn {connections}
+listen loquet
+    bind fd@{descriptor}
+    timeout connect 2s
+    timeout client 10m
+    timeout server 10m
+    option redispatch 1
+    option allbackups
+    default-server check inter 100ms fall 1
+    server leader 127.0.0.1:{0}
+    server second 127.0.0.1:{1} backup
+    server third 127.0.0.1:{2} backup
+"""
 
 
 def reference_handshake_seconds(folder, rounds=300):
@@ -49,17 +66,34 @@ class Storm(ClusterCase):
     alone = True
     seconds = 240
 
-    def gather(self, nodes, count):
-        command = [lqprograms.find("LQ_CROWD"), ",".join("%s:%d" % node.client for node in nodes), str(count)]
+    def gather(self, addresses, count):
+        command = [lqprograms.find("LQ_CROWD"), ",".join("%s:%d" % address for address in addresses), str(count)]
         crowd = self.enterContext(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1))
         self.addCleanup(crowd.kill)
         return crowd
 
+    def balancer(self, nodes):
+        """Returns an address that leads to the first node while it is up, and then to the others."""
+        config = os.path.join(self.cluster.folder, "haproxy.cfg")
+        with socket.create_server(("127.0.0.1", 0), backlog=4 * CLIENTS) as listener:
+            with open(config, "w") as file:
+                file.write(HAPROXY.format(*(node.client[1] for node in nodes), connections=4 * CLIENTS, descriptor=listener.fileno()))
+            proxy = self.enterContext(subprocess.Popen([installed("haproxy"), "-q", "-db", "-f", config], pass_fds=[listener.fileno()]))
+            self.addCleanup(proxy.kill)
+            return listener.getsockname()
+
     def test_no_lock_is_lost(self):
+        self.storm(lambda nodes: [node.client for node in nodes])
+
+    def test_no_lock_is_lost_behind_one_address(self):
+        self.storm(lambda nodes: [self.balancer(nodes)])
+
+    def storm(self, addresses_of):
         handshake_s = reference_handshake_seconds(self.cluster.folder)
         lease = lease_for(CLIENTS * handshake_s)
         leader, others = self.cluster.wait_for_leader(), self.cluster.followers()
-        crowds = [self.gather([leader, *others], min(IN_A_PROCESS, CLIENTS - first)) for first in range(0, CLIENTS, IN_A_PROCESS)]
+        addresses = addresses_of([leader, *others])
+        crowds = [self.gather(addresses, min(IN_A_PROCESS, CLIENTS - first)) for first in range(0, CLIENTS, IN_A_PROCESS)]
         self.assertEqual({crowd.stdout.readline() for crowd in crowds}, {"ready\n"})
         began = time.monotonic()
         for crowd in crowds:

@@ -22,6 +22,7 @@ TLS_STAGGER_MAX = 1.0  # the stagger for TLS handshakes; longer, so that a recon
 REDIALS_MAX = 5  # further dials to addresses that are silent or have failed, since each may stand for several nodes
 REDIAL_STAGGER_MIN = 0.1  # However short the wait is, a healthy nearby server is dialed only once.
 REDIAL_STAGGER_MAX = 2.0  # with TLS or in an outage, when other clients are dialing too
+REDIAL_PAUSE_MAX = 5.0  # the longest time without redials after losing a TLS connection: half the handshake timeout
 LOOKUP_SLOW = 1.0  # A lookup that takes longer has probably waited for a dead name server.
 LOOKUP_GAP = 1.0  # While a dial is overdue, the host names are resolved again at this interval.
 PROBE_AFTER = 1.0  # A connection that was silent for this long must answer a ping before it carries an acquire.

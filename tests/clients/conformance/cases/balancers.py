@@ -48,9 +48,9 @@ async def renewal(s, addresses, tls):
     await client.check(lock).gives("ok")
 
 
-@case("A waiting call that has lost its connection gets past a frozen node")
-async def reconnect(s):
-    client, bad = await behind_balancers(s, "bbbb")
+@case("A waiting call that has lost its connection gets past a frozen node", tls=(0, 1))
+async def reconnect(s, tls):
+    client, bad = await behind_balancers(s, "bbbb", tls=tls)
     call = client.acquire(wait=4)
     first = await s.next("A")
     bad.is_frozen = True
@@ -106,15 +106,21 @@ async def slow_server(s):
     await until("the end of the redials", lambda: all(conn.closed for conn in redials), SLACK)
 
 
-@case("With TLS, a holder that has time redials only every 2 s, so that a reconnect storm does not multiply")
-async def storm(s):
+@case("After losing a TLS connection, redials wait 5 s and are 2 s apart, so that a reconnect storm does not multiply", stops=(0, 1))
+async def storm(s, stops):
     client, node = await behind_balancers(s, "b" * 99, tls=1)
     await s.hold(client, lease=30, keep=1)
     renewal = await s.next("K")  # The first event of the lock's watch causes it.
     node.reads_after, before = 60, len(s.connections)
-    renewal.conn.cut()
+    if stops:
+        node.announce(0)
+    else:
+        renewal.conn.cut()
+    await asyncio.sleep(5)
     await until("two redials", lambda: len(s.connections) >= before + 3)
-    between("the second redial came", s.connections[before + 2].opened - s.connections[before].opened, 4, 4)
+    first, second, third = (conn.opened for conn in s.connections[before:before + 3])
+    between("the first redial came", second - first, 5, 5)
+    between("the second redial came", third - second, 2, 2)
 
 
 @case("In an outage, redials do not defeat the backoff from a server that is slow to say that it is not ready")

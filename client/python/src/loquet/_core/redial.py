@@ -26,9 +26,13 @@ def start_redial(router: Router) -> float:
         return inf
     is_outage = router.servers.failed_dials > limits.REDIALS_MAX and all(each.failure for each in silent)
     longest = limits.REDIAL_STAGGER_MAX if router.config.tls or is_outage else limits.STAGGER_MAX
-    share = (router.queue.wanted_by(now) - now) / limits.REDIALS_MAX
-    stagger = max(min(longest, share), limits.REDIAL_STAGGER_MIN)
+    wanted_by = router.queue.wanted_by(now)
+    stagger = max(min(longest, (wanted_by - now) / limits.REDIALS_MAX), limits.REDIAL_STAGGER_MIN)
     left = max(each.redial_from for each in silent) + stagger - router.scheduler.running
+    if router.config.tls:
+        # A node's clients all lose it at once, and then queue for TLS handshakes, where redials only add load.
+        # So the first dial gets half of the time to itself.
+        left = max(left, router.lost_at + min((wanted_by - router.lost_at) / 2, limits.REDIAL_PAUSE_MAX) - now)
     if left > limits.EPSILON:
         return now + left
     router.dial(min(silent, key=attrgetter("redial_from")), is_redial=True)

@@ -57,6 +57,7 @@ class Router:
         self.monitor = WaitMonitor(self)
         self.renewing: dict[object, None] = {}  # the leases that will need a connection for their renewals
         self.level = 0  # the feature level that a ready server reported last
+        self.lost_at = -inf  # when a ready server was last lost
         self.awaiting_level: dict[Operation, None] = {}  # to be resumed when that level reaches LEVEL_WATCH
         # Outputs for the driver.
         self.changed: dict[Connection, None] = {}  # connections that are new, closed, or have output
@@ -72,7 +73,7 @@ class Router:
         self._redial, self._sweeper = Alarm(self.dispatch), Alarm(self._sweep)
         self._first_contact = FirstContact(scheduler, self.servers, self.events)
         self._waits_not_before = self._share_until = self._refresh_at = -inf
-        self._was_disconnected = self._closed = False
+        self._closed = False
 
     def close(self) -> None:
         """Closes all connections. From now on, only operations that outlast the close get new ones."""
@@ -349,7 +350,7 @@ class Router:
         server.dialed_at = self.scheduler.running
         if not server.announced:
             server.announced = True
-            if self._was_disconnected or self.config.all_events:
+            if self.lost_at > -inf or self.config.all_events:
                 self.events.append(Event("connected", server=str(server.endpoint)))
 
     def report_idle_loss(self, connection: Connection, text: str) -> None:
@@ -362,7 +363,7 @@ class Router:
 
     def _report_disconnect(self, server: Server, text: str) -> None:
         if server.announced:
-            server.announced, self._was_disconnected = False, True
+            server.announced, self.lost_at = False, self.scheduler.now
             self.events.append(Event("disconnected", server=str(server.endpoint), error=Unavailable(text)))
 
     def report_failure(self, connection: Connection, failure: Failure) -> None:

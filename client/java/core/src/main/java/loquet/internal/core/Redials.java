@@ -13,11 +13,22 @@ final class Redials {
     private final Scheduler scheduler;
     private final Router router;
     private final boolean usesTls;
+    private double lostAt = Limits.LONG_AGO;
 
     Redials(Core core, Router router) {
         scheduler = core.scheduler;
         usesTls = core.config.tls();
         this.router = router;
+    }
+
+    /**
+     * Reports the loss of a ready server. Its clients all lose it at once, and then queue for TLS handshakes, where redials only add load.
+     * So the first dial gets half of the time to itself.
+     */
+    void pause() {
+        if (usesTls) {
+            lostAt = scheduler.now;
+        }
     }
 
     /** Starts a redial if one is due. Returns the time at which to call this method again. */
@@ -38,9 +49,10 @@ final class Redials {
         }
         boolean isOutage = router.servers.failedDials > Limits.REDIALS_MAX && next.failure != null;
         double longest = usesTls || isOutage ? Limits.REDIAL_STAGGER_MAX : Limits.STAGGER_MAX;
-        double share = (router.queue.wantedBy(scheduler.now) - scheduler.now) / Limits.REDIALS_MAX;
-        double stagger = Math.max(Math.min(longest, share), Limits.REDIAL_STAGGER_MIN);
-        double left = from + stagger - scheduler.running;
+        double wantedBy = router.queue.wantedBy(scheduler.now);
+        double stagger = Math.max(Math.min(longest, (wantedBy - scheduler.now) / Limits.REDIALS_MAX), Limits.REDIAL_STAGGER_MIN);
+        double pauseEnd = lostAt + Math.min((wantedBy - lostAt) / 2, Limits.REDIAL_PAUSE_MAX);
+        double left = Math.max(from + stagger - scheduler.running, pauseEnd - scheduler.now);
         if (left > Limits.EPSILON) {
             return scheduler.now + left;
         }
