@@ -225,7 +225,7 @@ class Differential(Case):
         with FakeServer() as fake:
             for holder, thief in ((self.open(), self.other), (fake.client(), fake.client())):
                 lock = holder.lock("k", lease=200)
-                until(lambda: holder._running("k").core.watches)
+                until(lambda: holder._running("k")[0].core.watches)
                 thief.adopt("k", lock.token, lease=200).release()
                 self.assertTrue(lock.lost.wait(TIMEOUT))
 

@@ -1,5 +1,6 @@
 """Tests the client at interpreter exit, in finalizers, in process pools and under frozen clocks."""
 
+import asyncio
 import copy
 import gc
 import os
@@ -8,10 +9,15 @@ from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import loquet
+from loquet._limits import COPY_RESTARTS_MAX, IDLE_COPIES_MAX
 from support import Case, until
 
 ROWS = "def rows(key='k'):\n    with client.lock(key, lease=200):\n        yield from range(9)\n"
 JOB = "class Job:\n    def __del__(self):\n        %s\njob = Job()\njob.client = client\n"
+
+
+def descriptors():
+    return len(os.listdir("/proc/self/fd"))
 
 
 class Exit(Case):
@@ -80,6 +86,45 @@ class Pickling(Case):
                     self.assertEqual(repr(each), repr(client))
         with self.other.lock("used"), pickle.loads(pickle.dumps(self.other)) as client, client.lock("k"):
             self.assertEqual(client.who("k").name, "other")
+
+    def test_idle_copies_give_up_their_descriptors(self):
+        before, copies = descriptors(), [copy.copy(self.other) for _ in range(4 * IDLE_COPIES_MAX)]
+        lock, observer = copies[0].lock("held"), copies[1].election("held").observe()
+        next(observer)
+        for each in copies:
+            each.lock("k").release()
+        until(lambda: descriptors() <= before + 5 * (IDLE_COPIES_MAX + 2))
+        copies[2].close()
+        lock.release()
+        self.assertIsNone(next(observer).leader)
+        copies[3].lock("k").release()
+
+    def test_idle_asyncio_copies_give_up_their_connections(self):
+        async def main():
+            before, copies = descriptors(), [copy.copy(loquet.AsyncClient(self.endpoint)) for _ in range(4 * IDLE_COPIES_MAX)]
+            async with copies[0].lock("held"):
+                for each in copies + copies[1:2]:
+                    async with each.lock("k"):
+                        pass
+                self.assertLess(descriptors(), before + 2 * IDLE_COPIES_MAX)
+            for each in copies:
+                await each.aclose()
+
+        asyncio.run(main())
+
+    def test_copies_in_lasting_use_stop_reconnecting(self):
+        copies = [copy.copy(self.other) for _ in range(IDLE_COPIES_MAX + 1)]
+        rounds = [[each._running("k")[0] for each in copies] for _ in range(COPY_RESTARTS_MAX + 2)]
+        self.assertEqual(rounds[-1], rounds[-2])
+
+    def test_a_copy_warns_once_that_it_keeps_the_default_endpoint(self):
+        with mock.patch.dict(os.environ, LOQUET_ENDPOINTS=""):
+            default, explicit = copy.copy(loquet.Client()), loquet.Client("127.0.0.1")
+        with mock.patch.dict(os.environ, LOQUET_ENDPOINTS="elsewhere"), mock.patch("loquet._command_config.logger") as logger:
+            copy.copy(explicit)
+            logger.warning.assert_not_called()
+            self.assertEqual({repr(copy.copy(default)) for _ in range(2)}, {repr(explicit)})
+            logger.warning.assert_called_once_with(mock.ANY, "elsewhere")
 
     def test_errors_keep_their_fields(self):
         lock = self.other.lock("k")

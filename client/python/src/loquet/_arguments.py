@@ -17,6 +17,7 @@ from ._credentials import Credentials
 from ._errors import Invalid
 from ._wire import KEY_MAX, VALUE_MAX
 
+DEFAULT_ENDPOINT = "127.0.0.1"
 SHARED = 65535  #: The `limit` of a read lock: admits any number of readers, but no exclusive holder (limit 1).
 
 Seconds = Union[float, timedelta]
@@ -173,7 +174,7 @@ class Settings:
     def __init__(self, endpoints: str | Iterable[str] | None, name: str | None, tls: bool | None, files: tuple[File, File, File]) -> None:
         """`files` are the certificate, its key and the CA."""
         self.uses_default_endpoint = endpoints is None and not _variable("ENDPOINTS")
-        self.endpoints = endpoints_of((_variable("ENDPOINTS") or "127.0.0.1") if endpoints is None else endpoints)
+        self.endpoints = endpoints_of((_variable("ENDPOINTS") or DEFAULT_ENDPOINT) if endpoints is None else endpoints)
         self.slowly_resolved: dict[Endpoint, list[Address]] = {}  # shared by the client's event loops
         self._name = _variable("NAME") if name is None else str(name)
         if tls is not None and not isinstance(tls, bool):
@@ -184,9 +185,10 @@ class Settings:
         self.tls = Credentials(*self._files) if (_tls_variable() if tls is None else tls) or any(self._files) else None
 
     def arguments(self) -> dict[str, object]:
-        """Returns the constructor arguments of a client with the same configuration."""
+        """Returns the constructor arguments of a client with the same configuration. Only the default endpoint has no port."""
         files = {name: path or "" for name, path in zip(("cert", "key", "ca"), self._files)}
-        return {"endpoints": str(self), "name": self._name, "tls": self.tls is not None, **files}
+        endpoints = DEFAULT_ENDPOINT if self.uses_default_endpoint else str(self)
+        return {"endpoints": endpoints, "name": self._name, "tls": self.tls is not None, **files}
 
     def __str__(self) -> str:
         return ",".join(map(str, self.endpoints))

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import functools
 import inspect
-import sys
 import weakref
 from collections.abc import Awaitable, Callable, Iterable
 from typing import Any, TypeVar, cast
@@ -159,7 +158,7 @@ class AsyncClient(BaseClient):
 
     async def _run(self, key: str, create: Callable[[Core], Op]) -> Op:
         try:
-            driver = self._running()
+            driver, _pin = self._running()
             operation = create(driver.core)
             await driver.call(operation)
         except LoquetError as error:
@@ -172,7 +171,7 @@ class AsyncClient(BaseClient):
 
         Locks that were not released are reported as lost. They stay held until they are released, or their leases expire.
         """
-        driver = self._running() if self._driver and not self._closed else None
+        driver, _pin = self._running() if self._driver and not self._closed else (None, None)
         self._closed = True
         if driver:
             close = Close(driver.core)
@@ -190,15 +189,15 @@ class AsyncClient(BaseClient):
     async def __aexit__(self, *exception: object) -> None:
         await self.aclose()
 
-    def _running(self) -> AsyncDriver:
+    def _running(self) -> tuple[AsyncDriver, object]:
+        """Returns the driver, and a pin that the caller must keep while it uses the driver."""
         if self._closed:
             raise Closed()
         driver = self._driver
         if driver and not driver.is_disowned() and driver.loop.is_closed():
             driver.disown("its event loop was closed")
-        if not driver or driver.disowned:
+        if not driver or driver.disowned or not (pin := driver.pin()):
             driver = self._driver = AsyncDriver(self._settings, self._reporter, self._network)
-            if not sys.is_finalizing():  # finalize() may import a module, which is impossible by then.
-                weakref.finalize(self, _close_dropped, weakref.ref(driver)).atexit = False
+            pin = self._close_when_unused(driver, functools.partial(_close_dropped, weakref.ref(driver)))
         check_loop(driver)
-        return driver
+        return driver, pin

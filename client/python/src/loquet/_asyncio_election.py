@@ -51,7 +51,9 @@ class AsyncObserver(BaseObserver):
     async def __anext__(self) -> ElectionState:
         try:
             while not self._closed:
-                driver = self._driver = self._driver or self._client._running()
+                if not self._driver:
+                    self._driver, self._pin = self._client._running()
+                driver = self._driver
                 if not driver.is_disowned():
                     check_loop(driver)
                 await driver.call(self._new_wait(driver))
@@ -119,7 +121,7 @@ class AsyncElection(BaseElection):
     async def leader(self) -> ElectionState:
         """Returns the current state of the key. The read is linearizable."""
         try:
-            driver = self._client._running()
+            driver, _pin = self._client._running()
             read = ReadState(driver.core, self._key)
             await driver.call(read)
         except LoquetError as error:

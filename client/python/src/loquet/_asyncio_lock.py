@@ -41,10 +41,10 @@ def _new_event(driver: AsyncDriver) -> asyncio.Event:
 class _LossListener:
     """Tells the application of a loss. The core refers to this and not to the lock, so that it can notice a dropped lock."""
 
-    __slots__ = ("_client", "event", "entered")
+    __slots__ = ("_client", "_pin", "event", "entered")
 
-    def __init__(self, client: AsyncClient) -> None:
-        self._client = client  # This reference keeps the client open as long as the lock is in use.
+    def __init__(self, client: AsyncClient, pin: object) -> None:
+        self._client, self._pin = client, pin  # These references keep the driver open as long as the lock is in use.
         self.event: asyncio.Event | None = None  # created on demand, because it is larger than the lock
         self.entered: AsyncLock | None = None  # the lock, while its `async with` block runs
 
@@ -71,9 +71,9 @@ class AsyncLock(BaseLock):
     _cancels_before = 0
 
     def __init__(self, client: AsyncClient, key: str, lease: Seconds, limit: int, renew: bool, max_hold: Seconds | None) -> None:
-        driver = client._running()
+        driver, pin = client._running()
         BaseLock.__init__(self, driver, Lease(driver.core, key_of(key), milliseconds("lease", lease, 1), renew), limit, max_hold)
-        self._listener = self._lease.holder = _LossListener(client)
+        self._listener = self._lease.holder = _LossListener(client, pin)
 
     @property
     def lost(self) -> asyncio.Event:

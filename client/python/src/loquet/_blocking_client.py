@@ -5,9 +5,7 @@ from __future__ import annotations
 import functools
 import inspect
 import os
-import sys
 import threading
-import weakref
 from collections.abc import Callable, Iterable
 from typing import Any, TypeVar, cast
 
@@ -61,7 +59,8 @@ class Client(BaseClient):
     waiting acquire. One that is raised just outside a `with` block can skip the release, and the lock is then renewed
     until the client is closed.
 
-    Pickling a client copies its configuration, without `on_event`. Errors and holders can be pickled, but locks cannot.
+    Pickling a client copies its configuration, without `on_event`. Among many copies, idle ones disconnect until they
+    are used again. Errors and holders can be pickled, but locks cannot.
     """
 
     def lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int | None = None, pool: Items = None,
@@ -198,7 +197,7 @@ class Client(BaseClient):
 
         A failure raises an error. The lock may end right after the check, so prefer fencing where the resource allows it.
         """
-        checked, driver = (key_of(key), token_of(token)), self._running(key)
+        checked, (driver, _pin) = (key_of(key), token_of(token)), self._running(key)
         return _run(driver, key, CheckToken(driver.core, *checked)).result
 
     def who(self, key: str, index: int = 0) -> Holder | None:
@@ -207,7 +206,7 @@ class Client(BaseClient):
 
     def status(self, key: str, index: int = 0) -> Status:
         """Returns the numbers of holders and waiters of the key, even if `who` would return None."""
-        checked, driver = (key_of(key), checked_int("index", index, 0, 999)), self._running(key)
+        checked, (driver, _pin) = (key_of(key), checked_int("index", index, 0, 999)), self._running(key)
         return _run(driver, key, Query(driver.core, *checked)).status
 
     def close(self) -> None:
@@ -226,28 +225,29 @@ class Client(BaseClient):
     def __exit__(self, *exception: object) -> None:
         self.close()
 
-    def _running(self, key: str) -> BlockingDriver:
+    def _running(self, key: str) -> tuple[BlockingDriver, object]:
+        """Returns the driver, and a pin that the caller must keep while it uses the driver."""
         driver: BlockingDriver | None = self._drivers.get(os.getpid())
-        if driver is None or driver.disowned or self._closed:
+        pin = None if driver is None or driver.disowned or self._closed else driver.pin()
+        while not (driver and pin):
             try:
-                driver = self._start()
+                driver, pin = self._start()
             except LoquetError as error:
                 error.key = key
                 raise
-        return driver.usable()
+        return driver.usable(), pin
 
-    def _start(self) -> BlockingDriver:
+    def _start(self) -> tuple[BlockingDriver, object]:
         """Creates the driver of this process. If several threads do so at once, they all use the same one."""
         for pid, old in list(self._drivers.items()):
-            if old.is_disowned() and self._drivers.get(pid) is old:
+            if (old.is_disowned() or not old.pin()) and self._drivers.get(pid) is old:
                 self._drivers.pop(pid, None)
         if self._closed:
             raise Closed()
         new = driver_class()(self._settings, self._reporter, self._network)
-        if not sys.is_finalizing():  # finalize() may import a module, which is impossible by then.
-            weakref.finalize(self, new.stop, CloseDropped).atexit = False
+        pin = self._close_when_unused(new, functools.partial(new.stop, CloseDropped))
         new.start()
         driver: BlockingDriver = self._drivers.setdefault(os.getpid(), new)
         if driver is not new or self._closed:
             new.stop()
-        return driver
+        return driver, pin if driver is new else driver.pin()

@@ -81,7 +81,9 @@ class Observer(BaseObserver):
     def __next__(self) -> ElectionState:
         try:
             while not self._closed:
-                driver = self._driver = self._driver or self._client._running(self._key.decode())
+                if not self._driver:
+                    self._driver, self._pin = self._client._running(self._key.decode())
+                driver = self._driver
                 if driver.is_interrupted():
                     raise Unavailable("cannot wait for a state in a signal handler that interrupted the client")
                 driver.wait(self._new_wait(driver))
@@ -168,7 +170,7 @@ class Election(BaseElection):
 
     def leader(self) -> ElectionState:
         """Returns the current state of the key. The read is linearizable."""
-        driver = self._client._running(self.key)
+        driver, _pin = self._client._running(self.key)
         read = ReadState(driver.core, self._key)
         try:
             driver.call(read)

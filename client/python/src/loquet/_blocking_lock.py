@@ -32,8 +32,8 @@ OnLost = Optional["Callable[[Lost], object]"]
 class LossListener:
     """Tells the application of a loss. The core refers to this and not to the lock, so that it can notice a dropped lock."""
 
-    def __init__(self, client: Client, on_lost: OnLost) -> None:
-        self._client = client  # This reference keeps the client open as long as the lock is in use.
+    def __init__(self, client: Client, pin: object, on_lost: OnLost) -> None:
+        self._client, self._pin = client, pin  # These references keep the driver open as long as the lock is in use.
         self._on_lost = on_lost
         self._blocked = signals.blocked() if on_lost else None
         self.events: dict[int, threading.Event] = {}  # by process ID, because an inherited event may be locked forever
@@ -72,9 +72,9 @@ class Lock(BaseLock):
                  max_hold: Seconds | None) -> None:
         if on_lost is not None:
             check_callback("on_lost", on_lost, "error")
-        data, lease_ms, driver = key_of(key), milliseconds("lease", lease, 1), client._running(key)
+        data, lease_ms, (driver, pin) = key_of(key), milliseconds("lease", lease, 1), client._running(key)
         BaseLock.__init__(self, driver, Lease(driver.core, data, lease_ms, renew), limit, max_hold)
-        self._listener = self._lease.holder = LossListener(client, on_lost)
+        self._listener = self._lease.holder = LossListener(client, pin, on_lost)
 
     @property
     def lost(self) -> threading.Event:

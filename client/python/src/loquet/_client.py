@@ -2,21 +2,36 @@
 
 from __future__ import annotations
 
+import sys
+import weakref
+from collections import deque
 from collections.abc import Callable, Iterable
 from typing import Any
 
 from . import _command_config
-from ._arguments import File, Settings
-from ._io.driver import NetworkFactory
+from . import _limits as limits
+from ._arguments import DEFAULT_ENDPOINT, File, Settings
+from ._io.driver import Driver, NetworkFactory
 from ._io.network import Network
 from ._reporter import OnEvent, Reporter
 
-_OWN_ATTRIBUTES = ("_settings", "_reporter", "_drivers", "_driver", "_closed")
+_OWN_ATTRIBUTES = ("_settings", "_reporter", "_drivers", "_driver", "_closed", "_temporary_starts")
+
+
+class _Pin:
+    """Keeps the driver of a copied client open for as long as a call, a lock, an observer or `_recent_pins` refers to it.
+
+    A worker of Dask or a similar framework gets a copy with every task, and may keep thousands that it never uses again.
+    """
+
+
+_recent_pins: deque[_Pin] = deque(maxlen=limits.IDLE_COPIES_MAX)
 
 
 class BaseClient:
     _network: NetworkFactory = Network
     _closed = False
+    _temporary_starts = 0  # how many more of its drivers get a pin; later ones last as long as the client
 
     def __init__(self, endpoints: str | Iterable[str] | None = None, *, name: str | None = None, tls: bool | None = None,
                  cert: File = None, key: File = None, ca: File = None, on_event: OnEvent = None) -> None:
@@ -36,8 +51,26 @@ class BaseClient:
         state = {name: value for name, value in vars(self).items() if name not in _OWN_ATTRIBUTES}
         return _restore, (type(self), self._settings.arguments()), state
 
+    def _close_when_unused(self, driver: Driver, close: Callable[[], object]) -> object:
+        """Has `close` called once the client or the new driver's pin is collected. Returns that pin."""
+        if sys.is_finalizing():  # finalize() may import a module, which is impossible by then.
+            return driver.pin()
+        finalizer = weakref.finalize(self, close)
+        finalizer.atexit = False
+        if self._temporary_starts > 0:
+            self._temporary_starts -= 1
+            pin = _Pin()
+            weakref.finalize(pin, finalizer).atexit = False
+            driver.pin = weakref.ref(pin)
+            _recent_pins.append(pin)
+        return driver.pin()
+
 
 def _restore(kind: type[BaseClient], arguments: dict[str, Any]) -> BaseClient:
     client = kind.__new__(kind)
     BaseClient.__init__(client, **arguments)
+    client._temporary_starts = limits.COPY_RESTARTS_MAX
+    if arguments["endpoints"] == DEFAULT_ENDPOINT:
+        client._settings.uses_default_endpoint = True
+        _command_config.warn_copy_once()
     return client

@@ -1,4 +1,4 @@
-"""Warns if a client uses the default endpoint while loquet.conf sends the `loquet` command to other servers."""
+"""Warns if a client uses the default endpoint while loquet.conf or LOQUET_ENDPOINTS sends its neighbors to other servers."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ _TOKEN = r'(?s)(?:#|//)[^\r\n]*|/\*.*?(?:\*/|\Z)|("(?:[^"\\\r\n]|\\.)*"?|[@\w]+)
 _DEFAULTS = ("127.0.0.1", "127.0.0.1:7311", "localhost", "localhost:7311")
 
 _first_call: Iterator[bool] = iter([True])  # Unlike a lock, this is safe across a fork.
+_first_copy: Iterator[bool] = iter([True])
 
 
 def warn_once() -> None:
@@ -26,6 +27,17 @@ def warn_once() -> None:
                 logger.warning("this program uses the default endpoint 127.0.0.1:7311, but the loquet command uses the endpoints in %r, so "
                                "both can hold the same lock. Libraries ignore loquet.conf: set LOQUET_ENDPOINTS, or pass the endpoints "
                                "to the client", path)
+
+
+def warn_copy_once() -> None:
+    """For an unpickled client, which keeps the default endpoint of the process that created it."""
+    if not (endpoints := os.environ.get("LOQUET_ENDPOINTS", "").strip()):
+        warn_once()
+    elif endpoints.lower() not in _DEFAULTS and next(_first_copy, False):
+        with suppress(Exception):
+            logger.warning("a copied or unpickled client uses the default endpoint 127.0.0.1:7311, and ignores this process's "
+                           "LOQUET_ENDPOINTS=%.200r, so both can hold the same lock. Set the endpoints where the client is created, or "
+                           "create it in the worker", endpoints)
 
 
 def _files() -> list[str]:

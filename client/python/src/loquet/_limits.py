@@ -77,3 +77,6 @@ HOLD_MAX = 366 * DAY  # upper limit of max_hold
 BASIC_MAX_MS = 255_000
 FIRST_LEASE_MS = 60_000  # the initial lease of an acquire that wants more than BASIC_MAX_MS
 RENEW_INTERVAL_MAX, RENEW_RETRY_MAX = 60.0, 10.0  # maximum intervals between renewals, and between failed ones
+
+IDLE_COPIES_MAX = 16  # copied or unpickled clients that keep their thread and their five descriptors while they are unused
+COPY_RESTARTS_MAX = 3  # A copy that needs them again this often is in lasting use, and keeps them.

@@ -43,6 +43,7 @@ class Driver:
         self.core = Core(config, now(), TRUSTED_FRACTION)
         self.network = network(self.core.router, settings.tls, self.post)
         self.reporter = reporter
+        self.pin: Callable[[], object] = object  # Returns what keeps the driver open, or None if it is closing for lack of use.
         self.disowned: str | None = None  # why this driver can no longer run
         # The limit of each lock whose block is running, by its key and by the thread or task that entered the block.
         self.blocks: dict[tuple[bytes, object], int] = {}
