@@ -41,7 +41,7 @@ const timedOut = (server) => ({ ...unreachable(`${server} did not respond in tim
 
 /** @param {string} host @param {NodeJS.ErrnoException | null} [error] undefined while the lookup is in progress */
 function unresolved(host, error) {
-  let problem = ` (${error?.code})`;
+  let problem = ` (${error?.code ?? error?.message})`;
   if (error === undefined) problem = ': the DNS lookup timed out';
   else if (error?.code === 'EAI_AGAIN') problem = ': the DNS lookup timed out, or the name server failed (EAI_AGAIN)';
   return unreachable(`cannot resolve host '${host}'${problem}`, error);

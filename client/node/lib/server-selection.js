@@ -9,6 +9,7 @@ const { withoutContext } = require('./context');
 const { TlsError } = require('./errors');
 const failures = require('./failures');
 const { ADDRESSES_MAX, BACKOFF_MIN_MS, LOOKUP_GAP_MS, LOOKUP_MS, REDIALS_MAX, TLS_BACKOFF_MS } = require('./limits');
+const { soon } = require('./real-timers');
 
 /**
  * @import {Endpoint} from './arguments'
@@ -33,6 +34,19 @@ const newServer = (endpoint, address) => (
 
 /** @param {Server[]} servers */
 const anyOf = (servers) => servers[Math.floor(Math.random() * servers.length)];
+
+/**
+ * Like dns.lookup, but reports an exception too, as from a test tool that blocks the network.
+ * @param {string} host
+ * @param {(error: NodeJS.ErrnoException | null, found: dns.LookupAddress[]) => void} done
+ */
+function resolve(host, done) {
+  try {
+    dns.lookup(host, { all: true }, done);
+  } catch (error) {
+    soon(() => done(/** @type {Error} */ (error), []));
+  }
+}
 
 class ServerSelection {
   /**
@@ -187,7 +201,7 @@ class ServerSelection {
   lookUp(endpoint) {
     if (net.isIP(endpoint.host) || this.#lookingUp.has(endpoint)) return;
     this.#lookingUp.set(endpoint, runningTime());
-    withoutContext(() => dns.lookup(endpoint.host, { all: true }, (error, found) => {
+    withoutContext(() => resolve(endpoint.host, (error, found) => {
       this.#lookingUp.delete(endpoint);
       const old = this.#all.filter((server) => server.endpoint === endpoint);
       if (!error && found.length > 0) {

@@ -111,6 +111,14 @@ test('the first acquire after a name has moved succeeds', async (t) => {
   assert.ok(await client.tryAcquire('k'));
 });
 
+test('a resolver that throws fails only the calls of that time', async (t) => {
+  const client = open(t, { endpoints: `localhost:${(await serve(t)).port}` });
+  const { mock } = t.mock.method(dns, 'lookup', () => { throw new Error('no network'); });
+  await assert.rejects(client.acquire('k'), { code: 'LOQUET_UNAVAILABLE', message: /no network/ });
+  mock.restore();
+  await client.using('k', { wait: 30000 }, () => {});
+});
+
 test('an error names a lookup that timed out, also if another endpoint has failed', async (t) => {
   const { port } = await serve(t);
   t.mock.method(dns, 'lookup', (host, _, done) => host === 'late' && setImmediate(done, { code: 'EAI_AGAIN' }));

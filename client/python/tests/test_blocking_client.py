@@ -156,3 +156,10 @@ class Threads(Case):
             server, _ = self.serve()
             self.server.kill()
             self.assertIsNone(client.who("k"))
+
+    def test_a_resolver_may_raise_anything(self):
+        client = self.open(self.endpoint.replace("127.0.0.1", "localhost"))
+        for kind in (RuntimeError, BaseException):  # pytest.fail raises no Exception.
+            with mock.patch("socket.getaddrinfo", side_effect=kind("no network")):
+                self.assertRaisesRegex(loquet.Unavailable, kind.__name__ + ".*no network", client.lock, "k")
+        client.lock("k", wait=30).release()

@@ -132,6 +132,10 @@ class Network:
                 addresses, problem = [], getattr(error, "strerror", None) or str(error)
                 if isinstance(error, socket.gaierror) and error.errno == socket.EAI_AGAIN:
                     problem = "the DNS lookup timed out, or the name server failed"
+            except BaseException as error:  # A test tool may have replaced the resolver. Without a result, no other lookup would start.
+                addresses, problem = [], f"getaddrinfo raised {error!r:.200}"
+                if native.thread_id() == caller and not isinstance(error, Exception):
+                    raise
             self._post(lambda: self._router.resolved(endpoint, addresses, problem))
             if addresses:
                 self.on_resolved(endpoint, addresses, now() - began)
@@ -139,6 +143,7 @@ class Network:
         # Prefer the socket module's function, which applications may wrap. A green one cannot run in a native thread.
         getaddrinfo: Callable[..., Any] = _socket.getaddrinfo if green.library() or sys.is_finalizing() else socket.getaddrinfo
         host = host_argument(endpoint.host) if sys.is_finalizing() else endpoint.host
+        caller = native.thread_id()
         if not self.start_thread(resolve):
             resolve()
 

@@ -141,7 +141,7 @@ final class Network {
                 InetAddress[] found = NameLookup.resolve(endpoint.host());
                 List<InetAddress> addresses = Arrays.stream(found).distinct().limit(Limits.ADDRESSES_MAX).toList();
                 driver.run(() -> core.resolved(endpoint, addresses, null));
-            } catch (UnknownHostException | SecurityException e) {
+            } catch (UnknownHostException | RuntimeException e) { // An application's own resolver may throw anything.
                 driver.run(() -> core.resolved(endpoint, List.of(), describe(e).replace(endpoint.host() + ": ", "")));
             }
         });
