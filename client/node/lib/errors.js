@@ -3,6 +3,9 @@
 
 /** @import * as api from '../index' */
 
+/** @type {Map<unknown, symbol>} The property that marks each class's errors, in every copy of this package. */
+const brands = new Map();
+
 class LoquetError extends Error {
   /** @type {api.ErrorCode} */ code = 'LOQUET_UNKNOWN';
 
@@ -10,6 +13,16 @@ class LoquetError extends Error {
   constructor(message, { key, cause } = {}) {
     super(printable(message), cause === undefined ? undefined : { cause });
     this.key = key;
+  }
+
+  /**
+   * Lets `instanceof` recognize the errors of another copy, since a bundler may load this package more than once.
+   * @param {unknown} value
+   */
+  static [Symbol.hasInstance](value) {
+    const brand = brands.get(this);
+    if (!brand || Object(value) !== value) return super[Symbol.hasInstance](value);
+    return brand in Object(Object.getPrototypeOf(value));
   }
 
   /** Adds the name and the message, which JSON.stringify omits for an Error. */
@@ -66,4 +79,7 @@ for (const [name, type] of Object.entries(module.exports)) {
   if (type === printable) continue;
   Object.defineProperty(type, 'name', { value: name });
   Object.defineProperty(type.prototype, 'name', { value: name, writable: true, configurable: true });
+  const brand = Symbol.for(`loquet.${name}`);
+  Object.defineProperty(type.prototype, brand, { value: true });
+  brands.set(type, brand);
 }

@@ -27,6 +27,17 @@ for (const command of blocks('docs/node.md', 'sh')) {
 }
 for (const [name, text] of examples) fs.writeFileSync(`${cwd}/${name}`, text);
 
+test('instanceof recognizes the errors of a second copy, and nothing else', () => {
+  const { HeldError, LostError, LoquetError } = require('..');
+  const other = require(`${cwd}/node_modules/loquet`);
+  class OwnError extends HeldError {}
+  const classesOf = (value) => [OwnError, HeldError, LostError, LoquetError].filter((type) => value instanceof type);
+  assert.notEqual(other.HeldError, HeldError);
+  assert.deepEqual(classesOf(new other.HeldError('')), [HeldError, LoquetError]);
+  assert.deepEqual(classesOf(new OwnError('')), [OwnError, HeldError, LoquetError]);
+  assert.deepEqual([null, 1, Object.create(null), new Error(), new HeldError('').toJSON()].flatMap(classesOf), []);
+});
+
 test('it has the version of the project, and nothing that is not needed', () => {
   const { version, dependencies } = require(`${cwd}/node_modules/loquet/package.json`);
   assert.equal(version, /project\(loquet VERSION (\S+)/.exec(read(`${ROOT}/CMakeLists.txt`))[1]);
