@@ -31,7 +31,6 @@ class Job:
         self.reports.mkdir()
         self.limit_s = limit_s
         self.charged_s = 0.0  # time counted toward the time limit, `limit_s`
-        self.cpu_s = 0.0
         self.n_progress_lines = 0
         self.started = time.monotonic()
         self.mark = f"{os.getpid()}-{part.name}"
@@ -89,7 +88,6 @@ class Job:
         problem = ""
         if pid:
             self.process.returncode = os.waitstatus_to_exitcode(status)
-            self.cpu_s = usage.ru_utime + usage.ru_stime
             if pids := self.survivors(1):
                 problem = "left processes behind: " + subprocess.getoutput("ps -o pid=,args= -p " + ",".join(map(str, pids)))
         elif self.charged_s > self.limit_s:
@@ -99,4 +97,6 @@ class Job:
         if problem:
             self.kill()
         cases = [case for path in sorted(self.reports.glob("*.xml")) for case in junit_reader.read(path.name, path.read_bytes())]
-        return results.evaluate(self.part, cases, self.process.returncode, problem)
+        result = results.evaluate(self.part, cases, self.process.returncode, problem)
+        result.elapsed_s, result.cpu_s = time.monotonic() - self.started, usage.ru_utime + usage.ru_stime if pid else 0
+        return result

@@ -43,7 +43,7 @@ def report(job: Job, result: Result) -> None:
     word = "FAILED" if result.problem else "ok" if result.did_run else "skip"
     count = "" if part.counts == "-" else f"{result.passed:6} {part.counts}"
     others = {"failed": result.failed, "skipped": len(result.having("skipped")), "retried": len(result.having("retried"))}
-    lines = [f"{word:6} {part.name:18} {count:13} {time.monotonic() - job.started:5.0f} s {job.cpu_s:5.0f} s CPU"
+    lines = [f"{word:6} {part.name:18} {count:13} {result.elapsed_s:5.0f} s {result.cpu_s:5.0f} s CPU"
              + "".join(f", {number} {name}" for name, number in others.items() if number)]
     if result.problem:
         lines += [*results.excerpt(result, job.log.read_text(errors="replace")), f"{result.problem}; the whole log is {job.log}"]
@@ -149,7 +149,7 @@ def main() -> int:
     seeds = "fresh seeds" if options.soak else f"LQ_SEED={SEED}"
     hint = " This was the quick run; CI runs --all." if is_quick else ""
     print(f"Finished in {time.monotonic() - started:.0f} s, with {seeds}.{hint}")
-    print("\n".join(results.summary(done)))
+    print("\n".join(results.timings(done) + results.summary(done)))
     return 1 if any(result.failed for result in done.values()) else 0
 
 

@@ -6,7 +6,7 @@ import dataclasses
 import fnmatch
 
 from tests.support.runner.junit_reader import Case
-from tests.support.runner.plan import Part, rows
+from tests.support.runner.plan import BESIDE, Part, rows
 
 # A part that cannot run on this machine reports a skip and exits with 77. The status alone is ambiguous, because
 # `loquet status` also exits with 77 for a degraded cluster.
@@ -16,6 +16,7 @@ SKIP_STATUS = 77
 MAX_NAMES = 5
 MAX_NAME_LENGTH = 300
 EXCERPT_LINES = 60
+LONGEST_PARTS = 10
 
 
 @dataclasses.dataclass
@@ -23,6 +24,8 @@ class Result:
     cases: list[Case] = dataclasses.field(default_factory=list)
     problem: str = ""  # why the part failed
     did_run: bool = True
+    elapsed_s: float = 0
+    cpu_s: float = 0
 
     def having(self, outcome: str) -> list[Case]:
         return [case for case in self.cases if case.outcome == outcome]
@@ -90,6 +93,22 @@ def failure_lines(part: Part, result: Result) -> list[str]:
         names[MAX_NAMES:] = [f"and {len(names) - MAX_NAMES} more"]
     heading = f"FAILED {part.name}: {result.problem}"
     return [f"{heading}: {name}" for name in names] or [heading]
+
+
+def timings(results: dict[Part, Result]) -> list[str]:
+    """Returns the longest parts of a long run, and the two sums that bound its duration.
+
+    A batch part counts with its CPU time, because it waits while other parts run.
+    """
+    if len(results) <= LONGEST_PARTS:
+        return []
+    seconds = {part: result.cpu_s if part.kind == "batch" else result.elapsed_s for part, result in results.items()}
+    longest = sorted(seconds, key=lambda part: -seconds[part])[:LONGEST_PARTS]
+    serial_s = sum(seconds[part] for part in results if "timed" not in BESIDE[part.kind])
+    return [
+        "Longest parts: " + ", ".join(f"{part.name} {seconds[part]:.0f} s{' CPU' if part.kind == 'batch' else ''}" for part in longest),
+        f"Parts that exclude each other: {serial_s:.0f} s. All parts: {sum(result.cpu_s for result in results.values()):.0f} s CPU",
+    ]
 
 
 def summary(results: dict[Part, Result]) -> list[str]:

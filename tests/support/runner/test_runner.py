@@ -144,6 +144,15 @@ def test_only_tests_count_as_passed():
         "2 passed, 0 failed"]
 
 
+def test_the_ten_longest_parts_are_named():
+    done = {part(f"p{i}", kind="light"): results.Result(elapsed_s=i, cpu_s=1) for i in range(8)}
+    assert results.timings(done) == []
+    done |= {part(kind, kind=kind): results.Result(elapsed_s=50, cpu_s=20) for kind in ("batch", "timed", "heavy", "alone")}
+    assert results.timings(done) == [
+        "Longest parts: timed 50 s, heavy 50 s, alone 50 s, batch 20 s CPU, p7 7 s, p6 6 s, p5 5 s, p4 4 s, p3 3 s, p2 2 s",
+        "Parts that exclude each other: 150 s. All parts: 88 s CPU"]
+
+
 def test_the_summary_stays_short():
     result = results.evaluate(part("p"), [Case(str(i), "failed", "x" * 1000, "line\n" * 1000) for i in range(100)], 1)
     assert failure_lines(result)[5:] == ["FAILED p: exit status 1: and 95 more"]
