@@ -1,11 +1,8 @@
 """Instances of the Spring Boot application, and its two backends. Each backend is behind relays, which stand for the network."""
 
 import contextlib
-import glob
 import itertools
 import os
-import shutil
-import signal
 import socket
 import subprocess
 import tempfile
@@ -14,9 +11,9 @@ from pathlib import Path
 
 from tests.support import lqprograms, lqwire
 from tests.support.lqcluster import Cluster
-from tests.support.lqports import free_port
+from tests.support.lqpostgres import Postgres
 from tests.support.lqproxy import Proxy
-from tests.support.lqwait import poll, wait_until
+from tests.support.lqwait import poll
 
 JARS = lqprograms.BUILD / "spring"
 TIMEOUT = 120  # seconds to wait for any expected event
@@ -134,24 +131,12 @@ class Jdbc(Backend):
     profiles = ("jdbc",)
 
     def open(self):
-        self.tools = Path(shutil.which("initdb") or max(glob.glob("/usr/lib/postgresql/*/bin/initdb"))).resolve().parent
-        self.data = self.enter_context(tempfile.TemporaryDirectory(prefix="lqspring-pg-", dir="/tmp"))  # accessible to "nobody"
-        self.how = {"cwd": "/", "env": {"LC_ALL": "C"}, "stdout": subprocess.DEVNULL}
-        if os.geteuid() == 0:  # PostgreSQL refuses to run as root.
-            shutil.chown(self.data, "nobody")
-            self.how["user"] = "nobody"
-        self.port = free_port()
-        subprocess.run([self.tools / "initdb", "--no-sync", "-A", "trust", "-U", "postgres", self.data], check=True, **self.how)
-        self.restart()
-        self.query(SCHEMA)
-        self.options = [f"--spring.datasource.url=jdbc:postgresql://{self.relay([('127.0.0.1', self.port)])[0]}/postgres"]
-
-    def query(self, sql):
-        command = [self.tools / "psql", "-At", "-h", self.data, "-p", str(self.port), "-U", "postgres", "-c", sql]
-        return subprocess.run(command, check=True, **{**self.how, "stdout": subprocess.PIPE}).stdout
+        self.database = self.enter_context(Postgres()).create()
+        self.database.query(SCHEMA)
+        self.options = [f"--spring.datasource.url=jdbc:postgresql://{self.relay([('127.0.0.1', self.database.port)])[0]}/postgres"]
 
     def locked_for(self, job):
-        return float(self.query(f"SELECT extract(epoch FROM lock_until - locked_at) FROM shedlock WHERE name = '{job}'"))
+        return float(self.database.query(f"SELECT extract(epoch FROM lock_until - locked_at) FROM shedlock WHERE name = '{job}'"))
 
     def roll(self):
         self.crash()
@@ -159,13 +144,7 @@ class Jdbc(Backend):
         self.restart()
 
     def crash(self):
-        self.server.send_signal(signal.SIGQUIT)
-        self.server.wait(TIMEOUT)
+        self.database.crash()
 
     def restart(self):
-        self.server = self.enter_context(subprocess.Popen([self.tools / "postgres", "-F", "-D", self.data, "-k", self.data,
-                                                           "-h", "127.0.0.1", "-p", str(self.port), "--log_min_messages=panic"],
-                                                          **self.how))
-        self.callback(self.server.send_signal, signal.SIGINT)
-        ready = [self.tools / "pg_isready", "-h", self.data, "-p", str(self.port)]
-        wait_until("PostgreSQL is ready", lambda: subprocess.run(ready, **self.how).returncode == 0, TIMEOUT)
+        self.database.start()
