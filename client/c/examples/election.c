@@ -34,7 +34,7 @@ static void lead(struct loquet_ticket *ticket)
     if (loquet_keep(ticket, on_lost, lost_pipe)) {
         struct pollfd pollfds[2] = {{.fd = lost_pipe[0], .events = POLLIN},
                                     {.fd = STDIN_FILENO, .events = POLLIN}};
-        /* Attach this fencing token to everything that the leader does. */
+        /* Store this fencing token in the resource before reading, and send it with each write. */
         (void)printf("leads %llu\n", token);
         (void)fflush(stdout);
         do {

@@ -1,47 +1,54 @@
-/* Fencing with SQLite: a row rejects writes that carry an old token. This keeps the data safe even
- * if a holder was paused while its lease expired and another holder wrote.
+/* Fencing with SQLite: a holder stores its token in a row before it reads, and writes only if the
+ * row still has that token. No update is lost, even if a holder was paused past its lease.
  *
- *     fenced ENDPOINTS DATABASE NAME TEXT [SLEEP_S]
+ *     fenced ENDPOINTS DATABASE NAME [SLEEP_S]
  *
- * Acquires NAME, optionally sleeps, and then writes TEXT. Sleep for longer than the 2 s lease to
- * see a stale write rejected. */
+ * Acquires NAME, reads its counter, optionally sleeps, and writes the next value. To see a stale
+ * write rejected, sleep for longer than the 2 s lease, and start a second instance meanwhile. */
 #include <loquet.h>
 #include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
+/* Tokens stay below 2^63, so they fit in an SQLite integer. */
 static const char create[] =
-    "CREATE TABLE IF NOT EXISTS rows (name TEXT PRIMARY KEY, text TEXT, token INTEGER NOT NULL)";
-static const char insert[] = "INSERT OR IGNORE INTO rows VALUES (?1, '', 0)";
-/* This condition does the fencing. Tokens stay below 2^63, so they fit in an SQLite integer. */
-static const char update[] =
-    "UPDATE rows SET text = ?2, token = ?3 WHERE name = ?1 AND token <= ?3";
+    "CREATE TABLE IF NOT EXISTS counters (name TEXT PRIMARY KEY, token INTEGER, value INTEGER)";
+static const char fence[] = "INSERT INTO counters VALUES (?1, ?2, 0) "
+                            "ON CONFLICT (name) DO UPDATE SET token = max(token, ?2)";
+static const char query[] = "SELECT value FROM counters WHERE name = ?1";
+static const char update[] = "UPDATE counters SET value = ?3 + 1 WHERE name = ?1 AND token = ?2";
 
-/* Runs one statement. Returns the number of changed rows, or -1 on error. */
-static int change(sqlite3 *db, const char *sql, const char *name, const char *text,
-                  sqlite3_int64 token)
+/* Runs one statement, which may use or return `*value`. Returns 0, or -1 on error. */
+static int execute(sqlite3 *db, const char *sql, const char *name, sqlite3_int64 token,
+                   sqlite3_int64 *value)
 {
     sqlite3_stmt *statement = NULL;
     int status = sqlite3_prepare_v2(db, sql, -1, &statement, NULL);
     if (status == SQLITE_OK) {
         (void)sqlite3_bind_text(statement, 1, name, -1, SQLITE_STATIC);
-        (void)sqlite3_bind_text(statement, 2, text, -1, SQLITE_STATIC);
-        (void)sqlite3_bind_int64(statement, 3, token);
-        status = sqlite3_step(statement);
+        (void)sqlite3_bind_int64(statement, 2, token);
+        (void)sqlite3_bind_int64(statement, 3, *value);
+        while ((status = sqlite3_step(statement)) == SQLITE_ROW) {
+            *value = sqlite3_column_int64(statement, 0);
+        }
     }
     (void)sqlite3_finalize(statement);
-    return status == SQLITE_DONE ? sqlite3_changes(db) : -1;
+    return status == SQLITE_DONE ? 0 : -1;
 }
 
-static int write_row(const char *path, const char *name, const char *text, sqlite3_int64 token)
+/* Returns 1 if the counter was written, 0 if the token is stale, or -1 on error. */
+static int increment(const char *path, const char *name, sqlite3_int64 token, unsigned sleep_s)
 {
     sqlite3 *db = NULL;
+    sqlite3_int64 value = 0;
     int changed = -1;
     if (sqlite3_open(path, &db) == SQLITE_OK && sqlite3_busy_timeout(db, 5000) == SQLITE_OK &&
         sqlite3_exec(db, create, NULL, NULL, NULL) == SQLITE_OK &&
-        change(db, insert, name, NULL, 0) >= 0) {
-        changed = change(db, update, name, text, token);
+        execute(db, fence, name, token, &value) == 0 &&
+        execute(db, query, name, token, &value) == 0) {
+        (void)sleep(sleep_s); /* simulates a long garbage collection pause */
+        changed = execute(db, update, name, token, &value) == 0 ? sqlite3_changes(db) : -1;
     }
     if (changed < 0) {
         (void)fprintf(stderr, "fenced: %s\n", sqlite3_errmsg(db));
@@ -64,8 +71,8 @@ int main(int argc, char **argv)
     enum loquet_result result;
     int changed;
 
-    if (argc < 5) {
-        (void)fprintf(stderr, "usage: fenced ENDPOINTS DATABASE NAME TEXT [SLEEP_S]\n");
+    if (argc < 4) {
+        (void)fprintf(stderr, "usage: fenced ENDPOINTS DATABASE NAME [SLEEP_S]\n");
         return 64;
     }
     options.endpoints = argv[1];
@@ -81,11 +88,8 @@ int main(int argc, char **argv)
         loquet_close(client);
         return 1;
     }
-    if (argc > 5) {
-        (void)sleep(
-            (unsigned)strtoul(argv[5], NULL, 10)); /* simulates a long garbage collection pause */
-    }
-    changed = write_row(argv[2], argv[3], argv[4], (sqlite3_int64)loquet_ticket_token(ticket));
+    changed = increment(argv[2], argv[3], (sqlite3_int64)loquet_ticket_token(ticket),
+                        argc > 4 ? (unsigned)strtoul(argv[4], NULL, 10) : 0);
     (void)printf("%s %llu\n",
                  changed == 1   ? "written"
                  : changed == 0 ? "refused"

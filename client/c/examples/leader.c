@@ -27,7 +27,7 @@ static void serve(struct loquet_ticket *term, struct loquet_cancel *stop, void *
     (void)context;
     (void)printf("leads %" PRIu64 "\n", loquet_ticket_token(term));
     while (!loquet_cancel_wait(stop, 1000)) {
-        /* Do the leader's work here, and attach the fencing token to all of it. */
+        /* Do the leader's work here. Fence with the token before reading, and in each write. */
     }
     (void)printf("steps down %" PRIu64 "\n", loquet_ticket_token(term));
 }

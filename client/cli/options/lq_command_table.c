@@ -231,6 +231,9 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "highest token seen. If TOKEN is lower, loquet exits with 76. Otherwise it syncs\n"
                 "the token to disk, runs the command and exits with its status.\n"
                 "\n"
+                "Fence before you read, with the command true, and again when you write.\n"
+                "Otherwise a former holder can write after your read, and its update is lost.\n"
+                "\n"
                 "The file is locked while the command runs, so the next command waits, and exits\n"
                 "with 75 if --wait times out. Readers pass --shared: they run concurrently, and\n"
                 "their tokens are not stored.\n",
@@ -244,7 +247,8 @@ const struct lq_cli_command lq_cli_commands[] = {
                "A failure is reported on standard error, with the result stale (76), timeout\n"
                "(75), damaged (65), file (73), not_executable (126) or not_found (127). A\n"
                "damaged file is left unchanged.\n"},
-     .examples = {"loquet fence --state report.fence \"$token\" -- touch report.done"},
+     .examples = {"loquet fence --state report.fence \"$token\" -- true",
+                  "loquet fence --state report.fence \"$token\" -- touch report.done"},
      .wordings = {{"wait", "how long to wait for the state file (default: no limit)"},
                   {"shared", "run concurrently with other readers, and do not store the token"}},
      .group = LQ_CLI_LOCKING,

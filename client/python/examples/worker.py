@@ -1,4 +1,7 @@
-"""Processes the files in jobs/. Run any number of workers: each job is processed by one at a time."""
+"""Processes the files in jobs/. Run any number of workers: each job is processed by one at a time.
+
+A job runs again if its worker is killed or paused before removing it, so it must be safe to repeat.
+"""
 
 from pathlib import Path
 

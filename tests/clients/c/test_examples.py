@@ -3,6 +3,7 @@
 import os
 import re
 import select
+import sqlite3
 import subprocess
 import tempfile
 
@@ -106,11 +107,15 @@ class Fenced(ExamplesCase):
         folder = tempfile.TemporaryDirectory(prefix="lqexample-")
         self.addCleanup(folder.cleanup)
         database = os.path.join(folder.name, "rows.db")
-        sleeper = self.launch("fenced", database, "row", "old", 4)  # longer than its lease
+        self.finish(self.launch("fenced", database, "row"))
+        sleeper = self.launch("fenced", database, "row", 4)  # longer than its lease
         self.wait_until_held(b"row")
-        writer = self.launch("fenced", database, "row", "new")
+        writer = self.launch("fenced", database, "row", 3)  # reads before the sleeper writes, and writes after it
         self.assertRegex(self.finish(writer)[0], r"written \d+")
         self.assertRegex(self.finish(sleeper, 1)[0], r"refused \d+")
+        db = sqlite3.connect(database)
+        self.addCleanup(db.close)
+        self.assertEqual(db.execute("SELECT value FROM counters").fetchall(), [(2,)])
 
     def wait_until_held(self, key):
         """Somebody else holds it."""

@@ -1,6 +1,7 @@
 //go:build unix
 
 // Worker runs the job files named in its arguments and removes them.
+// A job runs again if its worker is killed or paused before removing it, so it must be safe to repeat.
 package main
 
 import (
