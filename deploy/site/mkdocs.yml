@@ -39,6 +39,8 @@ nav:
       - pools.md
       - elections.md
       - fencing.md
+      - transactions.md
+      - migrating.md
       - writing-a-client.md
   - Operations:
       - operations.md

@@ -32,6 +32,7 @@ class Recipes(ScriptCase):
         self.script("train", 'echo "$(hostname) $CUDA_VISIBLE_DEVICES" >>running; ' + UNTIL_DONE)
         self.script("test-on", 'echo "$1"')
         self.file("running").touch()
+        self.file("disk0").mkdir()
         self.file("devices.txt").write_bytes(b"# lab 2\r\nemulator-5554\r\nphone B,usb")
         self.addCleanup(self.file("done").touch)
 
@@ -59,7 +60,7 @@ class Recipes(ScriptCase):
 
     def cancel(self, recipe, key, kill, number, n=1):
         """Cancels a recipe of `n` jobs while they wait, and while they work."""
-        for name in ("train", "test-on", "update-drivers", "worker", "deploy", "write-to"):
+        for name in ("train", "test-on", "update-drivers", "worker", "deploy", "make-index"):
             self.script(name, "trap 'echo stopping >>running' INT TERM; echo up >>running; %s; exit 1" % UNTIL_DONE)
         self.file("running").write_text("")
         self.file("done").unlink(missing_ok=True)
@@ -178,15 +179,20 @@ class Recipes(ScriptCase):
         self.assertEqual(self.running(4), ["--id %d" % n for n in range(4)])
         self.finish([workers])
 
+    def test_a_killed_worker_fails_the_script(self):
+        self.script("worker", "if mkdir first; then kill -KILL $$; fi; echo done")
+        self.assertEqual(self.step(recipes("Assign worker IDs")[0].replace("sleep 2", ":")).end()[:2], (1, "done\n" * 3))
+
     def test_several_steps(self):
         self.script("deploy", 'echo "$1"; exit 3')
         self.assertEqual(self.shell(*recipes("Keep an item across several steps")).end(), (3, "staging-a\n", ""))
         self.assertFalse(self.is_held("staging"))
 
     def test_fencing(self):
-        self.script("write-to", 'echo "$1"')
+        self.script("make-index", 'echo "$1"')
         stale, other = (self.ask("acquire", "--pool", "disk0,disk1", "disks")["token"] for _ in range(2))
         self.output("release", "disks", stale)
-        self.assertEqual(self.shell(*recipes("Protect an item from a paused holder")).end(), (0, "disk0\n", ""))
+        self.assertEqual(self.shell(*recipes("Protect an item from a paused holder")).end(), (0, "", ""))
+        self.assertEqual(self.file("disk0/index").read_text(), "disk0\n")
         for item, token, code in (("disk0", stale, 76), ("disk1", other, 0)):
             self.assertEqual(self.loquet("fence", "--state", item + ".fence", token, "true", cwd=self.folder)[0], code)

@@ -6,26 +6,17 @@ LOQUET and LOQUETD select the binaries (default: the release build in LQ_BUILD).
 sqlite3.
 """
 
-import glob
 import os
 import pathlib
-import re
-import shutil
-import signal
 import subprocess
-import tempfile
 
 from tests.clients.cli import clicase
-from tests.support.lqprograms import ROOT
+from tests.clients.fencing.recipes import snippets
+from tests.support import lqpostgres
 from tests.support.lqwait import wait_until
 
 PATIENCE = 60
 REPORT = "CREATE TABLE report (id int, runs int, fence bigint NOT NULL DEFAULT 0); INSERT INTO report VALUES (7, 0, 0);"
-
-
-def snippets(title):
-    page = (ROOT / "docs/fencing.md").read_text(encoding="utf-8")
-    return re.findall(r"^```\w+\n(.*?)^```", page.partition("\n## %s\n" % title)[2].partition("\n## ")[0], re.M | re.S)
 
 
 class Case(clicase.CliCase):
@@ -55,15 +46,45 @@ class Case(clicase.CliCase):
 
 
 class Files(Case):
-    def test_a_late_holder_publishes_nothing(self):
-        (line,) = snippets("Files and commands")
-        maker, report = (pathlib.Path(self.folder, name) for name in ("make-report", "report.txt"))
-        maker.write_text("#!/bin/sh\necho $LOQUET_TOKEN\n")
-        maker.chmod(0o755)
-        late = self.token()
-        self.succeed(self.shell(line))
-        self.assertSays(self.holder_of(late, line).end(), 76, late)
-        self.assertGreater(int(report.read_text()), int(late))
+    def program(self, name, text):
+        path = pathlib.Path(self.folder, name)
+        path.write_text("#!/bin/sh\n" + text)
+        path.chmod(0o755)
+
+    def paused(self, run):
+        self.assertEqual(run.stderr.readline(), "paused\n")
+        return run
+
+    def check_increments(self, line, key, program, file, **variables):
+        """A former holder and its successor both read the file, and then write it in either order."""
+        self.program(program, f"n=$(cat {file}); echo paused >&2; read resume; echo $((n + 1))")
+        counter = pathlib.Path(self.folder, file)
+        counter.parent.mkdir(exist_ok=True)
+        for order in (list, reversed):
+            counter.write_text("0")
+            token = self.output("run", key, "--", "printenv", "LOQUET_TOKEN").strip()
+            holders = [self.paused(self.shell(line.partition(" -- ")[2], LOQUET_TOKEN=token, **variables)), self.paused(self.shell(line))]
+            accepted = sum(holder.end()[0] == 0 for holder in order(holders))
+            self.assertEqual(int(counter.read_text()), accepted)
+            self.assertEqual([holder.returncode for holder in holders], [76, 0])
+
+    def test_every_accepted_increment_remains(self):
+        self.check_increments(*snippets("Files and commands"), "report", "make-report", "report.txt")
+
+    def test_every_accepted_increment_of_a_pool_item_remains(self):
+        (line,) = snippets("Protect an item from a paused holder", "docs/pools.md")
+        self.check_increments(line, "disks", "make-index", "disk0/index", LOQUET_ITEM="disk0")
+
+    def test_a_late_writer_changes_nothing_under_readers(self):
+        self.program("make-report", "echo paused >&2; read resume; echo new")
+        self.program("read-report", "cat report.txt; echo paused >&2; read resume; cat report.txt")
+        pathlib.Path(self.folder, "report.txt").write_text("old\n")
+        writer = self.paused(self.holder_of(self.token(), *snippets("Files and commands")))
+        readers = [self.paused(self.shell(*snippets("Shared locks"))) for _ in range(2)]
+        print(file=writer.stdin, flush=True)
+        self.assertRaises(subprocess.TimeoutExpired, writer.wait, 0.4)
+        self.assertEqual([self.succeed(reader) for reader in readers], ["old\nold"] * 2)
+        self.succeed(writer)
 
 
 class Database:
@@ -111,12 +132,32 @@ class Database:
             self.assertNotEqual(self.holder_of(token, self.line).end(PATIENCE)[0], 0, token)
         self.assertRuns(0)
 
+    def check_increments(self, read, write):
+        """Two holders read and then write, in every order. `read` prints the value, and `write` a line if it is accepted."""
+        for order in ("AABB", "ABAB", "ABBA", "BAAB", "BABA", "BBAA"):
+            self.sql("UPDATE report SET runs = 0;")
+            tokens, seen, accepted = {"A": self.token(), "B": self.token()}, {}, []
+
+            def execute(text, holder):
+                return self.shell(self.console).communicate(text.replace(":token", tokens[holder]), PATIENCE)[0].strip()
+
+            for holder in order:
+                if holder not in seen:
+                    seen[holder] = execute(read, holder)
+                elif seen[holder] and execute(write.replace(":runs", f"{seen[holder]} + 1"), holder):
+                    accepted.append(holder)
+            self.assertRuns(len(accepted))
+            self.assertEqual(accepted, ["A", "B"] if order == "AABB" else ["B"], order)
+
+    def transaction(self, statement):
+        return self.write.replace("UPDATE report SET runs = runs + 1 WHERE id = 7", statement)
+
+    def test_reading_and_writing_in_separate_transactions(self):
+        self.check_increments(self.transaction("SELECT runs FROM report"), self.transaction("UPDATE report SET runs = :runs RETURNING 1"))
+
     def test_a_single_row(self):
-        (statement,) = snippets("A single row")
-        first, second = self.token(), self.token()
-        for token, runs in ((first, 1), (second, 2), (first, 2), (second, 3)):
-            self.sql(statement.replace(":token", token))
-            self.assertRuns(runs)
+        read, write = snippets("A single row")
+        self.check_increments(read, write.replace(";", " RETURNING 1;"))
 
 
 class Sqlite(Database, Case):
@@ -132,28 +173,31 @@ class Postgres(Database, Case):
 
     @classmethod
     def setUpClass(cls):
-        """Starts a private PostgreSQL server that listens only on a Unix socket. PostgreSQL refuses to run as root."""
-        initdb = shutil.which("initdb") or max(glob.glob("/usr/lib/postgresql/*/bin/initdb"), default=None)
-        assert initdb, "PostgreSQL is not installed (Debian package postgresql)"
-        tools = pathlib.Path(initdb).resolve().parent
-        cls.data = tempfile.mkdtemp(prefix="loquet-pg-", dir="/tmp")  # /tmp is accessible to the user "nobody"
-        cls.addClassCleanup(shutil.rmtree, cls.data)
-        how = {"cwd": "/", "env": {"LC_ALL": "C"}, "stdout": subprocess.DEVNULL}
-        if os.geteuid() == 0:
-            shutil.chown(cls.data, "nobody")
-            how["user"] = "nobody"
-        subprocess.run([initdb, "--no-sync", "-A", "trust", "-U", "postgres", cls.data], check=True, **how)
-        server = subprocess.Popen([tools / "postgres", "-F", "-D", cls.data, "-k", cls.data, "-h", "", "--log_min_messages=panic"], **how)
-        cls.addClassCleanup(server.wait)
-        cls.addClassCleanup(server.send_signal, signal.SIGINT)
-        is_ready = [tools / "pg_isready", "-h", cls.data]
-        wait_until("PostgreSQL is ready", lambda: subprocess.run(is_ready, **how).returncode == 0, PATIENCE, 0.05)
+        cls.database = cls.enterClassContext(lqpostgres.Postgres()).create()
 
     def setUp(self):
         super().setUp()
-        self.environment.update(PGHOST=self.data, PGPORT="5432", PGUSER="postgres")
+        self.environment.update(self.database.environment)
         self.sql("DROP SCHEMA public CASCADE; CREATE SCHEMA public;")
         self.prepare()
+
+    def test_a_former_holder_commits_while_its_successor_waits_to_read(self):
+        increment = self.transaction("SELECT runs FROM report \\gset\nUPDATE report SET runs = :runs + 1")
+        for level in ("READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"):
+            self.sql("UPDATE report SET runs = 0;")
+            first, second = (increment.replace("BEGIN", f"BEGIN ISOLATION LEVEL {level}").replace(":token", self.token()) for _ in range(2))
+            former, successor = self.shell(self.console), self.shell(self.console + " -v VERBOSITY=sqlstate")
+            print(first.replace("COMMIT;", "SELECT 'inside';"), file=former.stdin, flush=True)
+            self.assertIn("inside\n", iter(former.stdout.readline, ""))
+            print(second, file=successor.stdin, flush=True)
+            wait_until("the successor waits", lambda: self.database.query("SELECT 1 FROM pg_locks WHERE NOT granted"), PATIENCE, 0.05)
+            self.succeed(former, "COMMIT;")
+            if level == "READ COMMITTED":
+                self.succeed(successor)
+            else:
+                self.assertIn("40001", successor.end()[2])
+                self.sql(second)
+            self.assertRuns(2)
 
 
 class TokenChecks(Case):

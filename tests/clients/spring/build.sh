@@ -9,13 +9,21 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 export MAVEN_OPTS='-XX:TieredStopAtLevel=1 -XX:+UseSerialGC'
 
-# build BOOT SHEDLOCK
+# examples REGISTRY: prints the manual's Java examples for test_recipes.py, with six seconds in place of ten minutes.
+examples() {
+    awk '/^```/ { inside = /java/; next } inside' "$root"/docs/{spring-boot,transactions,migrating}.md |
+        sed "s/LoquetLockRegistry/$1/; s/System.out/Manual/" | sed 's|"0 \*/10 |"*/6 * |; s|"5m"|"3s"|'
+}
+
+# build BOOT SHEDLOCK REGISTRY
 build() {
     cp -r "$root/tests/clients/spring/application" "$work/$1"
     sed -i "s|>BOOT<|>$1<|" "$work/$1/pom.xml"
+    mkdir "$work/$1/src/main/java/manual"
+    examples "$3" | cat "$work/$1/Manual.java.in" - >"$work/$1/src/main/java/manual/Manual.java"
     mvn --batch-mode --quiet -f "$work/$1" "-Dmaven.repo.local=$out/maven" "-Dloquet.version=$version" "-Dshedlock.version=$2" package
     install -D "$work/$1/target/application-1.jar" "$out/spring/boot${1%%.*}.jar"
 }
 
-build 3.5.16 6.10.0
-build 4.2.1 7.10.1
+build 3.5.16 6.10.0 LoquetLockRegistry6
+build 4.2.1 7.10.1 LoquetLockRegistry

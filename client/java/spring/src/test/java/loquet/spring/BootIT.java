@@ -49,7 +49,7 @@ class BootIT {
     private String build(String printer) throws Exception {
         String source = Files.readString(APPLICATION.resolve("Application.java.in"))
                 + String.join("", matches("(?s)```java\n(.*?)```", Files.readString(Support.ROOT.resolve("docs/spring-boot.md"))))
-                        .replace("System.out", printer);
+                        .replace("System.out", printer).replace("0 */10 * * * *", "* * * * * *");
         Path sources = Files.createDirectories(project.resolve("src/main/java/example"));
         Files.writeString(sources.resolve("Application.java"),
                 RegistryTest.IS_VERSION_7 ? source : source.replaceAll("\\bLoquetLockRegistry", "LoquetLockRegistry6"));

@@ -54,7 +54,8 @@ public class Application {
             }
         };
         try {
-            Jobs.class.getMethod(words[1], Runnable.class).invoke(context.getBean(Jobs.class), work);
+            Object jobs = words[1].startsWith("manual.") ? context.getBean("manual") : context.getBean(Jobs.class);
+            jobs.getClass().getMethod(words[1].replace("manual.", ""), Runnable.class).invoke(jobs, work);
         } catch (ReflectiveOperationException e) {
             e.printStackTrace();
         }
