@@ -94,8 +94,8 @@ static void check_reload(json_t *warnings, const struct lq_node_view *view, cons
     }
     if (files.n > 0) {
         warn(warnings, "pending_reload",
-             "%s needs a reload (systemctl reload loquetd) to apply these files: %s", who,
-             files.text);
+             "%s needs a reload (systemctl reload loquetd, or SIGUSR1) to apply these files: %s",
+             who, files.text);
     }
 }
 
@@ -198,11 +198,11 @@ static void check_setting(json_t *warnings, const struct lq_node_view *view, siz
 
 static void check_backup(json_t *warnings, const struct lq_node_view *view)
 {
-    const char *advice = "run loquet snapshot save, or enable loquet-backup.timer";
+    const char *advice = "run loquet snapshot save, or see \"Schedule backups\" in docs/backup.md";
     if (view->backups.failed_wall_ms > view->backups.saved_wall_ms) {
         warn(warnings, "backup_failed",
-             "the latest backup failed: see the output of loquet snapshot save, or journalctl -u "
-             "loquet-backup");
+             "the latest backup failed: see the output of loquet snapshot save, or the log of the "
+             "job loquet-backup");
     }
     if (view->backups.saved_wall_ms == 0) {
         warn(warnings, "no_recent_backup", "no backup since the cluster was started: %s", advice);
