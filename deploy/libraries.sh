@@ -28,3 +28,21 @@ llhttp_license_of() {
     done
     die "the license of llhttp is missing: run deploy/install-deps.sh build"
 }
+
+# bundle FILE: copies a library to lib/loquet in the current directory, and its license to licenses.
+bundle() {
+    local package
+    package=$(package_of "$1")
+    install -D -m 644 -t lib/loquet "$1"
+    install -D -m 644 "/usr/share/doc/${package%:*}/copyright" "licenses/${package%:*}"
+    dpkg-query -W -f '${Package}\t${source:Package}\t${source:Version}\n' "$package" >>licenses/versions.tsv
+}
+
+# Makes the programs in bin load the bundled libraries, and completes the licenses.
+finish_bundle() {
+    cp -r /usr/share/common-licenses licenses/
+    sort -u -o licenses/versions.tsv{,}
+    # Unlike DT_RUNPATH, DT_RPATH also applies to indirect dependencies, so the libraries stay unmodified.
+    # shellcheck disable=SC2016 # the dynamic loader expands $ORIGIN
+    patchelf --force-rpath --set-rpath '$ORIGIN/../lib/loquet' bin/*
+}

@@ -5,7 +5,7 @@ FROM ${BUILDER} AS build
 WORKDIR /src
 COPY deploy/install-deps.sh deploy/
 COPY deploy/deps deploy/deps
-RUN deploy/install-deps.sh build && apt-get install -y --no-install-recommends busybox
+RUN deploy/install-deps.sh build && apt-get install -y --no-install-recommends busybox patchelf
 COPY . .
 RUN cmake --preset release -DLOQUET_TESTS=OFF -DLOQUET_TOOLS=OFF -DLOQUET_SYSTEMD=ON -DLOQUET_URING=ON
 RUN cmake --build --preset release -j "$(nproc)" --target loquetd loquet

@@ -8,6 +8,7 @@ set -euo pipefail
 declare -A packages=(
     [actionlint]="actionlint=1.7.12"
     [containers]="docker-compose kubernetes-client=1.34 kubernetes-server=1.34 kubernetes-helm=4.2"
+    [glibc-2.28]="sysroot_linux-64=2.28"
     [jdk-21]="openjdk=21"
     [python-3.9]="python=3.9 pytest"
     [staticcheck-v0.7.0]="staticcheck=2026.1"

@@ -13,10 +13,12 @@ from tests.clients.cli.clicase import KILL, TERM, ScriptCase, children, program
 from tests.clients.cli.systemd_host import SERVICE, SystemdCase
 
 PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/jobs.md"
+MANIFESTS = PAGE.parents[1] / "deploy/kubernetes"
 INT = signal.SIGINT
 # A job that survives INT and TERM, and stops once the file `stop` exists.
 SLOW_TO_STOP = """trap 'echo signal >>notes' INT TERM; echo up >>notes
 i=0; until [ -e stop ] || [ $((i += 1)) = 600 ]; do sleep 0.05; done"""
+needs_namespaces = unittest.skipIf(subprocess.run(["unshare", "-rpf", "true"], capture_output=True).returncode, "no namespaces here")
 
 
 def blocks(language, page=PAGE):
@@ -139,23 +141,44 @@ class Scripts(ScriptCase):
         self.assertTrue(self.is_held("deploy/production"))
         self.assertEqual([self.shell(release).end()[0], self.shell(renew).end()[0]], [0, 76])
 
-    @unittest.skipIf(subprocess.run(["unshare", "-rpf", "true"], capture_output=True).returncode, "no namespaces here")
-    def test_cron_job_as_the_first_process_of_a_pod(self):
+    def container(self):
         (manifest,) = map(yaml.safe_load, blocks("yaml"))
-        (container,) = manifest["spec"]["jobTemplate"]["spec"]["template"]["spec"]["containers"]
-        admin = (PAGE.parents[1] / "deploy/kubernetes/cert-manager/files.yaml").read_text()
-        for variable in container["env"][1:]:
-            self.assertRegex(admin, r"%s\W+value: \S*/%s" % (variable["name"], os.path.basename(variable["value"])))
+        return manifest["spec"]["jobTemplate"]["spec"]["template"]["spec"]["containers"][0]
+
+    def pod(self, wait="30s"):
+        """Starts the CronJob's command as PID 1. tests/deploy/containers runs the whole CronJob."""
+        command = " ".join(self.container()["command"]).replace("/opt/loquet/bin/", "").replace("--wait 30s", f"--wait {wait}")
+        return self.start("-rpf", "--mount-proc", "--kill-child", *command.replace("/srv/app", self.folder).split(), executable="unshare")
+
+    def test_cron_job_names_the_keys_of_the_charts_secrets(self):
+        for variable in self.container()["env"][1:]:
+            name, path = variable["name"], variable["value"]
+            self.assertIn(f"{name}, value: {path}", (MANIFESTS / "base/admin.yaml").read_text())
+            issued = re.search(name + r".*# with cert-manager: (.*)", blocks("yaml")[0])[1]
+            self.assertIn(f"{name}, value: {os.path.dirname(path)}/{issued}", (MANIFESTS / "cert-manager/files.yaml").read_text())
+
+    @needs_namespaces
+    def test_cron_job_as_the_first_process_of_a_pod(self):
         self.script("nightly", f"exec {SERVICE} 0 {self.folder}/notes")
-        command = [word.replace("/srv/app", self.folder) for word in container["command"]]
-        self.cancel_waiting("billing/nightly", lambda: self.start("-rpf", "--mount-proc", "--kill-child", *command, executable="unshare"),
-                            lambda pod: os.kill(children(pod.pid)[0], TERM))
-        first = self.start("-rpf", "--mount-proc", "--kill-child", *command, executable="unshare")
+        self.cancel_waiting("billing/nightly", self.pod, lambda pod: os.kill(children(pod.pid)[0], TERM))
+        first = self.pod()
         self.until(self.noted, "the job runs")
-        self.assertSays(self.start("-rpf", *command, executable="unshare").end(), 0, "did not become free")
         os.kill(children(first.pid)[0], TERM)
         self.assertEqual((first.end(), self.noted()), ((0, "", ""), ["up", "TERM", "drained"]))
-        self.assertFalse(self.is_held("billing/nightly"))
+
+    @needs_namespaces
+    def test_cron_job_runs_a_short_job_once(self):
+        self.script("nightly", "echo ran")
+        self.assertEqual([self.pod("1s").end()[:2] for _ in range(2)], [(0, "ran\n"), (75, "")])
+
+    @needs_namespaces
+    def test_no_pod_reports_success_for_a_killed_cron_job(self):
+        self.script("nightly", f"echo up >>{self.folder}/notes; exec sleep 60")
+        first = self.pod()
+        self.until(self.noted, "the job runs")
+        os.kill(children(first.pid)[0], KILL)
+        self.assertNotIn(0, [first.end()[0], self.pod("1s").end()[0]])
+        self.assertEqual(self.noted(), ["up"])
 
 
 class Units(SystemdCase):

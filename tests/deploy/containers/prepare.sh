@@ -5,7 +5,7 @@ set -euo pipefail
 
 root=$(cd "$(dirname "$0")/../../.." && pwd)
 out=$(realpath -m "${LQ_BUILD:-$root/build}")
-LQ_BUILD=$out "$root/tests/support/conda_tool.sh" containers || [ $? -eq 77 ]
+LQ_BUILD=$out "$root/tests/support/conda_tool.sh" containers glibc-2.28 || [ $? -eq 77 ]
 
 image=${LQ_IMAGE:-$out/image}
 rm -rf "$image"

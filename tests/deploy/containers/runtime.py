@@ -1,5 +1,6 @@
 """Builds the image from the last stage of the Dockerfile, and runs containers from it with bubblewrap."""
 
+import copy
 import dataclasses
 import json
 import os
@@ -11,7 +12,7 @@ import tempfile
 
 from tests.deploy.containers.network import GATEWAY
 from tests.deploy.site.doc_blocks import ROOT
-from tests.deploy.site.lqshell import run
+from tests.deploy.site.lqshell import run, until
 from tests.support import lqprograms
 
 TOOLS = lqprograms.BUILD / "tools/containers"  # see prepare.sh
@@ -54,6 +55,15 @@ class Image:
             (self.root / target).mkdir()
         give(self.root / target, int(user), int(group))
 
+    def copied_by(self, line):
+        """Returns the image that results from `FROM scratch` and a line that copies from this image."""
+        source, target = re.fullmatch(r"COPY --from=loquet:local /(\S+) /(\S+)\n", line).groups()
+        image = copy.copy(self)
+        image.root, image.environment = pathlib.Path(tempfile.mkdtemp(dir=".")).resolve(), {}
+        run("install", "-d", ".", "dev", "etc", "proc", target, cwd=image.root)
+        run("cp", "-aT", self.root / source, image.root / target)
+        return image
+
 
 @dataclasses.dataclass
 class Spec:
@@ -81,7 +91,10 @@ class Container:
         words += "--proc /proc --tmpfs /dev --dev-bind /dev/null /dev/null --dev-bind /dev/urandom /dev/urandom".split()
         for folder, where, is_read_only in spec.mounts:
             words += ["--ro-bind" if is_read_only else "--bind", os.path.abspath(folder), where]
-        self.start(words)
+        if (image.root / "bin/sh").exists():
+            self.start(words)
+        else:
+            self.start_without_shell(words)
 
     def make_root(self, image):
         root = pathlib.Path(tempfile.mkdtemp(dir=".")).resolve()
@@ -100,8 +113,17 @@ class Container:
             command = [*self.become, *words, "sh", "-c", 'echo; exec "$@" >&2', "-", *self.spec.command]
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=log)
         assert self.process.stdout.readline(), self.log.read_text()
+        self.find_pid()
+
+    def start_without_shell(self, words):
+        with self.log.open("a") as log:
+            self.process = subprocess.Popen([*self.become, *words, *self.spec.command], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        until("the container has started", lambda: self.find_pid() or not self.runs())
+
+    def find_pid(self):
         children = subprocess.run(["pgrep", "-P", str(self.process.pid)], capture_output=True, check=False).stdout
         self.pid = int(children) if children else None
+        return self.pid
 
     def inside(self, command):
         """Returns the argument list that runs `command` inside the container."""
