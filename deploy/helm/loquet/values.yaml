@@ -70,6 +70,7 @@ backup:
   # By default, the chart creates a claim and never deletes it.
   existingClaim: ""
   size: 10Gi
+  # Prefer network storage. The admin pod mounts this volume, so a local one ties both it and the backups to one host.
   storageClass: ""
 
 # Needs the Prometheus Operator.

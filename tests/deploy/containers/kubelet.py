@@ -84,7 +84,7 @@ class Pod:
             data = self.api.get(f"{self.home}/configmaps/{source['name']}")["data"]
             project(folder, {name: text.encode() for name, text in data.items()}, source["defaultMode"], group)
         else:
-            folder = folder if "emptyDir" in volume else self.claims[volume["name"]]
+            folder = self.claims.get(volume["name"], folder)  # A service account's volume stays empty.
             give(folder, 0, group)
             run("chmod", "-R", "g+rwX", folder)  # Kubernetes does the same for fsGroup whenever a pod starts.
             folder.chmod(0o2775)
@@ -189,8 +189,12 @@ class Pod:
         self.update("DELETE", "", {"gracePeriodSeconds": 0, "preconditions": {"uid": self.metadata["uid"]}})
 
     def finish_job(self):
-        phase = "Failed" if self.container.process.wait(PATIENCE_S) else "Succeeded"
-        self.set_status({"phase": phase})
+        self.report(True)
+        until(f"{self.name} has ended or is deleted", lambda: self.is_deleted or not self.container.runs())
+        if self.container.runs() and (hooks := self.wanted.get("lifecycle")):
+            time.sleep(hooks["preStop"]["sleep"]["seconds"])
+        phase = "Failed" if self.container.stop(self.spec["terminationGracePeriodSeconds"]) else "Succeeded"
+        self.set_status({"phase": phase, "conditions": None})
 
     def live(self):
         if self.predecessor:

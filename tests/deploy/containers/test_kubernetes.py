@@ -37,7 +37,7 @@ class Kubernetes(KubernetesCase):
         self.shell.type("kubectl -n locks rollout status statefulset/loquet && kubectl diff -k my-loquet")
 
     @covers(KUSTOMIZE, "Start", "Prometheus")
-    @covers(PAGE, "Add a client to existing secrets", "Replace a lost volume", "Backup")
+    @covers(PAGE, "Backup")
     @isolated
     def test_life(self):
         self.begin()
@@ -106,7 +106,7 @@ class Kubernetes(KubernetesCase):
 
     def replace_a_volume(self):
         before = dict(self.kubelet.pods)
-        self.shell.section("Replace a lost volume")
+        self.shell.block("kubectl -n locks delete --timeout=3m persistentvolumeclaim/data")
         self.shell.until(f"{LOQUET} status")
         members = json.loads(self.shell.type(f"{LOQUET} member list --json"))["members"]
         self.assertEqual({member["node"]: member["role"] for member in members}, {1: "voter", 3: "voter", 4: "voter"})

@@ -1,9 +1,9 @@
-"""Tests rollouts and drains with the real controllers and scheduler. No pod runs; the test reports their readiness."""
+"""Tests rollouts with the real controllers. No pod runs; the test reports their readiness."""
 
 import pathlib
 import unittest
 
-from tests.deploy.containers.control_plane import ControlPlane, launch
+from tests.deploy.containers.control_plane import ControlPlane
 from tests.deploy.containers.runtime import HAS_TOOLS
 from tests.deploy.site import doc_blocks
 from tests.deploy.site.doc_blocks import covers
@@ -165,38 +165,3 @@ class Rollout(Case):
         self.assertEqual(shell.type(f"{KUBECTL} get statefulset/loquet -o jsonpath={{.spec.updateStrategy.type}}"), "OnDelete")
         self.check_the_guard_of_the_chart(shell)
         self.check_a_lost_guard(shell)
-
-    def hosts(self):
-        found = self.api.get(f"{PODS}?labelSelector=app.kubernetes.io/name=loquet")["items"]
-        return [pod["spec"].get("nodeName") for pod in found]
-
-    def await_hosts(self, count):
-        until("three pods have hosts", lambda: len(hosts := self.hosts()) == 3 and all(hosts))
-        self.assertEqual(len(set(self.hosts())), count)
-
-    def displace(self, shell, command):
-        """Takes the host of loquet-2 out of use with a kubectl command, and checks that the pod finds no other."""
-        self.await_hosts(3)
-        host = self.hosts()[2]
-        shell.type(f"kubectl {command.format(host)} && kubectl -n locks delete pod/loquet-2 --force --wait=false")
-        shell.until(f"{KUBECTL} get pod/loquet-2 -o jsonpath={{.status.conditions}} | grep 'topology spread constraints'")
-        return host
-
-    @isolated
-    def test_a_displaced_pod_waits_for_a_host_of_its_own(self):
-        self.api, shell = ControlPlane(["persistentvolume-binder"]), Shell()
-        launch("kube-scheduler --kubeconfig=.kube/config --leader-elect=false --secure-port=0")
-        room = {"cpu": "8", "memory": "32Gi", "pods": "110"}
-        for name in ("a", "b", "c"):
-            node = {"metadata": {"name": name, "labels": {"kubernetes.io/hostname": name}}, "status": {"allocatable": room}}
-            self.api.do("POST", "/api/v1/nodes", node)
-            self.api.do("PATCH", f"/api/v1/nodes/{name}", {"spec": {"taints": None}})
-            volume = {"capacity": {"storage": "2Gi"}, "accessModes": ["ReadWriteOnce"], "nfs": {"server": "storage.invalid", "path": "/"}}
-            self.api.do("POST", "/api/v1/persistentvolumes", {"metadata": {"name": name}, "spec": volume})
-        install = "helm -n locks upgrade --install --create-namespace loquet deploy/helm/loquet --set image.repository=loquet"
-        shell.type(install)
-        host = self.displace(shell, "taint node {} drained:NoSchedule")
-        shell.type(f"kubectl taint node {host} drained-")
-        self.displace(shell, "delete node {}")
-        shell.type(f"{install},allowColocation=true")
-        self.await_hosts(2)

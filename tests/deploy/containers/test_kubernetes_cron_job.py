@@ -1,0 +1,98 @@
+"""Runs the manual's CronJob against the default chart, and compares the work that was done with what its Jobs report."""
+
+import os
+import pathlib
+import re
+import signal
+
+from tests.deploy.containers.kubernetes_case import LOQUET, PAGE, KubernetesCase
+from tests.deploy.containers.runtime import Image
+from tests.deploy.site import doc_blocks
+from tests.deploy.site.doc_blocks import covers
+from tests.deploy.site.lqshell import isolated, run, until
+
+JOBS = "docs/jobs.md"
+# Works until it is stopped if the name of its Job begins with "long". Like many programs, it exits with 0 on TERM.
+WORK = r"""#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+static void stop(int number) { _exit(0); }
+int main(void) {
+    char pod[64];
+    signal(SIGTERM, stop);
+    gethostname(pod, sizeof pod);
+    fputs("work began\n", stderr);
+    if (strncmp(pod, "long", 4) == 0) pause();
+    fputs("work finished\n", stderr);
+}"""
+
+
+class CronJob(KubernetesCase):
+    def install(self):
+        self.begin(("job",))
+        self.shell.section("Install with existing secrets")
+        self.shell.type("kubectl create namespace finance")
+        self.shell.section("Add a client to existing secrets")
+        for command in doc_blocks.commands_under(PAGE, "Install with cert-manager")[1:]:
+            self.shell.type(command)
+        self.refresh_files()
+        for number in range(3):
+            self.shell.type(f"kubectl -n locks exec loquet-{number} -- loquetd --reload 1")
+        image = self.kubelet.images["registry.example.org/billing"] = Image().copied_by(doc_blocks.block(JOBS, "COPY").text)
+        (image.root / "srv/app").mkdir(parents=True)
+        run("gcc", "-static", "-o", image.root / "srv/app/nightly", "-xc", "-", input=WORK)
+
+    def apply(self, recipe):
+        run("kubectl", "--warnings-as-errors", "-n", "finance", "apply", "-f", "-", input=recipe.replace("--wait, 30s", "--wait, 3s"))
+
+    def start(self, job):
+        self.shell.type(f"kubectl -n finance create job {job} --from=cronjob/nightly")
+
+    def work(self, job):
+        return [step for log in pathlib.Path().glob(f"{job}-*.log") for step in re.findall(r"^work (\w+)", log.read_text(), re.M)]
+
+    def outcome(self, job):
+        def ending():
+            conditions = self.api.get(f"/apis/batch/v1/namespaces/finance/jobs/{job}")["status"].get("conditions", ())
+            return {each["type"] for each in conditions} & {"Complete", "Failed"}
+
+        return [*until(f"the Job {job} has ended", ending), *self.work(job)]
+
+    def interrupt(self, job, how):
+        self.start(job)
+        until("the work has begun", lambda: self.work(job))
+        (pod,) = [pod for name, pod in list(self.kubelet.pods.items()) if name.startswith(job)]
+        until("its container is known", lambda: pod.container)
+        how(pod)
+        self.assertEqual(self.outcome(job), ["Failed", "began"])
+        self.start(f"after-{job}")
+        self.assertEqual(self.outcome(f"after-{job}"), ["Failed"])
+        self.release()
+
+    def evict(self, pod):
+        self.api.do("POST", f"{pod.path}/eviction", {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod.name}})
+
+    def release(self):
+        self.shell.type(f"{LOQUET} force-release --yes billing/nightly")
+
+    def tick(self, *jobs):
+        for job in jobs:
+            self.start(job)
+        outcomes = sorted(map(self.outcome, jobs))
+        self.release()
+        return outcomes
+
+    @covers(PAGE, "Add a client to existing secrets")
+    @isolated
+    def test_jobs_report_what_was_done(self):
+        self.install()
+        self.assertNotRegex(self.shell.attempt(f"{LOQUET} status")[1], r"\.timer|systemctl|journalctl")
+        recipe = doc_blocks.block(JOBS, "apiVersion").text
+        self.apply(recipe)
+        self.interrupt("long-killed", lambda pod: os.kill(pod.container.pid, signal.SIGKILL))
+        self.interrupt("long-evicted", self.evict)
+        self.assertEqual(self.tick("a", "b", "c"), [["Complete", "began", "finished"], ["Failed"], ["Failed"]])
+        (option,) = [span for span in doc_blocks.spans(JOBS) if span.startswith("-E,")]
+        self.apply(recipe.replace(" run,", f" run, {option},"))
+        self.assertEqual(self.tick("d", "e", "f"), [["Complete"], ["Complete"], ["Complete", "began", "finished"]])
