@@ -19,6 +19,8 @@ int main(int argc, char **argv, char **variables) {
     FILE *maps = fopen("/proc/self/maps", "r");
     for (int c; (c = getc(maps)) != EOF;) putchar(c);
 }"""
+MODULE = r"""#include <stdio.h>
+__attribute__((constructor)) static void announce(void) { fputs("the module is loaded\n", stderr); }"""
 
 
 class BaseImages(Case):
@@ -69,6 +71,8 @@ class BaseImages(Case):
         libraries = shutil.copytree(OLD_GLIBC / "lib64", self.image.root / "lib64", symlinks=True)
         self.image.environment["LD_LIBRARY_PATH"] = "/lib64"
         # Like systemd's modules, this one needs more of glibc than libc.so.
-        run(*compiler, "-shared", "-o", libraries / "libnss_other.so.2", *"-xc /dev/null -Wl,--no-as-needed -lpthread -lrt -ldl".split())
+        run(*compiler, "-shared", "-o", libraries / "libnss_other.so.2", *"-fPIC -xc - -Wl,--no-as-needed -lpthread -lrt -ldl".split(),
+            input=MODULE)
         (self.image.root / "etc/nsswitch.conf").write_text("hosts: files other dns\npasswd: compat other\n")
         self.check()
+        self.assertIn("the module is loaded", self.loquet("ping"))

@@ -4,6 +4,7 @@ import os
 import pathlib
 import re
 import signal
+import time
 
 from tests.deploy.containers.kubernetes_case import LOQUET, PAGE, KubernetesCase
 from tests.deploy.containers.runtime import Image
@@ -71,6 +72,7 @@ class CronJob(KubernetesCase):
         self.release()
 
     def evict(self, pod):
+        time.sleep(3)  # The Job controller works in batches. One that is still due from the start would see the eviction early.
         self.api.do("POST", f"{pod.path}/eviction", {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod.name}})
 
     def release(self):
