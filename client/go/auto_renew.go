@@ -115,7 +115,7 @@ func (l *lockState) autoRenew() {
 	var err *Error
 	began := l.client.router.leaseClock()
 	overtime := time.Now().Add(l.validity.lostAt - began)
-	if lease := l.validity.lease; !l.manual && l.ctx.Err() == nil {
+	if lease := l.nextLease(began); !l.manual && l.ctx.Err() == nil {
 		l.hasNewEvent = false
 		err = l.renew(l.ctx, &request{requestFrame: extension(l.key, l.token, lease), overtime: overtime})
 		// ErrInvalid means that the server's max_lease was lowered below this lease. Retry with a renewal that names no

@@ -105,8 +105,8 @@ func (u *user) interruptWork(t *testing.T, program, key string) {
 }
 
 func (u *user) report(t *testing.T) {
-	u.interruptWait(t, "report", "nightly")
-	u.interruptWork(t, "report", "nightly")
+	u.interruptWait(t, "report", "orders")
+	u.interruptWork(t, "report", "orders")
 	u.run(t, "bin/report; bin/report", `^(writing the report with token \d+\n){2}$`)
 }
 

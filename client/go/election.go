@@ -27,6 +27,9 @@ func (c *Client) Election(key string, options ...Option) *Election {
 	if o.pool != nil {
 		err = fail(ErrInvalid, "an election has one leader, so it cannot have a pool")
 	}
+	if o.minHold.keep != 0 {
+		err = fail(ErrInvalid, "an election cannot have KeepAtLeast, because a leader that has resigned would stay elected")
+	}
 	return &Election{client: c, key: key, lease: o.lease, maxHold: o.maxHold, invalid: err}
 }
 

@@ -9,6 +9,7 @@ type leaseValidity struct {
 	unanswered time.Duration // shortest lease of any unanswered renewal; that renewal may yet override a later one
 	renewAt    time.Duration
 	lostAt     time.Duration
+	hasStray   bool // an unanswered renewal may still arrive and extend the lease
 }
 
 // lessDrift subtracts 10% from a lease, because NTP may slow the clock by that much.
@@ -39,6 +40,7 @@ func (t *leaseValidity) shorten(lease, now time.Duration) {
 
 // recordRenewal updates the validity with the outcome of a renewal.
 func (t *leaseValidity) recordRenewal(lease time.Duration, got *outcome) {
+	t.hasStray = t.hasStray || got.unanswered
 	if got.mayShorten {
 		t.unanswered = min(t.unanswered, lease)
 	}

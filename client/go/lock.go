@@ -53,6 +53,7 @@ type lockState struct {
 	hasNewEvent      bool // an event of its early notice has arrived since the last automatic renewal began
 	autoRenewing     bool // an automatic renewal is queued or in flight
 	validity         leaseValidity
+	minHold          minHold
 	maxHold          time.Duration // 0 if there is no limit
 	holdUntil        time.Duration // when maxHold is reached
 	longestLease     time.Duration // the longest lease that a server may have set
@@ -76,6 +77,7 @@ func (c *Client) hold(ctx context.Context, o *acquireParams, g grant, t leaseVal
 	}
 	l.release.callEnded.L = &l.mu
 	l.limitHold(o.maxHold, now)
+	l.minHold = minHold{keep: o.minHold.keep, lease: o.minHold.lease, began: now}
 	if o.provisional {
 		l.provisional.Store(true)
 	}
@@ -116,6 +118,9 @@ func (c *Client) Adopt(ctx context.Context, key string, token uint64, options ..
 	var lock *Lock
 	var got outcome
 	o, err := newAcquireParams(key, options)
+	if o.minHold.keep != 0 {
+		err = fail(ErrInvalid, "KeepAtLeast counts from the grant, so an adopted lock cannot have it")
+	}
 	if err == nil {
 		got = c.router.callWithin(ctx, &request{requestFrame: extension(key, token, o.lease), mustShorten: true}, century)
 		lock, err = c.adopt(ctx, &o, token, &got)

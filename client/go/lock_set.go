@@ -22,8 +22,8 @@ type LockSet struct {
 }
 
 // LockAll acquires 1 to 64 distinct keys. All clients acquire them in the same order, so callers of LockAll cannot
-// deadlock each other. The options apply to each key, except that one wait covers them all, and that [MaxHold] counts
-// from the last grant. A [Pool] is refused.
+// deadlock each other. The options apply to each key, except that one wait covers them all, and that [MaxHold] and
+// [KeepAtLeast] count from the last grant. A [Pool] is refused.
 //
 // On failure, LockAll releases the keys that it has acquired, and [Error.Key] names the key that failed. The error is
 // one of those of [Client.Acquire], or [ErrLost] if a key was lost during the wait for another.
@@ -53,6 +53,9 @@ func (c *Client) LockAll(ctx context.Context, keys []string, options ...Option) 
 	if o.maxHold > 0 {
 		s.limitHold(o.maxHold, c.router.leaseClock())
 	}
+	if o.minHold.keep > 0 {
+		s.beginMinHold(o.minHold, c.router.leaseClock())
+	}
 	if stop := s.stopper(); o.manual {
 		stop()
 		for _, l := range s.locks {
@@ -70,7 +73,7 @@ func (s *LockSet) acquire(ctx context.Context, c *Client, keys []string, o acqui
 	defer stopWaiting(nil)
 	deadline := time.Now().Add(o.wait)
 	cancelSet := s.cancel // The locks must not refer to s; see stopper.
-	o.manual, o.maxHold, o.provisional = false, 0, true
+	o.manual, o.maxHold, o.minHold, o.provisional = false, 0, minHold{}, true
 	for _, o.key = range keys {
 		if !o.endless {
 			o.wait = max(time.Until(deadline), 0)

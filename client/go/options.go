@@ -50,6 +50,7 @@ type acquireParams struct {
 	key, value      string
 	wait, lease     time.Duration
 	maxHold         time.Duration
+	minHold         minHold
 	limit           int
 	hasLimit        bool  // an option has set the limit
 	pool            *pool // nil without a pool
@@ -84,6 +85,9 @@ func newAcquireParams(key string, options []Option) (acquireParams, *Error) {
 		return o, fail(ErrInvalid, "value is %d bytes long; the maximum is %d", len(o.value), maxValue)
 	}
 	if err := checkLease(o.lease); err != nil {
+		return o, err
+	}
+	if err := o.coverMinHold(); err != nil {
 		return o, err
 	}
 	return o, checkKey(key)

@@ -29,7 +29,7 @@ var errInBackground = errors.New("continues in the background")
 //
 // If no server responds in that time, Release returns an error and the client keeps trying in the background, for the
 // lease plus an hour or until a later [Client.Close] returns. Release returns [ErrLost] if the lock was already lost,
-// which includes closing its client, but still frees the key.
+// which includes closing its client, but still frees the key. It never frees a key before [KeepAtLeast] has passed.
 func (l *Lock) Release() error {
 	l.mu.Lock()
 	for l.release.isBusy {
@@ -40,7 +40,11 @@ func (l *Lock) Release() error {
 	l.remaining(now)
 	l.mu.Unlock()
 
-	l.end(ErrReleased)
+	if l.minHold.rest(now) > 0 {
+		l.endAfterRenewal()
+	} else {
+		l.end(ErrReleased)
+	}
 	server, err := l.sendRelease(lease)
 	l.release.calls++
 	isFirst := l.release.calls == 1
@@ -66,7 +70,11 @@ func (l *lockState) sendRelease(lease time.Duration) (*server, *Error) {
 	var got outcome
 	cause := context.Cause(l.ctx)
 	if !errors.Is(cause, ErrNotHeld) && !l.isReleaseDone() {
-		got = l.callRelease(lease)
+		if rest := l.minHold.rest(l.client.router.leaseClock()); rest > 0 {
+			got = l.leaveToExpire(lease, rest)
+		} else {
+			got = l.callRelease(requestFrame{op: opRelease, number: l.token, key: l.key}, lease)
+		}
 	}
 	switch {
 	case cause != ErrReleased:
@@ -83,15 +91,16 @@ func (l *lockState) isReleaseDone() bool {
 	return l.release.op != 0 || l.release.pending != nil && l.release.pending.isDone.Load()
 }
 
-// callRelease sends the release, and leaves it to the background if no server responds in time.
-func (l *lockState) callRelease(lease time.Duration) outcome {
+// callRelease sends q, which is the release or the renewal in its place. It leaves a release to the background if no
+// server responds in time.
+func (l *lockState) callRelease(q requestFrame, lease time.Duration) outcome {
 	rt, state, began := l.client.enterForRelease(), &l.release, time.Now()
-	got := l.releaseThrough(rt, requestTimeout)
+	got := l.releaseThrough(rt, q, requestTimeout)
 	if got.isTransient() && rt != nil && rt.isClosing() { // Close is ending that router, so continue in another.
 		rt.exit()
 		rt = l.client.enterLateRouter()
 		if left := requestTimeout - time.Since(began); left > 0 {
-			got = l.releaseThrough(rt, left)
+			got = l.releaseThrough(rt, q, left)
 		}
 	}
 	if rt == nil {
@@ -104,7 +113,7 @@ func (l *lockState) callRelease(lease time.Duration) outcome {
 	switch {
 	case got.err == nil && state.pending != nil && got.origin == l.origin:
 		state.pending.isDone.Store(true)
-	case got.isTransient() && rt.lifetime.Err() == nil:
+	case got.isTransient() && q.op == opRelease && rt.lifetime.Err() == nil:
 		if state.pending == nil || state.pending.router != rt || time.Now().After(state.pending.deadline) {
 			state.pending, state.unanswered = rt.releaseInBackground(l.key, l.token, lease, l.origin), true
 		}
@@ -114,12 +123,12 @@ func (l *lockState) callRelease(lease time.Duration) outcome {
 	return got
 }
 
-// releaseThrough sends the release through rt, which may be nil, and records the outcome.
-func (l *lockState) releaseThrough(rt *router, timeout time.Duration) outcome {
+// releaseThrough sends q through rt, which may be nil, and records the outcome.
+func (l *lockState) releaseThrough(rt *router, q requestFrame, timeout time.Duration) outcome {
 	if rt == nil {
 		return outcome{err: closedError()}
 	}
-	r := request{requestFrame: requestFrame{op: opRelease, number: l.token, key: l.key}, deadline: time.Now().Add(century), timeout: timeout}
+	r := request{requestFrame: q, deadline: time.Now().Add(century), timeout: timeout}
 	got := rt.retryIdempotent(context.Background(), &r)
 	l.release.op, l.release.unanswered = got.op, l.release.unanswered || got.unanswered
 	return got

@@ -9,7 +9,7 @@ import (
 
 // Renew sets the lease to expire after the given duration from now, which may shorten it. Later automatic renewals use
 // the same duration. Renew waits for a renewal in progress, then tries for at most five seconds. It cannot
-// recover a lost lock.
+// recover a lost lock, or end the lease before [KeepAtLeast].
 //
 // An earlier renewal with a shorter duration may have gone unanswered. The server could still execute that renewal and
 // cut the new lease short. In this case Renew returns [ErrUnknown]. The lock is still held, but only the shorter
@@ -29,8 +29,12 @@ func (l *Lock) Renew(ctx context.Context, lease time.Duration) error {
 	defer cancel()
 	defer context.AfterFunc(l.ctx, cancel)()
 	l.mu.Lock()
-	err := l.renew(ctx, &request{requestFrame: extension(l.key, l.token, lease), mustShorten: true})
-	if err == nil && l.validity.unanswered < lease {
+	length := max(lease, l.minHold.rest(l.client.router.leaseClock()))
+	err := l.renew(ctx, &request{requestFrame: extension(l.key, l.token, length), mustShorten: true})
+	if err == nil {
+		l.minHold.lease = lease
+	}
+	if err == nil && l.validity.unanswered < length {
 		err = unansweredRenewalError(l.key)
 	}
 	l.schedule(l.client.router.leaseClock())

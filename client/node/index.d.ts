@@ -95,6 +95,11 @@ export type Value = string | Uint8Array;
 export interface AcquireOptions extends AdoptOptions {
   /** How long to wait for the lock, including the time to connect; at most a day. Default: 0, a single attempt. */
   wait?: number | undefined;
+  /**
+   * Keeps the key held for this long after the grant, even if the lock is released or the process dies, so that only one
+   * replica runs a scheduled job. From 1000 ms to the servers' `max_lease`. Default: 0, no minimum.
+   */
+  keepAtLeast?: number | undefined;
   /** The maximum number of concurrent holders (a semaphore), up to 65,535. Default: 1. */
   limit?: number | undefined;
   /** Acquires a read lock, which admits other readers but no exclusive holder. Cannot be combined with `limit`. */

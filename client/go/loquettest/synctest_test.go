@@ -54,6 +54,38 @@ func TestALeaseRunsOut(t *testing.T) {
 	})
 }
 
+func TestKeepAtLeastCountsFromTheGrant(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *loquettest.FakeServer, after func(time.Duration)) {
+		time.AfterFunc(time.Minute, s.Hold("k"))
+		lock := acquire(t, s.Client(), "k", loquet.WaitForever(), loquet.Lease(time.Hour), loquet.KeepAtLeast(10*time.Minute))
+		time.Sleep(3 * time.Minute)
+		is(t, lock.Release(), nil)
+		is(t, lock.Err(), loquet.ErrReleased)
+		acquire(t, s.Client(), "k", loquet.Wait(time.Hour))
+		after(11 * time.Minute)
+	})
+}
+
+func TestKeepAtLeastEndsOnTimeAfterAnOutage(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *loquettest.FakeServer, after func(time.Duration)) {
+		lock := acquire(t, s.Client(), "k", loquet.Lease(time.Hour), loquet.KeepAtLeast(time.Minute))
+		s.SetAvailable(false)
+		synctest.Wait()
+		is(t, lock.Release(), loquet.ErrUnavailable)
+		s.SetAvailable(true)
+		acquire(t, s.Client(), "k", loquet.Wait(time.Hour))
+		after(time.Minute)
+	})
+}
+
+func TestKeepAtLeastNeedsAnAcquire(t *testing.T) {
+	client, option := loquettest.NewFakeServer(t).Client(), loquet.KeepAtLeast(time.Minute)
+	_, err := client.Election("k", option).Campaign(background, "")
+	is(t, err, loquet.ErrInvalid)
+	_, err = client.Adopt(background, "k", 1, option)
+	is(t, err, loquet.ErrInvalid)
+}
+
 func TestALostSetIsNoLongerRenewed(t *testing.T) {
 	inBubble(t, func(t *testing.T, s *loquettest.FakeServer, after func(time.Duration)) {
 		time.AfterFunc(10*time.Minute, s.Hold("b"))

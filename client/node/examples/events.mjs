@@ -7,4 +7,4 @@ const client = new Client({
     if (kind === 'acquired' || kind === 'released') console.log(`${kind} ${key} ${Math.round(duration)} ms`);
   },
 });
-await client.using('nightly', () => {});
+await client.using('orders', () => {});

@@ -2,4 +2,4 @@
 import { Client } from 'loquet';
 
 const client = new Client({ tls: { cert: 'web/cert.pem', key: 'web/key.pem', ca: 'web/ca.pem' } });
-await client.using('nightly', async () => console.log((await client.who('nightly')).holder.identity)); // web
+await client.using('orders', async () => console.log((await client.who('orders')).holder.identity)); // web

@@ -41,6 +41,8 @@ class Acquisition {
   #isLong;
   /** Whether an unanswered renewal may still be executed and shorten the lease. */
   #mayShorten = false;
+  /** Whether any renewal went unanswered. */
+  #uncertain = false;
   /** Whether a server has asked for the list of the pool. */
   #sendsList = false;
   /** When a working connection last ended an attempt. */
@@ -86,8 +88,9 @@ class Acquisition {
       const since = this.#mustConfirm(response.token, sentAt) ? await this.#renew(response.token, sentAt) : sentAt;
       this.#throwIfLate(endOfLease(since, lease));
       const { token, slots } = response;
+      const { connection } = this;
       return new Lease(this.#router, this.#params,
-        { token, slots, sentAt: since, mayShorten: this.#mayShorten, connection: this.connection });
+        { token, slots, sentAt: since, mayShorten: this.#mayShorten, uncertain: this.#uncertain, connection });
     } catch (error) {
       this.#releaseInBackground(response.token);
       throw error;
@@ -340,6 +343,7 @@ class Acquisition {
     const result = await renew(this.#router, { key, token, lease }, { deadline, signals: this.#signals });
     this.#throwIfAborted();
     this.#mayShorten = result.mayShorten;
+    this.#uncertain = result.uncertain;
     if (!result.failure && result.response.op !== Op.NOT_HELD) return result.sentAt;
     if (result.failure && !this.#isLong) return sentAt;
     const why = result.failure?.text ?? 'it had already expired';

@@ -6,6 +6,7 @@ const { InvalidError, LoquetError } = require('./errors');
 const {
   COUNT_MAX, DAY_MS, ENDPOINTS_MAX, HOLD_MAX_MS, ITEM_MAX, KEYS_MAX, LEASE_MIN_MS, LIMIT_MAX, TEXT_MAX, VALUE_MAX,
 } = require('./limits');
+const { leaseCovering } = require('./min-hold');
 const { digestOf, listOf } = require('./pool');
 
 /**
@@ -179,9 +180,11 @@ function checkPool(pool) {
 
 /** @param {string} key @param {import('../index').AcquireOptions} options */
 function checkParams(key, options) {
-  checkOptions(options, ['wait', 'lease', 'limit', 'shared', 'renew', 'signal', 'value', 'maxHold', 'pool', 'count']);
+  checkOptions(options,
+    ['wait', 'lease', 'limit', 'shared', 'renew', 'signal', 'value', 'maxHold', 'keepAtLeast', 'pool', 'count']);
   const { wait = 0, lease = 30_000, limit, shared = false, renew = true, signal, value, maxHold, count } = options;
-  const givenPool = options.pool;
+  const { pool: givenPool, keepAtLeast = 0 } = options;
+  const keep = keepAtLeast === 0 ? 0 : checkTime('keepAtLeast', keepAtLeast, LEASE_MIN_MS);
   if (typeof shared !== 'boolean') throw invalid('shared', 'true or false', shared);
   if (typeof renew !== 'boolean') throw invalid('renew', 'true or false', renew);
   if (shared && limit !== undefined) throw new InvalidError('set either shared or limit, not both');
@@ -194,7 +197,8 @@ function checkParams(key, options) {
   return {
     key: checkKey(key),
     wait: checkTime('wait', wait, 0),
-    lease: checkLease(lease),
+    lease: Math.max(checkLease(lease), leaseCovering(keep)),
+    minHold: keep > 0 ? { keep, lease: checkLease(lease) } : undefined,
     limit: shared ? LIMIT_MAX : checkCount('limit', limit ?? pool?.size ?? 1, 1, LIMIT_MAX),
     pool,
     count: pool && count !== undefined ? checkCount('count', count, 1, Math.min(pool.size, COUNT_MAX)) : 1,

@@ -15,7 +15,7 @@ const { errorOf, sendIdempotent } = require('./idempotent-request');
 const {
   ABANDONS_MAX, BACKOFF_MIN_MS, CLOSE_TIMEOUT_MS, RELEASES_MAX, RELEASE_GRACE_MS, REQUEST_TIMEOUT_MS,
 } = require('./limits');
-const { Op } = require('./wire');
+const { Op, renewFrame } = require('./wire');
 
 /**
  * @import {Claim} from './claim'
@@ -29,6 +29,7 @@ const { Op } = require('./wire');
  * @property {bigint} token
  * @property {number} lease
  * @property {Connection | undefined} grantedBy only its cluster instance gets the background release
+ * @property {number} [rest] if above 0, `release` sets the lease to this, and does not continue in the background
  * @property {() => void} [onReleased] called if the background release has freed the key
  */
 
@@ -43,6 +44,9 @@ const { Op } = require('./wire');
 
 /** @param {number} lease */
 const deadlineFor = (lease) => now() + lease + RELEASE_GRACE_MS;
+
+/** @param {Grant} grant */
+const releaseFrame = ({ key, token }) => ({ op: Op.RELEASE, text: key, id: token });
 
 /** @param {Result} result */
 const isUnanswered = ({ failure }) => failure?.type === UnavailableError || failure?.type === TlsError;
@@ -65,21 +69,33 @@ class BackgroundReleases {
    */
   async release(grant, deadline = now() + REQUEST_TIMEOUT_MS) {
     const router = this.#router;
-    const frame = { op: Op.RELEASE, text: grant.key, id: grant.token };
+    const frame = grant.rest ? renewFrame(grant.key, grant.token, grant.rest) : releaseFrame(grant);
     const result = await router.track(sendIdempotent(router, frame, { deadline }));
     if (result.failure?.type === ClosedError) {
       const next = await router.successor().releases.release(grant, deadline);
       return { ...next, uncertain: result.uncertain || next.uncertain };
     }
-    if (!result.failure || !isUnanswered(result)) return result;
-    (router.closing.aborted ? router.successor().releases : this).#continue(`${grant.token} ${grant.key}`, {
-      frame,
+    if (!result.failure || !isUnanswered(result) || grant.rest) return result;
+    (router.closing.aborted ? router.successor().releases : this).#continueRelease(grant);
+    const text = `${result.failure.text}; the release continues in the background`;
+    return { ...result, failure: { ...result.failure, text } };
+  }
+
+  /** @param {Grant} grant @param {number} time when to release it in the background, unless the client is closed by then */
+  async releaseAt(grant, time) {
+    const { closing } = this.#router;
+    while (now() < time && !closing.aborted) await pause(time - now(), [closing]);
+    if (!closing.aborted) this.#continueRelease(grant);
+  }
+
+  /** @param {Grant} grant */
+  #continueRelease(grant) {
+    this.#continue(`${grant.token} ${grant.key}`, {
+      frame: releaseFrame(grant),
       deadline: deadlineFor(grant.lease),
       options: { grantedBy: grant.grantedBy },
       onEnd: (last) => this.#reportRelease(grant, last),
     });
-    const text = `${result.failure.text}; the release continues in the background`;
-    return { ...result, failure: { ...result.failure, text } };
   }
 
   /**

@@ -42,6 +42,12 @@ class LeaseValidity {
     return this.#capped && lease === this.lease;
   }
 
+  /** @param {number} lease that of the renewals from now on, which is no longer than before @param {number} time */
+  reduce(lease, time) {
+    this.lease = lease;
+    this.endsAt = Math.min(this.endsAt, endOfLease(time, lease));
+  }
+
   /** @param {boolean} renews */
   whyExpired(renews) {
     return whyExpired(renews, this.lease, stalledTime() - this.#stalledBefore, this.failure);

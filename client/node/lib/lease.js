@@ -5,15 +5,16 @@
 'use strict';
 
 const { checkLease, checkOptions } = require('./arguments');
-const { Alarm, lastStall, now, onAbort } = require('./clock');
+const { Alarm, lastStall, now, onAbort, pause } = require('./clock');
 const { currentContext } = require('./context');
 const { LostError, UnavailableError } = require('./errors');
 const { CLOSED } = require('./failures');
 const { Entry } = require('./heap');
 const { FirstAttempt, errorOf, renew, unansweredRenewalError } = require('./idempotent-request');
 const { LeaseValidity } = require('./lease-validity');
-const { EARLY_NOTICE_AFTER_MS, REQUEST_TIMEOUT_MS, RESPONSE_TIMEOUT_MIN_MS } = require('./limits');
+const { DEADLINE_MARGIN_MS, EARLY_NOTICE_AFTER_MS, REQUEST_TIMEOUT_MS, RESPONSE_TIMEOUT_MIN_MS } = require('./limits');
 const { HELD_TOO_LONG, NOT_HELD, endOfLease, lossError } = require('./loss');
+const { MinHold } = require('./min-hold');
 const { soon } = require('./real-timers');
 const { Op } = require('./wire');
 
@@ -46,6 +47,9 @@ class Lease {
   #watchAt = this.#grantedAt + EARLY_NOTICE_AFTER_MS;
   #holdUntil = Infinity;
   /** @type {(() => void) | undefined} */ #cancelFakeHold;
+  /** @type {MinHold | undefined} */ #minHold;
+  /** Whether an unanswered renewal may still arrive and extend the lease. */
+  #hasStray;
   /** Whether the 'released' or 'lost' event was emitted. */
   #endReported = false;
   #ended = false;
@@ -68,11 +72,11 @@ class Lease {
   /**
    * @param {import('./router').Router} router
    * @param {{key: string, lease: number, limit: number, renew: boolean, maxHold: number,
-   *   pool?: import('./arguments').Pool}} params
-   * @param {{token: bigint, slots?: number[], sentAt: number, mayShorten: boolean,
+   *   pool?: import('./arguments').Pool, minHold?: import('./min-hold').MinHoldTerms}} params
+   * @param {{token: bigint, slots?: number[], sentAt: number, mayShorten: boolean, uncertain: boolean,
    *   connection?: import('./connection').Connection}} grant
    */
-  constructor(router, { key, lease, limit, renew: renews, maxHold, pool }, grant) {
+  constructor(router, { key, lease, limit, renew: renews, maxHold, minHold, pool }, grant) {
     this.key = key;
     this.token = grant.token;
     this.slots = grant.slots ? Object.freeze(grant.slots) : NONE;
@@ -84,6 +88,8 @@ class Lease {
     this.#validity = new LeaseValidity(router.locks, lease, grant);
     this.#schedule();
     this.limitHold(maxHold);
+    this.#hasStray = grant.uncertain;
+    if (minHold) this.beginMinHold(minHold);
   }
 
   get held() {
@@ -133,7 +139,8 @@ class Lease {
     const lease = options.lease === undefined ? undefined : checkLease(options.lease);
     for (let pending; (pending = this.#continueRenewal());) await this.#join(pending, 'renewed');
     this.check();
-    const result = await this.#renewFor(lease ?? this.#validity.lease);
+    const result = await this.#renewFor(this.#nextLease(lease));
+    if (this.#minHold && lease && !result.failure) this.#minHold.lease = lease;
     this.check();
     if (result.failure) throw errorOf(this.key, 'renewed', result);
     if (this.#validity.unansweredLease < this.#validity.lease) {
@@ -146,7 +153,7 @@ class Lease {
     const result = await this.#releaseOnce();
     if (this.#loss) return false;
     this.#mayBeReleased ||= result.uncertain;
-    if (result.response) return result.response.op === Op.RELEASE || this.#mayBeReleased;
+    if (result.response) return result.response.op !== Op.NOT_HELD || this.#mayBeReleased;
     this.#unansweredRelease = true;
     this.#release = undefined; // lets the caller retry the release
     throw errorOf(this.key, 'released', result);
@@ -198,6 +205,19 @@ class Lease {
     this.#schedule();
   }
 
+  /** @param {import('./min-hold').MinHoldTerms} terms */
+  beginMinHold(terms) {
+    const minHold = this.#minHold = new MinHold(terms, now());
+    this.#router.simulation?.afterFakeTime(() => {
+      minHold.endsAt = now();
+      if (this.#release) this.#router.releases.releaseAt(this.#grant, minHold.endsAt);
+    }, terms.keep);
+  }
+
+  dropMinHold() {
+    this.#minHold = undefined;
+  }
+
   /** Ends automatic renewal. The lock stays held until its lease expires. */
   stopRenewing() {
     if (!this.#renews || this.#ended) return;
@@ -246,14 +266,49 @@ class Lease {
   }
 
   #releaseOnce() {
-    if (this.held) this.#end();
+    const minHold = this.#minHold?.rest(now()) ? this.#minHold : undefined;
+    if (this.held) this.#end({ sparesRenewal: minHold !== undefined });
     if (!this.#release) {
-      const onReleased = () => (this.#mayBeReleased = true);
-      const { lease, confirmedBy: grantedBy } = this.#validity;
-      this.#release = this.#router.releases.release({ key: this.key, token: this.token, lease, grantedBy, onReleased });
+      this.#release = minHold ? this.#leaveToExpire(minHold) : this.#router.releases.release(this.#grant);
       if (this.#router.events.wanted) this.#release.then((result) => this.#reportRelease(result));
     }
     return this.#release;
+  }
+
+  get #grant() {
+    const { lease, confirmedBy: grantedBy } = this.#validity;
+    return { key: this.key, token: this.token, lease, grantedBy, onReleased: () => (this.#mayBeReleased = true) };
+  }
+
+  /**
+   * Sets the lease to the rest of the minimum hold. If it may last longer, a release follows when the hold ends.
+   * @param {MinHold} minHold
+   */
+  async #leaveToExpire(minHold) {
+    const { events, releases } = this.#router;
+    const renewal = this.#continueRenewal();
+    if (renewal) { // It would extend the hold if it arrived last.
+      await Promise.race([renewal.done, pause(DEADLINE_MARGIN_MS, [renewal.stop.signal], { keepsProcess: true })]);
+      renewal.stop.abort();
+      await renewal.done;
+    }
+    const startedAt = now();
+    const rest = minHold.rest(startedAt);
+    const result = await releases.release({ ...this.#grant, rest });
+    if (rest === 0 || result.response?.op === Op.NOT_HELD) return result;
+    this.#hasStray ||= result.uncertain;
+    if (this.#hasStray && !result.failure) {
+      events.log('warn', `'${this.key}' may stay held beyond keepAtLeast: an unanswered renewal may still arrive and `
+        + 'extend the lease', 'keepAtLeast');
+    }
+    const mayOutlast = result.failure || this.#hasStray || now() > startedAt + DEADLINE_MARGIN_MS;
+    if (mayOutlast) releases.releaseAt(this.#grant, minHold.endsAt);
+    return result;
+  }
+
+  /** @param {number} [wanted] Returns the length of a renewal that begins now. */
+  #nextLease(wanted) {
+    return Math.max(wanted ?? (this.#minHold ?? this.#validity).lease, this.#minHold?.rest(now()) ?? 0);
   }
 
   /** @param {Result} result */
@@ -270,11 +325,11 @@ class Lease {
     this.#router.events.emit(kind, { key: this.key, token: this.token, server, duration: now() - this.#grantedAt, error });
   }
 
-  #end() {
+  #end({ sparesRenewal = false } = {}) {
     this.#ended = true;
     this.#context = undefined;
     this.#cancelFakeHold?.();
-    this.#continueRenewal()?.stop.abort();
+    if (!sparesRenewal) this.#continueRenewal()?.stop.abort();
     this.#router.notices.delete(this);
     this.#router.locks.delete(this.#timer);
     this.#router.simulation?.onLockEnd(this.key, this.token);
@@ -342,6 +397,7 @@ class Lease {
   }
 
   #startRenewal() {
+    if (this.#minHold) this.#validity.reduce(this.#nextLease(), now());
     const first = new FirstAttempt(this.#termsFor(this.#validity.lease, false), this.#validity.endsAt);
     first.request.onSettled = () => soon(() => this.#concludeFirst(first));
     this.#first = first;
@@ -412,6 +468,7 @@ class Lease {
   #conclude(lease, result, startedAt) {
     const { events, renewals } = this.#router;
     this.#validity.failure = result.failure;
+    this.#hasStray ||= result.uncertain;
     // A confirmation counts even if a stall kept it unread past #endsAt: it proves that the lease never expired.
     if (!this.#ended && !this.#validity.update(lease, result, startedAt)) this.#lose(NOT_HELD, { certain: true });
     renewals.leave();

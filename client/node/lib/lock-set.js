@@ -116,7 +116,7 @@ async function releaseAll(locks) {
  * @param {import('./arguments').AcquireParams} params
  * @param {(key: string, options: AcquireOptions, onStart: (started: Acquisition) => void) => Promise<Lease>} acquire
  */
-async function acquireAll(router, keys, { wait, lease, limit, value, renew, signal, maxHold }, acquire) {
+async function acquireAll(router, keys, { wait, lease, limit, value, renew, signal, maxHold, minHold }, acquire) {
   /** @type {Lease[]} */ const locks = [];
   /** @type {Acquisition | undefined} */ let current;
   let deadline = now() + wait;
@@ -142,6 +142,10 @@ async function acquireAll(router, keys, { wait, lease, limit, value, renew, sign
     for (const lock of locks) {
       if (!renew) lock.stopRenewing();
       lock.limitHold(maxHold);
+      if (!minHold) continue;
+      lock.beginMinHold(minHold);
+      // The earlier leases began before the hold. A failure is reported as an event.
+      if (lock !== locks.at(-1)) lock.renew().catch(() => {});
     }
     return watchForLeak(new LockSet(locks), locks[0]);
   } catch (error) {

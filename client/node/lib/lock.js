@@ -103,6 +103,7 @@ function watchForLeak(handle, lease) {
 async function guard(lease, work, signal) {
   const forget = lease.attend(signal);
   try {
+    if (signal?.aborted || !lease.held) lease.dropMinHold(); // The work never starts, so another process may do it.
     signal?.throwIfAborted();
     lease.check();
     return await work(new Lock(lease));

@@ -7,6 +7,7 @@ export const fake: Client = new FakeServer().client({ logger: console, onEvent: 
 export async function use(client: Client, error: unknown): Promise<bigint> {
   // @ts-expect-error tryAcquire may return null
   const maybe: Lock = await client.tryAcquire('k');
+  await client.lockAll(['a'], { keepAtLeast: 60_000 });
   // @ts-expect-error a number cannot represent every token
   await client.adopt(maybe.key, 17);
   if (error instanceof HeldError) console.log(error.holder?.remaining.toFixed());

@@ -274,3 +274,30 @@ for (const seed of [0, 1, 2].map((offset) => Number(process.env.LQ_SEED || 1) + 
     }
   });
 }
+
+test('keepAtLeast outlasts failed work, is no loss, and follows fake timers', async (t) => {
+  const { server } = setUp(t);
+  const kinds = [];
+  const client = server.client({ onEvent: ({ key, kind }) => key && kinds.push(kind) });
+  const advance = fakeTimers(t);
+  await assert.rejects(client.using('k', { keepAtLeast: 60_000 }, () => {
+    advance(20_000);
+    throw new RangeError();
+  }), RangeError);
+  advance(39_000);
+  await turn();
+  assert.equal(server.holders('k').length, 1);
+  advance(1000);
+  await until(() => server.holders('k').length === 0);
+  assert.deepEqual(kinds, ['acquired', 'released']);
+});
+
+test('keepAtLeast does not apply to work that never starts, to elections or to adopted locks', async (t) => {
+  const { server } = setUp(t);
+  const stop = new AbortController();
+  const client = server.client({ onEvent: ({ kind }) => kind === 'acquired' && stop.abort() });
+  await assert.rejects(client.using('k', { keepAtLeast: HOUR, signal: stop.signal }, assert.fail), { name: 'AbortError' });
+  assert.deepEqual(server.holders('k'), []);
+  assert.throws(() => client.election('k', { keepAtLeast: HOUR }), /keepAtLeast/);
+  await assert.rejects(client.adopt('k', 1n, { keepAtLeast: HOUR }), /keepAtLeast/);
+});

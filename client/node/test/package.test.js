@@ -69,9 +69,9 @@ test('the types compile; block.mjs runs compiled, and as it is where Node.js can
 });
 
 for (const [name, output] of Object.entries({
-  'nightly.mjs': /^working with token \d+\n$/,
+  'orders.mjs': /^working with token \d+\n$/,
   'loss.mjs': /^lock 'import' may no longer be held: no renewal was confirmed in time: this process was blocked for \d/,
-  'events.mjs': /^acquired nightly \d+ ms\nreleased nightly \d+ ms\n$/,
+  'events.mjs': /^acquired orders \d+ ms\nreleased orders \d+ ms\n$/,
   'report.test.mjs': /^(#|ℹ) pass 2$/m,
   'transfer.mjs': /^accounts\/alice \d+\naccounts\/bob \d+\n$/,
   'gpus.mjs': /^training on gpu0,gpu1\nstill held: true\n$/,
@@ -116,7 +116,7 @@ test('leader.mjs: the second leads when the first is stopped, and follower.mjs s
   assert.equal((await client.who('leader')).holder, null);
 });
 
-for (const [name, key] of Object.entries({ 'nightly.mjs': 'nightly', 'gpus.mjs': 'gpus', 'leader.mjs': 'leader' })) {
+for (const [name, key] of Object.entries({ 'orders.mjs': 'orders', 'gpus.mjs': 'gpus', 'leader.mjs': 'leader' })) {
   test(`${name} leaves the queue when it is stopped`, async (t) => {
     const { client, endpoints } = await serve(t);
     await client.using(key, async () => {
@@ -129,7 +129,7 @@ for (const [name, key] of Object.entries({ 'nightly.mjs': 'nightly', 'gpus.mjs':
   });
 }
 
-for (const [name, key] of Object.entries({ 'nightly.mjs': 'nightly', 'gpus.mjs': 'gpus', 'worker.mjs': 'jobs/a' })) {
+for (const [name, key] of Object.entries({ 'orders.mjs': 'orders', 'gpus.mjs': 'gpus', 'worker.mjs': 'jobs/a' })) {
   test(`${name} ends its work when it is stopped, and leaves its lock to expire`, async (t) => {
     const { client, endpoints } = await serve(t);
     const work = "console.log('working'); await new Promise((resolve) => setTimeout(resolve, 60_000)); $&";
@@ -148,14 +148,14 @@ for (const [name, key] of Object.entries({ 'nightly.mjs': 'nightly', 'gpus.mjs':
 test('the documented shutdown releases the lock after the work has stopped', async (t) => {
   const { client } = await serve(t);
   const stop = new AbortController();
-  await client.using('nightly', { signal: stop.signal }, async () => {
+  await client.using('orders', { signal: stop.signal }, async () => {
     stop.abort();
-    for (let i = 0; i < 2; i++) assert.notEqual((await client.who('nightly')).holder, null);
+    for (let i = 0; i < 2; i++) assert.notEqual((await client.who('orders')).holder, null);
   });
-  assert.equal((await client.who('nightly')).holder, null);
+  assert.equal((await client.who('orders')).holder, null);
 });
 
 test('no example was left out', () => {
   assert.deepEqual([...unrun], []);
-  assert.ok(examples.get('nightly.mjs').endsWith(blocks('client/node/README.md', 'js')[0]));
+  assert.ok(examples.get('orders.mjs').endsWith(blocks('client/node/README.md', 'js')[0]));
 });

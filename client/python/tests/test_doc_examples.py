@@ -57,7 +57,7 @@ class Page(Case):
         self.assertCountEqual("".join(map(self.finish, workers)).splitlines(), [f"did {number}" for number in range(1, 60)])
 
     def test_canceling_a_wait(self):
-        for title, key in {"take_a_lock": "nightly", "asyncio": "nightly", "gpus": "gpus", "several_keys": "accounts/a",
+        for title, key in {"take_a_lock": "orders", "asyncio": "orders", "gpus": "gpus", "several_keys": "accounts/a",
                            "leader": "scheduler"}.items():
             with self.subTest(title), self.other.lock(key):
                 program = self.start(EXAMPLES[title])
@@ -73,9 +73,9 @@ class Page(Case):
             self.assertEqual(self.line(program), "working")
             program.send_signal(signal.SIGINT)
             self.assertEqual(self.line(program), "stopping")
-            self.assertIsNone(self.other.try_lock("nightly"))
+            self.assertIsNone(self.other.try_lock("orders"))
             program.communicate(b"\n", TIMEOUT)
-            self.other.lock("nightly").release()
+            self.other.lock("orders").release()
 
     def test_a_stopped_worker_leaves_its_job_to_another(self):
         """Only Ctrl-C leaves the block. After SIGTERM, the lease must expire."""

@@ -20,7 +20,8 @@ from tests.clients.conformance.suite_paths import BUILD, C_BUILD, HERE, ROOT
 TIMEOUT = 15  # seconds to wait for any expected event
 REQUEST_TIMEOUT = 5  # timeout in seconds of a request that does not wait (the "one attempt without a wait" rule)
 ACQUIRING = ("acquire", "try", "acquire_all", "campaign", "adopt", "lead")  # the verbs that can report a lock
-TIMES = ("wait", "lease", "time", "step", "max_hold")  # These fields are in seconds here, but in milliseconds in the line protocol.
+# These fields are in seconds here, but in milliseconds in the line protocol.
+TIMES = ("wait", "lease", "time", "step", "max_hold", "keep_at_least")
 
 
 class Failure(Exception):

@@ -22,6 +22,7 @@ from ._decorator import Key, KeySource, as_current, refuse_generator
 from ._errors import Closed, Held, LoquetError
 from ._holder import Holder, Status, TokenCheck
 from ._io.aio import AsyncDriver
+from ._lock import keep_ms
 from ._pool_arguments import Items, frozen, limit_and_pool
 
 F = TypeVar("F", bound=Callable[..., Awaitable[Any]])
@@ -49,13 +50,13 @@ class AsyncClient(BaseClient):
 
     def lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int | None = None, pool: Items = None,
              count: int | None = None, renew: bool = True, value: Value | None = None,
-             max_hold: Seconds | None = None) -> Acquiring[AsyncLock]:
+             max_hold: Seconds | None = None, keep_at_least: Seconds | None = None) -> Acquiring[AsyncLock]:
         """Like `Client.lock`, for use with `async with` or `await`.
 
         If the call is cancelled, it leaves the server's queue and releases any grant that arrives late.
         """
         async def acquire() -> AsyncLock:
-            lock, operation, began = self._prepare(key, wait, lease, limit, pool, count, renew, value, max_hold)
+            lock, operation, began = self._prepare(key, wait, lease, limit, pool, count, renew, value, max_hold, keep_at_least)
             return await lock._obtain(operation, began)
 
         return Acquiring(acquire())
@@ -64,9 +65,9 @@ class AsyncClient(BaseClient):
 
     async def try_lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int | None = None, pool: Items = None,
                        count: int | None = None, renew: bool = True, value: Value | None = None,
-                       max_hold: Seconds | None = None) -> AsyncLock | None:
+                       max_hold: Seconds | None = None, keep_at_least: Seconds | None = None) -> AsyncLock | None:
         """Like `lock`, but returns None instead of raising Held. All other errors are raised."""
-        lock, operation, began = self._prepare(key, wait, lease, limit, pool, count, renew, value, max_hold)
+        lock, operation, began = self._prepare(key, wait, lease, limit, pool, count, renew, value, max_hold, keep_at_least)
         operation.names_holder = False
         try:
             return await lock._obtain(operation, began)
@@ -76,12 +77,14 @@ class AsyncClient(BaseClient):
     try_acquire = try_lock
 
     def _prepare(self, key: str, wait: Seconds, lease: Seconds, limit: int | None, pool: Items, count: int | None, renew: bool,
-                 value: Value | None, max_hold: Seconds | None) -> tuple[AsyncLock, Acquire, float]:
+                 value: Value | None, max_hold: Seconds | None, keep_at_least: Seconds | None) -> tuple[AsyncLock, Acquire, float]:
         try:
             began, wait_ms = now(), milliseconds("wait", wait, 0)
             limit, checked_pool = limit_and_pool(limit, pool, count)
             lock = AsyncLock(self, key, lease, limit, renew, max_hold)
             lock._lease.pool = checked_pool
+            if keep_at_least is not None:
+                lock._keep_at_least(keep_at_least)
             acquire = Acquire(lock._lease, wait_ms, limit, began)
             if value is not None:
                 acquire.value = value_of(value)
@@ -93,11 +96,13 @@ class AsyncClient(BaseClient):
         return lock, acquire, began
 
     def lock_all(self, keys: Iterable[str], *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1, renew: bool = True,
-                 value: Value | None = None, max_hold: Seconds | None = None) -> Acquiring[AsyncLockSet]:
+                 value: Value | None = None, max_hold: Seconds | None = None,
+                 keep_at_least: Seconds | None = None) -> Acquiring[AsyncLockSet]:
         """Like `Client.lock_all`, for use with `async with` or `await`."""
         async def acquire() -> AsyncLockSet:
             began, wait_ms, encoded, data = now(), milliseconds("wait", wait, 0), keys_of(keys), value_of(value)
             locks = AsyncLockSet(self, encoded[0].decode(), lease, checked_int("limit", limit, 1, SHARED), renew, max_hold)
+            locks._keep_at_least(keep_at_least)
             return await locks._obtain(locks._prepare(encoded, wait_ms, began, data), began)
 
         return Acquiring(acquire())
@@ -119,7 +124,7 @@ class AsyncClient(BaseClient):
 
     def locked(self, fixed_key: Key = None, /, *, key: Key = None, template: str | None = None, wait: Seconds = 0,
                lease: Seconds = 30, limit: int | None = None, pool: Items = None, count: int | None = None, value: Value | None = None,
-               max_hold: Seconds | None = None) -> Callable[[F], F]:
+               max_hold: Seconds | None = None, keep_at_least: Seconds | None = None) -> Callable[[F], F]:
         """Like `Client.locked`, for an `async def`."""
         def decorate(function: F) -> F:
             refuse_generator(function)
@@ -131,14 +136,14 @@ class AsyncClient(BaseClient):
             async def guarded(*args: Any, **kwargs: Any) -> Any:
                 name = key_for(*args, **kwargs)
                 async with self.lock(name, wait=wait, lease=lease, limit=limit, pool=pool, count=count, value=value,
-                                     max_hold=max_hold) as lock:
+                                     max_hold=max_hold, keep_at_least=keep_at_least) as lock:
                     with as_current(lock):
                         return await function(*args, **kwargs)
 
             return cast(F, guarded)
 
         source = KeySource(fixed_key, key, template)
-        milliseconds("wait", wait, 0), milliseconds("lease", lease, 1), value_of(value), hold_seconds(max_hold)
+        milliseconds("wait", wait, 0), milliseconds("lease", lease, 1), value_of(value), hold_seconds(max_hold), keep_ms(keep_at_least)
         pool = frozen(limit, pool, count)
         return decorate
 

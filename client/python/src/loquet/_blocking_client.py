@@ -22,6 +22,7 @@ from ._errors import Closed, Held, Invalid, LoquetError
 from ._holder import Holder, Status, TokenCheck
 from ._io.blocking import BlockingDriver
 from ._io.uwsgi import driver_class
+from ._lock import keep_ms
 from ._pool_arguments import Items, frozen, limit_and_pool
 
 F = TypeVar("F", bound=Callable[..., Any])
@@ -65,7 +66,7 @@ class Client(BaseClient):
 
     def lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int | None = None, pool: Items = None,
              count: int | None = None, renew: bool = True, on_lost: OnLost = None, value: Value | None = None,
-             max_hold: Seconds | None = None) -> Lock:
+             max_hold: Seconds | None = None, keep_at_least: Seconds | None = None) -> Lock:
         """Acquires the key as one of at most `limit` holders (default 1). Raises Held if others still hold it after `wait` seconds.
 
         Unless `renew` is false, the lock is renewed until it is released. If this process dies, the lock is freed after
@@ -73,10 +74,13 @@ class Client(BaseClient):
         of the key see `value`, a str as UTF-8. After `max_hold` seconds, at most a year, the lock is reported lost and no
         longer renewed. The readers of a read-write lock pass `limit=SHARED`.
 
+        With `keep_at_least`, from 1 second to the servers' max_lease, the key stays held for that long after the grant, even if
+        the lock is released or this process dies. Use it so that only one replica runs a scheduled job.
+
         `pool` is a list of items or a size, and sets the limit. The lock gets `count` slots (default 1), and has
         them in `slots` and `items`. Raises PoolMismatch if the pool does not agree with those of the key's other clients.
         """
-        lock, acquire, began = self._prepare(key, wait, lease, limit, pool, count, renew, on_lost, value, max_hold)
+        lock, acquire, began = self._prepare(key, wait, lease, limit, pool, count, renew, on_lost, value, max_hold, keep_at_least)
         try:
             lock._obtain(acquire, began)
             return lock
@@ -90,9 +94,9 @@ class Client(BaseClient):
 
     def try_lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int | None = None, pool: Items = None,
                  count: int | None = None, renew: bool = True, on_lost: OnLost = None, value: Value | None = None,
-                 max_hold: Seconds | None = None) -> Lock | None:
+                 max_hold: Seconds | None = None, keep_at_least: Seconds | None = None) -> Lock | None:
         """Like `lock`, but returns None instead of raising Held. All other errors are raised."""
-        lock, acquire, began = self._prepare(key, wait, lease, limit, pool, count, renew, on_lost, value, max_hold)
+        lock, acquire, began = self._prepare(key, wait, lease, limit, pool, count, renew, on_lost, value, max_hold, keep_at_least)
         acquire.names_holder = False
         try:
             lock._obtain(acquire, began)
@@ -108,12 +112,15 @@ class Client(BaseClient):
     try_acquire = try_lock
 
     def _prepare(self, key: str, wait: Seconds, lease: Seconds, limit: int | None, pool: Items, count: int | None, renew: bool,
-                 on_lost: OnLost, value: Value | None, max_hold: Seconds | None) -> tuple[Lock, Acquire, float]:
+                 on_lost: OnLost, value: Value | None, max_hold: Seconds | None,
+                 keep_at_least: Seconds | None) -> tuple[Lock, Acquire, float]:
         try:
             began, wait_ms = now(), milliseconds("wait", wait, 0)
             limit, checked_pool = limit_and_pool(limit, pool, count)
             lock = Lock(self, key, lease, limit, renew, on_lost, max_hold)
             lock._lease.pool = checked_pool
+            if keep_at_least is not None:
+                lock._keep_at_least(keep_at_least)
             acquire = Acquire(lock._lease, wait_ms, limit, began)
             if value is not None:
                 acquire.value = value_of(value)
@@ -125,13 +132,15 @@ class Client(BaseClient):
         return lock, acquire, began
 
     def lock_all(self, keys: Iterable[str], *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1,
-                 renew: bool = True, on_lost: OnLost = None, value: Value | None = None, max_hold: Seconds | None = None) -> LockSet:
+                 renew: bool = True, on_lost: OnLost = None, value: Value | None = None, max_hold: Seconds | None = None,
+                 keep_at_least: Seconds | None = None) -> LockSet:
         """Like `lock`, for 1 to 64 keys under one deadline. On failure, no key stays held.
 
         The keys are acquired in a fixed order, so callers with overlapping keys cannot deadlock.
         """
         began, wait_ms, encoded, data = now(), milliseconds("wait", wait, 0), keys_of(keys), value_of(value)
         locks = LockSet(self, encoded[0].decode(), lease, checked_int("limit", limit, 1, SHARED), renew, on_lost, max_hold)
+        locks._keep_at_least(keep_at_least)
         acquire = locks._prepare(encoded, wait_ms, began, data)
         try:
             locks._obtain(acquire, began)
@@ -163,7 +172,7 @@ class Client(BaseClient):
 
     def locked(self, fixed_key: Key = None, /, *, key: Key = None, template: str | None = None, wait: Seconds = 0,
                lease: Seconds = 30, limit: int | None = None, pool: Items = None, count: int | None = None, on_lost: OnLost = None,
-               value: Value | None = None, max_hold: Seconds | None = None) -> Callable[[F], F]:
+               value: Value | None = None, max_hold: Seconds | None = None, keep_at_least: Seconds | None = None) -> Callable[[F], F]:
         """Returns a decorator that runs each call of a function under a lock. `loquet.current_lock()` returns that lock.
 
         A str key is used as it is. To derive the key from the call, pass a `template` such as "users/{user_id}", or as
@@ -179,7 +188,7 @@ class Client(BaseClient):
             def guarded(*args: Any, **kwargs: Any) -> Any:
                 name = key_for(*args, **kwargs)
                 with self.lock(name, wait=wait, lease=lease, limit=limit, pool=pool, count=count, on_lost=on_lost, value=value,
-                               max_hold=max_hold) as lock:
+                               max_hold=max_hold, keep_at_least=keep_at_least) as lock:
                     with as_current(lock):
                         result = function(*args, **kwargs)
                     refuse_unstarted(function, result)
@@ -188,7 +197,7 @@ class Client(BaseClient):
             return cast(F, guarded)
 
         source = KeySource(fixed_key, key, template)
-        milliseconds("wait", wait, 0), milliseconds("lease", lease, 1), value_of(value), hold_seconds(max_hold)
+        milliseconds("wait", wait, 0), milliseconds("lease", lease, 1), value_of(value), hold_seconds(max_hold), keep_ms(keep_at_least)
         pool = frozen(limit, pool, count)
         return decorate
 

@@ -96,7 +96,7 @@ class Lock(BaseLock):
         try:
             if self._driver.is_interrupted():
                 for part in self._lease.parts():
-                    self._renew_with_spare(part, lease_ms or part.lease_ms)
+                    self._renew_with_spare(part, lease_ms)
             else:
                 self._driver.call(self._new_renewal(self._lease, lease_ms), own_leases=1)
         except LoquetError as error:
@@ -186,7 +186,7 @@ class Lock(BaseLock):
     def _copy_lease(lease: Lease, spare: BlockingDriver) -> Lease:
         copy = Lease(spare.core, lease.key, lease.lease_ms, False)
         copy.token, copy.until, copy.unanswered_ms, copy.capped = lease.token, lease.until, lease.unanswered_ms, lease.capped
-        copy.confirmed_by = lease.confirmed_by
+        copy.confirmed_by, copy.min_hold = lease.confirmed_by, lease.min_hold
         return copy
 
     def _release_with_spare(self) -> None:
@@ -202,9 +202,9 @@ class Lock(BaseLock):
             for part in lease.parts():
                 spare.call(Release(self._copy_lease(part, spare)))
 
-    def _renew_with_spare(self, lease: Lease, lease_ms: int) -> None:
+    def _renew_with_spare(self, lease: Lease, lease_ms: int | None) -> None:
         spare = self._driver.usable()
-        if (lease.renewal or lease.attempt) and lease_ms != lease.lease_ms:
+        if (lease.renewal or lease.attempt) and lease_ms not in (None, lease.lease_ms):
             raise Unavailable(f"cannot change the lease of {quoted(lease.key)} in a signal handler that interrupted its renewal")
         copy = self._copy_lease(lease, spare)
         try:
@@ -212,6 +212,7 @@ class Lock(BaseLock):
         finally:
             lease.until, lease.lease_ms, lease.loss = copy.until, copy.lease_ms, lease.loss or copy.loss
             lease.unanswered_ms = min(lease.unanswered_ms, copy.unanswered_ms)
+            lease.min_hold, lease.has_stray = copy.min_hold, lease.has_stray or copy.has_stray
             lease.renew_at = min(lease.renew_at, copy.renew_at)
             self._driver.post(lease.fire)
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from ._errors import LoquetError
 
 # The kinds of events that are only logged. A hook never gets them.
-NEVER_CONNECTED, LEAKED, NOT_RELEASED = "never_connected", "leaked", "not_released"
+NEVER_CONNECTED, LEAKED, NOT_RELEASED, MAY_OUTLAST = "never_connected", "leaked", "not_released", "may_outlast"
 
 
 @dataclass(frozen=True)

@@ -5,12 +5,14 @@ from __future__ import annotations
 import os
 import weakref
 from collections.abc import Callable
+from datetime import timedelta
 from typing import NoReturn, Optional
 
 from . import _limits as limits
-from ._arguments import Seconds, hold_seconds
+from ._arguments import Seconds, hold_seconds, milliseconds
 from ._clock import now
 from ._core.lease import Lease
+from ._core.min_hold import MinHold
 from ._core.release import Release
 from ._core.renewal import Renewal
 from ._core.scheduler import Operation
@@ -19,6 +21,11 @@ from ._event import Event
 from ._holder import quoted
 from ._io.driver import Driver
 from ._reporter import logger
+
+
+def keep_ms(time: Seconds | None) -> int:
+    """Validates `keep_at_least`. Returns 0 if it is off."""
+    return 0 if time is None or time in (0, timedelta()) else milliseconds("keep_at_least", time, 1)
 
 
 class AlreadyAcquired(Invalid, AttributeError):
@@ -95,6 +102,12 @@ class BaseLock:
 
     def __reduce__(self) -> NoReturn:
         raise TypeError("cannot copy or pickle a lock: pass its key and token to adopt() instead")
+
+    def _keep_at_least(self, time: Seconds | None) -> None:
+        """Sets the minimum hold, before the acquire starts."""
+        if ms := keep_ms(time):
+            self._lease.min_hold = MinHold(ms, self._lease.lease_ms)
+            self._lease.lease_ms = self._lease.min_hold.first_lease_ms()
 
     def _subject(self) -> str:
         return quoted(self._lease.key)

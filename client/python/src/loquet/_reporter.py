@@ -11,7 +11,7 @@ from typing import Optional
 
 from ._clock import now
 from ._errors import Invalid
-from ._event import LEAKED, NEVER_CONNECTED, NOT_RELEASED, Event
+from ._event import LEAKED, MAY_OUTLAST, NEVER_CONNECTED, NOT_RELEASED, Event
 from ._holder import quoted
 
 OnEvent = Optional["Callable[[Event], object]"]
@@ -34,7 +34,7 @@ class Reporter:
         self._was_disconnected = self._was_unreachable = False
 
     def report(self, event: Event) -> None:
-        if event.kind in (NEVER_CONNECTED, LEAKED, NOT_RELEASED):
+        if event.kind in (NEVER_CONNECTED, LEAKED, NOT_RELEASED, MAY_OUTLAST):
             self._report_to_log_only(event)
             return
         if event.kind == "disconnected":
@@ -62,6 +62,8 @@ class Reporter:
         key = quoted((event.key or "").encode())
         if event.kind == LEAKED:
             self.warn("lock %s was leaked: the application dropped it without releasing it, and it is still being renewed", key)
+        elif event.kind == MAY_OUTLAST:
+            self.warn("%s may stay held beyond keep_at_least: an unanswered renewal may still arrive and extend the lease", key)
         elif event.kind == NOT_RELEASED:
             self._log(logging.WARNING, "the background release of %s has failed: %s", key, event.error)
         elif not self._was_unreachable:  # A client has a new core after a fork, and in each event loop.

@@ -225,7 +225,7 @@ class Acquire(Operation):
         """Withdraws the acquire at any stage, without disturbing other requests on its connection."""
         request, lease = self._request, self.lease
         if request and not self._cancelled:
-            request.unwanted = True
+            request.unwanted, lease.min_hold = True, None
             if request.response and request.response.op == OP_ACQUIRE:
                 lease.token, lease.confirmed_by = request.response.numbers[GRANT_TOKEN], request
                 lease.release_in_background()

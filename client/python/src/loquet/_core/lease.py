@@ -22,9 +22,10 @@ from .._event import LEAKED, Event
 from .._holder import quoted
 from .._wire import OP_EXTEND, OP_NOT_HELD, OP_RENEW
 from .idempotent_request import IdempotentRequest
+from .min_hold import MinHold
 from .pool import Pool
 from .request import Request
-from .scheduler import Operation, Steps, Timer
+from .scheduler import Alarm, Operation, Steps, Timer
 
 if TYPE_CHECKING:
     from .core import Core
@@ -47,7 +48,7 @@ def renewal_op(lease_ms: int) -> str:
 class Lease(Timer):
     __slots__ = ("core", "scheduler", "key", "lease_ms", "renews", "token", "holder", "handle", "group", "limit", "max_hold", "when",
                  "until", "renew_at", "hold_until", "_notice_at", "confirmed_by", "loss", "released", "settled", "monitored",
-                 "renewal", "attempt", "unanswered_ms", "capped", "hinted", "last_error", "pool", "granted")
+                 "renewal", "attempt", "unanswered_ms", "capped", "hinted", "last_error", "pool", "granted", "min_hold", "has_stray")
 
     def __init__(self, core: Core, key: bytes, lease_ms: int, renews: bool) -> None:
         self.core, self.scheduler = core, core.scheduler
@@ -62,6 +63,8 @@ class Lease(Timer):
         self.pool: Pool | None = None  # what the acquire asks for
         self.granted: tuple[int, ...] = ()  # the slots of the grant
         self.max_hold = inf  # in seconds
+        self.min_hold: MinHold | None = None
+        self.has_stray = False  # An unanswered renewal may still arrive and extend the lease.
         self.when = self.renew_at = inf
         self.until = inf  # when the lock will be declared lost
         self.hold_until = inf  # when `max_hold` is reached
@@ -139,6 +142,26 @@ class Lease(Timer):
         if why := self.why_not_held(self.scheduler.now):
             raise self.error(why)
 
+    # The minimum hold.
+
+    def kept_ms(self) -> int:
+        """Returns the lease that covers the rest of the minimum hold, or 0 if the key may be freed."""
+        return self.min_hold.rest_ms(self.scheduler.now) if self.min_hold else 0
+
+    def next_lease_ms(self, wanted_ms: int | None = None) -> int:
+        """Returns the length of a renewal that begins now."""
+        return max(wanted_ms or (self.min_hold.lease_ms if self.min_hold else self.lease_ms), self.kept_ms())
+
+    def follow_min_hold(self) -> None:
+        """Reduces the length of the next automatic renewal as the minimum hold runs out."""
+        self.lease_ms = self.next_lease_ms()
+        self.until = min(self.until, self.scheduler.now + self._valid_seconds(self.lease_ms))
+
+    def _end_min_hold(self) -> None:
+        self.min_hold = None
+        if not self.core.closed:
+            self.release_in_background()
+
     # Monitoring.
 
     def monitor(self) -> None:
@@ -152,6 +175,8 @@ class Lease(Timer):
             if self.renew_at < when:  # A renewal is always due before `until`.
                 when = self.renew_at
         self.hold_until = core.scheduler.now + self.max_hold
+        if self.min_hold:
+            self.min_hold = self.min_hold._replace(began=core.scheduler.now)
         self.wake_at(when)
 
     def wake_at(self, when: float) -> None:
@@ -177,7 +202,15 @@ class Lease(Timer):
         self.core.router.renewing.pop(self, None)
         self.core.notices.remove(self)
         if self.attempt or self.renewal:
-            self.core.renewal_queue.cancel(self)
+            if (self.group or self).released and self.kept_ms():
+                self.core.renewal_queue.take_over(self)  # The release waits for it, and then calls end_renewal().
+            else:
+                self.core.renewal_queue.cancel(self)
+
+    def end_renewal(self) -> None:
+        """Gives up the renewal in progress, even one that the application has asked for."""
+        if self.renewal:
+            self.renewal.stop(self.error(self.loss or RELEASED))
 
     def lose(self, why: str) -> None:
         self.loss = self.loss or why
@@ -221,8 +254,13 @@ class Lease(Timer):
             self.core.renewal_queue.renew(self)
 
     def release_in_background(self) -> None:
-        """Releases the lock without waiting for the response."""
+        """Releases the lock without waiting for the response, but not before its minimum hold ends."""
         self.released = True
+        if self.min_hold and self.kept_ms():
+            self.scheduler.set(Alarm(self._end_min_hold), self.min_hold.ends())
+            self.stop()
+            self.end_renewal()
+            return
         self.core.releases.add(self.key, self.token, self.lease_ms, self.confirmed_by.connection if self.confirmed_by else None)
         self.stop()
 
@@ -262,6 +300,8 @@ class Lease(Timer):
                 self.unanswered_ms = min(self.unanswered_ms, lease_ms)
                 self.renew_at = min(self.renew_at, self.until - self._valid_seconds(lease_ms) / 2)
             raise
+        finally:
+            self.has_stray |= call.unanswered
         if response.op == OP_NOT_HELD:
             if not self.released:
                 self.lose(NOT_HELD)

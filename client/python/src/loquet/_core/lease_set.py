@@ -29,6 +29,7 @@ class LeaseSet(Lease):
         self._culprit = self._members[0]  # the member that an error is about
         super().__init__(template.core, self._culprit.key, template.lease_ms, template.renews)
         self.holder, self.handle, self.max_hold = template.holder, template.handle, template.max_hold
+        self.min_hold = template.min_hold
         for member in self._members:
             member.group = self
 
@@ -62,6 +63,10 @@ class LeaseSet(Lease):
             if self.max_hold != inf:
                 member.hold_until = self.scheduler.now + self.max_hold
                 self.scheduler.ready.append(member)
+            if self.min_hold:
+                member.min_hold = self.min_hold._replace(began=self.scheduler.now)
+                if member is not self._members[-1]:  # Its lease began before the hold.
+                    Renewal(member).start()
 
     def lose_member(self, member: Lease) -> None:
         self.blame(member)
@@ -161,6 +166,8 @@ class AcquireAll(Operation):
 
     def _undo(self) -> None:
         self._withdraw()
+        for member in self._leases.parts():
+            member.min_hold = None
         self._leases.release_in_background()
 
 

@@ -33,10 +33,12 @@ class Renewal(Operation):
             yield until
         lease.renewal = self
         lease.check()
-        lease_ms = self._lease_ms or lease.lease_ms
+        lease_ms = lease.next_lease_ms(self._lease_ms)
         call = lease.renewal_request(lease_ms)
         call.must_shorten = True
         yield from lease.extend(self, call, limits.REQUEST_TIMEOUT)
+        if lease.min_hold and self._lease_ms:
+            lease.min_hold = lease.min_hold._replace(lease_ms=self._lease_ms)
         lease.check()
         lease.check_no_unanswered_renewal(lease_ms)
 

@@ -106,6 +106,8 @@ class RenewalQueue:
 
     def _send(self, lease: Lease) -> None:
         scheduler, now = self._scheduler, self._scheduler.now
+        if lease.min_hold:
+            lease.follow_min_hold()
         # Time out just before the lock expires, so that the Lost error can include the cause.
         deadline = lease.until - 0.01 if lease.until > now + 0.02 else (now + lease.until) / 2
         seconds = deadline - now if deadline - now < limits.REQUEST_TIMEOUT else limits.REQUEST_TIMEOUT  # min() is slow.
@@ -146,6 +148,7 @@ class RenewalQueue:
 
     def cancel(self, lease: Lease) -> None:
         if request := lease.attempt:
+            lease.has_stray |= bool(request.connection and not request.response)
             self._core.router.withdraw(request)
             lease.attempt, request.operation = None, self._core.nobody
             self.vacate(lease)

@@ -94,6 +94,9 @@ func (f fields) options() []loquet.Option {
 	if f["count"] != "" && f["callers"] == "" { // With callers, it is a number of locks.
 		options = append(options, loquet.Count(f.int("count")))
 	}
+	if f["keep_at_least"] != "" {
+		options = append(options, loquet.KeepAtLeast(f.time("keep_at_least")))
+	}
 	if f["max_hold"] != "" {
 		options = append(options, loquet.MaxHold(f.time("max_hold")))
 	}

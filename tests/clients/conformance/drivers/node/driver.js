@@ -43,6 +43,7 @@ const valueOf = ({ value = '' }) => Buffer.from(value, 'hex');
 const optionsOf = (fields) => ({
   ...leaseOf(fields), wait: Number(fields.wait), limit: fields.limit && Number(fields.limit), value: valueOf(fields),
   pool: fields.items?.split('\n') ?? (fields.pool && Number(fields.pool)), count: fields.count && Number(fields.count),
+  ...(fields.keep_at_least && { keepAtLeast: Number(fields.keep_at_least) }),
 });
 const electionOf = ({ client, key, lease, ...fields }) => clients.get(client)
   .election(key, { lease: lease && Number(lease), ...holdOf(fields) });

@@ -70,7 +70,7 @@ def acquire_call(client, word, fields):
     common = {"lease": int(fields["lease"]) / 1000, "renew": fields["keep"] == "1", "max_hold": max_hold(fields)}
     if word == "adopt":
         return client.adopt, {**common, "key": fields["key"], "token": fields["token"]}
-    common.update(wait=int(fields.get("wait", 0)) / 1000, value=value(fields))
+    common.update(wait=int(fields.get("wait", 0)) / 1000, value=value(fields), keep_at_least=int(fields.get("keep_at_least", 0)) / 1000)
     common.update({name: int(fields[name]) for name in ("limit", "pool", "count") if name in fields})
     if "items" in fields:
         common["pool"] = fields["items"].split("\n")

@@ -102,7 +102,8 @@ final class Commands {
 
     private static LockOptions options(Line line) {
         LockOptions options = LockOptions.defaults().withWait(line.time("wait")).withLease(line.time("lease")).withAutoRenew(isKept(line))
-                .withValue(line.value()).withMaxHold(maxHold(line));
+                .withValue(line.value()).withMaxHold(maxHold(line))
+                .withKeepAtLeast(Duration.ofMillis(Long.parseLong(line.fields().getOrDefault("keep_at_least", "0"))));
         if (line.text("pool") != null) {
             options = options.withPool(Integer.parseInt(line.text("pool")));
         }

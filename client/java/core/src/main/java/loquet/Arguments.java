@@ -66,6 +66,13 @@ final class Arguments {
         return roundUp(lease);
     }
 
+    static long keepMs(Duration time) {
+        if (!time.isZero() && (time.compareTo(LEASE_MIN) < 0 || time.compareTo(DAY) > 0)) {
+            throw invalid("keepAtLeast must be zero, or from 1 s to the servers' max_lease, which is at most one day, not " + time);
+        }
+        return roundUp(time);
+    }
+
     /** A time that is too long to matter is shortened, so that it cannot overflow. */
     static long maxHoldMs(Duration time) {
         if (time.isNegative()) {

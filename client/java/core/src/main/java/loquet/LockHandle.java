@@ -98,7 +98,8 @@ public abstract sealed class LockHandle implements AutoCloseable permits LoquetL
      * Releases the lock, and waits up to 5 s for the confirmation, even if the thread is interrupted. It is idempotent. Renewal ends
      * whatever the outcome. Without a confirmation, the release continues in the background until the lease has ended.
      *
-     * <p>It also works after the client was closed, and succeeds if only that has ended the lock.
+     * <p>It also works after the client was closed, and succeeds if only that has ended the lock. It never frees a key before
+     * {@linkplain LockOptions#withKeepAtLeast its minimum hold} ends.
      *
      * @throws LockLostException if the lock was lost, so that the work may have been unprotected
      * @throws UnavailableException if no server was ready
@@ -160,6 +161,11 @@ public abstract sealed class LockHandle implements AutoCloseable permits LoquetL
     /** Loses the lock because its scope was canceled. */
     final void cancel() {
         driver.run(() -> holding.leases().forEach(Lease::cancel));
+    }
+
+    /** Lets a release free the keys at once, because the work never started. */
+    final void dropMinHold() {
+        driver.run(() -> holding.leases().forEach(Lease::dropMinHold));
     }
 
     private void logUnconfirmed(Throwable error) {

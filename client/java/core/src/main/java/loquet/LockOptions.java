@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.time.Duration;
 import java.util.List;
+import loquet.internal.core.MinHold;
 import loquet.internal.core.Pool;
 import loquet.internal.core.Terms;
 import loquet.internal.wire.Protocol;
@@ -14,7 +15,7 @@ public final class LockOptions {
     public static final int SHARED = Protocol.LIMIT_MAX;
 
     private static final int UNSET = 0;
-    private static final LockOptions DEFAULTS = new LockOptions(new Terms(0, 30_000, UNSET, true, new byte[0], false, 0, Pool.NONE));
+    private static final LockOptions DEFAULTS = new LockOptions(new Terms(0, 30_000, UNSET, true, new byte[0], false, 0, Pool.NONE), 0);
 
     private final long waitMs;
     private final long leaseMs;
@@ -23,9 +24,11 @@ public final class LockOptions {
     private final boolean autoRenew;
     private final byte[] value;
     private final long maxHoldMs;
+    private final long keepMs;
     private final Pool pool;
 
-    private LockOptions(Terms terms) {
+    private LockOptions(Terms terms, long keepMs) {
+        this.keepMs = keepMs;
         waitMs = terms.waitMs();
         leaseMs = terms.leaseMs();
         limit = terms.limit();
@@ -46,7 +49,7 @@ public final class LockOptions {
 
     /** Sets how long to wait, up to a day. A call overruns this by at most 1.5 s. Zero makes one attempt, which may take 5 s. */
     public LockOptions withWait(Duration wait) {
-        return new LockOptions(new Terms(Arguments.waitMs(wait), leaseMs, limit, autoRenew, value, false, maxHoldMs, pool));
+        return copy(new Terms(Arguments.waitMs(wait), leaseMs, limit, autoRenew, value, false, maxHoldMs, pool));
     }
 
     /**
@@ -54,18 +57,18 @@ public final class LockOptions {
      * after a day.
      */
     public LockOptions withUnlimitedWait() {
-        return new LockOptions(new Terms(Terms.UNLIMITED, leaseMs, limit, autoRenew, value, false, maxHoldMs, pool));
+        return copy(new Terms(Terms.UNLIMITED, leaseMs, limit, autoRenew, value, false, maxHoldMs, pool));
     }
 
     /** Sets the lease (TTL), from 1 s to the servers' {@code max_lease}. A longer lease is refused, never shortened. */
     public LockOptions withLease(Duration lease) {
-        return new LockOptions(new Terms(waitMs, Arguments.leaseMs(lease), limit, autoRenew, value, false, maxHoldMs, pool));
+        return copy(new Terms(waitMs, Arguments.leaseMs(lease), limit, autoRenew, value, false, maxHoldMs, pool));
     }
 
     /** Sets the number of holders. Above 1, the key is a semaphore. For a read-write lock, readers pass {@link #SHARED} and writers 1. */
     public LockOptions withLimit(int holders) {
         int valid = Arguments.inRange("the limit", holders, 1, SHARED);
-        return new LockOptions(new Terms(waitMs, leaseMs, valid, autoRenew, value, false, maxHoldMs, pool));
+        return copy(new Terms(waitMs, leaseMs, valid, autoRenew, value, false, maxHoldMs, pool));
     }
 
     /**
@@ -93,7 +96,7 @@ public final class LockOptions {
 
     /** Sets whether the lock is renewed in the background until it is released. */
     public LockOptions withAutoRenew(boolean enabled) {
-        return new LockOptions(new Terms(waitMs, leaseMs, limit, enabled, value, false, maxHoldMs, pool));
+        return copy(new Terms(waitMs, leaseMs, limit, enabled, value, false, maxHoldMs, pool));
     }
 
     /**
@@ -101,12 +104,21 @@ public final class LockOptions {
      * reached, the lock is lost and no longer renewed. The key is not released, because the work may still be stopping.
      */
     public LockOptions withMaxHold(Duration time) {
-        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, Arguments.maxHoldMs(time), pool));
+        return copy(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, Arguments.maxHoldMs(time), pool));
+    }
+
+    /**
+     * Keeps the key held for this long after the grant, or for a set after its last grant, even if the lock is released or the process
+     * dies. Use it so that only one replica runs a scheduled job. An earlier release sets the lease to the rest of this time, which is from
+     * 1 s to the servers' {@code max_lease}. Zero, the default, means no minimum. An adopted lock cannot have one.
+     */
+    public LockOptions withKeepAtLeast(Duration time) {
+        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, maxHoldMs, pool), Arguments.keepMs(time));
     }
 
     /** Attaches up to 1024 bytes to the grant, which an {@link Election} on the key reports. Requires feature level 3. */
     public LockOptions withValue(byte[] bytes) {
-        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, Arguments.value(bytes), false, maxHoldMs, pool));
+        return copy(new Terms(waitMs, leaseMs, limit, autoRenew, Arguments.value(bytes), false, maxHoldMs, pool));
     }
 
     /** Attaches text to the grant, as UTF-8. */
@@ -121,6 +133,7 @@ public final class LockOptions {
                 + (pool.isPresent() ? ", pool=" + pool.size() + (pool.items().isEmpty() ? " slots" : " items") : "")
                 + (pool.count() == UNSET ? "" : ", count=" + pool.count())
                 + ", autoRenew=" + autoRenew + ", value=" + value.length + " bytes"
+                + (keepMs == 0 ? "" : ", keepAtLeast=" + Duration.ofMillis(keepMs))
                 + (maxHoldMs == 0 ? "" : ", maxHold=" + Duration.ofMillis(maxHoldMs)) + "]";
     }
 
@@ -129,11 +142,16 @@ public final class LockOptions {
             throw Arguments.invalid(pool.isPresent() ? "the count " + pool.count() + " exceeds the size of the pool, " + pool.size()
                     : "a count needs a pool: call withPool");
         }
-        return new Terms(waitMs, leaseMs, holders(), autoRenew, value, namesHolder, maxHoldMs, pool);
+        MinHold minHold = MinHold.of(keepMs, leaseMs);
+        return new Terms(waitMs, minHold.firstLeaseMs(), holders(), autoRenew, value, namesHolder, maxHoldMs, pool, minHold);
+    }
+
+    private LockOptions copy(Terms terms) {
+        return new LockOptions(terms, keepMs);
     }
 
     private LockOptions replacePool(Pool newPool) {
-        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, maxHoldMs, newPool));
+        return copy(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, maxHoldMs, newPool));
     }
 
     private int holders() {

@@ -23,7 +23,7 @@ import loquet.internal.io.Supervisor;
  * A client of a Loquet server or cluster. It is thread-safe, so share one in the whole application.
  *
  * <pre>{@code
- * try (LoquetLock lock = client.lock("nightly", Duration.ofSeconds(10))) {
+ * try (LoquetLock lock = client.lock("orders", Duration.ofSeconds(10))) {
  *     work(lock.token());
  * }
  * }</pre>
@@ -258,7 +258,11 @@ public class LoquetClient implements AutoCloseable { // Not final, so that frame
 
     private Acquisition<Lease, LoquetLock> adoption(String key, long token, LockOptions options) {
         Arguments.token(token, Arguments.key(key));
-        return new Acquisition<>(supervisor, (core, onLoss) -> new Adopt(core, key, token, options.terms(false), onLoss), LoquetLock::new);
+        Terms terms = options.terms(false);
+        if (terms.minHold().keepMs() > 0) {
+            throw new InvalidRequestException("keepAtLeast counts from the grant, so an adopted lock cannot have it", key);
+        }
+        return new Acquisition<>(supervisor, (core, onLoss) -> new Adopt(core, key, token, terms, onLoss), LoquetLock::new);
     }
 
     private static <T> T await(Driver driver, Query<T> query) throws InterruptedException {

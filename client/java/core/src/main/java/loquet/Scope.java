@@ -51,6 +51,7 @@ final class Scope<H extends LockHandle, T> extends AbandonableFuture<T> {
         if (failure != null) {
             finish(null, failure);
         } else if (abandoned.get()) {
+            lock.dropMinHold();
             release(lock, null, null);
         } else {
             try {

@@ -32,7 +32,7 @@ class ManualIT {
             """;
     private static final String SNIPPETS = """
             package example;
-            public class Snippets { public static void main(String[] args) throws Exception { Nightly.main(args); Features.main(args); } }
+            public class Snippets { public static void main(String[] args) throws Exception { Orders.main(args); Features.main(args); } }
             """;
 
     @TempDir
@@ -49,7 +49,7 @@ class ManualIT {
         Path sources = Files.createDirectories(project.resolve("src/main/java/example"));
         Files.writeString(project.resolve("pom.xml"), POM.formatted(VERSION, blocks("xml").get(0)));
         Files.writeString(sources.resolveSibling("module-info.java"), "module example { requires loquet.client; }");
-        Files.writeString(sources.resolve("Nightly.java"), "package example;\n" + blocks("java").get(0));
+        Files.writeString(sources.resolve("Orders.java"), "package example;\n" + blocks("java").get(0));
         Files.writeString(sources.resolve("Features.java"),
                 "package example;\n" + Files.readString(Support.ROOT.resolve("client/java/examples/Features.java")));
         Files.writeString(sources.resolve("Snippets.java"), SNIPPETS);

@@ -265,6 +265,7 @@ public final class Acquire extends Operation<Lease> {
             fail(Failure.of(Kind.UNKNOWN, Text.quoted(key) + " was granted too late and is being released"));
         } else {
             lease.limitHold(terms.maxHoldMs());
+            lease.minHold = terms.minHold().beginAt(scheduler.now);
             lease.monitor();
             succeed(lease);
         }
@@ -289,6 +290,7 @@ public final class Acquire extends Operation<Lease> {
         request.unwanted = true;
         if (request.isGranted()) {
             lease.grantedBy(request);
+            lease.dropMinHold();
             lease.releaseInBackground();
         } else if (request.connection != null && request.isOpen()) {
             new Withdrawal(core, request).detach();

@@ -70,6 +70,11 @@ public final class AcquireAll extends Operation<LeaseSet> {
                 set.members.forEach(Lease::stopRenewing);
             }
             set.members.forEach(each -> each.limitHold(terms.maxHoldMs()));
+            if (terms.minHold().keepMs() > 0) {
+                set.members.forEach(each -> each.minHold = terms.minHold().beginAt(scheduler.now));
+                // The earlier leases began before the hold.
+                set.members.subList(0, keys.size() - 1).forEach(each -> Renewal.requested(each, 0).detach());
+            }
             succeed(set);
         }
     }
@@ -100,6 +105,7 @@ public final class AcquireAll extends Operation<LeaseSet> {
     }
 
     private void releaseAll() {
+        set.members.forEach(Lease::dropMinHold);
         set.members.forEach(Lease::releaseInBackground);
     }
 }

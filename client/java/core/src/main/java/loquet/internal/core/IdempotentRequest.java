@@ -26,6 +26,8 @@ final class IdempotentRequest extends Operation<Request> {
     long extendMs;
     /** See {@link Request#leaseEnds}. */
     double leaseEnds = Limits.NEVER;
+    /** See {@link Request#minHold}. */
+    MinHold minHold = MinHold.NONE;
     /** If EXTEND_ONLY leaves a longer lease than requested, whether to follow it with one EXTEND, which is not retried. */
     boolean mustShorten;
     Claim claim;
@@ -92,6 +94,7 @@ final class IdempotentRequest extends Operation<Request> {
         request.leaseMs = leaseMs;
         request.extendMs = extendMs;
         request.leaseEnds = leaseEnds;
+        request.minHold = minHold;
         request.claim = claim;
         request.token = token;
         request.instance = instance;

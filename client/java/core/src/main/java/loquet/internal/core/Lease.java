@@ -40,6 +40,9 @@ public final class Lease implements Holding {
     double confirmedAt;
     /** When the key should become free, once no work depends on it. */
     double lingersUntil = Limits.NEVER;
+    MinHold minHold = MinHold.NONE;
+    /** Whether an unanswered renewal may still arrive and extend the lease. */
+    boolean hasStray;
     Failure loss;
     /** The application has released the lock. */
     boolean released;
@@ -143,6 +146,8 @@ public final class Lease implements Holding {
         copy.instance = instance;
         copy.longestMs = longestMs;
         copy.unansweredMs = unansweredMs;
+        copy.minHold = minHold;
+        copy.hasStray = hasStray;
         copy.until = until;
         copy.confirmedAt = confirmedAt;
         copy.defersLoss = defersLoss;
@@ -237,6 +242,21 @@ public final class Lease implements Holding {
         maxHoldMs = ms;
         holdEnds = ms == 0 ? Limits.NEVER : scheduler.now + ms / 1000.0;
         reschedule();
+    }
+
+    /** Returns whether the minimum hold forbids freeing the key now. */
+    boolean isKept() {
+        return scheduler.now < minHold.ends();
+    }
+
+    public void dropMinHold() {
+        minHold = MinHold.NONE;
+    }
+
+    /** Returns the length of a renewal that begins now. A {@code wantedMs} of 0 stands for the application's latest choice. */
+    long nextLeaseMs(long wantedMs) {
+        long usualMs = minHold.keepMs() > 0 ? minHold.leaseMs() : leaseMs;
+        return Math.max(wantedMs > 0 ? wantedMs : usualMs, minHold.restMs(scheduler.now));
     }
 
     void countFrom(Request request) {
@@ -344,12 +364,20 @@ public final class Lease implements Holding {
         if (!released) {
             detach();
             lingersUntil = detached ? time : Limits.NEVER; // After a loss, another process may have adopted the token.
-            new DelayedRelease(this, time).detach();
+            new DelayedRelease(this, Math.max(time, minHold.ends())).detach();
         }
     }
 
     /** Stops relying on the lease, without a report. */
     void stop() {
+        stopMonitoring();
+        if (renewal != null && renewal.isAutomatic()) {
+            renewal.abandon();
+        }
+    }
+
+    /** Like {@link #stop}, but lets a renewal in progress continue. */
+    void stopMonitoring() {
         ended = true;
         stopRenewing();
         if (monitored) {
@@ -360,9 +388,6 @@ public final class Lease implements Holding {
             if (others.isEmpty()) {
                 core.leases.remove(key);
             }
-        }
-        if (renewal != null && renewal.isAutomatic()) {
-            renewal.abandon();
         }
     }
 
@@ -413,11 +438,16 @@ public final class Lease implements Holding {
         }
     }
 
-    /** Leaves the release to the background. */
+    /** Leaves the release to the background, where it waits for the end of the minimum hold. */
     void continueRelease() {
         if (backgroundRelease == null) {
             backgroundRelease = grant();
-            core.releases.add(backgroundRelease);
+            if (isKept()) {
+                lingersUntil = minHold.ends();
+                new DelayedRelease(this, lingersUntil).detach();
+            } else {
+                core.releases.add(backgroundRelease);
+            }
         }
     }
 

@@ -2,6 +2,7 @@ package loquet.internal.core;
 
 import loquet.Event;
 import loquet.internal.wire.Op;
+import loquet.internal.wire.Text;
 
 /** Releases a lease for the application. It fails if the lock was lost, since the work may then have been unprotected. */
 final class Release extends Operation<Void> {
@@ -41,10 +42,44 @@ final class Release extends Operation<Void> {
             succeed(null);
         } else {
             lease.released = true;
+            lease.stopMonitoring();
+            send(scheduler.now + Limits.DEADLINE_MARGIN);
+        }
+    }
+
+    /** A renewal in flight would extend a minimum hold if it arrived last, so it may take until {@code renewedBy}. */
+    private void send(double renewedBy) {
+        if (!lease.isKept()) {
             lease.stop();
             call = new IdempotentRequest(core, Op.RELEASE, lease.token, key, Limits.REQUEST_TIMEOUT);
             call(call, this::conclude);
+        } else if (lease.renewal != null && scheduler.now < renewedBy) {
+            await(scheduler.now + Limits.RECHECK, () -> send(renewedBy));
+        } else {
+            leaveToExpire();
         }
+    }
+
+    /** Sets the lease to the rest of the minimum hold. If it may last longer, a release follows when the hold ends. */
+    private void leaveToExpire() {
+        if (lease.renewal != null) {
+            lease.renewal.fail(lease.checkEnded());
+        }
+        double slowAt = scheduler.now + Limits.DEADLINE_MARGIN;
+        call = Shortening.to(lease, lease.minHold.ends(), Limits.REQUEST_TIMEOUT);
+        call(call, () -> {
+            boolean isRenewed = call.failure() == null && call.result().response.op() != Op.NOT_HELD;
+            lease.hasStray |= call.unanswered;
+            if (isRenewed && lease.hasStray) {
+                core.config.warnings().accept("an unanswered renewal may still arrive and extend the lease beyond keepAtLeast: ",
+                        Text.quoted(key));
+            }
+            boolean mayOutlast = isRenewed ? lease.hasStray || scheduler.now > slowAt : call.failure() != null;
+            if (mayOutlast) {
+                lease.continueRelease();
+            }
+            conclude();
+        });
     }
 
     private void conclude() {

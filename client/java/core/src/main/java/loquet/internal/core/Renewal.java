@@ -10,14 +10,15 @@ public final class Renewal extends Operation<Void> {
 
     private final Lease lease;
     private final boolean automatic;
+    private final long wantedMs;
     private long leaseMs;
     private double began;
     private Extension extension;
 
-    private Renewal(Lease lease, long leaseMs, boolean automatic) {
+    private Renewal(Lease lease, long wantedMs, boolean automatic) {
         super(lease.core, lease.key);
         this.lease = lease;
-        this.leaseMs = leaseMs;
+        this.wantedMs = wantedMs;
         this.automatic = automatic;
     }
 
@@ -69,7 +70,7 @@ public final class Renewal extends Operation<Void> {
             fail(loss);
             return;
         }
-        leaseMs = leaseMs == 0 ? lease.leaseMs : leaseMs;
+        leaseMs = lease.nextLeaseMs(wantedMs);
         if (automatic) {
             double deadline = Math.max(lease.until - BEFORE_EXPIRY, (scheduler.now + lease.until) / 2);
             extension = new Extension(lease, leaseMs, Math.min(Limits.REQUEST_TIMEOUT, deadline - scheduler.now));
@@ -85,6 +86,9 @@ public final class Renewal extends Operation<Void> {
 
     private void conclude() {
         Failure failure = extension.failure();
+        if (failure == null && wantedMs > 0) {
+            lease.minHold = lease.minHold.withLease(wantedMs);
+        }
         if (failure == null && !automatic) {
             failure = lease.checkEnded();
             if (failure == null && lease.unansweredMs < leaseMs) {

@@ -45,6 +45,8 @@ final class Request {
     long extendMs;
     /** If finite, the lease of a renewal is cut to end at this time, however late it is sent. */
     double leaseEnds = Limits.NEVER;
+    /** What a lease that is cut must still cover. */
+    MinHold minHold = MinHold.NONE;
     int limit = 1;
     Pool pool = Pool.NONE;
     /** Whether a server has asked for the pool's list. */
@@ -139,7 +141,7 @@ final class Request {
     /** Chooses the best frame that a server of this feature level supports, for a request that is sent {@code now}. */
     void adaptTo(int level, double now) {
         if (leaseEnds < Limits.NEVER) {
-            leaseMs = Math.min(leaseMs, Shortening.leaseMsFor(leaseEnds - now));
+            leaseMs = Math.max(Math.min(leaseMs, Shortening.leaseMsFor(leaseEnds - now)), minHold.restMs(now));
             op = Lease.fitsBasicFrame(leaseMs) ? Op.RENEW : Op.EXTEND;
         } else if (level >= Protocol.LEVEL_CLAIMS && isAcquire()) {
             op = level >= Protocol.LEVEL_LISTS && pool.isPresent() ? Op.POOL : Op.CLAIM;

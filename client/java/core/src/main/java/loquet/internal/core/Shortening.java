@@ -4,10 +4,11 @@ import loquet.internal.wire.Op;
 import loquet.internal.wire.Protocol;
 
 /**
- * Makes a lease end at about the time at which its lock would be released, because the client will be gone by then.
+ * Makes a lease end at about the time at which its lock would be released, because the client may be gone by then.
  *
  * <p>Servers round a lease up to 7 significant bits, unless it is a whole number of seconds up to 255. That could add minutes, so the
- * length is one that they keep: less than a second longer than the rest or, above 255 s, up to 1/64 shorter.
+ * length is one that they keep: less than a second longer than the rest or, above 255 s, up to 1/64 shorter. It still covers
+ * a minimum hold.
  */
 final class Shortening {
     private static final int SIGNIFICANT_BITS = 7;
@@ -24,11 +25,18 @@ final class Shortening {
         if (lease.confirmedAt + grantedMs / 1000.0 <= lease.lingersUntil + SLACK) {
             return null;
         }
-        IdempotentRequest call = new IdempotentRequest(lease.core, Op.EXTEND, lease.token, lease.key, seconds);
+        IdempotentRequest call = to(lease, lease.lingersUntil, seconds);
         call.retry = Request.Retry.ENDLESS;
         call.instance = lease.instance;
+        return call;
+    }
+
+    /** Returns the call that makes a lease end at this time. */
+    static IdempotentRequest to(Lease lease, double time, double seconds) {
+        IdempotentRequest call = new IdempotentRequest(lease.core, Op.EXTEND, lease.token, lease.key, seconds);
         call.leaseMs = lease.leaseMs;
-        call.leaseEnds = lease.lingersUntil;
+        call.leaseEnds = time;
+        call.minHold = lease.minHold;
         return call;
     }
 

@@ -8,11 +8,17 @@ package loquet.internal.core;
  * @param namesHolder whether to query the holder for the message if the key is held
  * @param maxHoldMs the maximum hold time, or 0 for none
  * @param pool {@link Pool#NONE} if the acquire has none
+ * @param minHold the minimum hold, which {@code leaseMs} covers
  */
 public record Terms(long waitMs, long leaseMs, int limit, boolean renews, byte[] value, boolean namesHolder, long maxHoldMs,
-        Pool pool) {
+        Pool pool, MinHold minHold) {
     /** A wait that ends only below feature level 4, after the longest wait of one request. */
     public static final long UNLIMITED = Long.MAX_VALUE;
+
+    /** Creates terms without a minimum hold. */
+    public Terms(long waitMs, long leaseMs, int limit, boolean renews, byte[] value, boolean namesHolder, long maxHoldMs, Pool pool) {
+        this(waitMs, leaseMs, limit, renews, value, namesHolder, maxHoldMs, pool, MinHold.NONE);
+    }
 
     /** Returns the terms for one key of a set, which must stay held while the others are acquired. */
     Terms forMember(long leftMs) {
