@@ -133,6 +133,7 @@ void lq_core_last_error(const struct lq_operation *request,
     ret_outcome->address = request->outcome.address;
     ret_outcome->denied = request->outcome.denied;
     ret_outcome->n_stray = request->outcome.n_stray;
+    ret_outcome->n_unanswered = request->outcome.n_unanswered;
 }
 
 bool lq_core_is_unsent(const struct lq_operation *request)

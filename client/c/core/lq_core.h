@@ -279,7 +279,8 @@ struct lq_operation_outcome {
      * EXTEND with a nonzero lease). A server may execute one of them late, and so replace the
      * remaining time with a shorter lease. */
     unsigned n_stray;
-    enum lq_why why; /* LQ_WHY_NOTHING if and only if the request succeeded */
+    unsigned n_unanswered; /* the same for renewals of any kind, which could extend the lease */
+    enum lq_why why;       /* LQ_WHY_NOTHING if and only if the request succeeded */
     /* For LQ_WHY_HELD and LQ_WHY_FULL: true if the real cause may be that the cluster has no
      * leader. A server of an old release has no separate response for a missing leader. */
     bool may_lack_leader;
@@ -373,7 +374,7 @@ void lq_core_cancel_by(struct lq_core *core, struct lq_operation *request, uint6
                        uint64_t until_ms);
 
 /* Reports the most recent error of a request in progress. Sets only `why`, `error_code`, `code`,
- * `address`, `denied` and `n_stray` in `ret_outcome`. */
+ * `address`, `denied`, `n_stray` and `n_unanswered` in `ret_outcome`. */
 void lq_core_last_error(const struct lq_operation *request,
                         struct lq_operation_outcome *ret_outcome);
 

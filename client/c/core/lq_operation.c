@@ -183,6 +183,7 @@ void lq_operation_sent(struct lq_core *core, struct lq_operation *request)
     outcome->repeated = outcome->maybe_sent && request->goal != LQ_GOAL_ACQUIRE;
     outcome->maybe_sent |= !is_query;
     outcome->n_stray += lq_operation_can_shorten(request);
+    outcome->n_unanswered += request->step == LQ_OP_RENEW;
     outcome->address = request->connection->address;
     request->phase = LQ_PHASE_SENT;
     if (lq_operation_is_unlimited_attempt(request)) {

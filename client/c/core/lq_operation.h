@@ -239,6 +239,9 @@ static inline bool lq_operation_is_unlimited_attempt(const struct lq_operation *
 /* Returns whether the request's most recently encoded frame could shorten a lease when executed. */
 bool lq_operation_can_shorten(const struct lq_operation *request);
 
+/* Records that one copy of a renewal has a response, and so cannot be executed later. */
+void lq_operation_count_response(struct lq_operation *request);
+
 /* Returns the frame that a queued request should send at `now_ms`. The deadline
  * `request->step_by_ms` must not have passed. */
 struct lq_frame lq_operation_encode(struct lq_operation *request, uint64_t now_ms);

@@ -86,6 +86,12 @@ bool lq_operation_can_shorten(const struct lq_operation *request)
            request->requested_ms > 0;
 }
 
+void lq_operation_count_response(struct lq_operation *request)
+{
+    request->outcome.n_stray -= lq_operation_can_shorten(request);
+    request->outcome.n_unanswered -= request->step == LQ_OP_RENEW;
+}
+
 /* ---- Computing the fields of a request frame. */
 
 /* Returns the remaining wait of an acquire, or 0 if it does not wait. */

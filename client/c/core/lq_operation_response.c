@@ -247,7 +247,7 @@ static void not_granted(struct lq_core *core, struct lq_operation *request,
 
 static void renewed(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
-    request->outcome.n_stray -= lq_operation_can_shorten(request);
+    lq_operation_count_response(request);
     request->outcome.sent_ms = request->encoded_ms;
     request->outcome.ends_ms = lease_end(request);
     request->outcome.why = LQ_WHY_NOTHING;
@@ -266,6 +266,7 @@ static void ends_later(struct lq_core *core, struct lq_operation *request, uint6
         renewed(core, request, now_ms);
         return;
     }
+    lq_operation_count_response(request);
     request->is_shortening = true;
     request->outcome.maybe_sent = request->sent_before;
     request->outcome.why = LQ_WHY_NOTHING;

@@ -131,7 +131,7 @@ void lq_operation_refused(struct lq_core *core, struct lq_operation *request, ui
                           const struct lq_fault *fault)
 {
     record_fault(request, fault);
-    request->outcome.n_stray -= lq_operation_can_shorten(request);
+    lq_operation_count_response(request);
     if (request->goal == LQ_GOAL_ACQUIRE) {
         lq_operation_fail(core, request, now_ms);
     } else {
@@ -201,7 +201,7 @@ void lq_operation_not_executed(struct lq_core *core, struct lq_operation *reques
     record_fault(request, fault);
     lq_client_claim_answered(request);
     request->outcome.maybe_sent = request->sent_before;
-    request->outcome.n_stray -= lq_operation_can_shorten(request);
+    lq_operation_count_response(request);
     request->n_refused += lq_operation_tries_each_once(request, fault->why);
     if (is_last_try(core, request, now_ms)) {
         if (request->is_given_up) {

@@ -81,6 +81,7 @@ static void store_locks(struct lq_held_locks *ret_locks, const struct lq_lock_se
                                                     .ends_ms = member->grant.ends_ms,
                                                     .lease_ms = lease_ms,
                                                     .has_stray = member->grant.n_stray > 0,
+                                                    .may_outlast = member->grant.n_unanswered > 0,
                                                     .key_len = (uint32_t)member->key_len};
         memcpy(ret_locks->items[i].key, member->key, member->key_len);
     }

@@ -11,6 +11,7 @@ struct lq_held_lock {
     uint64_t ends_ms;  /* conservative expiry time, or 0 if unknown */
     uint32_t lease_ms; /* 0 if unknown */
     bool has_stray;    /* an unanswered renewal may still arrive and shorten the lease */
+    bool may_outlast;  /* one may still arrive and extend it */
     uint32_t key_len;
     char key[LOQUET_KEY_MAX + 1]; /* NUL-terminated */
 };

@@ -129,6 +129,13 @@ static void describe_release(const struct lq_run *run, const struct lq_run_repor
                        "'%s' stays held for --keep-at-least, but its expiry time is unknown: an "
                        "unacknowledged renewal may still arrive and override a later, longer one",
                        key);
+    } else if (is_kept && release == LOQUET_RENEWED && report->may_outlast) {
+        lq_duration_text(lease, sizeof lease, lq_later(run->cli->lease_ms, run->cli->keep_ms));
+        (void)snprintf(ret_text, MESSAGE_MAX,
+                       "'%s' may stay held for up to %s beyond --keep-at-least: an unacknowledged "
+                       "renewal may still arrive and extend the lease. If that would skip the next "
+                       "run, use loquet force-release",
+                       key, lease);
     } else if (release != (is_kept ? LOQUET_RENEWED : LOQUET_RELEASED) &&
                release != LOQUET_NOT_HELD && !(report->lost && is_subject)) {
         uint32_t left_ms = lq_min_hold_left_ms(&run->min_hold, lq_time_now_ms());

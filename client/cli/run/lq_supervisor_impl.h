@@ -27,12 +27,13 @@ enum lq_supervisor_state {
 };
 
 struct lq_supervisor_lock {
-    struct lq_lease lease;           /* the core's automatic renewal */
-    struct lq_renewal_plan plan;     /* the lease that the command relies on */
-    uint64_t sent_ms;                /* when the request for that lease was sent */
-    struct loquet_why renewal_error; /* why the last renewal failed */
-    struct lq_operation *release;    /* the final release or renewal in progress, or NULL */
-    bool is_gone;                    /* a server has responded that the lock is not held */
+    struct lq_lease lease;                   /* the core's automatic renewal */
+    struct lq_renewal_plan plan;             /* the lease that the command relies on */
+    uint64_t sent_ms;                        /* when the request for that lease was sent */
+    struct loquet_why renewal_error;         /* why the last renewal failed */
+    struct lq_operation *release;            /* the final release or renewal in progress, or NULL */
+    bool is_gone;                            /* a server has responded that the lock is not held */
+    struct lq_operation_outcome interrupted; /* the renewal in flight when renewing stopped */
 };
 
 struct lq_supervisor {

@@ -170,6 +170,7 @@ static void on_notice(void *context, const struct lq_notice *notice)
     }
     lock = &supervisor->locks[index_of(supervisor, notice->lease)];
     lq_server_set_explain(&supervisor->run->driver->cluster, notice->outcome, &lock->renewal_error);
+    supervisor->report.may_outlast |= notice->outcome->n_unanswered > 0;
     if (notice->kind == LOQUET_EVENT_RENEWED && !only_checks(lock)) {
         handle_renewed(supervisor, lock, notice->outcome->sent_ms);
     }
@@ -218,8 +219,13 @@ void lq_supervisor_hold(struct lq_supervisor *supervisor)
 void lq_supervisor_stop_renewing(struct lq_supervisor *supervisor)
 {
     for (size_t i = 0; i < supervisor->run->locks.n; i++) {
-        lq_core_stop_auto_renewal(core_of(supervisor), &supervisor->locks[i].lease);
-        record_renewals(supervisor, &supervisor->locks[i].lease);
+        struct lq_supervisor_lock *lock = &supervisor->locks[i];
+
+        if (lock->lease.renewal != NULL) {
+            lq_core_last_error(lock->lease.renewal, &lock->interrupted);
+        }
+        lq_core_stop_auto_renewal(core_of(supervisor), &lock->lease);
+        record_renewals(supervisor, &lock->lease);
     }
 }
 

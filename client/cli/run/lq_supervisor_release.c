@@ -59,6 +59,13 @@ static void end_if_released(struct lq_supervisor *supervisor)
     supervisor->state = LQ_SUPERVISOR_DONE;
 }
 
+/* Returns true if a renewal was sent once, and its response is not late yet. A connection keeps the
+ * order, so a response to the next renewal shows that this one is over. */
+static bool is_on_its_way(const struct lq_operation_outcome *renewal)
+{
+    return renewal->n_unanswered == 1 && renewal->why == LQ_WHY_NOTHING;
+}
+
 void lq_supervisor_release(struct lq_supervisor *supervisor)
 {
     struct lq_run *run = supervisor->run;
@@ -76,7 +83,9 @@ void lq_supervisor_release(struct lq_supervisor *supervisor)
         struct lq_request_params params = lq_blocking_params(
             hold_ms > 0 ? LQ_GOAL_RENEW : LQ_GOAL_RELEASE, &run->locks.items[i], 0);
         /* The minimum hold counts from the last grant, so the other leases may be too short. */
-        if (hold_ms > 0 && i + 1 == run->locks.n && lq_min_hold_expires_on_time(&run->min_hold)) {
+        bool is_on_time = i + 1 == run->locks.n && lq_min_hold_expires_on_time(&run->min_hold);
+        if (hold_ms > 0 && is_on_time && !is_on_its_way(&supervisor->locks[i].interrupted)) {
+            supervisor->report.may_outlast |= supervisor->locks[i].interrupted.n_unanswered > 0;
             supervisor->report.releases[i] = LOQUET_RENEWED;
             break;
         }
@@ -90,6 +99,15 @@ void lq_supervisor_release(struct lq_supervisor *supervisor)
     end_if_released(supervisor);
 }
 
+/* Returns true if a renewal may be executed after the `last` one. */
+static bool may_be_overtaken(const struct lq_operation_outcome *renewal,
+                             const struct lq_operation_outcome *last)
+{
+    bool is_ordered = is_on_its_way(renewal) && renewal->address == last->address;
+
+    return last->n_unanswered > 0 || (renewal->n_unanswered > 0 && !is_ordered);
+}
+
 static void on_released(struct lq_supervisor *supervisor,
                         const struct lq_operation_outcome *outcome)
 {
@@ -99,6 +117,7 @@ static void on_released(struct lq_supervisor *supervisor,
 
     lock->release = NULL;
     report->has_stray |= outcome->n_stray > 0;
+    report->may_outlast |= may_be_overtaken(&lock->interrupted, outcome);
     report->releases[index] = outcome->result;
     if (outcome->result == LOQUET_NOT_HELD) {
         lq_supervisor_mark_lost(

@@ -66,7 +66,28 @@ class UnansweredRenewals(CliCase):
         answer, _ = self.play(2, *words)
         self.assertEqual(answer["release"], "indeterminate")
         self.assertIn("may still arrive", answer["message"])
-        self.assertEqual(self.play(3, *words)[0]["release"], "kept")
+
+    def test_keep_at_least_warns_of_a_renewal_that_can_only_extend(self):
+        for lost, lease, seconds in (("the last", 60, 0), ("an automatic one", 2, 1)):
+            with self.subTest(lost):
+                answer, _ = self.play(3, "run", "--keep-at-least", 5, "--lease", lease, "k", "--", "sleep", seconds)
+                self.assertEqual(answer["release"], "kept")
+                self.assertIn("beyond --keep-at-least", answer["message"])
+
+    def test_keep_at_least_ignores_a_renewal_that_is_answered_before_the_last(self):
+        def script(peer):
+            renewals = []
+            while (request := peer.request()) is not None:
+                if request.op == "A":
+                    peer.grant(request)
+                elif request.op == "X":
+                    renewals.append(request)
+                    for each in renewals if len(renewals) == 3 else ():
+                        peer.answer("K", each)
+
+        with FakeServer(script, level=3) as server:
+            outcome = self.loquet("run", "--endpoints", server.endpoint, "--keep-at-least", 5, "--also", "a", "k", "--", "sleep", 0.1)
+        self.assertEqual((outcome, server.ops().count("X")), ((0, "", ""), 3))
 
 
 class Quarantine(CliCase):
