@@ -12,7 +12,8 @@
  * - That holder stops relying on the lock before its lease ends (lq_lease.h in the C client).
  *
  * The invariants hold between event loop iterations, through crashes, pauses and partitions, and if
- * messages are lost, repeated or reordered. They have three exceptions:
+ * messages are lost, repeated or reordered. lq_lease.h lists the exceptions to the last step. The
+ * others have three:
  * - A disk loses durable data unnoticed. Some rollbacks are undetectable (decision 0025), and a
  *   zeroed end of the journal looks like an unfinished write (decision 0010). Such a node may vote
  *   twice, or help to elect a leader that lacks committed entries.

@@ -1,7 +1,9 @@
 /* The private data structures of the lock table. lq_table_impl.h declares the functions on them.
  *
  * The invariants here hold after every command, and continue the safety argument that starts in
- * lq_replica_state.h. A source such as "protocol, Acquire" is a section of docs/protocol.md. */
+ * lq_replica_state.h. A source such as "protocol, Acquire" is a section of docs/protocol.md.
+ * check_order, check_holder_limits and check_slot examine the simulator's reference model. They
+ * cover this table because compare_model requires the same outcomes of both. */
 #ifndef LQ_TABLE_STATE_H
 #define LQ_TABLE_STATE_H
 
@@ -45,8 +47,9 @@ static inline void lq_grant_set_length(struct lq_grant *grant, uint16_t length)
 
 /* The FIFO queue of a key's waiters. A queue exists only while it has waiters.
  *
- * Invariant (guarantees, Queue order): no request is granted before a waiter that arrived earlier,
- * unless it takes nothing from that waiter, which only pools allow. Check: check_order. */
+ * Invariant (guarantees, Queue order): no request is granted before a live waiter that arrived
+ * earlier, unless it takes nothing from that waiter, which only pools allow. The waiters of a closed
+ * origin are dropped. Check: check_order. */
 struct lq_queue {
     struct lq_list waiters;
     uint64_t count;
@@ -68,16 +71,17 @@ struct lq_queue {
 /* A key with holders or waiters. The fields are ordered to minimize padding, since a table may hold
  * millions of locks.
  *
- * Invariant (protocol, Acquire): a key has at most as many holders as the lowest limit among them,
+ * Invariant (protocol, Acquire): no grant takes a key beyond the lowest limit among its holders,
  * so an exclusive lock has one holder. A holder counts once for each of its slots. From feature
- * level 5, holders from pools are limited by the largest of their pools.
- * Check: check_holder_limits.
+ * level 5, the limit of holders from pools is the largest of their pools. A release can lower that
+ * limit below the number of holders that remain. Check: check_holder_limits.
  *
  * Invariant (protocol, Granting slots): a slot has at most one holder, and lies within that
  * holder's pool. Check: check_slot.
  *
  * Invariant (protocol, Reservations): no key or item is granted while it is reserved. A holder from
- * before the reservation stays. Check: sim_reservations_granted. */
+ * before the reservation stays. Only the model covers acquires that were sent before it.
+ * Check: sim_reservations_granted, compare_model. */
 struct lq_lock {
     struct lq_list in_order;
     struct lq_map_node by_key;

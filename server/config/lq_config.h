@@ -5,7 +5,10 @@
  *
  * A new option needs a field here, a row in that table, and tests in test_config.c and
  * test_options.py. Checks across options go into lq_config_cluster.c, and a limit's default into
- * lq_limits.h. Use the option in lq_server_start.c, or in lq_node_start.c for the replica.
+ * lq_limits.h. Use the option in lq_server_start.c, or in lq_node_start.c for the replica. Then
+ * regenerate docs/reference with deploy/site/reference.py.
+ * - If it should be the same on all nodes, append it to the list in lq_shared_settings.c.
+ * - A change needs a restart, unless lq_config_reload.c counts the option as reloadable.
  * - A limit per connection belongs in lq_hub_options and take_request (lq_session_input.c), because
  *   the lock table knows no connections. Test it in test_session_limits.c and session_checker.c.
  * - If the lock table depends on it, all nodes must use the leader's value. Add it to

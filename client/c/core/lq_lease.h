@@ -36,7 +36,9 @@ enum lq_lease_state {
  *
  * Invariant (protocol, Measuring the lease): `plan.ends_ms` is no later than the expiry on the
  * server, and the lock is reported as lost by then. So clients that rely on a lock at the same
- * moment never exceed its limit. The simulator's clients implement the same rule.
+ * moment never exceed its limit. This does not hold if someone else releases the lock, by force or
+ * with its token or claim, or renews it for a shorter time, or if a clock's rate is off by over 1%
+ * (guarantees, When a lock has two holders). The simulator's clients implement the same rule.
  * Check: sim_store_believe, renewed_lease_starts_when_the_renewal_is_sent,
  * lock_is_lost_when_renewals_go_unanswered. */
 struct lq_lease {
