@@ -71,7 +71,7 @@ export const RESERVATION_COLUMNS = { Reserved: "", Reason: "", Action: "action" 
 
 /** @param {string} key @param {Reservation} reservation */
 export const reservationCells = (key, reservation) => [
-  reservation.item === null ? el("span.state.bad", "Whole key") : el("code", foreign(reservation.item)),
+  reservation.item === null ? el("span.state.bad", "Whole key") : ["Item ", el("code", foreign(reservation.item))],
   reasonOf(reservation),
   unreserveButton(key, reservation),
 ];

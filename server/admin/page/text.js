@@ -24,10 +24,16 @@ export const number = value => (value < 10 ? ROUGH : WHOLE).format(value);
 /** @param {number} n @param {string} noun */
 export const count = (n, noun) => `${number(n)} ${noun}${n === 1 ? "" : "s"}`;
 
+/**
+ * A line never breaks between a number and its unit.
+ * @param {number} value @param {string} unit
+ */
+const quantity = (value, unit) => `${number(value)}\u00a0${unit}`;
+
 /** @param {number} value */
 export function bytes(value) {
   const power = Math.min(Math.floor(Math.log2(value || 1) / 10), 3);
-  return `${number(value / 1024 ** power)} ${["B", "KiB", "MiB", "GiB"][power]}`;
+  return quantity(value / 1024 ** power, ["B", "KiB", "MiB", "GiB"][power]);
 }
 
 /** @param {number | null} ms */
@@ -36,12 +42,12 @@ export function duration(ms) {
     return "unknown";
   }
   if (ms < 10000) {
-    return ms < 1000 ? `${number(ms)} ms` : `${number(ms / 1000)} s`;
+    return ms < 1000 ? quantity(ms, "ms") : quantity(ms / 1000, "s");
   }
   const s = ms / 1000;
   const values = [s / 86400, s / 3600 % 24, s / 60 % 60, s % 60].map(Math.floor);
   const first = values.findIndex(Boolean);
-  const parts = ["d", "h", "min", "s"].map((unit, at) => values[at] ? `${values[at]} ${unit}` : "");
+  const parts = ["d", "h", "min", "s"].map((unit, at) => values[at] ? quantity(values[at], unit) : "");
   return parts.slice(first, first + 2).join(" ").trim();
 }
 

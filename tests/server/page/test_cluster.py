@@ -104,7 +104,7 @@ class Nodes(PageCase):
         proxy.edit_status = lambda status: {**status, "health": "hung_disk", "disk": {**status["disk"], "pending_ms": 12000},
                                             "peers": [{**peer, "health": "slow_disk"} for peer in status["peers"]]}
         self.browser.get(proxy.url)
-        self.see("#upkeep li:has(.bad)", "hung disk", "pending for 12 s")
+        self.see("#upkeep li:has(.bad)", "hung disk", "pending for 12\N{NO-BREAK SPACE}s")
         self.see_all("#nodes .warn", ["slow disk"] * 2)
 
     def test_without_a_majority_nothing_is_done(self):

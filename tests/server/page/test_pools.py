@@ -58,7 +58,7 @@ class Pools(PageCase):
         self.click("#pool tbody tr:last-child button")
         self.confirm("clash")
         self.see("#pool tr:last-child", "Reserved", "clash")
-        self.see("#reserved tr", "65534", "clash")
+        self.see("#reserved tr", "Item 65534", "clash")
 
     def test_items_without_known_names_cannot_be_reserved(self):
         self.take([b"%d" % n for n in range(300)])
