@@ -5,25 +5,26 @@ are set."""
 
 import argparse
 import contextlib
+import json
 import os
 import subprocess
 import sys
 import tempfile
 import time
+import urllib.request
 from pathlib import Path
 
 from tests import ROOT
 from tests.server.page.pagecase import start_browser
 
 LOQUET = os.environ.get("LOQUET") or f"{os.environ.get('LQ_BUILD') or ROOT / 'build'}/release/client/cli/loquet"
-SCREEN = {"width": 1280, "height": 558, "deviceScaleFactor": 1, "mobile": False}
+SCREEN = {"width": 1280, "height": 752, "deviceScaleFactor": 1, "mobile": False}
 MAX_BYTES = 120_000
 
 # Key, options, holders and waiters. Every client has a name, because the default name includes the host name.
 LOCKS: list[tuple[str, list[str], list[str], list[str]]] = [
     ("leader/scheduler", ["--lease=4m"], ["scheduler-1"], ["scheduler-2", "scheduler-3"]),
-    ("jobs/nightly-report", ["--lease=10m"], ["cron-2"], ["cron-1"]),
-    ("pool/video-encoders", ["--lease=3m", "--limit=3"], ["media-1", "media-2", "media-3"], ["media-4", "media-5", "media-6"]),
+    ("gpus/trainer", ["--lease=10m", "--pool=0,1,2,3"], ["ada", "grace", "alan"], ["edsger", "barbara", "ken"]),
     ("catalog/index", ["--lease=5m", "--shared"], ["search-1", "search-2"], []),
     ("deploy/production", ["--lease=15m"], ["ci-runner-7"], []),
 ]
@@ -44,6 +45,13 @@ def start_cluster(folder: str, cleanup: contextlib.ExitStack) -> str:
         name, value = line.removeprefix("export ").split("=")
         os.environ[name] = value
     return run(script, "page", run(script, "leader"))
+
+
+def reserve_item(url: str) -> None:
+    """Uses the admin API, because `loquet reserve` would put the user and the host name into the picture."""
+    body = json.dumps({"pool": ["0", "1", "2", "3"], "item": "3", "by": "ops", "reason": "fan failed"}).encode()
+    request = urllib.request.Request(f"{url}v1/lock/reserve?key=gpus/trainer", body, {"Content-Type": "application/json"})
+    urllib.request.urlopen(request, timeout=30).close()
 
 
 def start_clients(cleanup: contextlib.ExitStack) -> None:
@@ -68,6 +76,7 @@ def take_screenshot() -> bytes:
         folder = cleanup.enter_context(tempfile.TemporaryDirectory())
         url = start_cluster(folder, cleanup)
         run(LOQUET, "snapshot", "save", f"{folder}/backup")  # without a backup, the page shows a warning
+        reserve_item(url)
         start_clients(cleanup)
         browser = start_browser(folder)
         cleanup.callback(browser.quit)
@@ -76,7 +85,7 @@ def take_screenshot() -> bytes:
         browser.get(url)
         generate_traffic(seconds=62)  # the charts cover one minute
         text = browser.find_element("tag name", "body").text
-        if missing := [key for key, *_ in LOCKS if key not in text]:
+        if missing := [words for words in (*(key for key, *_ in LOCKS), "with item", "Item 3", "Latest backup") if words not in text]:
             sys.exit(f"readme_screenshot: the web UI does not show {', '.join(missing)}")
         png: bytes = browser.get_screenshot_as_png()
     return png
