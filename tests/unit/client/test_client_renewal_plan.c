@@ -2,6 +2,10 @@
 #include "lq_renewal_plan.h"
 #include "lq_test.h"
 
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
 LQ_TEST(term_and_kill_are_due_before_the_lease_expires)
 {
     struct lq_renewal_plan plan;
@@ -41,4 +45,72 @@ LQ_TEST(work_starts_only_with_time_for_a_slow_renewal_and_a_busy_client)
     lq_renewal_plan_init(&plan, 5000, 0, 4900);
     ck_assert(lq_renewal_plan_may_start(&plan, 5000, plan.renew_ms));
     ck_assert(!lq_renewal_plan_may_start(&plan, 5000, plan.lease_term_ms - 5000 / 4 - 200));
+}
+
+/* Returns the text of "Choosing a lease" from `start` on. The next call overwrites it. */
+static char *manual_from(const char *start)
+{
+    static char page[1 << 16];
+    FILE *file = fopen(LQ_GUARANTEES_PATH, "re");
+
+    ck_assert_ptr_nonnull(file);
+    page[fread(page, 1, sizeof page - 1, file)] = '\0';
+    ck_assert_int_eq(fclose(file), 0);
+    char *section = strstr(page, "## Choosing a lease");
+    ck_assert_ptr_nonnull(section);
+    char *found = strstr(section, start);
+    ck_assert_ptr_nonnull(found);
+    return found;
+}
+
+/* Reads the next time, such as "22.4 s" or "3 min 43 s", and moves `at` behind it. */
+static uint32_t next_ms(char **at)
+{
+    double seconds = strtod(*at + strcspn(*at, "0123456789"), at);
+
+    if (strncmp(*at, " min", 4) == 0) {
+        seconds = 60 * seconds + strtod(*at + 4, at);
+    }
+    return (uint32_t)(seconds * 1000);
+}
+
+static struct lq_renewal_plan plan_for(uint32_t lease_ms)
+{
+    struct lq_renewal_plan plan;
+
+    lq_renewal_plan_init(&plan, lease_ms, 0, lq_renewal_plan_safe_ms(lease_ms));
+    return plan;
+}
+
+LQ_TEST(the_manual_draws_the_schedule)
+{
+    char *at = manual_from("```text");
+    struct lq_renewal_plan plan = plan_for(30000);
+
+    ck_assert_uint_eq(next_ms(&at), 0);
+    ck_assert_uint_eq(next_ms(&at), plan.renew_ms);
+    ck_assert_uint_eq(next_ms(&at), plan.lease_term_ms);
+    ck_assert_uint_eq(next_ms(&at), plan.lease_kill_ms);
+    ck_assert_uint_eq(next_ms(&at), 30000);
+}
+
+LQ_TEST(the_manual_lists_the_schedule_in_whole_seconds)
+{
+    char *at = manual_from("| Lease | Renewal due after | Time to renew | Time to stop |");
+
+    do {
+        struct lq_renewal_plan plan = plan_for(next_ms(&at));
+        ck_assert_uint_eq(next_ms(&at) / 1000, plan.renew_ms / 1000);
+        ck_assert_uint_eq(next_ms(&at) / 1000, (plan.lease_term_ms - plan.renew_ms) / 1000);
+        ck_assert_uint_eq(next_ms(&at) / 1000, (plan.lease_kill_ms - plan.lease_term_ms) / 1000);
+        at += strcspn(at, "\n");
+    } while (strncmp(at, "\n|", 2) == 0);
+}
+
+LQ_TEST(the_manual_states_the_longest_time_to_stop)
+{
+    char *at = manual_from("No lease gives");
+    struct lq_renewal_plan plan = plan_for(UINT32_MAX);
+
+    ck_assert_uint_eq(next_ms(&at), plan.lease_kill_ms - plan.lease_term_ms);
 }
