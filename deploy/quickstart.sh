@@ -116,7 +116,7 @@ cat <<EOF
     export PATH=$(printf %q "$build/server:$build/client/cli"):"\$PATH"
     $script --port 7311 start
     eval "\$($script env)"
-    loquet run nightly-report -- echo "one at a time"
+    loquet run inventory -- echo "one at a time"
 
 'deploy/cluster.sh destroy' removes it. Next, read docs/tutorial.md, or docs/install.md for production.
 EOF

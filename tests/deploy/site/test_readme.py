@@ -52,6 +52,20 @@ def at_the_top_of_the_source(page):
     return shell
 
 
+def run_the_example(case, shell):
+    server, client, curl, stop = doc_blocks.commands_under(PAGE, "Example")
+    shell.filled["loquetd --http"] = "sleep 1 && exec loquetd --http"  # When both are pasted, the client may start first.
+    shell.type(server)
+    case.assertIn("one at a time\n", shell.type(client))
+    program = doc_blocks.block(PAGE, "import loquet").text
+    output = run(sys.executable, "-B", "-c", program, env={"PYTHONPATH": str(ROOT / "client/python/src")})
+    case.assertRegex(output, r"^working with fencing token \d+\n$")
+    shell.type("loquet who inventory", status=76)
+    case.assertRegex(shell.type(curl), r'\{"token":"\d+"')
+    case.assertIn('"error":"held"', shell.type(curl, status=22))
+    shell.type(stop)
+
+
 class Readme(Case):
     @covers(PAGE, "Quick start", "Example", "Build from source")
     @covers(LIBRARY, "Compiling and linking")
@@ -64,17 +78,19 @@ class Readme(Case):
         # the host's linker cache.
         shell.filled = {"sudo ldconfig": "ldconfig -X -C ~/cache && mount --bind ~/cache /etc/ld.so.cache", "sudo ": ""}
         shell.filled["./tests/run.sh"] = "./tests/run.sh --list"
-        for command in doc_blocks.commands_under(PAGE, "Build from source"):
-            shell.type(command, seconds=500)
-        self.run_the_example(shell)
-        self.build_a_program()
-        shell.type("kill $! && wait $!")
         said = "".join(shell.type(command, seconds=500) for command in doc_blocks.commands_under(PAGE, "Quick start"))
         self.assertRegex(said, r"(?s)http://127\.0\.0\.1:\d+/.*\$ loquet locks\n.*web-1.*\$ loquet who .*\n.*web-2"
                                r".*Running the backup with token")
         self.assertLess(said.partition("Start a three-node")[2].partition("paste this")[0].count("\n"), 60)
         advice = re.search(r"paste this:\n\n(.*?)\n\n", said, re.S)[1]
         self.assertIn("one at a time\n", shell.type(f"(set -e; cd /; PATH=/usr/bin\n{advice})"))
+        shell.type(next(span for span in doc_blocks.spans(PAGE) if span.endswith(" destroy")))
+        for command in doc_blocks.commands_under(PAGE, "Build from source"):  # the example links to it
+            shell.type(command, seconds=500)
+        run_the_example(self, shell)
+        shell.type("loquetd &")
+        shell.until("loquet ping")
+        self.build_a_program()
 
     @covers(BUILDING, "Install without root")
     @isolated
@@ -84,18 +100,6 @@ class Readme(Case):
             shell.type(command, seconds=500)
         shell.type("cd && loquet-setup 127.0.0.{1,2,3} && loquet-install-node --prefix node loquet-cluster/bundles/127.0.0.1.tar")
         shell.type("loquetd --config node/etc/loquet/loquetd.conf --check-config")
-
-    def run_the_example(self, shell):
-        server, client, curl = doc_blocks.commands_under(PAGE, "Example")
-        shell.filled["loquetd --http"] = "sleep 1 && exec loquetd --http"  # When both are pasted, the client may start first.
-        shell.type(server)
-        self.assertIn("one at a time\n", shell.type(client))
-        program = doc_blocks.block(PAGE, "import loquet").text
-        output = run(sys.executable, "-B", "-c", program, env={"PYTHONPATH": str(ROOT / "client/python/src")})
-        self.assertRegex(output, r"^working with fencing token \d+\n$")
-        shell.type("loquet who nightly-report", status=76)
-        self.assertRegex(shell.type(curl), r'\{"token":"\d+"')
-        self.assertIn('"error":"held"', shell.type(curl, status=22))
 
     def build_a_program(self):
         shell = Shell(LIBRARY)

@@ -1,15 +1,30 @@
-"""Follows the tutorial from start to end, and checks what it says about each step."""
+"""Follows the README's example and then the tutorial, and checks what the tutorial says and shows at each step."""
 
 import pathlib
+import re
 
 from tests.deploy.site import doc_blocks
 from tests.deploy.site.doc_blocks import covers
 from tests.deploy.site.lqshell import Case, Shell, isolated, until
-from tests.deploy.site.test_readme import at_the_top_of_the_source
+from tests.deploy.site.test_readme import at_the_top_of_the_source, run_the_example
 from tests.support.lqprograms import BUILD
 
 PAGE = "docs/tutorial.md"
 HELD = 75
+# What differs between runs. A long lease is extended after its grant, which shows as a renewal unless both share a millisecond.
+VARIABLE = {
+    "TOKEN": r"\d{16}",
+    "TIME": r"(?<![\d.])\d+(\.\d)? (ms|s|min)\b",
+    "never": "TIME ago",
+    "LEADER": r"node \d leads in term \d+",
+    " ": " +",
+}
+
+
+def normalize(output):
+    for name, pattern in VARIABLE.items():
+        output = re.sub(pattern, name, output)
+    return output
 
 
 class Tutorial(Case):
@@ -18,45 +33,55 @@ class Tutorial(Case):
     @isolated
     def test_from_the_source_to_a_failover(self):
         shell = at_the_top_of_the_source(PAGE)
+        self.outputs = [block.text for block in doc_blocks.blocks(PAGE) if not block.has_commands]
         shell.filled = {"$PWD/build": f"'{BUILD}'", 'the lock" &': 'the lock" >~/bob &'}
         for command in doc_blocks.commands_under(PAGE, "Build Loquet"):
             shell.type(command, seconds=500)
+        run_the_example(self, shell)
         self.acquire(shell)
         self.wait_in_the_queue(shell)
         self.use_a_semaphore(shell)
         self.crash_a_durable_server(shell)
         self.fail_over(shell)
+        self.assertFalse(self.outputs, "the page shows output that this test did not compare")
+
+    def assertShown(self, output):
+        """Compares with the next output on the page, where "..." stands for any lines."""
+        parts = normalize(self.outputs.pop(0)).split("...\n")
+        self.assertRegex(normalize(output), r"\A" + r"(.*\n)*".join(map(re.escape, parts)) + r"\Z")
 
     def acquire(self, shell):
         shell.filled["loquetd --log"] = "sleep 1 && exec loquetd --log"  # When all is pasted, the client may start first.
         shell.block("loquetd")
-        self.assertRegex(shell.block("token="), r"(?s)^\d+\n.*alice")
+        self.assertShown(shell.block("token="))
         (second,) = doc_blocks.block(PAGE, "loquet acquire --name bob").commands
-        self.assertIn("alice", shell.type(second, status=HELD))
+        self.assertShown(shell.type(second, status=HELD))
 
     def wait_in_the_queue(self, shell):
         shell.block("loquet run")
-        self.assertIn("alice", until("Bob to join the queue", lambda: "bob" in (shown := shell.block("loquet show")) and shown))
+        self.assertShown(until("Bob to join the queue", lambda: "bob" in (shown := shell.block("loquet show")) and shown))
         self.assertEqual(pathlib.Path("bob").read_text(), "")
         shell.block("loquet release")
         self.assertEqual(pathlib.Path("bob").read_text(), "Bob has the lock\n")
 
     def use_a_semaphore(self, shell):
-        for command, status in zip(doc_blocks.block(PAGE, "loquet acquire --name worker-1").commands, (0, 0, HELD), strict=True):
-            shell.type(command, status)
+        first, second, third = doc_blocks.block(PAGE, "loquet acquire --name worker-1").commands
+        self.assertShown(shell.type(first) + shell.type(second) + shell.type(third, HELD))
         shell.block("kill")
 
     def crash_a_durable_server(self, shell):
         commands = doc_blocks.commands_under(PAGE, "Keep locks across a crash")
         said = [shell.type(command, 137 if "-KILL" in command else 0) for command in commands]
-        self.assertIn("alice", said[-2])
+        self.assertShown("".join(said))
 
     def fail_over(self, shell):
-        self.assertIn("3 of 3 answered", shell.section("Start a three-node cluster"))
+        self.assertShown(shell.section("Start a three-node cluster"))
         second = Shell(PAGE)
         second.filled = shell.filled
         second.type(doc_blocks.commands_under(PAGE, "Build Loquet")[-1])
         self.assertIn("alice", second.type("loquet who report"))
-        self.assertRegex(shell.section("Survive a failover"), r"(?s)alice.*3 of 3 answered")
+        shell.block("leader=")
+        self.assertShown(shell.block("loquet who"))
+        self.assertIn("3 of 3 answered", shell.block("./deploy/cluster.sh start"))
         shell.section("Clean up")
         shell.type("test ! -e build/cluster")
