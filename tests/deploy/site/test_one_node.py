@@ -22,6 +22,10 @@ def tokens():
     return [int(line) for line in pathlib.Path("tokens").read_text().split()]
 
 
+def cluster_settings(number, host):
+    return doc_blocks.block(GROWING, "node_id").text.replace("1", str(number), 1).replace(FIRST, host, 1)
+
+
 class OneNode(test_advice.AdviceCase):
     def configure(self, host, settings):
         """The machines share a file system and a network stack, so each gets its own directory and no wildcard address."""
@@ -104,14 +108,16 @@ class OneNode(test_advice.AdviceCase):
         self.create_durable()
         self.start_load()
         for number, host in enumerate(HOSTS, 1):
-            self.configure(host, doc_blocks.block(GROWING, "node_id").text.replace("1", str(number), 1).replace(FIRST, host, 1))
+            self.configure(host, cluster_settings(number, host))
         self.start_all()
-        self.shell.type("unset LOQUET_ENDPOINTS LOQUET_ADMIN && mkdir -p .config/loquet")
+        self.shell.type("unset LOQUET_ENDPOINTS LOQUET_ADMIN")
+        self.shell.type(next(span for span in doc_blocks.spans(GROWING) if span.startswith("mkdir")))
         self.shell.page, self.shell.filled = GROWING, {"/etc/": ".config/", "systemctl": ":"}
         self.shell.section("From a durable server")
         self.lose_the_first()
 
     @covers(PAGE, "Secure the durable server")
+    @covers(GROWING, "Certificates for the new nodes")
     @isolated
     def test_a_durable_server_is_secured_with_its_locks(self):
         self.create_durable()
@@ -127,6 +133,27 @@ class OneNode(test_advice.AdviceCase):
                          "--key certificates/worker/key.pem job -- true")
         self.shell.type(f"! loquet who kept && export LOQUET_CONFIG={etc}/loquet/loquet.conf && loquet snapshot save backup")
         self.assertKept()
+        self.grow_with_certificates(etc)
+
+    def grow_with_certificates(self, etc):
+        """The reader deletes each line that has a replaced setting, which must leave the ACL."""
+        kept = self.shell.type(f"grep -vE '(durable|listen|admin) =' {etc}/loquet/loquetd.conf").replace(str(etc), "/etc")
+        issue, install = doc_blocks.commands_under(GROWING, "Certificates for the new nodes")
+        self.shell.type("loquet-certificates() { deploy/certificates.sh \"$@\"; }")
+        self.shell.type(issue)
+        self.stop(FIRST)
+        for number, host in enumerate(HOSTS, 1):
+            self.configure(host, kept + cluster_settings(number, host))
+            if host != FIRST:
+                self.shell.filled = {"-g loquet": "", "/etc/": f"hosts/{host}/etc/", "node2": f"certificates/node{number}"}
+                self.shell.type(install)
+            self.start(host)
+        self.shell.until(f"loquet who --endpoints {FIRST} kept")
+        self.shell.page, self.shell.filled = GROWING, {"/etc/": f"{etc}/", "systemctl": ":"}
+        self.shell.section("From a durable server")
+        self.assertNotRegex(self.shell.type("loquet status"), "redundancy|differ")
+        self.assertKept()
+        self.shell.type("loquet unreserve --cert certificates/worker/cert.pem --key certificates/worker/key.pem frozen", 79)
 
     def end_quarantine(self):
         self.shell.type(self.await_advice("end the quarantine now: (.*)"))
