@@ -19,11 +19,15 @@ PAGES = {"docs/CHANGELOG.md": r"^### (Remove bootstrap)\n",
 taken = set()
 
 
+def without_pictures(page):
+    return re.sub(r"(?ms)^```text\n.*?^```\n", "", (TOP / page).read_text())
+
+
 def blocks():
     """Returns {(heading, zero-based block index): commands}."""
     return {(heading, number): textwrap.dedent(block)
             for page, pattern in PAGES.items()
-            for heading, text in re.findall(pattern + r"((?:[^#\n].*\n|\n)*)", (TOP / page).read_text(), re.M)
+            for heading, text in re.findall(pattern + r"((?:[^#\n].*\n|\n)*)", without_pictures(page), re.M)
             for number, block in enumerate(re.findall(r"(?:^    .*\n)+", text, re.M))}
 
 
