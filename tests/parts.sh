@@ -585,7 +585,7 @@ go_exhaustive() {
 }
 
 app_frameworks() {
-    LQ_BUILD=$builds tests/clients/apps/install_frameworks.sh python node
+    LQ_BUILD=$builds tests/clients/apps/install_frameworks.sh python node go
 }
 
 # apps [NAME]...: runs applications on real frameworks, with freshly built client packages. The tests mostly wait.
