@@ -93,6 +93,15 @@ class Manual(HttpCase):
         curl = 'curl() { [[ $* != */renew* ]] || command curl "${@/renew/release}" >/dev/null; command curl "$@"; }\n'
         self.assertStopped(self.runs(self.node, {name: curl + script for name, script in EXAMPLES.items()}), "409")
 
+    def test_work_that_never_began_is_no_success(self):
+        curl = 'curl() { command curl "${@/*renew/%s}"; }\n' % self.bad_gateway
+        self.assertStopped(self.runs(self.node, {name: curl + script for name, script in EXAMPLES.items()}), "502")
+
+    def test_work_that_is_killed_is_no_success(self):
+        work = "sh -c 'echo began >&2; kill -KILL $$'"
+        examples = {name: re.sub(r'echo "working.*"', work, script) for name, script in {**EXAMPLES, "pool": POOL}.items()}
+        self.assertStopped(self.runs(self.node, examples), "began")
+
     def test_a_claim_moves_on_to_a_node_that_responds(self):
         nodes, claims = f"{self.bad_gateway} {self.down} {self.bad_gateway} {self.node}", {"claims": CLAIMS}
         self.assertWorked(self.runs(nodes, claims))
