@@ -197,6 +197,12 @@ class Units(SystemdCase):
         self.assertEqual(self.host.sh("systemctl start other-host; cat /run/notes"), "ran")
         self.assertEqual(self.host.show("Result", "nightly"), "success")
 
+    def test_the_timer_fires_once_a_night_across_time_zones_and_clock_changes(self):
+        calendar = re.search("OnCalendar=(.*)", self.units["nightly.timer"])[1]
+        command = f"systemd-analyze calendar --base-time='2027-03-26 12:00 UTC' --iterations=3 '{calendar}'"
+        times = self.host.sh(f"TZ=CET-1CEST,M3.5.0,M10.5.0/3 {command}; TZ=EST5 {command}")
+        self.assertEqual(sorted(day for day, _ in set(re.findall(r"2027-03-(\d+) (\S+) UTC", times))), ["27", "28", "29"])
+
     def test_stopping_the_timers_job(self):
         self.host.write("/srv/app/nightly", "#!/bin/sh\nexec /srv/app/service 0.2")
         self.host.add_unit("other-host.service", self.units["nightly.service"].replace("5s", "50s"))
