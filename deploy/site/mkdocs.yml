@@ -36,6 +36,7 @@ nav:
       - helm.md
       - source/deploy/kubernetes/index.md
       - jobs.md
+      - schedulers.md
       - pools.md
       - elections.md
       - fencing.md
