@@ -254,6 +254,7 @@ void lq_lease_renewal_done(struct lq_core *core, struct lq_lease *lease,
         return;
     }
     record_stray(lease, outcome);
+    lease->left_unanswered |= outcome->n_unanswered > 0;
     lease->hinted_ms = lq_later(lease->hinted_ms, now_ms); /* an overdue timer would mean a stall */
     if (is_renewed) {
         uint32_t duration_ms = certain_ms(lease);

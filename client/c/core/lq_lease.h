@@ -71,6 +71,8 @@ struct lq_lease {
      * The caller may set it after lq_core_start_auto_renewal. */
     bool has_job;
     bool left_stray; /* an automatic renewal went unanswered and may still be executed */
+    /* The same for a finished renewal of any kind, even one that cannot shorten the lease. */
+    bool left_unanswered;
     enum lq_lease_state state;
     enum loquet_loss loss; /* valid in the state LQ_LEASE_LOST */
 };

@@ -135,7 +135,7 @@ static void stop_renewing(struct lq_core *core, struct lq_operation *request, ui
         if (now_ms >= lease->plan.lease_kill_ms) { /* lq_core_tick has not run yet */
             record_loss(set, i, LOQUET_LOSS_POSSIBLE);
         }
-        member->grant.n_unanswered += lease->renewal != NULL;
+        member->grant.n_unanswered += lease->left_unanswered || lease->renewal != NULL;
         lq_core_stop_auto_renewal(core, lease);
         member->grant.sent_ms = lease->confirmed_ms;
         member->grant.ends_ms = lease->plan.ends_ms;
