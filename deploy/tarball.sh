@@ -23,16 +23,6 @@ usage() {
     sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0"
 }
 
-# bundle FILE: copies a library and its license. Skips glibc, which has to match the host's dynamic loader.
-bundle() {
-    local package
-    package=$(package_of "$1")
-    [ "${package%:*}" != libc6 ] || return 0
-    install -D -m 644 -t lib/loquet "$1"
-    install -D -m 644 "/usr/share/doc/${package%:*}/copyright" "licenses/${package%:*}"
-    dpkg-query -W -f '${Package}\t${source:Package}\t${source:Version}\n' "$package" >>licenses/versions.tsv
-}
-
 # systemd also reads units and users from /usr/local/lib, so copying bin and lib there installs everything.
 add_tools() {
     cmake --install "$release" --prefix "$PWD" --component tools
@@ -81,14 +71,12 @@ mkdir "$work/$name"
 cd "$work/$name"
 install -D -s -t bin "${programs[@]}"
 while read -r library; do
-    bundle "$library"
+    # glibc has to match the host's dynamic loader.
+    [[ $(package_of "$library") == libc6:* ]] || bundle "$library"
 done <<<"$libraries"
 llhttp=$(llhttp_license_of "${programs[0]}")
 [ -z "$llhttp" ] || install -m 644 "$llhttp" licenses/llhttp
-cp -r /usr/share/common-licenses licenses/
-# Unlike DT_RUNPATH, DT_RPATH also applies to indirect dependencies, so the libraries stay unmodified.
-# shellcheck disable=SC2016 # the dynamic loader expands $ORIGIN
-patchelf --force-rpath --set-rpath '$ORIGIN/../lib/loquet' bin/*
+finish_bundle
 add_tools
 write_readme
 tar -C "$work" --sort=name --owner=0 --group=0 -czf "$work/archive" "$name"
