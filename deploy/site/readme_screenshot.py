@@ -24,7 +24,7 @@ MAX_BYTES = 120_000
 # Key, options, holders and waiters. Every client has a name, because the default name includes the host name.
 LOCKS: list[tuple[str, list[str], list[str], list[str]]] = [
     ("leader/scheduler", ["--lease=4m"], ["scheduler-1"], ["scheduler-2", "scheduler-3"]),
-    ("gpus/trainer", ["--lease=10m", "--pool=0,1,2,3"], ["ada", "grace", "alan"], ["edsger", "barbara", "ken"]),
+    ("gpus/trainer", ["--lease=10m", "--pool=0,1,2,3"], ["train-1", "train-2", "train-3"], ["train-4", "train-5", "train-6"]),
     ("catalog/index", ["--lease=5m", "--shared"], ["search-1", "search-2"], []),
     ("deploy/production", ["--lease=15m"], ["ci-runner-7"], []),
 ]
