@@ -58,7 +58,6 @@ for program in "$2" "$3"; do
     [[ -f $program && -x $program ]] || die "$program is not an executable file: build it first"
 done
 busybox=$(command -v busybox) || die "needs busybox: apt-get install busybox"
-command -v patchelf >/dev/null || die "needs patchelf: apt-get install patchelf"
 list=$(libraries_of "$2" "$3" "$busybox")
 mapfile -t libraries <<<"$list"
 
@@ -66,7 +65,7 @@ mkdir -p "$(dirname "$folder")"
 work=$(mktemp -d "$folder.XXXXXX")
 trap 'rm -rf "$work"' EXIT
 chmod 755 "$work"
-mkdir -p "$work/"{dev,proc,etc/loquet,opt/loquet,usr/{bin,share},var/lib/dpkg/status.d}
+mkdir -p "$work/"{dev,proc,etc/loquet,usr/{bin,share},var/lib/dpkg/status.d}
 mkdir -m 1777 "$work/tmp"
 ln -s usr/bin "$work/bin"
 
@@ -85,7 +84,12 @@ llhttp=$(llhttp_license_of "$2")
 [ -z "$llhttp" ] || install -D -m 644 "$llhttp" "$work/usr/share/doc/llhttp/copyright"
 cp -r /usr/share/common-licenses "$work/usr/share/"
 cp -L /etc/os-release "$work/etc/"
-(cd "$work/opt/loquet" && bundle_command_line)
+if command -v patchelf >/dev/null; then
+    mkdir -p "$work/opt/loquet"
+    (cd "$work/opt/loquet" && bundle_command_line)
+else
+    echo "rootfs: warning: /opt/loquet is left out, because it needs patchelf: apt-get install patchelf" >&2
+fi
 
 echo 'loquet:x:65532:65532::/var/lib/loquet:/bin/sh' >"$work/etc/passwd"
 echo 'loquet:x:65532:' >"$work/etc/group"
