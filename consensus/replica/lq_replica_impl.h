@@ -217,10 +217,10 @@ uint64_t lq_rtt_usual_ms(const struct lq_rtt *rtt);
 
 /* Returns the RTT to the nodes that commit this node's commands. On a follower, that is the RTT to
  * the leader. On the leader, it is the RTT to the slowest voter of the nearest quorum. */
-uint64_t lq_peer_rtt_commit_ms(struct lq_replica *replica);
+uint64_t lq_peer_rtt_commit_ms(const struct lq_replica *replica);
 
 /* Like lq_peer_rtt_commit_ms, but based on lq_rtt_usual_ms. */
-uint64_t lq_peer_rtt_usual_commit_ms(struct lq_replica *replica);
+uint64_t lq_peer_rtt_usual_commit_ms(const struct lq_replica *replica);
 
 /* These functions track how far each follower lags. From that lag, they set the leader's pause
  * between log entries, which lets the followers keep up. lq_peer_rtt_begin resets the tracking

@@ -14,13 +14,19 @@
  * Once LQ_INFLIGHT_MAX entries are in flight, new commands are collected for a later entry. Such a
  * command waits for two commits: that of an entry in flight, and that of its own entry. When
  * commits are slow, this adds much latency. The leader may therefore exceed LQ_INFLIGHT_MAX by
- * proposing one more entry every LQ_INFLIGHT_PAUSE_MS, up to a total of LQ_INFLIGHT_SLOW_MAX.
- * Entries with client commands may continue to LQ_INFLIGHT_CLIENTS_MAX, which lasts for 10 s, the
- * longest commit timeout. */
-#define LQ_INFLIGHT_MAX         4
-#define LQ_INFLIGHT_PAUSE_MS    20
-#define LQ_INFLIGHT_SLOW_MAX    64
-#define LQ_INFLIGHT_CLIENTS_MAX 512
+ * proposing one more entry after each pause, up to a total of LQ_INFLIGHT_SLOW_MAX.
+ * Entries with client commands may continue to LQ_INFLIGHT_CLIENTS_MAX, which lasts for about 10 s,
+ * the longest commit timeout.
+ *
+ * The pause is the usual commit time divided by LQ_INFLIGHT_PAUSES_PER_COMMIT, from 1 ms to
+ * LQ_INFLIGHT_PAUSE_MS. It is the longest one whenever another entry would only queue: if more are
+ * in flight than the usual commit time explains, or if they could exceed the size of
+ * LQ_INFLIGHT_MAX full entries. */
+#define LQ_INFLIGHT_MAX               4
+#define LQ_INFLIGHT_PAUSE_MS          20
+#define LQ_INFLIGHT_PAUSES_PER_COMMIT 10
+#define LQ_INFLIGHT_SLOW_MAX          64
+#define LQ_INFLIGHT_CLIENTS_MAX       512
 
 /* Maximum size of a command entry, regardless of the journal segment size. It is half the maximum
  * size of a peer message. */

@@ -437,6 +437,21 @@ void lq_lead_propose_empty(struct lq_replica *replica)
     propose(replica, NO_COMMANDS);
 }
 
+/* Returns the pause before an entry beyond LQ_INFLIGHT_MAX (see lq_replica_limits.h). */
+static uint64_t inflight_pause_ms(const struct lq_replica *replica, uint64_t n_in_flight)
+{
+    const struct lq_raftlog *log = &replica->log;
+    /* An entry may have to wait for the write in progress, and then for its own. */
+    uint64_t commit_ms = lq_peer_rtt_usual_commit_ms(replica) + 2 * replica->timeouts.usual_sync_ms;
+    uint64_t pause_ms = lq_later(commit_ms / LQ_INFLIGHT_PAUSES_PER_COMMIT, 1);
+    uint64_t bytes =
+        lq_raftlog_end(log, lq_raftlog_last(log).index) - lq_raftlog_end(log, replica->applied);
+    bool is_late = n_in_flight >= LQ_INFLIGHT_MAX + commit_ms / pause_ms;
+    bool is_flooded = bytes > (uint64_t)(LQ_INFLIGHT_MAX - 1) * replica->options.entry_bytes;
+    return is_late || is_flooded ? LQ_INFLIGHT_PAUSE_MS
+                                 : lq_earlier(pause_ms, LQ_INFLIGHT_PAUSE_MS);
+}
+
 uint64_t lq_lead_next_proposal_ms(const struct lq_replica *replica)
 {
     const struct lq_lead *lead = &replica->lead;
@@ -451,7 +466,7 @@ uint64_t lq_lead_next_proposal_ms(const struct lq_replica *replica)
         return LQ_NEVER;
     }
     if (n_in_flight >= LQ_INFLIGHT_MAX) {
-        pause_ms = lq_later(pause_ms, LQ_INFLIGHT_PAUSE_MS);
+        pause_ms = lq_later(pause_ms, inflight_pause_ms(replica, n_in_flight));
     }
     return lq_later(lead->proposed_ms + pause_ms, lq_token_pace_due_ms(&lead->pace));
 }

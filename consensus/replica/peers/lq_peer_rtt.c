@@ -76,20 +76,19 @@ static uint64_t current_ms(const struct lq_rtt *rtt)
 /* Returns the network round-trip time that a commit needs. On a follower, this is the RTT to the
  * leader. The leader picks the nearest voters that form a quorum with it, and returns the highest
  * RTT among those voters. */
-static uint64_t commit_rtt_ms(struct lq_replica *replica,
+static uint64_t commit_rtt_ms(const struct lq_replica *replica,
                               uint64_t (*estimate_ms)(const struct lq_rtt *))
 {
     const struct lq_members *members = lq_replica_members(replica);
     uint64_t rtts[LQ_MEMBERS_MAX];
     size_t n = 0, n_needed = lq_members_n_voters(members) / 2;
-    struct lq_peer *leader = lq_peer_find(replica, replica->leader);
-    if (leader != NULL) {
-        return estimate_ms(&leader->rtt);
-    }
     for (size_t i = 0; i < replica->n_peers; i++) {
         const struct lq_peer *peer = &replica->peers[i];
         uint64_t rtt_ms = estimate_ms(&peer->rtt);
         size_t at = n;
+        if (peer->node == replica->leader) {
+            return rtt_ms;
+        }
         if (!peer->is_linked || !lq_members_is_voter(members, peer->node) || n == LQ_MEMBERS_MAX) {
             continue;
         }
@@ -102,12 +101,12 @@ static uint64_t commit_rtt_ms(struct lq_replica *replica,
     return n_needed > 0 && n >= n_needed ? rtts[n_needed - 1] : 0;
 }
 
-uint64_t lq_peer_rtt_commit_ms(struct lq_replica *replica)
+uint64_t lq_peer_rtt_commit_ms(const struct lq_replica *replica)
 {
     return commit_rtt_ms(replica, current_ms);
 }
 
-uint64_t lq_peer_rtt_usual_commit_ms(struct lq_replica *replica)
+uint64_t lq_peer_rtt_usual_commit_ms(const struct lq_replica *replica)
 {
     return commit_rtt_ms(replica, lq_rtt_usual_ms);
 }

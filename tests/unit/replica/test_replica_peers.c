@@ -380,7 +380,8 @@ LQ_TEST(a_busy_leader_sends_its_commit_index_along_with_entries)
 LQ_TEST(commands_share_entries_while_commits_are_slow)
 {
     uint64_t last = lq_nodes_status(&nodes, 1).last_index;
-    nodes.latency_ms = 50;
+    nodes.latency_ms = 100;
+    lq_nodes_advance(&nodes, 2000); /* the leader learns the commit time */
     append_entries(20);
     ck_assert_uint_le(lq_nodes_status(&nodes, 1).last_index,
                       last + LQ_INFLIGHT_MAX + 80 / LQ_INFLIGHT_PAUSE_MS);

@@ -152,3 +152,72 @@ LQ_TEST(a_leader_that_can_only_send_does_not_hold_up_the_election)
     work(900);
     ck_assert_uint_gt(lq_nodes_leader(&nodes), 1);
 }
+
+/* ---- The pause between entries. */
+
+/* The segments are large, because starting one stalls commits. */
+static void set_up_large_segments(void)
+{
+    set_up_stopped();
+    nodes.options.segment_bytes = 4 << 20;
+    form_under_node_1();
+    client = lq_nodes_connect(&nodes, 1);
+    set_sync_times(0, 0, 0);
+}
+
+LQ_FIXTURE(.setup = set_up_large_segments, .teardown = tear_down, .timeout_s = 60);
+
+static uint64_t n_entries_in_flight(void)
+{
+    return replica_of(1)->lead.proposed - replica_of(1)->applied;
+}
+
+/* Sends `per_ms` acquires every millisecond, and returns the longest time that the leader's queue
+ * was not empty. */
+static uint64_t send_steadily(unsigned per_ms, uint64_t for_ms)
+{
+    uint64_t queued_ms = 0, longest_ms = 0;
+    for (uint64_t ms = 0; ms < for_ms; ms++) {
+        for (unsigned i = 0; i < per_ms; i++) {
+            lq_rig_send_text(client, "A 0 30 7 key");
+        }
+        advance(1);
+        queued_ms = replica_of(1)->lead.queue_bytes > 0 ? queued_ms + 1 : 0;
+        longest_ms = lq_later(longest_ms, queued_ms);
+    }
+    return longest_ms;
+}
+
+static const struct {
+    uint64_t rtt_ms, sync_ms;
+    uint32_t node;
+} distances[] = {{10, 0, 1}, {30, 0, 1}, {30, 0, 2}, {100, 0, 1}, {0, 20, 1}};
+
+LQ_TABLE_TEST(a_command_waits_for_its_entry_for_a_small_part_of_a_commit, distances)
+{
+    uint64_t ms = distances[_i].sync_ms, commit_ms = distances[_i].rtt_ms + 2 * ms;
+    set_round_trips(distances[_i].rtt_ms);
+    set_sync_times(ms, ms, ms);
+    client = lq_nodes_connect(&nodes, distances[_i].node);
+    (void)send_steadily(1, 1500);
+    ck_assert_uint_le(send_steadily(1, 200), commit_ms * 15 / 100);
+    ck_assert_uint_le(n_entries_in_flight(), 16);
+}
+
+LQ_TEST(a_stall_does_not_use_up_the_entries_of_a_distant_leader)
+{
+    set_round_trips(10);
+    (void)send_steadily(1, 500);
+    set_sync_times(2000, 2000, 2000);
+    (void)send_steadily(1, 800);
+    ck_assert_uint_lt(n_entries_in_flight(), LQ_INFLIGHT_SLOW_MAX);
+}
+
+/* Other nodes' commands can overtake a flood in the leader's queue, but not on a link. */
+LQ_TEST(a_flood_waits_in_the_queue_of_a_distant_leader)
+{
+    set_round_trips(30);
+    (void)send_steadily(1, 500);
+    (void)send_steadily(200, 200);
+    ck_assert_uint_le(n_entries_in_flight(), LQ_INFLIGHT_MAX + 1);
+}
