@@ -13,7 +13,7 @@ import socket
 import subprocess
 import urllib.request
 
-from tests.bench import lqbench
+from tests.bench import lqbench, slow_link
 from tests.support import lqcluster, lqprograms
 from tests.support.lqports import free_port
 from tests.support.lqwait import poll
@@ -151,6 +151,7 @@ class Etcd(Cluster):
     """etcd with its default settings."""
 
     name = "etcd"
+    peer_hosts = ("127.0.0.1", "127.0.0.1")  # where a node listens for its peers, and where they dial it
 
     def __init__(self, folder, program="etcd", size=NODES):
         super().__init__(folder)
@@ -158,12 +159,13 @@ class Etcd(Cluster):
 
     def start(self, folder):
         clients = self.clients = ["127.0.0.1:%d" % free_port() for _ in range(self.size)]
-        peers = ["http://127.0.0.1:%d" % free_port() for _ in range(self.size)]
+        ports = [free_port() for _ in range(self.size)]
+        listeners, peers = (["http://%s:%d" % (host, port) for port in ports] for host in self.peer_hosts)
         for i in range(self.size):
             self.spawn(os.path.join(folder, "n%d.log" % i), [
                 self.program, "--name", "n%d" % i, "--data-dir", os.path.join(folder, "n%d" % i),
                 "--listen-client-urls", "http://" + clients[i], "--advertise-client-urls", "http://" + clients[i],
-                "--listen-peer-urls", peers[i], "--initial-advertise-peer-urls", peers[i],
+                "--listen-peer-urls", listeners[i], "--initial-advertise-peer-urls", peers[i],
                 "--initial-cluster", ",".join("n%d=%s" % (j, peer) for j, peer in enumerate(peers)),
                 "--initial-cluster-state", "new",
             ])  # fmt: skip
@@ -190,6 +192,12 @@ class EtcdGateway(Etcd):
     """etcd, for clients of its JSON gateway, which shares the gRPC port."""
 
     name = "etcd-http"
+
+
+class DistantEtcd(Etcd):
+    """Only for use within slow_link.call()."""
+
+    peer_hosts = (slow_link.NEAR, slow_link.FAR)
 
 
 class ZooKeeper(Cluster):
@@ -391,6 +399,15 @@ class LoquetWithoutClaims(Loquet):
     """Gets the acquire request of the 0.3.0 libraries."""
 
     may_use_claims = False
+
+
+class DistantLoquet(Loquet):
+    """Only for use within slow_link.call()."""
+
+    def prepare(self, node):
+        super().prepare(node)
+        node.extra.append("--peer-listen=%s:%d" % (slow_link.NEAR, node.peer[1]))
+        node.peer = (slow_link.FAR, node.peer[1])
 
 
 class LoquetHttp(Loquet):

@@ -4,15 +4,24 @@ Every block has an *origin*: the version and the processor that it was measured 
 the most common origin. Any other is stated in a caption.
 """
 
+import functools
 import pathlib
 import re
 import statistics
 
-from tests.bench.reports import NAMES, cell, figure, rate, ratios, runs_of, table
-from tests.bench.sections.throughput import HEADLINE, TUNED
+from tests.bench.harness import CONNECTED, PIPELINED
+from tests.bench.reports import NAMES, cell, figure, rate, runs_of, table
+from tests.bench.sections.throughput import TUNED
 
 BLOCK = re.compile(r"<!-- measured: (\w+) -->((?:(?!<!--).)*)<!-- end -->", flags=re.DOTALL)
 COMMON, CAPTION = "Unless noted, figures were measured with ", "\n\nMeasured with "
+
+IN_FLIGHT = PIPELINED.connections * PIPELINED.depth
+SUMMARY_ROWS = {
+    **{load: load for load in CONNECTED},
+    "Pipelined": f"Pipelined, {IN_FLIGHT:,} in flight",
+    "2 ms, 64 connections, leader": "64 connections, 2 ms round trip between nodes",
+}
 
 
 def merge_rows(old: str, new: str) -> str:
@@ -53,19 +62,19 @@ def two_digits(value: float) -> str:
     return format(rounded, ".0f" if rounded >= 10 else "#.2g")
 
 
-def quotient(ours: list[dict], theirs: list[dict]) -> str:
-    """Divides the medians as they are printed, and adds the range of the rounds' ratios."""
-    dividend, divisor = (float(figure(runs, rate).replace(",", "")) for runs in (ours, theirs))
-    rounds = ratios(ours, theirs)
-    return "%s× (%s–%s)" % tuple(map(two_digits, (dividend / divisor, min(rounds), max(rounds))))
+def summary(data: dict) -> str:
+    """Returns the README's table. Its ratios divide the medians as they are printed, so that a reader can check them."""
 
+    def text(system: str, load: str, runs: list[dict]) -> str:
+        shown, ours = figure(runs, rate), runs_of(data, "loquet/" + load)
+        if load == "Pipelined" and (in_flight := runs[0]["shape"]["connections"] * runs[0]["shape"]["depth"]) != IN_FLIGHT:
+            shown += f" with {in_flight:,}"
+        if system == "loquet" or not ours:
+            return shown
+        dividend, divisor = (float(figure(each, rate).replace(",", "")) for each in (ours, runs))
+        return "%s (%s×)" % (shown, two_digits(dividend / divisor))
 
-def summary(throughput: dict) -> str:
-    """Returns the README's table: the quotients of the figures in the throughput table, so that a reader can check them."""
-
-    def times(rival: str, load: str) -> str:
-        ours = runs_of(throughput, "loquet/" + load)
-        return cell(throughput, "%s/%s" % (rival, load), lambda theirs: quotient(ours, theirs) if ours else "failed")
-
-    rows = [[load, *(times(rival, load) for rival in TUNED)] for load in HEADLINE]
-    return table(["Loquet's throughput relative to", *(NAMES[rival] for rival in TUNED)], rows)
+    systems = ("loquet", *TUNED)
+    rows = [[title, *(cell(data, "%s/%s" % (system, load), functools.partial(text, system, load)) for system in systems)]
+            for load, title in SUMMARY_ROWS.items()]  # fmt: skip
+    return table(["Pairs/s", *(NAMES[system] for system in systems)], rows)

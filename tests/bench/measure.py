@@ -36,11 +36,12 @@ BENCHMARKS, SIZING, RESULTS = "docs/benchmarks.md", "docs/sizing.md", "tests/ben
 # The default sections, in the order in which they run, and their pages.
 PAGES = {
     "machine": BENCHMARKS, "throughput": BENCHMARKS, "latency": BENCHMARKS, "connections": RESULTS, "failover": BENCHMARKS,
-    "progress": BENCHMARKS, "holding": RESULTS, "disks": BENCHMARKS, "fleet": RESULTS, "isolation": RESULTS, "release": RESULTS,
-    "standalone": RESULTS, "durable": RESULTS, "tls": RESULTS, "http": RESULTS, "waiters": RESULTS, "watchers": RESULTS,
-    "notice": RESULTS, "capacity": SIZING, "values": SIZING,
+    "delay": BENCHMARKS, "progress": BENCHMARKS, "holding": RESULTS, "disks": BENCHMARKS, "fleet": RESULTS, "isolation": RESULTS,
+    "release": RESULTS, "standalone": RESULTS, "durable": RESULTS, "tls": RESULTS, "http": RESULTS, "waiters": RESULTS,
+    "watchers": RESULTS, "notice": RESULTS, "capacity": SIZING, "values": SIZING,
 }  # fmt: skip
 SECTIONS = {name: importlib.import_module("tests.bench.sections." + name) for name in (*PAGES, "background")}
+SUMMARIZED = ("throughput", "delay")  # in the README
 
 # These sections continue with the warmed-up systems of the section before them.
 REUSES_SYSTEMS = ("latency", "connections", "failover")
@@ -115,8 +116,15 @@ def measure(options: argparse.Namespace, failed: set[str]) -> None:
 def write_docs(root: pathlib.Path, name: str, data: dict, measured_with: str) -> None:
     if page := PAGES.get(name):
         docs_writer.replace_block(root / page, name, SECTIONS[name].render(data), measured_with, hasattr(SECTIONS[name], "KEEPS_ROWS"))
-    if name == "throughput":
-        docs_writer.replace_block(root / "README.md", "summary", docs_writer.summary(data), measured_with)
+
+
+def write_summary(root: pathlib.Path, paths: dict[str, pathlib.Path], measured_with: str) -> None:
+    """Writes the README's table from the stored results of this origin, if they include the throughput."""
+    stored = {name: json.loads(paths[name].read_text(encoding="utf-8")) for name in SUMMARIZED if name in paths}
+    data = {name: each["data"] for name, each in stored.items() if each["origin"] == measured_with}
+    if "throughput" in data:
+        text = docs_writer.summary(data["throughput"] | data.get("delay", {}))
+        docs_writer.replace_block(root / "README.md", "summary", text, measured_with, keeps_rows=True)
 
 
 def describe(trial: dict | str) -> str:
@@ -152,6 +160,8 @@ def report(options: argparse.Namespace, failed: set[str]) -> int:
                 failed.add(name)
             if options.write_docs and stored["data"] and name in (options.only or PAGES):
                 write_docs(options.write_docs, name, stored["data"], stored["origin"])
+                if name in SUMMARIZED:
+                    write_summary(options.write_docs, paths, stored["origin"])
     goals.show()
     sys.stdout.flush()
     if goals.violations:

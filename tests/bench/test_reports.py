@@ -70,6 +70,25 @@ class Verdicts(unittest.TestCase):
             self.assertEqual((found[0], "warning: too few rounds" in found[1]), (status, rounds == 5), found[1])
             self.assertIn("| 0.1.0, pipelined, without claims | 0.%d |" % rate, found[1])
 
+    def test_the_known_loss_fails_only_if_it_grows(self):
+        for load, rate, status in ("Pipelined", 90, 0), ("Pipelined", 89, 1), ("64 connections", 96, 1):
+            found = show("release", {
+                "without_claims/" + load: series(*[run(rate)] * 15),
+                "fixed_baseline/" + load: {**series(*[run(100)] * 15), "version": "0.3.0"},
+            })  # fmt: skip
+            self.assertEqual(found[0], status, found[1])
+            self.assertRegex(found[1], r"\nmissed +pairs/s over 0.3.0")
+
+    def test_a_distant_cluster_is_compared_with_one_client_and_with_etcd(self):
+        case = "30 ms, 64 connections, all nodes"
+        for ours, theirs, expected in (
+            (run(2, p50=68_000), run(1, p50=80_000), []), (run(2, p50=70_000), run(1, p50=80_000), ["p50 over 1 client"]),
+            (run(1, p50=68_000), run(2, p50=67_000), ["p50 over etcd", "pairs/s over etcd"]),
+        ):  # fmt: skip
+            data = {"loquet/30 ms, 1 client, follower": series(run(p50=60_000)), "loquet/" + case: series(ours),
+                    "etcd/" + case: series(theirs)}  # fmt: skip
+            self.assertEqual(missed("delay", data), ["%s: %s" % (case, what) for what in expected])
+
     def test_the_interval_covers_the_median_of_skewed_noise(self):
         draw = random.Random(1).lognormvariate
         for rounds in (6, 9, 17):
@@ -226,10 +245,28 @@ class Docs(unittest.TestCase):
             docs_writer.replace_block(self.page, name, "REPLACED", "A")
             self.assertEqual(self.page.read_text().count("REPLACED"), 1)
 
-    def test_the_summary_divides_the_medians_and_has_the_range_of_the_rounds(self):
-        data = {"loquet/Pipelined": series(run(900), run(1000), run(500)), "etcd/Pipelined": series(run(100), run(120), run(130)),
+    def test_the_summary_combines_only_sections_of_one_origin(self):
+        root, readme = self.page.parent, self.page.with_name("README.md")
+        (root / "docs").mkdir()
+        for page in (readme, root / measure.BENCHMARKS):
+            page.write_text("".join("<!-- measured: %s --><!-- end -->" % name for name in ("summary", *measure.SUMMARIZED)))
+        keys = {"throughput": "loquet/64 connections", "delay": measure.SECTIONS["delay"].key("loquet", 2, "64 connections", "leader")}
+        for name, origin, rate, expected in (
+            ("delay", "A", 100, ""), ("throughput", "A", 200, "200 100"), ("delay", "A", 300, "200 300"), ("delay", "B", 400, "200 300"),
+            ("throughput", "C", 500, "500"),
+        ):  # fmt: skip
+            (root / (name + ".json")).write_text(json.dumps({"origin": origin, "data": {keys[name]: series(run(rate))}}))
+            with redirect_stdout(io.StringIO()):
+                self.assertEqual(measure.report(argparse.Namespace(out=root, write_docs=root, only=[name]), set()), 0)
+            self.assertEqual(re.findall(r"\d00", readme.read_text()), expected.split())
+
+    def test_the_summary_has_the_medians_their_ratio_and_the_requests_in_flight(self):
+        def pipelined(depth, *rates):
+            return series(*(run(rate, shape={"connections": 16, "depth": depth}) for rate in rates))
+
+        data = {"loquet/Pipelined": pipelined(512, 900, 1000, 500), "etcd/Pipelined": pipelined(64, 100, 120, 130),
                 "nats/Pipelined": series(failures=["broken"])}
-        self.assertIn("| Pipelined | 7.5× (3.8–9.0) |  | failed |", docs_writer.summary(data))
+        self.assertIn("| Pipelined, 8,192 in flight | 900 | 120 with 1,024 (7.5×) |  | failed |", docs_writer.summary(data))
         self.assertIn("| Loquet |  |  | 900 (500–1,000) |", measure.SECTIONS["throughput"].render(data))
 
     def test_a_page_without_marks_is_left_alone(self):

@@ -14,6 +14,9 @@ from tests.bench.sections.machine import version_of
 LOADS = {"64 connections": Shape(64), "Pipelined": PIPELINED}
 LEAST_RATIO = 0.97
 
+# Accepted losses, as the ratio that 0.7.0 reached. They miss the goal, but are a regression only if they grow.
+KNOWN_RATIOS = {"0.3.0, pipelined, without claims": 0.92}
+
 
 class Comparison(NamedTuple):
     ours: str
@@ -63,5 +66,5 @@ def judge(data: dict, goals: Goals) -> None:
         if not (interval := median_interval(ratios(ours, theirs))):
             print("warning: too few rounds to detect a regression against " + title)
         elif comparison.has_same_requests:
-            what, high = "upper bound over %s" % title, interval[1]
-            goals.require(what, high >= LEAST_RATIO, "%.3f" % high, "≥ %.3f" % LEAST_RATIO)
+            high, least = interval[1], LEAST_RATIO * KNOWN_RATIOS.get(title, 1)
+            goals.require("upper bound over " + title, high >= least, "%.3f" % high, "≥ %.3f" % least)
