@@ -15,7 +15,8 @@ public final class LockOptions {
     public static final int SHARED = Protocol.LIMIT_MAX;
 
     private static final int UNSET = 0;
-    private static final LockOptions DEFAULTS = new LockOptions(new Terms(0, 30_000, UNSET, true, new byte[0], false, 0, Pool.NONE), 0);
+    private static final LockOptions DEFAULTS =
+            new LockOptions(new Terms(0, 30_000, UNSET, true, new byte[0], false, 0, Pool.NONE, MinHold.NONE));
 
     private final long waitMs;
     private final long leaseMs;
@@ -24,17 +25,17 @@ public final class LockOptions {
     private final boolean autoRenew;
     private final byte[] value;
     private final long maxHoldMs;
-    private final long keepMs;
+    private final MinHold minHold;
     private final Pool pool;
 
-    private LockOptions(Terms terms, long keepMs) {
-        this.keepMs = keepMs;
+    private LockOptions(Terms terms) {
         waitMs = terms.waitMs();
         leaseMs = terms.leaseMs();
         limit = terms.limit();
         autoRenew = terms.renews();
         value = terms.value();
         maxHoldMs = terms.maxHoldMs();
+        minHold = terms.minHold().withLease(leaseMs);
         pool = terms.pool();
         boolean hasOtherLimit = limit != UNSET && (limit != pool.size() || limit == SHARED);
         if (pool.isPresent() && hasOtherLimit) {
@@ -49,7 +50,7 @@ public final class LockOptions {
 
     /** Sets how long to wait, up to a day. A call overruns this by at most 1.5 s. Zero makes one attempt, which may take 5 s. */
     public LockOptions withWait(Duration wait) {
-        return copy(new Terms(Arguments.waitMs(wait), leaseMs, limit, autoRenew, value, false, maxHoldMs, pool));
+        return new LockOptions(new Terms(Arguments.waitMs(wait), leaseMs, limit, autoRenew, value, false, maxHoldMs, pool, minHold));
     }
 
     /**
@@ -57,18 +58,18 @@ public final class LockOptions {
      * after a day.
      */
     public LockOptions withUnlimitedWait() {
-        return copy(new Terms(Terms.UNLIMITED, leaseMs, limit, autoRenew, value, false, maxHoldMs, pool));
+        return new LockOptions(new Terms(Terms.UNLIMITED, leaseMs, limit, autoRenew, value, false, maxHoldMs, pool, minHold));
     }
 
     /** Sets the lease (TTL), from 1 s to the servers' {@code max_lease}. A longer lease is refused, never shortened. */
     public LockOptions withLease(Duration lease) {
-        return copy(new Terms(waitMs, Arguments.leaseMs(lease), limit, autoRenew, value, false, maxHoldMs, pool));
+        return new LockOptions(new Terms(waitMs, Arguments.leaseMs(lease), limit, autoRenew, value, false, maxHoldMs, pool, minHold));
     }
 
     /** Sets the number of holders. Above 1, the key is a semaphore. For a read-write lock, readers pass {@link #SHARED} and writers 1. */
     public LockOptions withLimit(int holders) {
         int valid = Arguments.inRange("the limit", holders, 1, SHARED);
-        return copy(new Terms(waitMs, leaseMs, valid, autoRenew, value, false, maxHoldMs, pool));
+        return new LockOptions(new Terms(waitMs, leaseMs, valid, autoRenew, value, false, maxHoldMs, pool, minHold));
     }
 
     /**
@@ -96,7 +97,7 @@ public final class LockOptions {
 
     /** Sets whether the lock is renewed in the background until it is released. */
     public LockOptions withAutoRenew(boolean enabled) {
-        return copy(new Terms(waitMs, leaseMs, limit, enabled, value, false, maxHoldMs, pool));
+        return new LockOptions(new Terms(waitMs, leaseMs, limit, enabled, value, false, maxHoldMs, pool, minHold));
     }
 
     /**
@@ -104,7 +105,7 @@ public final class LockOptions {
      * reached, the lock is lost and no longer renewed. The key is not released, because the work may still be stopping.
      */
     public LockOptions withMaxHold(Duration time) {
-        return copy(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, Arguments.maxHoldMs(time), pool));
+        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, Arguments.maxHoldMs(time), pool, minHold));
     }
 
     /**
@@ -113,12 +114,13 @@ public final class LockOptions {
      * 1 s to the servers' {@code max_lease}. Zero, the default, means no minimum. An adopted lock cannot have one.
      */
     public LockOptions withKeepAtLeast(Duration time) {
-        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, maxHoldMs, pool), Arguments.keepMs(time));
+        MinHold valid = MinHold.of(Arguments.keepMs(time), leaseMs);
+        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, maxHoldMs, pool, valid));
     }
 
     /** Attaches up to 1024 bytes to the grant, which an {@link Election} on the key reports. Requires feature level 3. */
     public LockOptions withValue(byte[] bytes) {
-        return copy(new Terms(waitMs, leaseMs, limit, autoRenew, Arguments.value(bytes), false, maxHoldMs, pool));
+        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, Arguments.value(bytes), false, maxHoldMs, pool, minHold));
     }
 
     /** Attaches text to the grant, as UTF-8. */
@@ -133,7 +135,7 @@ public final class LockOptions {
                 + (pool.isPresent() ? ", pool=" + pool.size() + (pool.items().isEmpty() ? " slots" : " items") : "")
                 + (pool.count() == UNSET ? "" : ", count=" + pool.count())
                 + ", autoRenew=" + autoRenew + ", value=" + value.length + " bytes"
-                + (keepMs == 0 ? "" : ", keepAtLeast=" + Duration.ofMillis(keepMs))
+                + (minHold.keepMs() == 0 ? "" : ", keepAtLeast=" + Duration.ofMillis(minHold.keepMs()))
                 + (maxHoldMs == 0 ? "" : ", maxHold=" + Duration.ofMillis(maxHoldMs)) + "]";
     }
 
@@ -142,16 +144,11 @@ public final class LockOptions {
             throw Arguments.invalid(pool.isPresent() ? "the count " + pool.count() + " exceeds the size of the pool, " + pool.size()
                     : "a count needs a pool: call withPool");
         }
-        MinHold minHold = MinHold.of(keepMs, leaseMs);
         return new Terms(waitMs, minHold.firstLeaseMs(), holders(), autoRenew, value, namesHolder, maxHoldMs, pool, minHold);
     }
 
-    private LockOptions copy(Terms terms) {
-        return new LockOptions(terms, keepMs);
-    }
-
     private LockOptions replacePool(Pool newPool) {
-        return copy(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, maxHoldMs, newPool));
+        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, maxHoldMs, newPool, minHold));
     }
 
     private int holders() {

@@ -17,7 +17,7 @@ public final class Campaign extends Operation<Lease> {
 
     /** Returns the terms of a campaign. Its wait is unlimited, because a new acquire joins the end of the queue. */
     public static Terms terms(long leaseMs, long maxHoldMs, byte[] value) {
-        return new Terms(Terms.UNLIMITED, leaseMs, 1, true, value, false, maxHoldMs, Pool.NONE);
+        return new Terms(Terms.UNLIMITED, leaseMs, 1, true, value, false, maxHoldMs, Pool.NONE, MinHold.NONE);
     }
 
     @Override

@@ -141,7 +141,7 @@ public final class Lease implements Holding {
 
     @Override
     public Lease copyTo(Core other) {
-        Lease copy = new Lease(other, key, new Terms(0, leaseMs, 1, false, new byte[0], false, 0, Pool.NONE), unused -> { });
+        Lease copy = new Lease(other, key, new Terms(0, leaseMs, 1, false, new byte[0], false, 0, Pool.NONE, MinHold.NONE), unused -> { });
         copy.token = token;
         copy.instance = instance;
         copy.longestMs = longestMs;

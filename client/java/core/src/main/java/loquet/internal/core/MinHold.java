@@ -8,7 +8,7 @@ package loquet.internal.core;
  * @param ends when it ends, which is long ago until the application gets the lock
  */
 public record MinHold(long keepMs, long leaseMs, double ends) {
-    static final MinHold NONE = of(0, 0);
+    public static final MinHold NONE = of(0, 0);
 
     public static MinHold of(long keepMs, long leaseMs) {
         return new MinHold(keepMs, leaseMs, Limits.LONG_AGO);
@@ -22,7 +22,7 @@ public record MinHold(long keepMs, long leaseMs, double ends) {
         return keepMs == 0 ? NONE : new MinHold(keepMs, leaseMs, now + keepMs / 1000.0);
     }
 
-    MinHold withLease(long ms) {
+    public MinHold withLease(long ms) {
         return new MinHold(keepMs, ms, ends);
     }
 

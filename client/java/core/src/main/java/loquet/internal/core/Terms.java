@@ -15,13 +15,8 @@ public record Terms(long waitMs, long leaseMs, int limit, boolean renews, byte[]
     /** A wait that ends only below feature level 4, after the longest wait of one request. */
     public static final long UNLIMITED = Long.MAX_VALUE;
 
-    /** Creates terms without a minimum hold. */
-    public Terms(long waitMs, long leaseMs, int limit, boolean renews, byte[] value, boolean namesHolder, long maxHoldMs, Pool pool) {
-        this(waitMs, leaseMs, limit, renews, value, namesHolder, maxHoldMs, pool, MinHold.NONE);
-    }
-
     /** Returns the terms for one key of a set, which must stay held while the others are acquired. */
     Terms forMember(long leftMs) {
-        return new Terms(leftMs, leaseMs, limit, true, value, namesHolder, 0, pool);
+        return new Terms(leftMs, leaseMs, limit, true, value, namesHolder, 0, pool, MinHold.NONE);
     }
 }

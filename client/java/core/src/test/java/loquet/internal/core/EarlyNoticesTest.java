@@ -12,7 +12,7 @@ class EarlyNoticesTest {
     private final Core core = scene.core;
 
     private static Terms limited(long leaseMs, long maxHoldMs) {
-        return new Terms(60_000, leaseMs, 1, true, new byte[0], false, maxHoldMs, Pool.NONE);
+        return new Terms(60_000, leaseMs, 1, true, new byte[0], false, maxHoldMs, Pool.NONE, MinHold.NONE);
     }
 
     @Test

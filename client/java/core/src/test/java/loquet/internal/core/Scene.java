@@ -58,7 +58,7 @@ final class Scene {
     }
 
     static Terms terms(long waitMs, long leaseMs, boolean renews) {
-        return new Terms(waitMs, leaseMs, 1, renews, new byte[0], false, 0, Pool.NONE);
+        return new Terms(waitMs, leaseMs, 1, renews, new byte[0], false, 0, Pool.NONE, MinHold.NONE);
     }
 
     void run(Runnable action) {
