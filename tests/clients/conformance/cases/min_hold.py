@@ -32,7 +32,7 @@ async def leaves_to_expire(s, when):
     await sleep_until(request.at + 1.2)
     s.grant(request)
     await lock.gives("ok")
-    await until("the first key is renewed", lambda: s.seen("K"))
+    await until("the first key is renewed", lambda: any(each.at >= request.at + 1.2 for each in s.seen("K")), 3)
     if when == "closed":
         await client.close().gives("ok")
     await client.release(lock).gives("ok", "lost" if when == "closed" else "ok")
