@@ -244,6 +244,7 @@ bool lq_endpoints_resolve(struct lq_endpoints *endpoints, char *ret_error, size_
     endpoints->n_addresses = 0;
     for (size_t i = 0; i < endpoints->n; i++) {
         int code = resolve_one(endpoints, i, 0);
+        endpoints->items[i].has_timed_out = code == EAI_AGAIN;
         if (code != 0) {
             lq_endpoints_add_old(endpoints, i, &old);
             lq_endpoints_lookup_error(endpoints->items[i].host, code, ret_error, error_cap);

@@ -110,6 +110,20 @@ void lq_driver_done(struct lq_driver *driver)
 
 /* ---- Requests. */
 
+/* Lists the names whose name servers have failed, so that requests resolve them again. Returns
+ * whether there are any. */
+static bool keep_timed_out_names(struct lq_endpoints *endpoints)
+{
+    endpoints->n_addresses = 0;
+    for (size_t i = 0; i < endpoints->n; i++) {
+        if (endpoints->items[i].has_timed_out) {
+            endpoints->addresses[endpoints->n_addresses++] =
+                (struct lq_endpoint_address){.endpoint = i, .is_missing = true};
+        }
+    }
+    return endpoints->n_addresses > 0;
+}
+
 enum loquet_result lq_driver_set_endpoints(struct lq_driver *driver, const char *text,
                                            struct loquet_why *ret_why)
 {
@@ -120,7 +134,9 @@ enum loquet_result lq_driver_set_endpoints(struct lq_driver *driver, const char 
                             sizeof ret_why->text)) {
         return LOQUET_INVALID;
     }
-    if (!lq_name_lookups_resolve(&driver->lookups, &endpoints)) {
+    bool can_dial = lq_name_lookups_resolve(&driver->lookups, &endpoints) ||
+                    (driver->retries_lookups && keep_timed_out_names(&endpoints));
+    if (!can_dial) {
         lq_error_class_report(ret_why, LOQUET_ERROR_UNAVAILABLE, driver->lookups.error);
         return LOQUET_CLOSED;
     }

@@ -38,6 +38,7 @@ struct lq_driver {
     size_t n_links, cap_links;
     const struct lq_loop_hooks *watch;  /* NULL unless an external event loop watches the sockets */
     struct lq_name_lookups lookups;     /* unused with `watch`, whose owner resolves the names */
+    bool retries_lookups;               /* lq_driver_set_endpoints accepts a DNS outage */
     struct loquet_transport *transport; /* NULL unless connections go to a test double */
     struct pollfd *pollfds;             /* the array last returned by lq_driver_pollfds */
     size_t cap_pollfds;

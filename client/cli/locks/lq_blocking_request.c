@@ -53,6 +53,9 @@ enum lq_exit lq_blocking_init(const struct lq_cli *cli, struct lq_driver *driver
     if (problem != NULL) {
         return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "%s", problem);
     }
+    /* An endless wait would hide a mistyped name on a host without DNS. */
+    driver->retries_lookups =
+        (cli->command->options & LQ_CLI_WAIT) != 0 && cli->wait_ms > 0 && !cli->is_wait_endless;
     result = lq_driver_set_endpoints(driver, cli->endpoints.text, &why);
     if (result != LOQUET_ALIVE) {
         return lq_server_addresses_fail(cli, result, why.text);

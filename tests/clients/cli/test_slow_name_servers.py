@@ -36,6 +36,16 @@ class SilentNameServer(CliCase):
                 run.terminate()
                 self.assertIn('"interrupted"', run.end(timeout=1 + SLACK)[1])
 
+    def test_a_wait_outlasts_a_failing_name_server(self):
+        self.silence(1)
+        services, named = pathlib.Path("/etc/nsswitch.conf"), "known.example:%d" % self.server.address[1]
+        services.write_text("hosts: dns\n")
+        runs = [self.start("run", "--wait=30", "--endpoints", each, "job", "true") for each in (named, f"{named},host.example")]
+        self.assertSays(self.loquet("run", "--wait=1", "--endpoints", named, "job", "true"), 69, "known.example", "DNS lookup timed out")
+        services.write_text("hosts: files\n")
+        self.assertEqual([run.end()[0] for run in runs], [0, 0])
+        self.assertSays(self.loquet("run", "--wait=1h", "--endpoints", "typo.example", "job", "true"), 69, "Check the name")
+
     def test_the_error_names_the_lookup(self):
         self.silence(1)
         pathlib.Path("/etc/nsswitch.conf").write_text("hosts: dns\n")
