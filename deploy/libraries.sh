@@ -38,11 +38,10 @@ bundle() {
     dpkg-query -W -f '${Package}\t${source:Package}\t${source:Version}\n' "$package" >>licenses/versions.tsv
 }
 
-# Makes the programs in bin load the bundled libraries, and completes the licenses.
+# finish_bundle PREFIX: makes the programs in bin load the libraries in PREFIX/lib/loquet, and completes the licenses.
 finish_bundle() {
     cp -r /usr/share/common-licenses licenses/
     sort -u -o licenses/versions.tsv{,}
     # Unlike DT_RUNPATH, DT_RPATH also applies to indirect dependencies, so the libraries stay unmodified.
-    # shellcheck disable=SC2016 # the dynamic loader expands $ORIGIN
-    patchelf --force-rpath --set-rpath '$ORIGIN/../lib/loquet' bin/*
+    patchelf --force-rpath --set-rpath "$1/lib/loquet" bin/*
 }

@@ -76,7 +76,8 @@ while read -r library; do
 done <<<"$libraries"
 llhttp=$(llhttp_license_of "${programs[0]}")
 [ -z "$llhttp" ] || install -m 644 "$llhttp" licenses/llhttp
-finish_bundle
+# shellcheck disable=SC2016 # the dynamic loader expands $ORIGIN
+finish_bundle '$ORIGIN/..'
 add_tools
 write_readme
 tar -C "$work" --sort=name --owner=0 --group=0 -czf "$work/archive" "$name"

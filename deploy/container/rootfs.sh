@@ -44,7 +44,7 @@ bundle_command_line() {
     done
     loader=$(patchelf --print-interpreter bin/loquet)
     patchelf --set-interpreter "/opt/loquet/lib/loquet/${loader##*/}" bin/loquet
-    finish_bundle
+    finish_bundle /opt/loquet # A relative path would need /proc.
     hardlink --quiet --ignore-time licenses "$root/usr/share"
 }
 

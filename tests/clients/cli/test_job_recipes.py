@@ -147,7 +147,7 @@ class Scripts(ScriptCase):
 
     def pod(self, wait="30s"):
         """Starts the CronJob's command as PID 1. tests/deploy/containers runs the whole CronJob."""
-        command = " ".join(self.container()["command"]).replace("/opt/loquet/bin/", "").replace("--wait 30s", f"--wait {wait}")
+        command = " ".join(self.container()["command"]).replace("/opt/loquet/bin/", "").replace("--wait 2m", f"--wait {wait}")
         return self.start("-rpf", "--mount-proc", "--kill-child", *command.replace("/srv/app", self.folder).split(), executable="unshare")
 
     def test_cron_job_names_the_keys_of_the_charts_secrets(self):

@@ -45,7 +45,7 @@ class CronJob(KubernetesCase):
         run("gcc", "-static", "-o", image.root / "srv/app/nightly", "-xc", "-", input=WORK)
 
     def apply(self, recipe):
-        run("kubectl", "--warnings-as-errors", "-n", "finance", "apply", "-f", "-", input=recipe.replace("--wait, 30s", "--wait, 3s"))
+        run("kubectl", "--warnings-as-errors", "-n", "finance", "apply", "-f", "-", input=recipe.replace("--wait, 2m", "--wait, 3s"))
 
     def start(self, job):
         self.shell.type(f"kubectl -n finance create job {job} --from=cronjob/nightly")
