@@ -78,18 +78,20 @@ const (
 	maxTLSStagger      = time.Second            // the same for a TLS handshake; longer, so that a reconnect storm is not multiplied
 	minRedialStagger   = 100 * time.Millisecond // so that a healthy nearby server is dialed only once, however short the wait is
 	maxRedialStagger   = 2 * time.Second        // with TLS or in an outage, when other clients are dialing too
-	maxRedialPause     = 5 * time.Second        // longest time without redials after losing a TLS connection
 	maxRedials         = 5                      // further dials to addresses that are silent or have failed
-	minStagger         = 5 * time.Millisecond
-	probeAfter         = time.Second      // a connection that was silent this long is pinged before it carries an acquire
-	shortagePause      = time.Second      // how long requests share connections after a new one was refused
-	maxDials           = 16               // concurrent dials to a healthy server; far below its listen backlog
-	maxBatch           = 16 << 10         // maximum bytes per write; all its requests count as possibly sent
-	dialTimeout        = 2 * time.Second  // connect timeout; allows for one lost SYN
-	handshakeTimeout   = 10 * time.Second // timeout of a TLS dial; a busy server may queue the handshake
-	keepAlive          = 5 * time.Second  // TCP keepalive interval
-	pingAfter          = 2 * time.Second  // a server that owes a response is pinged after this much silence
-	pingTimeout        = 5 * time.Second  // how long to wait for the pong; tolerates a server that stalls for a few seconds
+
+	maxReconnectStagger = 5 * time.Second // longest stagger of a redial after losing a TLS connection
+
+	minStagger       = 5 * time.Millisecond
+	probeAfter       = time.Second      // a connection that was silent this long is pinged before it carries an acquire
+	shortagePause    = time.Second      // how long requests share connections after a new one was refused
+	maxDials         = 16               // concurrent dials to a healthy server; far below its listen backlog
+	maxBatch         = 16 << 10         // maximum bytes per write; all its requests count as possibly sent
+	dialTimeout      = 2 * time.Second  // connect timeout; allows for one lost SYN
+	handshakeTimeout = 10 * time.Second // timeout of a TLS dial; a busy server may queue the handshake
+	keepAlive        = 5 * time.Second  // TCP keepalive interval
+	pingAfter        = 2 * time.Second  // a server that owes a response is pinged after this much silence
+	pingTimeout      = 5 * time.Second  // how long to wait for the pong; tolerates a server that stalls for a few seconds
 	// While a claim waits, a ping is sent whenever nothing was sent for this long, so that the server keeps the waiter.
 	waitPingAfter = time.Second
 	// The claim moves to another server once its own has sent no pong, or has not been ready, for this long.

@@ -27,37 +27,30 @@ func (rt *router) redial(class connClass, now time.Time, except *server) time.Du
 		return maxTimerDelay
 	}
 	slices.SortFunc(silent, func(a, b *server) int { return a.redialFrom[class].Compare(b.redialFrom[class]) })
-	wantedBy := rt.wantedBy(now)
-	stagger := max(min(wantedBy.Sub(now)/maxRedials, rt.longestRedialStagger(silent[0])), minRedialStagger)
-	left := stagger - now.Sub(silent[len(silent)-1].redialFrom[class])
-	if rt.tls != nil {
-		// A node's clients all lose it at once, and then queue for TLS handshakes, where redials only add load.
-		// So the first dial gets half of the time to itself.
-		left = max(left, rt.lostAt.Add(min(wantedBy.Sub(rt.lostAt)/2, maxRedialPause)).Sub(now))
-	}
-	if left > 0 {
+	stepAt := silent[len(silent)-1].redialFrom[class]
+	if left := max(rt.redialStagger(silent[0], stepAt, now), minRedialStagger) - now.Sub(stepAt); left > 0 {
 		return left
 	}
 	rt.startDial(&pendingDial{server: silent[0], class: class, isRedial: true}, now)
-	return stagger
+	return minRedialStagger
 }
 
-func (rt *router) longestRedialStagger(s *server) time.Duration {
-	if isOutage := rt.failedDials > maxRedials && s.why != nil; isOutage || rt.tls != nil {
-		return maxRedialStagger
-	}
-	return maxStagger
-}
-
-// wantedBy returns when it is too late for the most urgent request to get a connection. A watch is repeated without a limit.
-func (rt *router) wantedBy(now time.Time) time.Time {
-	left := time.Hour
+// redialStagger returns how long the latest dial runs alone after its last step.
+func (rt *router) redialStagger(s *server, stepAt, now time.Time) time.Duration {
+	left := century
 	for kind := range rt.queues {
-		if q := &rt.queues[kind]; q.len() > 0 && requestKind(kind) != watchKind {
-			left = min(left, q.wantedBy(now).Sub(now))
+		if q := &rt.queues[kind]; q.len() > 0 && requestKind(kind) != watchKind { // A watch is repeated without a limit.
+			left = min(left, q.wantedBy(now).Sub(stepAt))
 		}
 	}
-	return now.Add(left)
+	// A node's clients all lose it at once, and then queue for TLS handshakes, where redials only add load.
+	if rt.tls != nil && stepAt.Sub(rt.lostAt) < handshakeTimeout {
+		return min(left/2, maxReconnectStagger)
+	}
+	if isOutage := rt.failedDials > maxRedials && s.why != nil; isOutage || rt.tls != nil {
+		return min(left/maxRedials, maxRedialStagger)
+	}
+	return min(left/maxRedials, maxStagger)
 }
 
 func (rt *router) countRedials(class connClass) (count int) {

@@ -116,8 +116,8 @@
 /* The longest stagger of a redial with TLS or in an outage, when other clients are dialing too. */
 #define LQ_REDIAL_STAGGER_MAX_MS 2000
 
-/* The longest time without redials after losing a TLS connection: half the handshake timeout. */
-#define LQ_REDIAL_PAUSE_MAX_MS 5000
+/* The longest stagger of a redial after losing a TLS connection: half the handshake timeout. */
+#define LQ_RECONNECT_STAGGER_MAX_MS 5000
 
 /* A timer that is late by LQ_STALL_MIN_MS shows that the client was not running. Its servers then
  * get up to LQ_STALL_CREDIT_MS more to respond, which allows for one lost packet. */

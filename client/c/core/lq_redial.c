@@ -57,27 +57,30 @@ static bool has_untried_address(const struct lq_core *core, const struct dials *
     return false;
 }
 
-static uint64_t stagger_end_ms(const struct lq_core *core, const struct dials *dials)
+/* Returns how long the `latest` dial runs alone after its step at `from_ms`. */
+static uint64_t stagger_ms(const struct lq_core *core, const struct lq_connection *latest,
+                           uint64_t from_ms)
 {
-    const struct lq_connection *latest = dials->latest;
-    uint64_t from_ms = lq_later(dials->step_ms, core->redial.from_ms);
-    uint64_t share_ms = (lq_later(core->redial.by_ms, from_ms) - from_ms) / LQ_REDIALS_MAX;
+    uint64_t left_ms = lq_later(core->redial.by_ms, from_ms) - from_ms;
     bool is_outage =
         core->selection.failed_dials > LQ_REDIALS_MAX && has_failed(core, latest->address);
-    uint64_t longest_ms =
-        latest->is_secure || is_outage ? LQ_REDIAL_STAGGER_MAX_MS : LQ_STAGGER_MAX_MS;
 
-    return lq_later(from_ms + lq_later(lq_earlier(share_ms, longest_ms), LQ_REDIAL_STAGGER_MIN_MS),
-                    latest->excused_until_ms);
+    /* A node's clients all lose it at once, and then queue for TLS handshakes, where redials only
+     * add load. */
+    if (from_ms < core->redial.storm_until_ms) {
+        return lq_earlier(left_ms / 2, LQ_RECONNECT_STAGGER_MAX_MS);
+    }
+    return lq_earlier(left_ms / LQ_REDIALS_MAX, latest->is_secure || is_outage
+                                                    ? LQ_REDIAL_STAGGER_MAX_MS
+                                                    : LQ_STAGGER_MAX_MS);
 }
 
-/* A node's clients all lose it at once, and then queue for TLS handshakes, where redials only add
- * load. So the first dial gets half of the time to itself. */
-static uint64_t pause_end_ms(const struct lq_redial *redial)
+static uint64_t stagger_end_ms(const struct lq_core *core, const struct dials *dials)
 {
-    uint64_t half_ms = (lq_later(redial->by_ms, redial->lost_ms) - redial->lost_ms) / 2;
+    uint64_t from_ms = lq_later(dials->step_ms, core->redial.from_ms);
+    uint64_t for_ms = lq_later(stagger_ms(core, dials->latest, from_ms), LQ_REDIAL_STAGGER_MIN_MS);
 
-    return redial->lost_ms == 0 ? 0 : redial->lost_ms + lq_earlier(half_ms, LQ_REDIAL_PAUSE_MAX_MS);
+    return lq_later(from_ms + for_ms, dials->latest->excused_until_ms);
 }
 
 uint64_t lq_redial_due_ms(const struct lq_core *core)
@@ -90,8 +93,7 @@ uint64_t lq_redial_due_ms(const struct lq_core *core)
         has_untried_address(core, &dials)) {
         return LQ_NEVER;
     }
-    return lq_later(stagger_end_ms(core, &dials),
-                    lq_later(pause_end_ms(&core->redial), core->scarce_until_ms));
+    return lq_later(stagger_end_ms(core, &dials), core->scarce_until_ms);
 }
 
 struct lq_connection *lq_redial_start(struct lq_core *core, uint64_t now_ms)

@@ -10,10 +10,10 @@
 #include "lq_connection.h"
 
 struct lq_redial {
-    uint64_t from_ms; /* when the latest redial began, or the latest dial succeeded */
-    uint64_t by_ms;   /* the earliest lq_stagger_wanted_by_ms of the unsent requests */
-    uint64_t lost_ms; /* when a ready TLS connection was last lost, or 0 */
-    size_t address;   /* the address of the latest redial */
+    uint64_t from_ms;        /* when the latest redial began, or the latest dial succeeded */
+    uint64_t by_ms;          /* the earliest lq_stagger_wanted_by_ms of the unsent requests */
+    uint64_t storm_until_ms; /* a handshake timeout after a ready TLS connection was last lost */
+    size_t address;          /* the address of the latest redial */
 };
 
 /* Returns when the next redial is due, or LQ_NEVER. */

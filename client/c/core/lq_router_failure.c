@@ -22,7 +22,7 @@ static bool record_address_failure(struct lq_core *core, struct lq_connection *c
                                    enum lq_why why, uint64_t now_ms)
 {
     if (connection->is_secure && lq_connection_is_usable(connection)) {
-        core->redial.lost_ms = now_ms;
+        core->redial.storm_until_ms = now_ms + LQ_HANDSHAKE_TIMEOUT_MS;
     }
     if (was_stale(connection, why)) {
         core->wants_lookup |= connection->liveness == LQ_LIVENESS_QUIET;

@@ -60,8 +60,8 @@ module.exports = {
   REDIAL_STAGGER_MIN_MS: 100,
   /** The longest stagger of a redial with TLS or in an outage, when other clients are dialing too. */
   REDIAL_STAGGER_MAX_MS: 2000,
-  /** The longest time without redials after losing a TLS connection: half the handshake timeout. */
-  REDIAL_PAUSE_MAX_MS: 5000,
+  /** The longest stagger of a redial after losing a TLS connection: half the handshake timeout. */
+  RECONNECT_STAGGER_MAX_MS: 5000,
   /** A race dials a server that has failed again after this long. */
   RACE_RETRY_MS: 500,
   /** How long a request that has tried every known address waits for names to be resolved again. */

@@ -7,12 +7,30 @@
 
 const { now, runningTime } = require('./clock');
 const { Connection } = require('./connection');
-const { REDIALS_MAX, REDIAL_PAUSE_MAX_MS, REDIAL_STAGGER_MAX_MS, REDIAL_STAGGER_MIN_MS, STAGGER_MAX_MS } = require('./limits');
+const {
+  HANDSHAKE_TIMEOUT_MS, RECONNECT_STAGGER_MAX_MS, REDIALS_MAX, REDIAL_STAGGER_MAX_MS, REDIAL_STAGGER_MIN_MS, STAGGER_MAX_MS,
+} = require('./limits');
 
 /** @import {ConnectionGroup} from './connection-group' */
 
 /** @param {ConnectionGroup} group Returns the dials in progress, oldest first. */
 const dialsOf = ({ connections }) => [...connections].filter(({ state }) => state === 'opening');
+
+/**
+ * Returns how long the latest dial runs alone after its last step.
+ * @param {import('./router').Router} router
+ * @param {Connection} latest
+ * @param {number} time
+ * @param {number} elapsed since that step
+ */
+function stagger({ servers, credentials }, { group, server, isInTlsHandshake }, time, elapsed) {
+  const left = group.queue.size > 0 ? elapsed + group.timeToConnect(time) : Infinity;
+  // A node's clients all lose it at once, and then queue for TLS handshakes, where redials only add load.
+  const mayBeStorm = credentials && time - elapsed < servers.lostAt + HANDSHAKE_TIMEOUT_MS;
+  if (mayBeStorm) return Math.min(left / 2, RECONNECT_STAGGER_MAX_MS);
+  const isOutage = servers.failedDials > REDIALS_MAX && server.failure;
+  return Math.min(left / REDIALS_MAX, isInTlsHandshake || isOutage ? REDIAL_STAGGER_MAX_MS : STAGGER_MAX_MS);
+}
 
 /**
  * Starts a redial if one is due. Returns when to call this again.
@@ -28,25 +46,15 @@ function redial(router, group) {
   const hasUntried = servers.some((server) => server.address && !server.failure && !dialed.has(server));
   if (silent.length === 0 || hasUntried || dials.filter(({ isRedial }) => isRedial).length >= REDIALS_MAX) return Infinity;
 
-  const latest = dials[dials.length - 1];
-  const isOutage = router.servers.failedDials > REDIALS_MAX && latest.server.failure;
-  const longest = latest.isInTlsHandshake || isOutage ? REDIAL_STAGGER_MAX_MS : STAGGER_MAX_MS;
-  const timeLeft = group.queue.size > 0 ? group.timeToConnect(time) : Infinity;
-  // A node's clients all lose it at once, and then queue for TLS handshakes, where redials only add load.
-  // So the first dial gets half of the time to itself.
-  const { lostAt } = router.servers;
-  const pauseEnd = lostAt + Math.min((time + timeLeft - lostAt) / 2, REDIAL_PAUSE_MAX_MS);
-  if (router.credentials && time < pauseEnd) return pauseEnd;
-
-  const stagger = Math.max(Math.min(longest, timeLeft / REDIALS_MAX), REDIAL_STAGGER_MIN_MS);
-  const left = Math.max(group.redialFrom, ...dials.map(({ progressAt }) => progressAt)) + stagger - runningTime(time);
+  const elapsed = runningTime(time) - Math.max(group.redialFrom, ...dials.map(({ progressAt }) => progressAt));
+  const left = Math.max(stagger(router, dials[dials.length - 1], time, elapsed), REDIAL_STAGGER_MIN_MS) - elapsed;
   if (left > 0) return time + left;
 
   const connection = new Connection(router, silent[group.redialCount++ % silent.length], group);
   connection.isRedial = true;
   group.connections.add(connection);
   group.redialFrom = runningTime();
-  return time + stagger;
+  return time + REDIAL_STAGGER_MIN_MS;
 }
 
 /** @param {Connection} connection Returns whether it is a redial, and the first dial to its address may yet succeed. */

@@ -106,10 +106,10 @@ async def slow_server(s):
     await until("the end of the redials", lambda: all(conn.closed for conn in redials), SLACK)
 
 
-@case("After losing a TLS connection, redials wait 5 s and are 2 s apart, so that a reconnect storm does not multiply", stops=(0, 1))
+@case("After losing a TLS connection, each dial gets half of the time left, so that a reconnect storm does not multiply", stops=(0, 1))
 async def storm(s, stops):
     client, node = await behind_balancers(s, "b" * 99, tls=1)
-    await s.hold(client, lease=30, keep=1)
+    lock = await s.hold(client, lease=14, keep=1)
     renewal = await s.next("K")  # The first event of the lock's watch causes it.
     node.reads_after, before = 60, len(s.connections)
     if stops:
@@ -120,7 +120,8 @@ async def storm(s, stops):
     await until("two redials", lambda: len(s.connections) >= before + 3)
     first, second, third = (conn.opened for conn in s.connections[before:before + 3])
     between("the first redial came", second - first, 5, 5)
-    between("the second redial came", third - second, 2, 2)
+    left = lock.began + 14 - second
+    between("the second redial came", third - second, (left - 3) / 2, left / 2)  # The loss is up to 3 s before the lease ends.
 
 
 @case("In an outage, redials do not defeat the backoff from a server that is slow to say that it is not ready")

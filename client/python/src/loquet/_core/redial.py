@@ -15,6 +15,7 @@ from .. import _limits as limits
 if TYPE_CHECKING:
     from .connection import Connection
     from .router import Router
+    from .server_selection import Server
 
 
 def start_redial(router: Router) -> float:
@@ -24,19 +25,22 @@ def start_redial(router: Router) -> float:
     has_untried = any(not each.dials and not each.failure for each in servers)
     if not silent or has_untried or sum(each.is_redial for each in _dials(router)) >= limits.REDIALS_MAX:
         return inf
-    is_outage = router.servers.failed_dials > limits.REDIALS_MAX and all(each.failure for each in silent)
-    longest = limits.REDIAL_STAGGER_MAX if router.config.tls or is_outage else limits.STAGGER_MAX
-    wanted_by = router.queue.wanted_by(now)
-    stagger = max(min(longest, (wanted_by - now) / limits.REDIALS_MAX), limits.REDIAL_STAGGER_MIN)
-    left = max(each.redial_from for each in silent) + stagger - router.scheduler.running
-    if router.config.tls:
-        # A node's clients all lose it at once, and then queue for TLS handshakes, where redials only add load.
-        # So the first dial gets half of the time to itself.
-        left = max(left, router.lost_at + min((wanted_by - router.lost_at) / 2, limits.REDIAL_PAUSE_MAX) - now)
+    elapsed = router.scheduler.running - max(each.redial_from for each in silent)
+    left = max(_stagger(router, silent, now - elapsed), limits.REDIAL_STAGGER_MIN) - elapsed
     if left > limits.EPSILON:
         return now + left
     router.dial(min(silent, key=attrgetter("redial_from")), is_redial=True)
-    return now + stagger
+    return now + limits.REDIAL_STAGGER_MIN
+
+
+def _stagger(router: Router, silent: list[Server], step_at: float) -> float:
+    """Returns how long the latest dial runs alone after its last step."""
+    left = router.queue.wanted_by(router.scheduler.now) - step_at
+    # A node's clients all lose it at once, and then queue for TLS handshakes, where redials only add load.
+    if router.config.tls and step_at < router.lost_at + limits.HANDSHAKE_TIMEOUT:
+        return min(left / 2, limits.RECONNECT_STAGGER_MAX)
+    is_outage = router.servers.failed_dials > limits.REDIALS_MAX and all(each.failure for each in silent)
+    return min(left / limits.REDIALS_MAX, limits.REDIAL_STAGGER_MAX if router.config.tls or is_outage else limits.STAGGER_MAX)
 
 
 def end_redials(router: Router, winner: Connection) -> None:

@@ -66,8 +66,8 @@ public final class Limits {
     static final double REDIAL_STAGGER_MIN = 0.1;
     /** The longest stagger of a redial with TLS or in an outage, when other clients are dialing too. */
     static final double REDIAL_STAGGER_MAX = 2;
-    /** The longest time without redials after losing a TLS connection: half the handshake timeout. */
-    static final double REDIAL_PAUSE_MAX = 5;
+    /** The longest stagger of a redial after losing a TLS connection: half the handshake timeout. */
+    static final double RECONNECT_STAGGER_MAX = 5;
     /** While a dial is overdue, the host names are resolved again at this interval. */
     static final double LOOKUP_GAP = 1;
     /** The most concurrent dials to a healthy server. */

@@ -21,14 +21,9 @@ final class Redials {
         this.router = router;
     }
 
-    /**
-     * Reports the loss of a ready server. Its clients all lose it at once, and then queue for TLS handshakes, where redials only add load.
-     * So the first dial gets half of the time to itself.
-     */
-    void pause() {
-        if (usesTls) {
-            lostAt = scheduler.now;
-        }
+    /** Reports the loss of a ready server. */
+    void noteLoss() {
+        lostAt = scheduler.now;
     }
 
     /** Starts a redial if one is due. Returns the time at which to call this method again. */
@@ -47,12 +42,8 @@ final class Redials {
         if (next == null) {
             return Limits.NEVER;
         }
-        boolean isOutage = router.servers.failedDials > Limits.REDIALS_MAX && next.failure != null;
-        double longest = usesTls || isOutage ? Limits.REDIAL_STAGGER_MAX : Limits.STAGGER_MAX;
-        double wantedBy = router.queue.wantedBy(scheduler.now);
-        double stagger = Math.max(Math.min(longest, (wantedBy - scheduler.now) / Limits.REDIALS_MAX), Limits.REDIAL_STAGGER_MIN);
-        double pauseEnd = lostAt + Math.min((wantedBy - lostAt) / 2, Limits.REDIAL_PAUSE_MAX);
-        double left = Math.max(from + stagger - scheduler.running, pauseEnd - scheduler.now);
+        double elapsed = scheduler.running - from;
+        double left = Math.max(stagger(next, scheduler.now - elapsed), Limits.REDIAL_STAGGER_MIN) - elapsed;
         if (left > Limits.EPSILON) {
             return scheduler.now + left;
         }
@@ -62,7 +53,18 @@ final class Redials {
         if (dials().stream().noneMatch(each -> each.isComputing)) { // Another handshake would only slow down a JVM that is short of CPU.
             router.dialer.connect(next).isRedial = true;
         }
-        return scheduler.now + stagger;
+        return scheduler.now + Limits.REDIAL_STAGGER_MIN;
+    }
+
+    /** Returns how long the latest dial runs alone after its last step. */
+    private double stagger(Server next, double stepAt) {
+        double left = router.queue.wantedBy(scheduler.now) - stepAt;
+        // A node's clients all lose it at once, and then queue for TLS handshakes, where redials only add load.
+        if (usesTls && stepAt < lostAt + Limits.HANDSHAKE_TIMEOUT) {
+            return Math.min(left / 2, Limits.RECONNECT_STAGGER_MAX);
+        }
+        boolean isOutage = router.servers.failedDials > Limits.REDIALS_MAX && next.failure != null;
+        return Math.min(left / Limits.REDIALS_MAX, usesTls || isOutage ? Limits.REDIAL_STAGGER_MAX : Limits.STAGGER_MAX);
     }
 
     /** Closes the redials, and the dials that a redial has overtaken, because {@code winner} has found a ready server. */

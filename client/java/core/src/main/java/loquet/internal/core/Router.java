@@ -346,7 +346,7 @@ final class Router {
     private void reportDisconnect(Server server, String text) {
         if (server.announced) {
             server.announced = false;
-            dialer.redials.pause();
+            dialer.redials.noteLoss();
             Failure failure = Failure.of(Failure.Kind.UNAVAILABLE, text);
             core.report(new Report(Event.Kind.DISCONNECTED, null, 0, server.endpoint, Double.NaN, failure));
         }
