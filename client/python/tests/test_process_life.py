@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import loquet
-from loquet._limits import COPY_RESTARTS_MAX, IDLE_COPIES_MAX
+from loquet._limits import IDLE_COPIES_MAX
 from support import Case, until
 
 ROWS = "def rows(key='k'):\n    with client.lock(key, lease=200):\n        yield from range(9)\n"
@@ -91,8 +91,13 @@ class Pickling(Case):
         before, copies = descriptors(), [copy.copy(self.other) for _ in range(4 * IDLE_COPIES_MAX)]
         lock, observer = copies[0].lock("held"), copies[1].election("held").observe()
         next(observer)
+        kept = []
         for each in copies:
-            each.lock("k").release()
+            try:
+                with each.lock("k") as released:
+                    each.lock("held")
+            except loquet.Held as error:
+                kept += error, released
         until(lambda: descriptors() <= before + 5 * (IDLE_COPIES_MAX + 2))
         copies[2].close()
         lock.release()
@@ -104,17 +109,18 @@ class Pickling(Case):
             before, copies = descriptors(), [copy.copy(loquet.AsyncClient(self.endpoint)) for _ in range(4 * IDLE_COPIES_MAX)]
             async with copies[0].lock("held"):
                 for each in copies + copies[1:2]:
-                    async with each.lock("k"):
-                        pass
+                    async with each.lock("k") as released:
+                        kept.append([released, await asyncio.gather(each.lock("held"), return_exceptions=True)])
                 self.assertLess(descriptors(), before + 2 * IDLE_COPIES_MAX)
             for each in copies:
                 await each.aclose()
 
+        kept = []
         asyncio.run(main())
 
     def test_copies_in_lasting_use_stop_reconnecting(self):
         copies = [copy.copy(self.other) for _ in range(IDLE_COPIES_MAX + 1)]
-        rounds = [[each._running("k")[0] for each in copies] for _ in range(COPY_RESTARTS_MAX + 2)]
+        rounds = [[each._running("k")[0] for each in copies] for _ in range(3)]
         self.assertEqual(rounds[-1], rounds[-2])
 
     def test_a_copy_warns_once_that_it_keeps_the_default_endpoint(self):

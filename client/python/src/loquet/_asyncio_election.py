@@ -120,14 +120,7 @@ class AsyncElection(BaseElection):
 
     async def leader(self) -> ElectionState:
         """Returns the current state of the key. The read is linearizable."""
-        try:
-            driver, _pin = self._client._running()
-            read = ReadState(driver.core, self._key)
-            await driver.call(read)
-        except LoquetError as error:
-            error.key = self.key
-            raise
-        return read.state
+        return (await self._client._run(self.key, lambda core: ReadState(core, self._key))).state
 
     def observe(self) -> AsyncObserver:
         """Like `Election.observe`, for use with `async for`."""

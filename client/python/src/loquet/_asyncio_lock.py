@@ -41,10 +41,10 @@ def _new_event(driver: AsyncDriver) -> asyncio.Event:
 class _LossListener:
     """Tells the application of a loss. The core refers to this and not to the lock, so that it can notice a dropped lock."""
 
-    __slots__ = ("_client", "_pin", "event", "entered")
+    __slots__ = ("_client", "pin", "event", "entered")
 
     def __init__(self, client: AsyncClient, pin: object) -> None:
-        self._client, self._pin = client, pin  # These references keep the driver open as long as the lock is in use.
+        self._client, self.pin = client, pin  # These references keep the driver open as long as the lock is in use.
         self.event: asyncio.Event | None = None  # created on demand, because it is larger than the lock
         self.entered: AsyncLock | None = None  # the lock, while its `async with` block runs
 
@@ -117,6 +117,7 @@ class AsyncLock(BaseLock):
             self._report_release(error)
             raise
         finally:
+            self._listener.pin = None
             if self._acquired_at:
                 self._report_release(None)
 
@@ -163,9 +164,11 @@ class AsyncLock(BaseLock):
             return self
         except LoquetError as error:
             self._report_acquire(began, error)
+            self._listener.pin = None  # A traceback may keep this lock.
             raise
         except BaseException:
             self._driver.run(operation.abandon)
+            self._listener.pin = None
             raise
 
     def _cancel(self, delay: float = 0.005) -> None:

@@ -15,6 +15,7 @@ from ._blocking_lock import Lock, LockSet, OnLost
 from ._client import BaseClient
 from ._clock import now
 from ._core.acquire import Acquire
+from ._core.core import Core
 from ._core.operations import Adopt, CheckToken, CloseDropped, Query
 from ._core.scheduler import Operation
 from ._decorator import Key, KeySource, as_current, refuse_generator, refuse_unstarted
@@ -27,15 +28,6 @@ from ._pool_arguments import Items, frozen, limit_and_pool
 
 F = TypeVar("F", bound=Callable[..., Any])
 Op = TypeVar("Op", bound=Operation)
-
-
-def _run(driver: BlockingDriver, key: str, operation: Op) -> Op:
-    try:
-        driver.call(operation)
-    except LoquetError as error:
-        error.key = key
-        raise
-    return operation
 
 
 class Client(BaseClient):
@@ -188,7 +180,7 @@ class Client(BaseClient):
             def guarded(*args: Any, **kwargs: Any) -> Any:
                 name = key_for(*args, **kwargs)
                 with self.lock(name, wait=wait, lease=lease, limit=limit, pool=pool, count=count, on_lost=on_lost, value=value,
-                               max_hold=max_hold, keep_at_least=keep_at_least) as lock:
+                               max_hold=max_hold, **newer) as lock:
                     with as_current(lock):
                         result = function(*args, **kwargs)
                     refuse_unstarted(function, result)
@@ -196,6 +188,7 @@ class Client(BaseClient):
 
             return cast(F, guarded)
 
+        newer: dict[str, Any] = {"keep_at_least": keep_at_least} if keep_at_least else {}  # A subclass's `lock` may predate it.
         source = KeySource(fixed_key, key, template)
         milliseconds("wait", wait, 0), milliseconds("lease", lease, 1), value_of(value), hold_seconds(max_hold), keep_ms(keep_at_least)
         pool = frozen(limit, pool, count)
@@ -206,8 +199,8 @@ class Client(BaseClient):
 
         A failure raises an error. The lock may end right after the check, so prefer fencing where the resource allows it.
         """
-        checked, (driver, _pin) = (key_of(key), token_of(token)), self._running(key)
-        return _run(driver, key, CheckToken(driver.core, *checked)).result
+        checked = key_of(key), token_of(token)
+        return self._run_operation(key, lambda core: CheckToken(core, *checked)).result
 
     def who(self, key: str, index: int = 0) -> Holder | None:
         """Returns a holder of the key, or None. `index` selects among several holders; 0 is the oldest."""
@@ -215,8 +208,8 @@ class Client(BaseClient):
 
     def status(self, key: str, index: int = 0) -> Status:
         """Returns the numbers of holders and waiters of the key, even if `who` would return None."""
-        checked, (driver, _pin) = (key_of(key), checked_int("index", index, 0, 999)), self._running(key)
-        return _run(driver, key, Query(driver.core, *checked)).status
+        checked = key_of(key), checked_int("index", index, 0, 999)
+        return self._run_operation(key, lambda core: Query(core, *checked)).status
 
     def close(self) -> None:
         """Aborts pending calls, finishes pending releases and closes all connections, within about 2 s.
@@ -233,6 +226,18 @@ class Client(BaseClient):
 
     def __exit__(self, *exception: object) -> None:
         self.close()
+
+    def _run_operation(self, key: str, create: Callable[[Core], Op]) -> Op:
+        driver, pin = self._running(key)
+        try:
+            operation = create(driver.core)
+            driver.call(operation)
+        except LoquetError as error:
+            error.key = key
+            raise
+        finally:
+            del pin  # A traceback may keep this frame.
+        return operation
 
     def _running(self, key: str) -> tuple[BlockingDriver, object]:
         """Returns the driver, and a pin that the caller must keep while it uses the driver."""

@@ -170,14 +170,7 @@ class Election(BaseElection):
 
     def leader(self) -> ElectionState:
         """Returns the current state of the key. The read is linearizable."""
-        driver, _pin = self._client._running(self.key)
-        read = ReadState(driver.core, self._key)
-        try:
-            driver.call(read)
-        except LoquetError as error:
-            error.key = self.key
-            raise
-        return read.state
+        return self._client._run_operation(self.key, lambda core: ReadState(core, self._key)).state
 
     def observe(self) -> Observer:
         """Returns an iterator over the current state and later ones. It skips states if it is read slowly, and outlasts outages."""

@@ -33,7 +33,7 @@ class LossListener:
     """Tells the application of a loss. The core refers to this and not to the lock, so that it can notice a dropped lock."""
 
     def __init__(self, client: Client, pin: object, on_lost: OnLost) -> None:
-        self._client, self._pin = client, pin  # These references keep the driver open as long as the lock is in use.
+        self._client, self.pin = client, pin  # These references keep the driver open as long as the lock is in use.
         self._on_lost = on_lost
         self._blocked = signals.blocked() if on_lost else None
         self.events: dict[int, threading.Event] = {}  # by process ID, because an inherited event may be locked forever
@@ -130,6 +130,8 @@ class Lock(BaseLock):
         except BaseException:
             driver.abandon(release)
             raise
+        finally:
+            self._listener.pin = None
         if self._acquired_at:
             self._report_release(None)
 
@@ -175,6 +177,7 @@ class Lock(BaseLock):
             self._driver.call(operation)
         except LoquetError as error:
             self._report_acquire(began, error)
+            self._listener.pin = None  # A traceback may keep this lock.
             raise
         if self._driver.reporter.hook:
             self._report_acquire(began, None)

@@ -15,23 +15,24 @@ from ._io.driver import Driver, NetworkFactory
 from ._io.network import Network
 from ._reporter import OnEvent, Reporter
 
-_OWN_ATTRIBUTES = ("_settings", "_reporter", "_drivers", "_driver", "_closed", "_temporary_starts")
+_OWN_ATTRIBUTES = ("_settings", "_reporter", "_drivers", "_driver", "_closed", "_copy_starts")
 
 
 class _Pin:
-    """Keeps the driver of a copied client open for as long as a call, a lock, an observer or `_recent_pins` refers to it.
+    """Keeps the driver of a copied client open for as long as a call, a lock, an observer or a queue below refers to it.
 
     A worker of Dask or a similar framework gets a copy with every task, and may keep thousands that it never uses again.
     """
 
 
 _recent_pins: deque[_Pin] = deque(maxlen=limits.IDLE_COPIES_MAX)
+_reused_pins: deque[_Pin] = deque(maxlen=limits.REUSED_COPIES_MAX)
 
 
 class BaseClient:
     _network: NetworkFactory = Network
     _closed = False
-    _temporary_starts = 0  # how many more of its drivers get a pin; later ones last as long as the client
+    _copy_starts: int | None = None  # how many drivers it has started, or None if it is no copy
 
     def __init__(self, endpoints: str | Iterable[str] | None = None, *, name: str | None = None, tls: bool | None = None,
                  cert: File = None, key: File = None, ca: File = None, on_event: OnEvent = None) -> None:
@@ -57,19 +58,19 @@ class BaseClient:
             return driver.pin()
         finalizer = weakref.finalize(self, close)
         finalizer.atexit = False
-        if self._temporary_starts > 0:
-            self._temporary_starts -= 1
+        if self._copy_starts is not None:
             pin = _Pin()
             weakref.finalize(pin, finalizer).atexit = False
             driver.pin = weakref.ref(pin)
-            _recent_pins.append(pin)
+            (_reused_pins if self._copy_starts else _recent_pins).append(pin)
+            self._copy_starts += 1
         return driver.pin()
 
 
 def _restore(kind: type[BaseClient], arguments: dict[str, Any]) -> BaseClient:
     client = kind.__new__(kind)
     BaseClient.__init__(client, **arguments)
-    client._temporary_starts = limits.COPY_RESTARTS_MAX
+    client._copy_starts = 0
     if arguments["endpoints"] == DEFAULT_ENDPOINT:
         client._settings.uses_default_endpoint = True
         _command_config.warn_copy_once()

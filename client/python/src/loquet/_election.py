@@ -49,6 +49,7 @@ class BaseObserver:
 
     _watch: tuple[Driver, Observation] | None = None  # set by the first step of the iteration
     _seen: tuple[ElectionState, int] | None = None
+    _pin: object = None  # keeps the driver open
     _closed = False
 
     def __init__(self, key: bytes) -> None:
@@ -62,7 +63,7 @@ class BaseObserver:
 
     def _cancel(self) -> None:
         """Ends the watch without waiting, so it is safe in any thread, signal handler or finalizer."""
-        self._closed = True
+        self._closed, self._pin = True, None
         if self._watch and not self._watch[1].done:
             driver, observation = self._watch
             observation.is_wanted = False

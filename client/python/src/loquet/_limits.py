@@ -79,4 +79,4 @@ FIRST_LEASE_MS = 60_000  # the initial lease of an acquire that wants more than 
 RENEW_INTERVAL_MAX, RENEW_RETRY_MAX = 60.0, 10.0  # maximum intervals between renewals, and between failed ones
 
 IDLE_COPIES_MAX = 16  # copied or unpickled clients that keep their thread and their five descriptors while they are unused
-COPY_RESTARTS_MAX = 3  # A copy that needs them again this often is in lasting use, and keeps them.
+REUSED_COPIES_MAX = 96  # further ones that have needed them again; all fit into the usual limit of 1,024 descriptors
