@@ -232,6 +232,10 @@ func (c *connection) prepare(r *request) *Error {
 		r.claim.nextAttempt(&r.requestFrame, c.level)
 	case r.op == opWho && c.level >= levelDetails:
 		r.op = opDetails
+	case r.minHold != nil:
+		if rest := r.minHold.rest(c.router.leaseClock()); rest > 0 {
+			r.op, r.lease = renewal(r.key, r.number, rest).op, rest
+		}
 	case r.extend > 0 && c.level >= levelExtendOnly:
 		r.op, r.lease = opExtendOnly, r.extend
 	case r.op == opWatch || r.op == opCheck: // A fresh ID keeps late responses from matching another request.

@@ -202,7 +202,7 @@ func (c *connection) refusal(q *requestFrame, reason byte) *Error {
 		if q.op == opWatch {
 			return fail(ErrInvalid, "%s does not allow this kind of watch", c.server)
 		}
-		return fail(ErrInvalid, "the servers do not allow a lease of %v (see max_lease)", q.lease)
+		return fail(ErrInvalid, "the servers do not allow a lease of %v (see max_lease, which also limits KeepAtLeast)", q.lease)
 	case reasonLevel:
 		if level, _ := q.needs(); level > 0 {
 			return c.belowLevel(q)

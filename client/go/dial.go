@@ -120,7 +120,9 @@ func (rt *router) add(c *connection, reason byte) {
 
 // suspendExceptReleases is like suspend, but still sends the queued releases, which a cluster in quarantine accepts.
 func (c *connection) suspendExceptReleases(why *Error) {
-	releases := c.router.queues[idempotentKind].extract(func(r *request) bool { return r.op == opRelease })
+	releases := c.router.queues[idempotentKind].extract(func(r *request) bool {
+		return r.op == opRelease && (r.minHold == nil || r.minHold.rest(c.router.leaseClock()) == 0)
+	})
 	c.suspend(why)
 	for _, r := range releases {
 		c.enqueue(r)

@@ -78,12 +78,12 @@ func (l *lockState) endAfterRenewal() {
 	<-l.renewalSlot
 }
 
-// leaveToExpire sets the lease to rest. If it may last longer, a release follows when the hold ends. The caller must have
-// set l.release.isBusy.
-func (l *lockState) leaveToExpire(lease, rest time.Duration) outcome {
-	c, began := l.client, time.Now()
-	got := l.callRelease(renewal(l.key, l.token, rest), lease)
-	if got.op == opNotHeld {
+// leaveToExpire sets the lease to the rest of the hold. If it may last longer, a release follows when the hold ends. The
+// caller must have set l.release.isBusy.
+func (l *lockState) leaveToExpire(lease time.Duration) outcome {
+	c := l.client
+	got := l.callRelease(requestFrame{op: opRelease, number: l.token, key: l.key, minHold: &l.minHold}, lease)
+	if got.op == opNotHeld || got.op == opRelease {
 		return got
 	}
 	hasStray := l.release.unanswered || l.validity.hasStray // No renewal changes the validity any longer.
@@ -92,13 +92,9 @@ func (l *lockState) leaveToExpire(lease, rest time.Duration) outcome {
 			"loquet: the key may stay held beyond KeepAtLeast: an unanswered renewal may still arrive and extend the lease",
 			slog.String("key", printable(l.key)))
 	}
-	if mayOutlast := got.err != nil || hasStray || time.Since(began) > deadlineMargin; !mayOutlast || !c.router.enter() {
-		return got
-	}
-	go l.releaseAfterMinHold(lease)
-	if got.err != nil {
-		got.err = got.err.because(errInBackground)
-		got.err.text += "; the release follows in the background after KeepAtLeast"
+	if mayOutlast := got.err != nil || hasStray || c.router.leaseClock()-got.sentAt > deadlineMargin; mayOutlast && c.router.enter() {
+		l.release.continues = true
+		go l.releaseAfterMinHold(lease)
 	}
 	return got
 }

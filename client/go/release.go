@@ -19,6 +19,7 @@ type releaseState struct {
 	calls      int
 	op         byte // the response; 0 if there is none yet
 	unanswered bool // an attempt without a response may have been executed
+	continues  bool // the background may have freed the key
 	pending    *pendingRelease
 }
 
@@ -70,8 +71,8 @@ func (l *lockState) sendRelease(lease time.Duration) (*server, *Error) {
 	var got outcome
 	cause := context.Cause(l.ctx)
 	if !errors.Is(cause, ErrNotHeld) && !l.isReleaseDone() {
-		if rest := l.minHold.rest(l.client.router.leaseClock()); rest > 0 {
-			got = l.leaveToExpire(lease, rest)
+		if l.minHold.rest(l.client.router.leaseClock()) > 0 {
+			got = l.leaveToExpire(lease)
 		} else {
 			got = l.callRelease(requestFrame{op: opRelease, number: l.token, key: l.key}, lease)
 		}
@@ -81,7 +82,7 @@ func (l *lockState) sendRelease(lease time.Duration) (*server, *Error) {
 		return got.server, cause.(*Error)
 	// If an unanswered attempt already released the lock, the retry gets opNotHeld. So opNotHeld means that the lock
 	// was lost only if every attempt got a response.
-	case l.release.op == opNotHeld && !l.release.unanswered:
+	case l.release.op == opNotHeld && !l.release.unanswered && !l.release.continues:
 		return got.server, l.notHeldError()
 	}
 	return got.server, got.err
@@ -91,8 +92,7 @@ func (l *lockState) isReleaseDone() bool {
 	return l.release.op != 0 || l.release.pending != nil && l.release.pending.isDone.Load()
 }
 
-// callRelease sends q, which is the release or the renewal in its place. It leaves a release to the background if no
-// server responds in time.
+// callRelease sends the release q, and leaves it to the background if no server responds in time.
 func (l *lockState) callRelease(q requestFrame, lease time.Duration) outcome {
 	rt, state, began := l.client.enterForRelease(), &l.release, time.Now()
 	got := l.releaseThrough(rt, q, requestTimeout)
@@ -113,9 +113,10 @@ func (l *lockState) callRelease(q requestFrame, lease time.Duration) outcome {
 	switch {
 	case got.err == nil && state.pending != nil && got.origin == l.origin:
 		state.pending.isDone.Store(true)
-	case got.isTransient() && q.op == opRelease && rt.lifetime.Err() == nil:
+	case got.isTransient() && rt.lifetime.Err() == nil:
 		if state.pending == nil || state.pending.router != rt || time.Now().After(state.pending.deadline) {
-			state.pending, state.unanswered = rt.releaseInBackground(l.key, l.token, lease, l.origin), true
+			state.pending, state.continues = rt.newPendingRelease(q, lease, l.origin), true
+			rt.queueRelease(state.pending)
 		}
 		got.err = got.err.because(errInBackground)
 		got.err.text += "; the release continues in the background"

@@ -142,6 +142,8 @@ type requestFrame struct {
 	// extend applies only to renewals. If it is nonzero and the server has levelExtendOnly, the renewal is sent as
 	// opExtendOnly, with extend as its lease.
 	extend time.Duration
+	// minHold applies only to releases. While it lasts, the release is sent as a renewal for its rest.
+	minHold *minHold
 }
 
 // A response is a frame from server to client.

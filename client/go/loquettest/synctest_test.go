@@ -75,6 +75,7 @@ func TestKeepAtLeastEndsOnTimeAfterAnOutage(t *testing.T) {
 		s.SetAvailable(true)
 		acquire(t, s.Client(), "k", loquet.Wait(time.Hour))
 		after(time.Minute)
+		is(t, lock.Release(), nil)
 	})
 }
 

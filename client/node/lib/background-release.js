@@ -21,6 +21,7 @@ const { Op, renewFrame } = require('./wire');
  * @import {Claim} from './claim'
  * @import {Connection} from './connection'
  * @import {Result} from './idempotent-request'
+ * @import {Frame} from './wire'
  */
 
 /**
@@ -29,14 +30,14 @@ const { Op, renewFrame } = require('./wire');
  * @property {bigint} token
  * @property {number} lease
  * @property {Connection | undefined} grantedBy only its cluster instance gets the background release
- * @property {number} [rest] if above 0, `release` sets the lease to this, and does not continue in the background
- * @property {() => void} [onReleased] called if the background release has freed the key
+ * @property {import('./min-hold').MinHold} [minHold] while it lasts, the release is sent as a renewal for its rest
+ * @property {() => void} [onReleased] called if the background release has freed the key, or left it to expire
  */
 
 /**
  * A release or abandon in the background.
  * @typedef {object} Task
- * @property {import('./wire').Frame} frame
+ * @property {Frame | (() => Frame)} frame
  * @property {number} deadline
  * @property {{grantedBy?: Connection, claim?: Claim, signals?: AbortSignal[]}} options
  * @property {(result: Result) => void} onEnd
@@ -46,7 +47,10 @@ const { Op, renewFrame } = require('./wire');
 const deadlineFor = (lease) => now() + lease + RELEASE_GRACE_MS;
 
 /** @param {Grant} grant */
-const releaseFrame = ({ key, token }) => ({ op: Op.RELEASE, text: key, id: token });
+const releaseFrame = ({ key, token, minHold }) => () => {
+  const rest = minHold?.rest(now());
+  return rest ? renewFrame(key, token, rest) : { op: Op.RELEASE, text: key, id: token };
+};
 
 /** @param {Result} result */
 const isUnanswered = ({ failure }) => failure?.type === UnavailableError || failure?.type === TlsError;
@@ -69,13 +73,12 @@ class BackgroundReleases {
    */
   async release(grant, deadline = now() + REQUEST_TIMEOUT_MS) {
     const router = this.#router;
-    const frame = grant.rest ? renewFrame(grant.key, grant.token, grant.rest) : releaseFrame(grant);
-    const result = await router.track(sendIdempotent(router, frame, { deadline }));
+    const result = await router.track(sendIdempotent(router, releaseFrame(grant), { deadline }));
     if (result.failure?.type === ClosedError) {
       const next = await router.successor().releases.release(grant, deadline);
       return { ...next, uncertain: result.uncertain || next.uncertain };
     }
-    if (!result.failure || !isUnanswered(result) || grant.rest) return result;
+    if (!result.failure || !isUnanswered(result)) return result;
     (router.closing.aborted ? router.successor().releases : this).#continueRelease(grant);
     const text = `${result.failure.text}; the release continues in the background`;
     return { ...result, failure: { ...result.failure, text } };
@@ -90,7 +93,7 @@ class BackgroundReleases {
 
   /** @param {Grant} grant */
   #continueRelease(grant) {
-    this.#continue(`${grant.token} ${grant.key}`, {
+    this.#continue(`${grant.minHold ? 'keep' : 'free'} ${grant.token} ${grant.key}`, {
       frame: releaseFrame(grant),
       deadline: deadlineFor(grant.lease),
       options: { grantedBy: grant.grantedBy },
@@ -125,7 +128,7 @@ class BackgroundReleases {
 
   /** @param {Grant} grant @param {Result} result that of its release in the background */
   #reportRelease(grant, result) {
-    if (result.response?.op === Op.RELEASE) grant.onReleased?.();
+    if (result.response && result.response.op !== Op.NOT_HELD) grant.onReleased?.();
     if (!result.failure || result.failure.type === ClosedError) return;
     this.#router.events.log('warn', errorOf(grant.key, 'released', result).message, 'release');
   }

@@ -135,7 +135,8 @@ function ofReason(reason, { op, text }, server, identity) {
     case Reason.NO_RIGHT: return final(DeniedError,
       `${identity} lacks the right '${isRead ? 'see' : 'lock'}' on '${text}'`);
     case Reason.RANGE: return final(InvalidError,
-      `${server} does not allow ${op === Op.WATCH ? 'this kind of watch' : 'a lease this long (see max_lease)'}`);
+      op === Op.WATCH ? `${server} does not allow this kind of watch`
+        : `${server} does not allow a lease this long (see max_lease, which also limits keepAtLeast)`);
     case Reason.LEVEL: return final(InvalidError,
       `the feature level of the cluster at ${server} is too low: upgrade all servers, then raise the level`);
     case Reason.NO_LEADER: return noLeader(server);

@@ -56,7 +56,7 @@ class Lease {
   #detached = false;
   /** Whether an earlier release got no response, so that a retry may find the lock already released. */
   #unansweredRelease = false;
-  /** Whether an attempt may have freed the key without a response to its caller. */
+  /** Whether an attempt may have freed the key without a response to its caller, or has left it to expire. */
   #mayBeReleased = false;
   /** @type {LostError | undefined} */ #loss;
   /** @type {AbortController | undefined} backs `signal`; created lazily because it is expensive */ #work;
@@ -208,9 +208,10 @@ class Lease {
   /** @param {import('./min-hold').MinHoldTerms} terms */
   beginMinHold(terms) {
     const minHold = this.#minHold = new MinHold(terms, now());
-    this.#router.simulation?.afterFakeTime(() => {
+    const { simulation } = this.#router;
+    simulation?.atFakeTime(() => { // The rest was computed in real time, so the fake server's lease is too long.
       minHold.endsAt = now();
-      if (this.#release) this.#router.releases.releaseAt(this.#grant, minHold.endsAt);
+      if (this.#mayBeReleased) simulation.expire(this.key, this.token);
     }, terms.keep);
   }
 
@@ -292,16 +293,16 @@ class Lease {
       renewal.stop.abort();
       await renewal.done;
     }
-    const startedAt = now();
-    const rest = minHold.rest(startedAt);
-    const result = await releases.release({ ...this.#grant, rest });
-    if (rest === 0 || result.response?.op === Op.NOT_HELD) return result;
+    const result = await releases.release({ ...this.#grant, minHold });
+    if (result.response?.op === Op.RELEASE || result.response?.op === Op.NOT_HELD) return result;
+    this.#mayBeReleased ||= !result.failure;
     this.#hasStray ||= result.uncertain;
     if (this.#hasStray && !result.failure) {
       events.log('warn', `'${this.key}' may stay held beyond keepAtLeast: an unanswered renewal may still arrive and `
         + 'extend the lease', 'keepAtLeast');
     }
-    const mayOutlast = result.failure || this.#hasStray || now() > startedAt + DEADLINE_MARGIN_MS;
+    const mayOutlast = result.failure || this.#hasStray
+      || now() >= Math.min(result.sentAt + DEADLINE_MARGIN_MS, minHold.endsAt);
     if (mayOutlast) releases.releaseAt(this.#grant, minHold.endsAt);
     return result;
   }

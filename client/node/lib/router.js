@@ -39,6 +39,8 @@ const { LEVEL_CLAIMS, LEVEL_WATCH, Op } = require('./wire');
  * @property {(router: Router, connection: Connection) => import('node:net').Socket} connect
  * @property {(callback: () => void, ms: number) => () => void} afterFakeTime calls `callback` once the test has advanced
  *   its fake timers by `ms`, and returns a function that cancels the call
+ * @property {(callback: () => void, ms: number) => void} atFakeTime likewise, but while the test advances them
+ * @property {(key: string, token: bigint) => void} expire ends a grant's lease
  * @property {(key: string, token: bigint) => boolean} holds false if the test has revoked a grant that was on its way
  * @property {(key: string, token: bigint) => void} onLockEnd called when the client stops renewing a grant
  */

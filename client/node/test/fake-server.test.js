@@ -288,7 +288,7 @@ test('keepAtLeast outlasts failed work, is no loss, and follows fake timers', as
   await turn();
   assert.equal(server.holders('k').length, 1);
   advance(1000);
-  await until(() => server.holders('k').length === 0);
+  assert.deepEqual(server.holders('k'), []);
   assert.deepEqual(kinds, ['acquired', 'released']);
 });
 

@@ -10,6 +10,7 @@ from loquet._core.acquire import Acquire
 from loquet._core.lease import HELD_TOO_LONG, NOT_HELD, Lease
 from loquet._core.lease_set import AcquireAll, LeaseSet
 from loquet._core.observer import Observation
+from loquet._core.min_hold import MinHold
 from loquet._core.operations import Close, CloseDropped
 from loquet._core.release import Release
 from loquet.testing._session import Session
@@ -108,6 +109,16 @@ class BackgroundReleases(Outages):
             self.is_down = False
             self.wait(2.1)
             self.assertEqual((close.done, self.holders(released.key), len(self.holders(held.key))), (True, [], 1))
+
+    def test_a_dropped_client_releases_at_the_end_of_a_minimum_hold(self):
+        self.start()
+        lease, = self.hold_many(1, lease=200)
+        lease.min_hold, lease.has_stray = MinHold(20_000, 200_000, self.now), True
+        self.iterate(Release(lease).start)
+        self.wait(0.1)
+        self.iterate((close := CloseDropped(self.core)).start)
+        self.wait(23)
+        self.assertEqual((close.done, self.count("R")), (True, 1))
 
     def test_releases_during_and_after_a_close_outlast_an_outage(self):
         self.start()

@@ -8,7 +8,7 @@ const { HeldError, PoolMismatchError } = require('../errors');
 const { placeInPool } = require('../lease');
 const { Session } = require('./session');
 const { Table } = require('./table');
-const { settledAfterFakeTime } = require('./timers');
+const { afterFakeTime, settledAfterFakeTime } = require('./timers');
 
 /**
  * @import * as api from '../../testing'
@@ -44,6 +44,11 @@ class FakeServer {
     const simulation = {
       connect: (router, connection) => this.#connect(router, connection),
       afterFakeTime: settledAfterFakeTime,
+      atFakeTime: afterFakeTime,
+      expire: (key, token) => {
+        const grant = this.#table.find(key, token);
+        if (grant) this.#onLeaseEnd(grant);
+      },
       holds: (key, token) => this.#table.find(key, token) !== undefined,
       onLockEnd: (key, token) => {
         const grant = this.#table.find(key, token);

@@ -51,4 +51,4 @@ function afterAnyTime(callback, ms) {
   return () => cancels.forEach((cancel) => cancel());
 }
 
-module.exports = { settledAfterFakeTime, afterAnyTime };
+module.exports = { afterFakeTime, settledAfterFakeTime, afterAnyTime };

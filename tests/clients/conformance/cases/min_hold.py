@@ -4,6 +4,7 @@ import asyncio
 
 from .leases import lost
 from .real_server import Observer, serve
+from .releases import restore
 
 from tests.clients.conformance.case_fixture import LEVEL_4, SLACK, Skipped, between, case, sleep_until, until
 from tests.clients.conformance.driver_process import Late, need
@@ -58,15 +59,34 @@ async def longer_work(s, level):
     await s.only(1, "R", 0)
 
 
-@case("Releasing a lock that has reached its maximum hold time does not end its minimum hold")
+@case("Releasing a lock that has reached its maximum hold time leaves the rest of its minimum hold")
 async def after_a_loss(s):
     require_option(s)
     s.serve("KR")
     client = await s.start()
-    lock = await s.hold(client, keep=1, keep_at_least=60, max_hold=0.3)
+    lock = await s.hold(client, lease=60, keep=1, keep_at_least=20, max_hold=0.3)
     await lost(client, lock)
     await client.release(lock).gives("lost")
     await s.only(0, "R")
+    await until("the lease is shortened", lambda: s.seen("K"))
+    ends_with_hold(s.seen("K")[-1], lock.request.at + 20)
+
+
+@case("After an outage, a release sets the lease to what is then left of the hold", sender=("call", "background"))
+async def after_an_outage(s, sender):
+    require_option(s)
+    client = await s.start(**LEVEL_4)
+    lock = await s.hold(client, lease=60, keep_at_least=30)
+    s.servers[0].crash()
+    await asyncio.sleep(0.2)
+    call = client.release(lock)
+    await (asyncio.sleep(2) if sender == "call" else call.gives("unavailable", "unknown"))
+    restore(s)
+    s.serve("K")
+    await until("the lease is shortened", lambda: s.seen("K"))
+    ends_with_hold(s.seen("K")[0], lock.request.at + 30)
+    await call
+    await s.only(0, "R", 0)
 
 
 @case("The keys of a failed set are released at once")
@@ -126,7 +146,8 @@ async def real_server(s):
     address = await serve(s, "--max-lease", "300s")
     client, observer = await s.client([address]), await Observer().connect(s, address)
     for seconds in (0.5, 301, 86401):
-        await client.acquire(keep_at_least=seconds).gives("invalid")
+        text = (await client.acquire(keep_at_least=seconds).gives("invalid")).text
+        need("keepatleast" in text.lower().replace("_", ""), f"the option is not named: {text}")
     await client.release(await client.acquire("longest", keep_at_least=300).gives("ok")).gives("ok")
     lock = await client.acquire(pool=1, keep=1, keep_at_least=2).gives("ok")
     await client.release(lock).gives("ok")

@@ -21,6 +21,7 @@ from .._wire import OP_ABANDON, OP_RELEASE
 from .claim import Claim
 from .connection import Connection
 from .idempotent_request import IdempotentRequest
+from .min_hold import MinHold
 from .request import RetryPolicy
 from .scheduler import Alarm, Operation, Steps
 
@@ -34,6 +35,7 @@ class _Terms(NamedTuple):
     deadline: float
     granted_by: Connection | None
     claim: Claim | None
+    min_hold: MinHold | None
     outlasts_close: bool
 
 
@@ -52,10 +54,11 @@ class BackgroundReleases:
     def __len__(self) -> int:
         return len(self._waiting) + len(self._running)
 
-    def add(self, key: bytes, number: int, lease_ms: int, granted_by: Connection | None, claim: Claim | None = None) -> None:
+    def add(self, key: bytes, number: int, lease_ms: int, granted_by: Connection | None, claim: Claim | None = None,
+            min_hold: MinHold | None = None) -> None:
         if (key, number) not in self._running:
             deadline = self._core.scheduler.now + lease_ms / 1000 + limits.RELEASE_GRACE
-            self._waiting[key, number] = _Terms(deadline, granted_by, claim, self._core.closed and not claim)
+            self._waiting[key, number] = _Terms(deadline, granted_by, claim, min_hold, self._core.closed and not claim)
             self._fill()
 
     def drop_oldest(self) -> None:
@@ -90,8 +93,10 @@ class _BackgroundRelease(Operation):
     def steps(self) -> Steps:
         key, number = self._grant
         call = IdempotentRequest(self._core.router, OP_ABANDON if self._terms.claim else OP_RELEASE, number, key)
-        call.policy, (call.deadline, call.granted_by, call.claim, _) = RetryPolicy.ENDLESS, self._terms
+        call.policy, (call.deadline, call.granted_by, call.claim, call.min_hold, _) = RetryPolicy.ENDLESS, self._terms
         yield from call.run(self, call.deadline - self.scheduler.now)
+        if call.min_hold and call.answered.op != OP_RELEASE and not call.min_hold.rest_ms(self.scheduler.now):
+            yield from self.steps()  # The hold has ended meanwhile, and `add` has ignored the release that was due then.
 
     def finish(self, error: LoquetError | None) -> None:
         has_just_failed = error and not self.done and not isinstance(error, Closed)

@@ -297,6 +297,8 @@ class Connection:
                 self._make_attempt(request)
             elif self.level >= LEVEL_DETAILS and request.op == OP_WHO:
                 request.op = OP_DETAILS
+            elif request.min_hold and (rest_ms := request.min_hold.rest_ms(scheduler.now)):
+                request.op, request.lease_ms = wire.OP_RENEW if rest_ms <= limits.BASIC_MAX_MS else wire.OP_EXTEND, rest_ms
             elif request.op == OP_RELEASE:
                 self._expect_input()
             if not self.load:

@@ -28,6 +28,7 @@ class Core:
         self.losses: deque[tuple[Any, Lease]] = deque()  # Output for the driver: each lease that was lost, after its `holder`.
         self.watches: dict[Operation, None] = {}  # the operations that may run for ever without a caller
         self.abandons = BackgroundReleases(self)
+        self.delayed_releases: set[Lease] = set()  # They wait for the end of a minimum hold.
         self.notice_after = limits.EARLY_NOTICE_AFTER  # A driver that must not read between renewals sets infinity.
         self.closed = False
         self.nobody = Operation()  # stands in for the operation of a request that nobody waits for any longer

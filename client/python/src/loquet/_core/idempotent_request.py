@@ -16,6 +16,7 @@ from .._wire import OP_EXTEND, OP_EXTEND_ONLY, OP_RELEASE, OP_RENEW, PLAIN_RENEW
 from .claim import Claim
 from .hedge import hedge_delay, response_timeout
 from .instance_conflict import INSTANCE_CONFLICT, OTHER_INSTANCE, check_instances
+from .min_hold import MinHold
 from .request import Failure, Request, RetryPolicy
 from .router import Router
 from .scheduler import Operation
@@ -44,6 +45,7 @@ class IdempotentRequest:
     claim: Claim | None = None  # the claim to abandon
     token = 0  # the token to check
     granted_by: Connection | None = None  # see Request.granted_by
+    min_hold: MinHold | None = None  # see Request.min_hold
     # An attempt that the creator has already submitted, and when it did so, by the running clock.
     first: Request | None = None
     began = 0.0
@@ -97,7 +99,7 @@ class IdempotentRequest:
     def _new_attempt(self, operation: Operation) -> Request:
         request = Request(operation, self._op, self._number, self._key, self._real_deadline())
         request.lease_ms, request.policy, request.extend_ms = self._lease_ms, self.policy, self.extend_ms
-        request.claim, request.granted_by, request.token = self.claim, self.granted_by, self.token
+        request.claim, request.granted_by, request.token, request.min_hold = self.claim, self.granted_by, self.token, self.min_hold
         request.wanted_by = min(max(request.deadline, self.overtime), self.wanted_by)
         return request
 

@@ -157,7 +157,13 @@ class Lease(Timer):
         self.lease_ms = self.next_lease_ms()
         self.until = min(self.until, self.scheduler.now + self._valid_seconds(self.lease_ms))
 
+    def release_after_min_hold(self) -> None:
+        if self.min_hold and self not in self.core.delayed_releases:
+            self.scheduler.set(Alarm(self._end_min_hold), self.min_hold.ends())
+            self.core.delayed_releases.add(self)
+
     def _end_min_hold(self) -> None:
+        self.core.delayed_releases.discard(self)
         self.min_hold = None
         if not self.core.closed:
             self.release_in_background()
@@ -256,12 +262,12 @@ class Lease(Timer):
     def release_in_background(self) -> None:
         """Releases the lock without waiting for the response, but not before its minimum hold ends."""
         self.released = True
-        if self.min_hold and self.kept_ms():
-            self.scheduler.set(Alarm(self._end_min_hold), self.min_hold.ends())
+        if self.kept_ms():
+            self.release_after_min_hold()
             self.stop()
             self.end_renewal()
-            return
-        self.core.releases.add(self.key, self.token, self.lease_ms, self.confirmed_by.connection if self.confirmed_by else None)
+        granted_by = self.confirmed_by.connection if self.confirmed_by else None
+        self.core.releases.add(self.key, self.token, self.lease_ms, granted_by, min_hold=self.min_hold)
         self.stop()
 
     # Renewing.

@@ -129,6 +129,6 @@ class CloseDropped(Close):
     """Closes a client that the application has dropped. Nobody waits for that, so its background releases get their time."""
 
     def steps(self) -> Steps:
-        while self._core.releases or self._core.abandons:
+        while self._core.releases or self._core.abandons or self._core.delayed_releases:
             yield self.scheduler.now + limits.TIMER_DELAY_MAX
         yield from super().steps()

@@ -40,7 +40,8 @@ def request_failure(request: Request, reason: int, describe: Callable[[str], str
     if reason == wire.F_RANGE and request.op == wire.OP_CHECK:
         return Failure(Invalid, describe("does not accept this token"))
     if reason == wire.F_RANGE:
-        return Failure(Invalid, describe(f"does not allow a lease of {request.lease_ms / 1000:g} s (see max_lease)"))
+        seconds = request.lease_ms / 1000
+        return Failure(Invalid, describe(f"does not allow a lease of {seconds:g} s (see max_lease, which also limits keep_at_least)"))
     if reason == wire.F_LEVEL:
         return Failure(Invalid, "the cluster's feature level is too low: upgrade all servers, then raise the level")
     if reason == wire.F_SUPERSEDED and request.op in wire.ATTEMPTS:

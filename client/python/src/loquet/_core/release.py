@@ -7,7 +7,7 @@ from .._errors import LoquetError, TlsError, Unavailable, Unknown
 from .._event import MAY_OUTLAST
 from .._wire import OP_NOT_HELD, OP_RELEASE
 from .idempotent_request import IdempotentRequest
-from .lease import HELD_TOO_LONG, NOT_HELD, Lease, renewal_op
+from .lease import HELD_TOO_LONG, NOT_HELD, Lease
 from .scheduler import Operation, Steps
 
 
@@ -46,10 +46,8 @@ class Release(Operation):
         lease.stop()
         if lease.min_hold:
             yield from self._await_renewal()
-            if lease.kept_ms():
-                yield from self._leave_to_expire()
-                return
         call = IdempotentRequest(lease.core.router, OP_RELEASE, lease.token, lease.key)
+        call.min_hold = lease.min_hold
         if lease.loss and lease.confirmed_by:  # The lease may have ended long ago, and another instance may reuse its token.
             call.granted_by = lease.confirmed_by.connection
         try:
@@ -58,9 +56,20 @@ class Release(Operation):
             lease.release_in_background()
             error.args = (f"{error}; the release continues in the background",)
             raise
+        except LoquetError:
+            if lease.kept_ms():
+                lease.release_after_min_hold()
+            raise
+        finally:
+            lease.has_stray |= call.unanswered
         # NOT_HELD normally means that the lock was lost. After a retry, it may only mean that an earlier attempt to
         # release the lock succeeded.
         self._was_held = response.op != OP_NOT_HELD or call.unanswered
+        if call.answered.op != OP_RELEASE and response.op != OP_NOT_HELD:  # The lease is now the rest of the minimum hold.
+            if lease.has_stray:
+                lease.report(MAY_OUTLAST)
+            if lease.has_stray or self.scheduler.now > call.answered.sent_at + limits.DEADLINE_MARGIN:
+                lease.release_after_min_hold()
 
     def _await_renewal(self) -> Steps:
         """Gives a renewal in flight a moment, because it would extend the minimum hold if it arrived last."""
@@ -68,28 +77,6 @@ class Release(Operation):
         while lease.renewal and lease.kept_ms() and self.scheduler.now < deadline:
             yield self.scheduler.now + limits.RECHECK
         lease.end_renewal()
-
-    def _leave_to_expire(self) -> Steps:
-        """Sets the lease to the rest of the minimum hold. If it may last longer, a release follows when the hold ends."""
-        lease, began, rest_ms = self._lease, self.scheduler.now, self._lease.kept_ms()
-        call = IdempotentRequest(lease.core.router, renewal_op(rest_ms), lease.token, lease.key, rest_ms)
-        try:
-            response = yield from call.run(self, limits.REQUEST_TIMEOUT)
-        except LoquetError as error:
-            lease.release_in_background()
-            if not lease.core.closed:
-                error.args = (f"{error}; the release follows in the background after keep_at_least",)
-            raise
-        finally:
-            lease.has_stray |= call.unanswered
-        if response.op == OP_NOT_HELD:
-            self._was_held = call.unanswered
-            return
-        self._was_held = True
-        if lease.has_stray:
-            lease.report(MAY_OUTLAST)
-        if lease.has_stray or self.scheduler.now > began + limits.DEADLINE_MARGIN:
-            lease.release_in_background()
 
     def abandon(self) -> None:
         self.start()

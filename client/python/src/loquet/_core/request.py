@@ -19,6 +19,7 @@ from .._wire import (ATTEMPTS, CLAIM_PREFIX, DETAILS_HOLDER, OP_ABANDON, OP_ACQU
                      OP_RENEW, OP_SHARE, OP_VALUE, OP_WATCH, OP_WHO, RENEWALS, WATCH_ONCE, Response, encode, encode_acquire, encode_release,
                      pack_attempt)
 from .claim import Claim
+from .min_hold import MinHold
 from .pool import Pool
 from .scheduler import Timer
 
@@ -47,7 +48,7 @@ class RetryPolicy(enum.Enum):
 class Request:
     __slots__ = ("operation", "op", "number", "key", "deadline", "lease_ms", "limit", "extend_ms", "waits", "policy", "queued_at",
                  "sent_at", "sent_running", "connection", "response", "failure", "is_open", "unwanted", "abandoned", "value", "claim",
-                 "granted_by", "pool", "sends_list", "token", "wanted_by")
+                 "granted_by", "pool", "sends_list", "token", "wanted_by", "min_hold")
     value: bytes  # set only for acquires
     sends_list: bool  # set only for acquires; whether a server has asked for the pool's list
     token: int  # set only for idempotent requests; the token that a check asks about
@@ -70,6 +71,7 @@ class Request:
         self.waits = False
         self.claim: Claim | None = None  # for ABANDON, and for an acquire once an attempt of its call has been sent as CLAIM or POOL
         self.granted_by: Connection | None = None  # for a release that only the granting cluster instance may get
+        self.min_hold: MinHold | None = None  # While it lasts, a release is sent as a renewal for its rest.
         self.policy: RetryPolicy | None = None
         # State.
         self.queued_at = self.sent_at = self.sent_running = inf

@@ -195,7 +195,8 @@ class Router:
 
     def send_releases(self, connection: Connection) -> None:
         for request in [each for each in self.queue.idempotent if each.op == OP_RELEASE]:
-            if not (request.granted_by and are_unrelated(connection, request.granted_by)):
+            is_renewal = request.min_hold and request.min_hold.rest_ms(self.scheduler.now)
+            if not is_renewal and not (request.granted_by and are_unrelated(connection, request.granted_by)):
                 connection.send(request)
                 self.queue.remove(request)
 

@@ -438,8 +438,16 @@ public final class Lease implements Holding {
         }
     }
 
-    /** Leaves the release to the background, where it waits for the end of the minimum hold. */
+    /** Leaves the release to the background, which first cuts the lease to the rest of a minimum hold. */
     void continueRelease() {
+        boolean shortens = backgroundRelease == null && isKept();
+        releaseAfterMinHold();
+        if (shortens) {
+            Shortening.startIfNeeded(this);
+        }
+    }
+
+    void releaseAfterMinHold() {
         if (backgroundRelease == null) {
             backgroundRelease = grant();
             if (isKept()) {

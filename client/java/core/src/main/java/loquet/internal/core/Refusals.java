@@ -27,7 +27,7 @@ final class Refusals {
         return switch (reason) {
             case Reason.NO_RIGHT -> Failure.of(Kind.DENIED, identity + " lacks the right '" + right + "' on " + Text.quoted(request.key));
             case Reason.RANGE -> Failure.of(Kind.INVALID, connection.describe(request.op == Op.WATCH ? "does not support this kind of watch"
-                    : "does not allow a lease of " + Text.seconds(request.leaseMs) + " (see max_lease)"));
+                    : "does not allow a lease of " + Text.seconds(request.leaseMs) + " (see max_lease, which also limits keepAtLeast)"));
             case Reason.LEVEL -> Failure.of(Kind.INVALID, LEVEL_TOO_LOW);
             case Reason.OTHER_POOL -> otherPool(request.key, "");
             case Reason.MAX_WATCHES -> Failure.of(Kind.BUSY, connection.describe("has reached its limit on watches (max_watches)"));

@@ -74,9 +74,9 @@ final class Release extends Operation<Void> {
                 core.config.warnings().accept("an unanswered renewal may still arrive and extend the lease beyond keepAtLeast: ",
                         Text.quoted(key));
             }
-            boolean mayOutlast = isRenewed ? lease.hasStray || scheduler.now > slowAt : call.failure() != null;
+            boolean mayOutlast = isRenewed ? lease.hasStray || scheduler.now > slowAt : call.failure() != null && call.isSettled();
             if (mayOutlast) {
-                lease.continueRelease();
+                lease.releaseAfterMinHold();
             }
             conclude();
         });

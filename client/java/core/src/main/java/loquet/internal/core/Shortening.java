@@ -40,7 +40,7 @@ final class Shortening {
         return call;
     }
 
-    /** Starts the call for a client that is closing, whose timeout ends it. */
+    /** Starts the call in the background. The timeout of closing the client ends it. */
     static void startIfNeeded(Lease lease) {
         IdempotentRequest call = ifNeeded(lease, Limits.RELEASE_GRACE);
         if (call != null && !lease.core.router.isClosed()) {
