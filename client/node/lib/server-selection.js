@@ -38,7 +38,7 @@ const anyOf = (servers) => servers[Math.floor(Math.random() * servers.length)];
 /**
  * Like dns.lookup, but reports an exception too, as from a test tool that blocks the network.
  * @param {string} host
- * @param {(error: NodeJS.ErrnoException | null, found: dns.LookupAddress[]) => void} done
+ * @param {(error: NodeJS.ErrnoException | null, found: import('node:dns').LookupAddress[]) => void} done
  */
 function resolve(host, done) {
   try {
