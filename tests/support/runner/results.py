@@ -24,8 +24,8 @@ class Result:
     cases: list[Case] = dataclasses.field(default_factory=list)
     problem: str = ""  # why the part failed
     did_run: bool = True
-    elapsed_s: float = 0
-    cpu_s: float = 0
+    elapsed_s: float = dataclasses.field(default=0, compare=False)
+    cpu_s: float = dataclasses.field(default=0, compare=False)
 
     def having(self, outcome: str) -> list[Case]:
         return [case for case in self.cases if case.outcome == outcome]
