@@ -54,7 +54,7 @@ class Nodes(PageCase):
 
         def shows_work():
             client.release(b"hot", self.hold(client, "hot"))
-            return re.fullmatch(r"[12] \| (?!0 )[\d.]+( \| ≤ [\d.]+ m?s){2}", " | ".join(self.texts("#figures b")))
+            return re.fullmatch(r"[12] \| (?!0 )[\d.]+( \| ≤ [\d.]+\xa0m?s){2}", " | ".join(self.texts("#figures b")))
 
         self.until("all figures show the work", lambda: shows_work() and len(self.texts("#figures polyline")) >= 4)
         self.see("#hot li:first-child", "hot")
