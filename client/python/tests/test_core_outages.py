@@ -13,6 +13,7 @@ from loquet._core.observer import Observation
 from loquet._core.min_hold import MinHold
 from loquet._core.operations import Close, CloseDropped
 from loquet._core.release import Release
+from loquet._core.scheduler import Alarm
 from loquet.testing._session import Session
 from test_core_watches import Watching
 
@@ -118,6 +119,19 @@ class BackgroundReleases(Outages):
         self.wait(0.1)
         self.iterate((close := CloseDropped(self.core)).start)
         self.wait(23)
+        self.assertEqual((close.done, self.count("R")), (True, 1))
+
+    def test_an_interruption_does_not_lose_the_release_at_the_end_of_a_minimum_hold(self):
+        self.start()
+        lease, = self.hold_many(1, lease=200)
+        lease.min_hold, lease.has_stray = MinHold(20_000, 200_000, self.now), True
+        self.iterate(Release(lease).start)
+        self.wait(19)
+        with mock.patch.object(Alarm, "fire", side_effect=KeyboardInterrupt):
+            self.core.scheduler.advance(self.now + 1.5)
+            self.assertRaises(KeyboardInterrupt, self.core.scheduler.run)
+        self.iterate(self.core.recover, (close := CloseDropped(self.core)).start)
+        self.wait(4)
         self.assertEqual((close.done, self.count("R")), (True, 1))
 
     def test_releases_during_and_after_a_close_outlast_an_outage(self):

@@ -28,7 +28,7 @@ class Core:
         self.losses: deque[tuple[Any, Lease]] = deque()  # Output for the driver: each lease that was lost, after its `holder`.
         self.watches: dict[Operation, None] = {}  # the operations that may run for ever without a caller
         self.abandons = BackgroundReleases(self)
-        self.delayed_releases: set[Lease] = set()  # They wait for the end of a minimum hold.
+        self.delayed_releases: dict[Lease, tuple[Alarm, float]] = {}  # the alarm for the end of each minimum hold, and its time
         self.notice_after = limits.EARLY_NOTICE_AFTER  # A driver that must not read between renewals sets infinity.
         self.closed = False
         self.nobody = Operation()  # stands in for the operation of a request that nobody waits for any longer
@@ -64,6 +64,8 @@ class Core:
         self.renewal_queue.recover()
         self.notices.recover()
         self.releases.recover()
+        for alarm, when in self.delayed_releases.values():
+            self.scheduler.set(alarm, when)
         for lease in self.all_leases():
             if lease.monitored:
                 self.scheduler.set(lease, self.scheduler.now)

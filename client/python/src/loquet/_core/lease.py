@@ -159,14 +159,14 @@ class Lease(Timer):
 
     def release_after_min_hold(self) -> None:
         if self.min_hold and self not in self.core.delayed_releases:
-            self.scheduler.set(Alarm(self._end_min_hold), self.min_hold.ends())
-            self.core.delayed_releases.add(self)
+            self.core.delayed_releases[self] = Alarm(self._end_min_hold), self.min_hold.ends()
+            self.scheduler.set(*self.core.delayed_releases[self])
 
     def _end_min_hold(self) -> None:
-        self.core.delayed_releases.discard(self)
         self.min_hold = None
         if not self.core.closed:
             self.release_in_background()
+        del self.core.delayed_releases[self]
 
     # Monitoring.
 
