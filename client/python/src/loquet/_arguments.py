@@ -83,6 +83,11 @@ def hold_seconds(time: Seconds | None) -> float:
     return seconds
 
 
+def keep_ms(time: Seconds | None) -> int:
+    """Validates `keep_at_least`. Returns 0 if it is off."""
+    return 0 if time is None or time in (0, timedelta()) else milliseconds("keep_at_least", time, 1)
+
+
 def checked_int(what: str, number: int, minimum: int, maximum: int) -> int:
     if type(number) is int and minimum <= number <= maximum:
         return number

@@ -9,7 +9,7 @@ import weakref
 from collections.abc import Awaitable, Callable, Iterable
 from typing import Any, TypeVar, cast
 
-from ._arguments import SHARED, Seconds, Value, checked_int, hold_seconds, key_of, keys_of, milliseconds, token_of, value_of
+from ._arguments import SHARED, Seconds, Value, checked_int, hold_seconds, keep_ms, key_of, keys_of, milliseconds, token_of, value_of
 from ._asyncio_election import AsyncElection
 from ._asyncio_lock import Acquiring, AsyncLock, AsyncLockSet, check_loop
 from ._client import BaseClient
@@ -22,7 +22,6 @@ from ._decorator import Key, KeySource, as_current, refuse_generator
 from ._errors import Closed, Held, LoquetError
 from ._holder import Holder, Status, TokenCheck
 from ._io.aio import AsyncDriver
-from ._lock import keep_ms
 from ._pool_arguments import Items, frozen, limit_and_pool
 
 F = TypeVar("F", bound=Callable[..., Awaitable[Any]])

@@ -9,7 +9,7 @@ import threading
 from collections.abc import Callable, Iterable
 from typing import Any, TypeVar, cast
 
-from ._arguments import SHARED, Seconds, Value, checked_int, hold_seconds, key_of, keys_of, milliseconds, token_of, value_of
+from ._arguments import SHARED, Seconds, Value, checked_int, hold_seconds, keep_ms, key_of, keys_of, milliseconds, token_of, value_of
 from ._blocking_election import Election
 from ._blocking_lock import Lock, LockSet, OnLost
 from ._client import BaseClient
@@ -23,7 +23,6 @@ from ._errors import Closed, Held, Invalid, LoquetError
 from ._holder import Holder, Status, TokenCheck
 from ._io.blocking import BlockingDriver
 from ._io.uwsgi import driver_class
-from ._lock import keep_ms
 from ._pool_arguments import Items, frozen, limit_and_pool
 
 F = TypeVar("F", bound=Callable[..., Any])

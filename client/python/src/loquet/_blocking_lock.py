@@ -175,9 +175,10 @@ class Lock(BaseLock):
     def _obtain(self, operation: Operation, began: float) -> None:
         try:
             self._driver.call(operation)
-        except LoquetError as error:
-            self._report_acquire(began, error)
+        except BaseException as error:
             self._listener.pin = None  # A traceback may keep this lock.
+            if isinstance(error, LoquetError):
+                self._report_acquire(began, error)
             raise
         if self._driver.reporter.hook:
             self._report_acquire(began, None)

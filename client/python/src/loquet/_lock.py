@@ -5,11 +5,10 @@ from __future__ import annotations
 import os
 import weakref
 from collections.abc import Callable
-from datetime import timedelta
 from typing import NoReturn, Optional
 
 from . import _limits as limits
-from ._arguments import Seconds, hold_seconds, milliseconds
+from ._arguments import Seconds, hold_seconds, keep_ms, milliseconds
 from ._clock import now
 from ._core.lease import Lease
 from ._core.min_hold import MinHold
@@ -21,11 +20,6 @@ from ._event import Event
 from ._holder import quoted
 from ._io.driver import Driver
 from ._reporter import logger
-
-
-def keep_ms(time: Seconds | None) -> int:
-    """Validates `keep_at_least`. Returns 0 if it is off."""
-    return 0 if time is None or time in (0, timedelta()) else milliseconds("keep_at_least", time, 1)
 
 
 class AlreadyAcquired(Invalid, AttributeError):

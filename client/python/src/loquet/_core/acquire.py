@@ -17,9 +17,9 @@ from .._wire import (ATTEMPTS, FAILED_REASON, GRANT_TOKEN, LEVEL_CLAIMS, LIMITS,
                      OP_TIMEOUT, OP_VALUE, OP_WHO, encode)
 from .idempotent_request import IdempotentRequest
 from .instance_conflict import INSTANCE_CONFLICT, check_instances
-from .lease import Lease, fits_basic_frame
+from .lease import Lease
 from .refusals import NEEDS_LIST
-from .request import Request, RetryPolicy
+from .request import Request, RetryPolicy, fits_basic_frame
 from .scheduler import Backoff, Operation, Steps
 
 if TYPE_CHECKING:

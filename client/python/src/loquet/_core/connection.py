@@ -23,7 +23,7 @@ from .claim import Claim
 from .instance_conflict import INSTANCE_CONFLICT, OTHER_INSTANCE, are_unrelated, conflict
 from .redial import end_redials
 from .refusals import CLOSE_REASONS, NOT_READY, REASONS, pool_mismatch, request_failure
-from .request import Failure, Request, RetryPolicy, WatchRequest
+from .request import Failure, Request, RetryPolicy, WatchRequest, renewal_op
 from .server_selection import Server
 
 if TYPE_CHECKING:
@@ -298,7 +298,7 @@ class Connection:
             elif self.level >= LEVEL_DETAILS and request.op == OP_WHO:
                 request.op = OP_DETAILS
             elif request.min_hold and (rest_ms := request.min_hold.rest_ms(scheduler.now)):
-                request.op, request.lease_ms = wire.OP_RENEW if rest_ms <= limits.BASIC_MAX_MS else wire.OP_EXTEND, rest_ms
+                request.op, request.lease_ms = renewal_op(rest_ms), rest_ms
             elif request.op == OP_RELEASE:
                 self._expect_input()
             if not self.load:

@@ -20,11 +20,11 @@ from .. import _limits as limits
 from .._errors import LoquetError, Lost, Unknown
 from .._event import LEAKED, Event
 from .._holder import quoted
-from .._wire import OP_EXTEND, OP_NOT_HELD, OP_RENEW
+from .._wire import OP_NOT_HELD
 from .idempotent_request import IdempotentRequest
 from .min_hold import MinHold
 from .pool import Pool
-from .request import Request
+from .request import Request, renewal_op
 from .scheduler import Alarm, Operation, Steps, Timer
 
 if TYPE_CHECKING:
@@ -34,15 +34,6 @@ if TYPE_CHECKING:
 NOT_HELD = "its lease expired, or another client released it"
 RELEASED = "it was released"
 HELD_TOO_LONG = "it has reached its maximum hold time (max_hold)"
-
-
-def fits_basic_frame(lease_ms: int) -> bool:
-    """Returns whether the lease fits the basic ACQUIRE and RENEW frames, which every server version supports."""
-    return lease_ms % 1000 == 0 and 0 < lease_ms <= limits.BASIC_MAX_MS
-
-
-def renewal_op(lease_ms: int) -> str:
-    return OP_RENEW if fits_basic_frame(lease_ms) else OP_EXTEND
 
 
 class Lease(Timer):

@@ -19,9 +19,9 @@ from .. import _limits as limits
 from .._errors import Invalid, LoquetError
 from .._wire import OP_NOT_HELD
 from .hedge import response_timeout
-from .lease import RELEASED, Lease, renewal_op
+from .lease import RELEASED, Lease
 from .renewal import Renewal
-from .request import Request, RetryPolicy
+from .request import Request, RetryPolicy, renewal_op
 from .scheduler import Alarm, Steps
 
 if TYPE_CHECKING:

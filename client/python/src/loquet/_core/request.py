@@ -14,10 +14,11 @@ from collections.abc import Callable
 from math import ceil, inf
 from typing import TYPE_CHECKING, NamedTuple
 
+from .. import _limits as limits
 from .._errors import LoquetError, Unknown
-from .._wire import (ATTEMPTS, CLAIM_PREFIX, DETAILS_HOLDER, OP_ABANDON, OP_ACQUIRE, OP_CHECK, OP_CLAIM, OP_DETAILS, OP_POOL, OP_RELEASE,
-                     OP_RENEW, OP_SHARE, OP_VALUE, OP_WATCH, OP_WHO, RENEWALS, WATCH_ONCE, Response, encode, encode_acquire, encode_release,
-                     pack_attempt)
+from .._wire import (ATTEMPTS, CLAIM_PREFIX, DETAILS_HOLDER, OP_ABANDON, OP_ACQUIRE, OP_CHECK, OP_CLAIM, OP_DETAILS, OP_EXTEND, OP_POOL,
+                     OP_RELEASE, OP_RENEW, OP_SHARE, OP_VALUE, OP_WATCH, OP_WHO, RENEWALS, WATCH_ONCE, Response, encode, encode_acquire,
+                     encode_release, pack_attempt)
 from .claim import Claim
 from .min_hold import MinHold
 from .pool import Pool
@@ -25,6 +26,15 @@ from .scheduler import Timer
 
 if TYPE_CHECKING:
     from .connection import Connection
+
+
+def fits_basic_frame(lease_ms: int) -> bool:
+    """Returns whether the lease fits the basic ACQUIRE and RENEW frames, which every server version supports."""
+    return lease_ms % 1000 == 0 and 0 < lease_ms <= limits.BASIC_MAX_MS
+
+
+def renewal_op(lease_ms: int) -> str:
+    return OP_RENEW if fits_basic_frame(lease_ms) else OP_EXTEND
 
 
 class Failure(NamedTuple):
