@@ -5,11 +5,11 @@ import "time"
 // A leaseValidity tracks how long a lease can be relied on and when to renew it. It never reads the clock: callers pass in
 // leaseClock readings.
 type leaseValidity struct {
-	lease      time.Duration // the lease that renewals request
-	unanswered time.Duration // shortest lease of any unanswered renewal; that renewal may yet override a later one
-	renewAt    time.Duration
-	lostAt     time.Duration
-	hasStray   bool // an unanswered renewal may still arrive and extend the lease
+	lease          time.Duration // the lease that renewals request
+	unanswered     time.Duration // shortest lease of any unanswered renewal; that renewal may yet override a later one
+	renewAt        time.Duration
+	lostAt         time.Duration
+	leftUnanswered bool // an unanswered renewal may still arrive and extend the lease
 }
 
 // lessDrift subtracts 10% from a lease, because NTP may slow the clock by that much.
@@ -40,7 +40,7 @@ func (t *leaseValidity) shorten(lease, now time.Duration) {
 
 // recordRenewal updates the validity with the outcome of a renewal.
 func (t *leaseValidity) recordRenewal(lease time.Duration, got *outcome) {
-	t.hasStray = t.hasStray || got.unanswered
+	t.leftUnanswered = t.leftUnanswered || got.unanswered
 	if got.mayShorten {
 		t.unanswered = min(t.unanswered, lease)
 	}

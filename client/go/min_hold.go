@@ -86,13 +86,14 @@ func (l *lockState) leaveToExpire(lease time.Duration) outcome {
 	if got.op == opNotHeld || got.op == opRelease {
 		return got
 	}
-	hasStray := l.release.unanswered || l.validity.hasStray // No renewal changes the validity any longer.
-	if hasStray && got.err == nil && c.events.hasLogger() {
+	leftUnanswered := l.release.unanswered || l.validity.leftUnanswered // No renewal changes the validity any longer.
+	if leftUnanswered && got.err == nil && c.events.hasLogger() {
 		c.events.log.write(l.values, slog.LevelWarn,
-			"loquet: the key may stay held beyond KeepAtLeast: an unanswered renewal may still arrive and extend the lease",
+			"loquet: the key may stay held beyond KeepAtLeast: an unanswered renewal may still arrive and extend the lease. "+
+				"Keep the client open until the hold ends, or use loquet force-release",
 			slog.String("key", printable(l.key)))
 	}
-	if mayOutlast := got.err != nil || hasStray || c.router.leaseClock()-got.sentAt > deadlineMargin; mayOutlast && c.router.enter() {
+	if mayOutlast := got.err != nil || leftUnanswered || c.router.leaseClock()-got.sentAt > deadlineMargin; mayOutlast && c.router.enter() {
 		l.release.continues = true
 		go l.releaseAfterMinHold(lease)
 	}

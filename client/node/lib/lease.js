@@ -49,7 +49,7 @@ class Lease {
   /** @type {(() => void) | undefined} */ #cancelFakeHold;
   /** @type {MinHold | undefined} */ #minHold;
   /** Whether an unanswered renewal may still arrive and extend the lease. */
-  #hasStray;
+  #leftUnanswered;
   /** Whether the 'released' or 'lost' event was emitted. */
   #endReported = false;
   #ended = false;
@@ -88,7 +88,7 @@ class Lease {
     this.#validity = new LeaseValidity(router.locks, lease, grant);
     this.#schedule();
     this.limitHold(maxHold);
-    this.#hasStray = grant.uncertain;
+    this.#leftUnanswered = grant.uncertain;
     if (minHold) this.beginMinHold(minHold);
   }
 
@@ -296,12 +296,12 @@ class Lease {
     const result = await releases.release({ ...this.#grant, minHold });
     if (result.response?.op === Op.RELEASE || result.response?.op === Op.NOT_HELD) return result;
     this.#mayBeReleased ||= !result.failure;
-    this.#hasStray ||= result.uncertain;
-    if (this.#hasStray && !result.failure) {
+    this.#leftUnanswered ||= result.uncertain;
+    if (this.#leftUnanswered && !result.failure) {
       events.log('warn', `'${this.key}' may stay held beyond keepAtLeast: an unanswered renewal may still arrive and `
-        + 'extend the lease', 'keepAtLeast');
+        + 'extend the lease. Keep the client open until the hold ends, or use loquet force-release', 'keepAtLeast');
     }
-    const mayOutlast = result.failure || this.#hasStray
+    const mayOutlast = result.failure || this.#leftUnanswered
       || now() >= Math.min(result.sentAt + DEADLINE_MARGIN_MS, minHold.endsAt);
     if (mayOutlast) releases.releaseAt(this.#grant, minHold.endsAt);
     return result;
@@ -469,7 +469,7 @@ class Lease {
   #conclude(lease, result, startedAt) {
     const { events, renewals } = this.#router;
     this.#validity.failure = result.failure;
-    this.#hasStray ||= result.uncertain;
+    this.#leftUnanswered ||= result.uncertain;
     // A confirmation counts even if a stall kept it unread past #endsAt: it proves that the lease never expired.
     if (!this.#ended && !this.#validity.update(lease, result, startedAt)) this.#lose(NOT_HELD, { certain: true });
     renewals.leave();

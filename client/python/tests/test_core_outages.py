@@ -114,7 +114,7 @@ class BackgroundReleases(Outages):
     def test_a_dropped_client_releases_at_the_end_of_a_minimum_hold(self):
         self.start()
         lease, = self.hold_many(1, lease=200)
-        lease.min_hold, lease.has_stray = MinHold(20_000, 200_000, self.now), True
+        lease.min_hold, lease.left_unanswered = MinHold(20_000, 200_000, self.now), True
         self.iterate(Release(lease).start)
         self.wait(0.1)
         self.iterate((close := CloseDropped(self.core)).start)
@@ -124,7 +124,7 @@ class BackgroundReleases(Outages):
     def test_an_interruption_does_not_lose_the_release_at_the_end_of_a_minimum_hold(self):
         self.start()
         lease, = self.hold_many(1, lease=200)
-        lease.min_hold, lease.has_stray = MinHold(20_000, 200_000, self.now), True
+        lease.min_hold, lease.left_unanswered = MinHold(20_000, 200_000, self.now), True
         self.iterate(Release(lease).start)
         self.wait(19)
         with mock.patch.object(Alarm, "fire", side_effect=KeyboardInterrupt):

@@ -216,7 +216,7 @@ class Lock(BaseLock):
         finally:
             lease.until, lease.lease_ms, lease.loss = copy.until, copy.lease_ms, lease.loss or copy.loss
             lease.unanswered_ms = min(lease.unanswered_ms, copy.unanswered_ms)
-            lease.min_hold, lease.has_stray = copy.min_hold, lease.has_stray or copy.has_stray
+            lease.min_hold, lease.left_unanswered = copy.min_hold, lease.left_unanswered or copy.left_unanswered
             lease.renew_at = min(lease.renew_at, copy.renew_at)
             self._driver.post(lease.fire)
 

@@ -63,7 +63,8 @@ class Reporter:
         if event.kind == LEAKED:
             self.warn("lock %s was leaked: the application dropped it without releasing it, and it is still being renewed", key)
         elif event.kind == MAY_OUTLAST:
-            self.warn("%s may stay held beyond keep_at_least: an unanswered renewal may still arrive and extend the lease", key)
+            self.warn("%s may stay held beyond keep_at_least: an unanswered renewal may still arrive and extend the lease. "
+                      "Keep the client open until the hold ends, or use loquet force-release", key)
         elif event.kind == NOT_RELEASED:
             self._log(logging.WARNING, "the background release of %s has failed: %s", key, event.error)
         elif not self._was_unreachable:  # A client has a new core after a fork, and in each event loop.

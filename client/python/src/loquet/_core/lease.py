@@ -39,7 +39,7 @@ HELD_TOO_LONG = "it has reached its maximum hold time (max_hold)"
 class Lease(Timer):
     __slots__ = ("core", "scheduler", "key", "lease_ms", "renews", "token", "holder", "handle", "group", "limit", "max_hold", "when",
                  "until", "renew_at", "hold_until", "_notice_at", "confirmed_by", "loss", "released", "settled", "monitored",
-                 "renewal", "attempt", "unanswered_ms", "capped", "hinted", "last_error", "pool", "granted", "min_hold", "has_stray")
+                 "renewal", "attempt", "unanswered_ms", "capped", "hinted", "last_error", "pool", "granted", "min_hold", "left_unanswered")
 
     def __init__(self, core: Core, key: bytes, lease_ms: int, renews: bool) -> None:
         self.core, self.scheduler = core, core.scheduler
@@ -55,7 +55,7 @@ class Lease(Timer):
         self.granted: tuple[int, ...] = ()  # the slots of the grant
         self.max_hold = inf  # in seconds
         self.min_hold: MinHold | None = None
-        self.has_stray = False  # An unanswered renewal may still arrive and extend the lease.
+        self.left_unanswered = False  # An unanswered renewal may still arrive and extend the lease.
         self.when = self.renew_at = inf
         self.until = inf  # when the lock will be declared lost
         self.hold_until = inf  # when `max_hold` is reached
@@ -298,7 +298,7 @@ class Lease(Timer):
                 self.renew_at = min(self.renew_at, self.until - self._valid_seconds(lease_ms) / 2)
             raise
         finally:
-            self.has_stray |= call.unanswered
+            self.left_unanswered |= call.unanswered
         if response.op == OP_NOT_HELD:
             if not self.released:
                 self.lose(NOT_HELD)

@@ -61,14 +61,14 @@ class Release(Operation):
                 lease.release_after_min_hold()
             raise
         finally:
-            lease.has_stray |= call.unanswered
+            lease.left_unanswered |= call.unanswered
         # NOT_HELD normally means that the lock was lost. After a retry, it may only mean that an earlier attempt to
         # release the lock succeeded.
         self._was_held = response.op != OP_NOT_HELD or call.unanswered
         if call.answered.op != OP_RELEASE and response.op != OP_NOT_HELD:  # The lease is now the rest of the minimum hold.
-            if lease.has_stray:
+            if lease.left_unanswered:
                 lease.report(MAY_OUTLAST)
-            if lease.has_stray or self.scheduler.now > call.answered.sent_at + limits.DEADLINE_MARGIN:
+            if lease.left_unanswered or self.scheduler.now > call.answered.sent_at + limits.DEADLINE_MARGIN:
                 lease.release_after_min_hold()
 
     def _await_renewal(self) -> Steps:

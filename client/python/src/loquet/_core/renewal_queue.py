@@ -148,7 +148,7 @@ class RenewalQueue:
 
     def cancel(self, lease: Lease) -> None:
         if request := lease.attempt:
-            lease.has_stray |= bool(request.connection and not request.response)
+            lease.left_unanswered |= bool(request.connection and not request.response)
             self._core.router.withdraw(request)
             lease.attempt, request.operation = None, self._core.nobody
             self.vacate(lease)

@@ -54,7 +54,7 @@ final class Extension extends Operation<Void> {
 
     @Override
     void cleanUp() {
-        lease.hasStray |= call.unanswered;
+        lease.leftUnanswered |= call.unanswered;
         if (call.mayShorten) {
             lease.unansweredMs = Math.min(lease.unansweredMs, leaseMs);
         }

@@ -42,7 +42,7 @@ public final class Lease implements Holding {
     double lingersUntil = Limits.NEVER;
     MinHold minHold = MinHold.NONE;
     /** Whether an unanswered renewal may still arrive and extend the lease. */
-    boolean hasStray;
+    boolean leftUnanswered;
     Failure loss;
     /** The application has released the lock. */
     boolean released;
@@ -147,7 +147,7 @@ public final class Lease implements Holding {
         copy.longestMs = longestMs;
         copy.unansweredMs = unansweredMs;
         copy.minHold = minHold;
-        copy.hasStray = hasStray;
+        copy.leftUnanswered = leftUnanswered;
         copy.until = until;
         copy.confirmedAt = confirmedAt;
         copy.defersLoss = defersLoss;

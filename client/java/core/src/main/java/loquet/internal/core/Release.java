@@ -69,12 +69,12 @@ final class Release extends Operation<Void> {
         call = Shortening.to(lease, lease.minHold.ends(), Limits.REQUEST_TIMEOUT);
         call(call, () -> {
             boolean isRenewed = call.failure() == null && call.result().response.op() != Op.NOT_HELD;
-            lease.hasStray |= call.unanswered;
-            if (isRenewed && lease.hasStray) {
-                core.config.warnings().accept("an unanswered renewal may still arrive and extend the lease beyond keepAtLeast: ",
-                        Text.quoted(key));
+            lease.leftUnanswered |= call.unanswered;
+            if (isRenewed && lease.leftUnanswered) {
+                core.config.warnings().accept("an unanswered renewal may still arrive and extend the lease beyond keepAtLeast. "
+                        + "Keep the client open until the hold ends, or use loquet force-release: ", Text.quoted(key));
             }
-            boolean mayOutlast = isRenewed ? lease.hasStray || scheduler.now > slowAt : call.failure() != null && call.isSettled();
+            boolean mayOutlast = isRenewed ? lease.leftUnanswered || scheduler.now > slowAt : call.failure() != null && call.isSettled();
             if (mayOutlast) {
                 lease.releaseAfterMinHold();
             }
