@@ -80,12 +80,12 @@ class Verdicts(unittest.TestCase):
             self.assertRegex(found[1], r"\nmissed +pairs/s over 0.3.0")
 
     def test_a_distant_cluster_is_compared_with_one_client_and_with_etcd(self):
-        case = "30 ms, 64 connections, all nodes"
+        case = "30 ms, 64 connections, leader"
         for ours, theirs, expected in (
             (run(2, p50=68_000), run(1, p50=80_000), []), (run(2, p50=70_000), run(1, p50=80_000), ["p50 over 1 client"]),
             (run(1, p50=68_000), run(2, p50=67_000), ["p50 over etcd", "pairs/s over etcd"]),
         ):  # fmt: skip
-            data = {"loquet/30 ms, 1 client, follower": series(run(p50=60_000)), "loquet/" + case: series(ours),
+            data = {"loquet/30 ms, 1 client, leader": series(run(p50=60_000)), "loquet/" + case: series(ours),
                     "etcd/" + case: series(theirs)}  # fmt: skip
             self.assertEqual(missed("delay", data), ["%s: %s" % (case, what) for what in expected])
 

@@ -18,7 +18,9 @@ LOADS = {
     "500 pairs/s": (Shape(16, 64), ("--rate", 500)),
     "Contended": (Shape(16), ("--keys", "shared", "--wait", 60)),
 }
-BY_LATENCY, BY_RATE = ("1 client", "64 connections", "500 pairs/s"), ("64 connections", "Contended")
+BY_RATE = list(itertools.product(("64 connections", "Contended"), PLACES))
+# 64 connections on all nodes have no useful median: the slower the followers are, the more samples come from the leader.
+BY_LATENCY = [*itertools.product(["1 client"], PLACES), ("64 connections", "leader"), *itertools.product(["500 pairs/s"], PLACES)]
 LEAST_ROUND_TRIPS = 15  # per run, so that pairs complete with any --time-factor
 MOST_TIMES_ONE_CLIENT = {10: 1.15, 30: 1.15}  # at 2 ms, the CPU limits 64 connections
 
@@ -60,11 +62,11 @@ def measure(harness: Harness) -> dict:
 
 
 def render(data: dict) -> str:
-    def compare(what: str, loads: Iterable[str], value: Value) -> str:
+    def compare(what: str, cases: Iterable[tuple[str, str]], value: Value) -> str:
         def both(rtt_ms: int, load: str, place: str) -> str:
             return " / ".join(cell(data, key(each, rtt_ms, load, place), lambda runs: figure(runs, value)) or "–" for each in SYSTEMS)
 
-        rows = [[title(*case), *(both(rtt_ms, *case) for rtt_ms in ROUND_TRIPS_MS)] for case in itertools.product(loads, PLACES)]
+        rows = [[title(*case), *(both(rtt_ms, *case) for rtt_ms in ROUND_TRIPS_MS)] for case in cases]
         return table([what + ", Loquet / etcd", *("%d ms" % rtt_ms for rtt_ms in ROUND_TRIPS_MS)], rows)
 
     return compare("Median acquire in ms", BY_LATENCY, p50_ms) + "\n\n" + compare("Pairs/s", BY_RATE, rate)
@@ -74,9 +76,9 @@ def judge(data: dict, goals: Goals) -> None:
     for rtt_ms, load, place in itertools.product(ROUND_TRIPS_MS, LOADS, PLACES):
         ours, theirs = (runs_of(data, key(system, rtt_ms, load, place)) for system in SYSTEMS)
         alone, what = runs_of(data, key("loquet", rtt_ms, "1 client", place)), "%d ms, %s: " % (rtt_ms, title(load, place))
-        if ours and alone and load in BY_LATENCY[1:] and rtt_ms in MOST_TIMES_ONE_CLIENT:
+        if ours and alone and (load, place) in BY_LATENCY and load != "1 client" and rtt_ms in MOST_TIMES_ONE_CLIENT:
             goals.at_most(what + "p50 over 1 client", ratio(ours, alone, p50_ms), MOST_TIMES_ONE_CLIENT[rtt_ms], "%.2f")
-        if ours and theirs and load in BY_LATENCY:
+        if ours and theirs and (load, place) in BY_LATENCY:
             goals.below(what + "p50 over etcd", ratio(ours, theirs, p50_ms), 1, "%.2f")
-        if ours and theirs and load in BY_RATE:
+        if ours and theirs and (load, place) in BY_RATE:
             goals.at_least(what + "pairs/s over etcd", ratio(ours, theirs), 1, "%.2f")
