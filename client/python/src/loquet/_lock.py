@@ -8,7 +8,7 @@ from collections.abc import Callable
 from typing import NoReturn, Optional
 
 from . import _limits as limits
-from ._arguments import Seconds, hold_seconds, keep_ms, milliseconds
+from ._arguments import Seconds, hold_seconds, keep_ms
 from ._clock import now
 from ._core.lease import Lease
 from ._core.min_hold import MinHold
