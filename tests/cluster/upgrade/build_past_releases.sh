@@ -55,7 +55,7 @@ build_test_programs() {
 
 # Sets $flags for the cheapest build. Without optimization, much of the time goes into warnings and system headers.
 prepare_quick_flags() {
-    local options=(-O0 -DNDEBUG -D_GNU_SOURCE -fPIC -fno-strict-overflow -pipe -w)
+    local options=(-O0 -DNDEBUG -D_GNU_SOURCE -fPIC -fno-strict-overflow -ftrack-macro-expansion=0 -pipe -w)
     printf '#include <%s.h>\n' errno inttypes stdio stdlib string unistd uv >"$work/system.h"
     cc -std=gnu11 "${options[@]}" "$work/system.h"
     flags=(-GNinja -DCMAKE_BUILD_TYPE=Release "-DCMAKE_C_FLAGS_RELEASE=${options[*]} -include '$work/system.h'")
@@ -70,6 +70,8 @@ build_release() {
     step cmake -S "$prefix/source" -B "$work/$version" "${flags[@]}" -DLOQUET_TESTS=OFF -DLOQUET_WERROR=OFF \
         -DCMAKE_RULE_MESSAGES=OFF -DCMAKE_TARGET_MESSAGES=OFF \
         -DCMAKE_INSTALL_PREFIX="$prefix" -DCMAKE_INSTALL_LIBDIR=lib
+    # gcc still computes the warnings that -w hides, and ignores the precompiled header under -fPIE.
+    [ "$mode" = optimised ] || sed -Ei '/^  FLAGS = /s/ -(W[^ ]+|fPIE)//g' "$work/$version/build.ninja"
     step cmake --build "$work/$version" -j "${LQ_JOBS:-2}"
     step cmake --install "$work/$version"
     [ "$mode" = optimised ] || build_test_programs
