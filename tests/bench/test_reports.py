@@ -89,6 +89,12 @@ class Verdicts(unittest.TestCase):
                     "etcd/" + case: series(theirs)}  # fmt: skip
             self.assertEqual(missed("delay", data), ["%s: %s" % (case, what) for what in expected])
 
+    def test_clients_on_all_distant_nodes_are_compared_with_one_at_a_follower(self):
+        case = "30 ms, 500 pairs/s, all nodes"
+        for p50, expected in ((68_000, []), (70_000, [case + ": p50 over 1 client"])):
+            data = {"loquet/30 ms, 1 client, follower": series(run(p50=60_000)), "loquet/" + case: series(run(p50=p50))}
+            self.assertEqual(missed("delay", data), expected)
+
     def test_the_interval_covers_the_median_of_skewed_noise(self):
         draw = random.Random(1).lognormvariate
         for rounds in (6, 9, 17):
