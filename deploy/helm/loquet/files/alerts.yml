@@ -369,7 +369,8 @@ groups:
           description: >-
             The clients cannot tell whether their requests took effect. A few cases are normal when a leader fails. If
             the reason is `overdue`, check the commit latency and this node's link to the leader. If it is `lost`, check
-            whether the node is lagging and whether leases are shorter than four round trips.
+            whether the node is lagging and whether leases are too short for its link: see "Choosing a lease" in
+            docs/guarantees.md.
 
       - alert: LoquetLocksLost
         expr: max by (cluster) (rate(loquet_late_renewals_total[5m])) > 0
