@@ -149,8 +149,6 @@ __attribute__((format(printf, 3, 4))) static void append(char *text, size_t cap,
         text[len++] = ' ';
     }
     va_start(arguments, format);
-    /* clang-tidy 14 overlooks va_start in a file that is compiled twice.
-     * NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized) */
     (void)vsnprintf(text + len, cap - len, format, arguments);
     va_end(arguments);
 }

@@ -31,14 +31,19 @@ BUDGET = [f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xc
 
 
 def commands(build_folders):
-    """{path relative to the tree: (build folder, arguments, folder to run in)}, the first folder winning."""
-    found = {}
+    """{path relative to the tree: [(arguments, folder to run in), ...]}, from the first build folder that compiles the file."""
+    found, first_folder = {}, {}
     for folder in build_folders:
         database = pathlib.Path(folder) / "compile_commands.json"
         for entry in json.loads(database.read_text(encoding="utf-8")):
             path = os.path.relpath(os.path.join(entry["directory"], entry["file"]), tree.ROOT)
-            found.setdefault(path, (folder, shlex.split(entry["command"]), entry["directory"]))
+            if first_folder.setdefault(path, folder) == folder:
+                found.setdefault(path, []).append((shlex.split(entry["command"]), entry["directory"]))
     return found
+
+
+def database_entry(path: str, arguments: list[str], where: str) -> dict[str, object]:
+    return {"file": str(tree.ROOT / path), "arguments": arguments, "directory": where}
 
 
 def scan_includes(known, jobs):
@@ -46,7 +51,7 @@ def scan_includes(known, jobs):
 
     One process scans all files, in a tenth of the time that starting a compiler for each would take."""
     scanner = pathlib.Path(shutil.which("clang-tidy") or "").resolve().with_name("clang-scan-deps")
-    entries = [{"file": str(tree.ROOT / path), "arguments": words, "directory": where} for path, (_, words, where) in known.items()]
+    entries = [database_entry(path, *variants[0]) for path, variants in known.items()]
     with tempfile.NamedTemporaryFile("w", encoding="utf-8") as database:
         json.dump(entries, database)
         database.flush()
@@ -68,22 +73,31 @@ def stamp_of(arguments, folder, sources):
     return digest.hexdigest()
 
 
-def check(path, known, includes, stamps, flags):
-    if path not in known:
-        return ["no build compiles it, so nothing checks it"]
-    folder, arguments, where = known[path]
-    stamp = stamps / stamp_of(arguments + flags, where, includes[path]) if path in includes else None
-    if stamp and stamp.exists():
-        return []
-    result = subprocess.run(
-        ["clang-tidy", "--quiet", *flags, "-p", folder, str(path)], cwd=tree.ROOT, capture_output=True, text=True
-    )
+def tidy(path: str, arguments: list[str], where: str, flags: list[str]) -> list[str]:
+    """Returns the findings for one compile command.
+
+    Each command needs its own process. In later translation units, LLVM 14's va_list checker misses real faults and invents others."""
+    with tempfile.TemporaryDirectory() as folder:
+        pathlib.Path(folder, "compile_commands.json").write_text(json.dumps([database_entry(path, arguments, where)]), encoding="utf-8")
+        result = subprocess.run(["clang-tidy", "--quiet", *flags, "-p", folder, path], cwd=tree.ROOT, capture_output=True, text=True)
     if result.returncode == 0:
-        if stamp:
-            stamp.touch()
         return []
     lines = (result.stdout + result.stderr).splitlines()
     return [line for line in lines if " error: " in line or " warning: " in line] or lines or ["clang-tidy failed"]
+
+
+def check(path, known, includes, stamps, flags):
+    if path not in known:
+        return ["no build compiles it, so nothing checks it"]
+    for arguments, where in known[path]:
+        stamp = stamps / stamp_of(arguments + flags, where, includes[path]) if path in includes else None
+        if stamp and stamp.exists():
+            continue
+        if faults := tidy(path, arguments, where, flags):
+            return faults
+        if stamp:
+            stamp.touch()
+    return []
 
 
 def changed_since(commit: str, paths: list[str], includes: dict[str, list[str]]) -> list[str]:
