@@ -20,6 +20,7 @@ releases=(
     0.5.0=4debf5b69be0d8f1d5c3dbac54d491b1b4109108
     0.6.0=a6ecb11cbb07bb67600a045c34a575b1dd97c1ae
     0.7.0=b2ffcee38b79c8d9e3ee17088dc86d9872321ddf
+    0.8.0=9c3d1f7781746f94eba56f66406c64ff67c99da4
 )
 
 die() {

@@ -10,7 +10,7 @@ from tests.deploy.site import doc_blocks
 from tests.deploy.site.lqshell import isolated, run, until
 from tests.support import lqprograms
 
-RELEASE = "0.7.0"
+RELEASE = "0.8.0"
 REPOSITORY = "registry.example.org/loquet"
 # Each job fails if its lock is lost or its outcome is unknown. The first holds a short lease throughout.
 LOAD = """cd /load
