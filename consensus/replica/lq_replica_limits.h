@@ -19,14 +19,20 @@
  * the longest commit timeout.
  *
  * The pause is the usual commit time divided by LQ_INFLIGHT_PAUSES_PER_COMMIT, from 1 ms to
- * LQ_INFLIGHT_PAUSE_MS. It is the longest one whenever another entry would only queue: if more are
- * in flight than the usual commit time explains, or if they could exceed the size of
- * LQ_INFLIGHT_MAX full entries. */
+ * LQ_INFLIGHT_PAUSE_MS. If the queuing delay on a voter's link is longer than a commit, it counts
+ * instead, because fewer entries need less bandwidth for their headers. The pause is the longest one
+ * whenever another entry would only queue: if more are in flight than the usual commit time explains,
+ * or if they could exceed the size of LQ_INFLIGHT_MAX full entries. */
 #define LQ_INFLIGHT_MAX               4
 #define LQ_INFLIGHT_PAUSE_MS          20
 #define LQ_INFLIGHT_PAUSES_PER_COMMIT 10
 #define LQ_INFLIGHT_SLOW_MAX          64
 #define LQ_INFLIGHT_CLIENTS_MAX       512
+
+/* Bulk requests use the commit window's floor only while a node's commands in flight would fill at
+ * most this many entries. A single stall raises the floor, and what a burst adds then is ahead of all
+ * the node's other clients. A flooded leader proposes these entries in 0.64 s. */
+#define LQ_BULK_ENTRIES 32
 
 /* Maximum size of a command entry, regardless of the journal segment size. It is half the maximum
  * size of a peer message. */

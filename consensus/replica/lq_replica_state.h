@@ -65,6 +65,7 @@ struct lq_snapshot_sending {
 /* A round-trip time estimate, and when it last increased (lq_peer_rtt.c). */
 struct lq_rtt {
     uint64_t ms, risen_ms;
+    uint64_t base_ms; /* the round-trip time without queuing: the lowest since the link was idle */
     /* The lowest round-trip time measured in each recent period, newest first. A period lasts about
      * one round trip. */
     uint64_t lowest_ms[LQ_RTT_ROUNDS];
@@ -416,6 +417,8 @@ struct lq_lead {
     uint64_t proposed;    /* index of the latest entry that this leader proposed */
     uint64_t proposed_ms;
     uint64_t pause_ms; /* minimum pause between two proposed entries */
+    /* the longest queuing delay on the link to a voter that is making progress */
+    uint64_t queuing_ms;
     /* index of the latest entry that was proposed because a lease expired */
     uint64_t expires_index;
     /* index of the latest entry with ADMIT commands, which grant shared locks to waiters */

@@ -443,7 +443,8 @@ static uint64_t inflight_pause_ms(const struct lq_replica *replica, uint64_t n_i
     const struct lq_raftlog *log = &replica->log;
     /* An entry may have to wait for the write in progress, and then for its own. */
     uint64_t commit_ms = lq_peer_rtt_usual_commit_ms(replica) + 2 * replica->timeouts.usual_sync_ms;
-    uint64_t pause_ms = lq_later(commit_ms / LQ_INFLIGHT_PAUSES_PER_COMMIT, 1);
+    uint64_t delay_ms = lq_later(commit_ms, replica->lead.queuing_ms);
+    uint64_t pause_ms = lq_later(delay_ms / LQ_INFLIGHT_PAUSES_PER_COMMIT, 1);
     uint64_t bytes =
         lq_raftlog_end(log, lq_raftlog_last(log).index) - lq_raftlog_end(log, replica->applied);
     bool is_late = n_in_flight >= LQ_INFLIGHT_MAX + commit_ms / pause_ms;

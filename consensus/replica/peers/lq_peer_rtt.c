@@ -7,7 +7,10 @@
  *
  * The leader only slows down for a voter that normally keeps up. It does not wait for a voter that
  * is down, stalled, far behind or receiving a snapshot. Such a voter must first catch up on its
- * own. */
+ * own.
+ *
+ * Long before a voter lags that far, a full link shows as a rising RTT. The leader then proposes
+ * fewer entries beyond LQ_INFLIGHT_MAX (lq_replica_limits.h), which costs its clients little. */
 #include "lq_replica_impl.h"
 
 /* How far a voter may lag, in addition to its RTT, before the leader slows down. */
@@ -50,6 +53,7 @@ static void record_round(struct lq_rtt *rtt, uint64_t sample_ms, uint64_t now_ms
 void lq_rtt_record(struct lq_rtt *rtt, uint64_t sample_ms, uint64_t now_ms)
 {
     uint64_t max_ms = rtt->ms + STEP_MS < RTT_MAX_MS ? rtt->ms + STEP_MS : RTT_MAX_MS;
+    rtt->base_ms = rtt->round_ms == 0 ? sample_ms : lq_earlier(rtt->base_ms, sample_ms);
     record_round(rtt, sample_ms, now_ms);
     if (sample_ms <= rtt->ms) {
         rtt->ms = sample_ms;
@@ -121,6 +125,12 @@ static uint64_t lag_ms(const struct lq_replica *replica, const struct lq_peer *p
                : 0;
 }
 
+static bool is_progressing(const struct lq_replica *replica, const struct lq_peer *peer)
+{
+    return peer->is_linked && !peer->sending.is_active &&
+           replica->now_ms - peer->lag.moved_ms < STALL_MS + peer->rtt.ms;
+}
+
 static void update_lag(struct lq_replica *replica, struct lq_peer *peer)
 {
     struct lq_follower_lag *lag = &peer->lag;
@@ -131,14 +141,16 @@ static void update_lag(struct lq_replica *replica, struct lq_peer *peer)
         lag->moved_ms = replica->now_ms;
         lag->moved_loop = replica->loop_ms;
     }
+    if (match == last) { /* no entries are queued, so a longer RTT means a longer route */
+        peer->rtt.base_ms = peer->rtt.ms;
+    }
     /* The peer now has all the entries that the leader had at time `lag->mark_ms`. */
     if (match >= lag->mark) {
         lag->is_keeping_up = replica->now_ms - lag->mark_ms <= LAG_MAX_MS + peer->rtt.ms;
         lag->mark = last;
         lag->mark_ms = replica->now_ms;
     }
-    lag->is_keeping_up = lag->is_keeping_up && peer->is_linked && !peer->sending.is_active &&
-                         replica->now_ms - lag->moved_ms < STALL_MS + peer->rtt.ms &&
+    lag->is_keeping_up = lag->is_keeping_up && is_progressing(replica, peer) &&
                          lag_ms(replica, peer) < LAG_GIVE_UP_MS;
 }
 
@@ -154,7 +166,7 @@ void lq_peer_rtt_iterate(struct lq_replica *replica)
 {
     const struct lq_members *members = lq_replica_members(replica);
     size_t n_keeping_up = lq_members_is_voter(members, replica->options.node);
-    uint64_t pause_ms = PAUSE_MS;
+    uint64_t pause_ms = PAUSE_MS, queuing_ms = 0;
     bool is_waited_for = false;
     for (size_t i = 0; i < replica->n_peers; i++) {
         struct lq_peer *peer = &replica->peers[i];
@@ -166,6 +178,9 @@ void lq_peer_rtt_iterate(struct lq_replica *replica)
         update_lag(replica, peer);
         if (!lq_members_is_voter(members, peer->node)) {
             continue;
+        }
+        if (is_progressing(replica, peer) && peer->rtt.ms > peer->rtt.base_ms) {
+            queuing_ms = lq_later(queuing_ms, peer->rtt.ms - peer->rtt.base_ms);
         }
         late_ms = lag_ms(replica, peer);
         if (peer->lag.is_keeping_up && late_ms <= allowed_ms) {
@@ -181,4 +196,5 @@ void lq_peer_rtt_iterate(struct lq_replica *replica)
      * up-to-date voters are at most a bare quorum. */
     is_waited_for = is_waited_for && n_keeping_up <= lq_members_n_voters(members) / 2 + 1;
     replica->lead.pause_ms = is_waited_for ? pause_ms : 0;
+    replica->lead.queuing_ms = queuing_ms;
 }

@@ -16,9 +16,14 @@ static struct lq_replica *replica_of(struct lq_backend *backend)
     return LQ_CONTAINER(backend, struct lq_replica, backend);
 }
 
-static int64_t window_room(const struct lq_proposer *proposer)
+static int64_t window_room(const struct lq_replica *replica)
 {
-    return lq_commit_window_room(&proposer->window, proposer->last_seq - proposer->through);
+    const struct lq_proposer *proposer = &replica->proposer;
+    uint64_t n_in_flight = proposer->last_seq - proposer->through;
+    if (proposer->outbox_bytes > (uint64_t)LQ_BULK_ENTRIES * replica->options.entry_bytes) {
+        return lq_commit_window_room_without_floor(&proposer->window, n_in_flight);
+    }
+    return lq_commit_window_room(&proposer->window, n_in_flight);
 }
 
 /* Returns whether requests can be submitted. If commits have stalled with a full window, further
@@ -28,7 +33,7 @@ static bool can_number(const struct lq_replica *replica)
     const struct lq_proposer *proposer = &replica->proposer;
     return lq_proposer_is_serving(replica) && proposer->can_reach_leader &&
            proposer->outbox_bytes < replica->options.outbox_bytes &&
-           (replica->backend.is_ready || window_room(proposer) > 0 ||
+           (replica->backend.is_ready || window_room(replica) > 0 ||
             !lq_proposer_is_stalled(replica));
 }
 
@@ -40,7 +45,7 @@ static int64_t backend_room(const struct lq_backend *backend)
     if (!backend->is_ready && !can_number(replica)) {
         return ITERATION_REQUESTS;
     }
-    return window_room(&replica->proposer) - (int64_t)replica->proposer.n_held;
+    return window_room(replica) - (int64_t)replica->proposer.n_held;
 }
 
 static void hold(struct lq_replica *replica, struct lq_request *request)

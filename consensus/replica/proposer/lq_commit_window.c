@@ -141,3 +141,11 @@ int64_t lq_commit_window_room(const struct lq_commit_window *window, uint64_t n_
     /* A probe never makes the room negative, so light requests keep their headroom. */
     return (int64_t)(lq_later(probe_size(&window->floor), n_in_flight) - n_in_flight);
 }
+
+int64_t lq_commit_window_room_without_floor(const struct lq_commit_window *window,
+                                            uint64_t n_in_flight)
+{
+    int64_t room = lq_commit_window_room(window, n_in_flight);
+    int64_t room_max = (int64_t)(lq_later(window->size, n_in_flight) - n_in_flight);
+    return room < room_max ? room : room_max;
+}

@@ -64,4 +64,8 @@ void lq_commit_window_update(struct lq_commit_window *window,
 /* Returns how many more commands fit. The result is negative if the window is exceeded. */
 int64_t lq_commit_window_room(const struct lq_commit_window *window, uint64_t n_in_flight);
 
+/* The same, but 0 if only the floor has room. That pauses bulk requests, and no others. */
+int64_t lq_commit_window_room_without_floor(const struct lq_commit_window *window,
+                                            uint64_t n_in_flight);
+
 #endif

@@ -221,3 +221,56 @@ LQ_TEST(a_flood_waits_in_the_queue_of_a_distant_leader)
     (void)send_steadily(200, 200);
     ck_assert_uint_le(n_entries_in_flight(), LQ_INFLIGHT_MAX + 1);
 }
+
+/* Returns how long a new client of `node` waits for a free key, while `client` sends `per_ms` acquires
+ * every millisecond. */
+static uint64_t ms_until_granted(uint32_t node, unsigned per_ms)
+{
+    struct lq_rig_client *other = lq_nodes_connect(&nodes, node);
+    uint64_t ms = 0;
+    lq_rig_send_text(other, "A 0 30 7 free%u", ++n_keys);
+    for (; ms < 10000 && lq_rig_recv_count(other, LQ_OP_ACQUIRE) == 0; ms++) {
+        (void)send_steadily(per_ms, 1);
+    }
+    return ms;
+}
+
+/* The link to node 3 has the bandwidth for the commands, but not for the headers of an entry every 3 ms. */
+LQ_TEST(only_a_live_voter_on_a_full_link_lengthens_the_pause)
+{
+    set_round_trips(30);
+    nodes.links[1][3].delay_ms = nodes.links[3][1].delay_ms = 75;
+    advance(1000);
+    (void)send_steadily(1, 1500);
+    ck_assert_uint_le(send_steadily(1, 200), 3);
+
+    nodes.links[1][3].kbit_per_s = 750;
+    (void)send_steadily(1, 4000);
+    ck_assert_uint_le(ms_until_granted(3, 1), 150 + 30 + 150);
+
+    nodes.nodes[3].is_paused = true;
+    (void)send_steadily(1, 1000);
+    ck_assert_uint_le(send_steadily(1, 200), 3);
+}
+
+/* ---- The commit window. */
+
+LQ_TEST(a_burst_during_a_stall_does_not_hold_up_the_other_clients_of_its_node)
+{
+    struct lq_rig_client *burst = lq_nodes_connect(&nodes, 2);
+    client = lq_nodes_connect(&nodes, 2);
+    for (uint32_t id = 1; id <= N_NODES; id++) {
+        replica_of(id)->options.entry_bytes = 64 << 10; /* the server's default */
+    }
+    set_sync_times(100, 100, 100);
+    work(3000);
+    set_sync_times(1500, 1500, 1500);
+    work(400);
+    for (unsigned i = 0; i < 20000; i++) {
+        lq_rig_send_text(burst, "A 0 30 %u %0600u", i, 0U);
+    }
+    work(1100);
+    set_sync_times(100, 100, 100);
+    work(300);
+    ck_assert_uint_le(ms_until_granted(2, 0), 1500);
+}
