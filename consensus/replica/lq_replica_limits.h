@@ -29,10 +29,14 @@
 #define LQ_INFLIGHT_SLOW_MAX          64
 #define LQ_INFLIGHT_CLIENTS_MAX       512
 
-/* Bulk requests use the commit window's floor only while a node's commands in flight would fill at
- * most this many entries. A single stall raises the floor, and what a burst adds then is ahead of all
- * the node's other clients. A flooded leader proposes these entries in 0.64 s. */
-#define LQ_BULK_ENTRIES 32
+/* Limits on the size of a node's commands in flight, in full entries, beyond which its bulk requests
+ * pause. The commit window counts commands whatever their size, and one stall widens it.
+ *
+ * More than a flooded leader proposes in the meantime would only queue: LQ_INFLIGHT_MAX entries for
+ * each of a follower's two round trips, and one per LQ_INFLIGHT_PAUSE_MS. The maximum keeps three
+ * flooded nodes from filling the leader's queue, which would then drop other nodes' commands. */
+#define LQ_BULK_ENTRIES_MIN 8
+#define LQ_BULK_ENTRIES_MAX 32
 
 /* Maximum size of a command entry, regardless of the journal segment size. It is half the maximum
  * size of a peer message. */

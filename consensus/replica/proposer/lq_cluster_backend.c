@@ -16,14 +16,14 @@ static struct lq_replica *replica_of(struct lq_backend *backend)
     return LQ_CONTAINER(backend, struct lq_replica, backend);
 }
 
+/* Too many bytes in flight make the room 0, but never negative. That pauses only bulk requests. */
 static int64_t window_room(const struct lq_replica *replica)
 {
     const struct lq_proposer *proposer = &replica->proposer;
-    uint64_t n_in_flight = proposer->last_seq - proposer->through;
-    if (proposer->outbox_bytes > (uint64_t)LQ_BULK_ENTRIES * replica->options.entry_bytes) {
-        return lq_commit_window_room_without_floor(&proposer->window, n_in_flight);
-    }
-    return lq_commit_window_room(&proposer->window, n_in_flight);
+    int64_t room = lq_commit_window_room(&proposer->window, proposer->last_seq - proposer->through);
+    uint64_t n_pauses = lq_commit_window_unloaded_ms(&proposer->window) / LQ_INFLIGHT_PAUSE_MS;
+    uint64_t n_entries = lq_earlier(LQ_BULK_ENTRIES_MIN + n_pauses, LQ_BULK_ENTRIES_MAX);
+    return room > 0 && proposer->outbox_bytes > n_entries * replica->options.entry_bytes ? 0 : room;
 }
 
 /* Returns whether requests can be submitted. If commits have stalled with a full window, further

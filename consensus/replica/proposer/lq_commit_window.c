@@ -57,7 +57,7 @@ static void update_floor(struct lq_commit_window *window, const struct lq_commit
 {
     struct lq_commit_floor *floor = &window->floor;
     uint64_t n_peak = lq_later(floor->n_peak, sample->n_applied + sample->n_in_flight);
-    uint64_t least_ms, size;
+    uint64_t least_ms, lasting_ms, size;
     bool is_full;
     if (sample->now_ms < floor->since_ms + sample->latency_ms) {
         floor->n_peak = n_peak;
@@ -65,18 +65,20 @@ static void update_floor(struct lq_commit_window *window, const struct lq_commit
     }
     is_full = lq_commit_window_room(window, n_peak) <= 0;
     least_ms = sample->latency_ms * LQ_WINDOW_MIN / lq_later(n_peak, LQ_WINDOW_MIN);
+    lasting_ms = lq_earlier(least_ms, floor->least_ms);
     /* The next command may take twice as long, if it has to wait for a write in progress. */
     size = lq_earlier(allowance(2 * sample->latency_ms), LQ_WINDOW_MAX);
     if (!floor->was_quiet) {
         /* Both directions take two rounds, because a stall makes one round slow and full. */
         uint64_t kept = is_full && floor->was_full ? floor->size * 3 / 4 : floor->size;
-        size = lq_earlier(size, lq_later(kept, allowance(lq_earlier(least_ms, floor->least_ms))));
+        size = lq_earlier(size, lq_later(kept, allowance(lasting_ms)));
     }
     *floor = (struct lq_commit_floor){
         .size = size,
         .since_ms = sample->now_ms,
         .latency_ms = sample->latency_ms,
         .least_ms = least_ms,
+        .lasting_ms = lasting_ms,
         .was_full = is_full,
         .was_quiet = !is_full && n_peak < lq_later(LQ_WINDOW_MIN, floor->size / QUIET_PARTS)};
 }
@@ -142,10 +144,7 @@ int64_t lq_commit_window_room(const struct lq_commit_window *window, uint64_t n_
     return (int64_t)(lq_later(probe_size(&window->floor), n_in_flight) - n_in_flight);
 }
 
-int64_t lq_commit_window_room_without_floor(const struct lq_commit_window *window,
-                                            uint64_t n_in_flight)
+uint64_t lq_commit_window_unloaded_ms(const struct lq_commit_window *window)
 {
-    int64_t room = lq_commit_window_room(window, n_in_flight);
-    int64_t room_max = (int64_t)(lq_later(window->size, n_in_flight) - n_in_flight);
-    return room < room_max ? room : room_max;
+    return lq_later(window->base_ms, window->floor.lasting_ms);
 }

@@ -31,6 +31,7 @@ struct lq_commit_floor {
     uint64_t n_peak;     /* the most commands in flight since then */
     uint64_t latency_ms; /* of the command that ended the previous round */
     uint64_t least_ms;   /* the part of that latency that the load cannot explain */
+    uint64_t lasting_ms; /* the lower `least_ms` of the last two rounds */
     bool was_quiet;      /* the previous round used little of the window */
     bool was_full;       /* it used all of it */
 };
@@ -64,8 +65,8 @@ void lq_commit_window_update(struct lq_commit_window *window,
 /* Returns how many more commands fit. The result is negative if the window is exceeded. */
 int64_t lq_commit_window_room(const struct lq_commit_window *window, uint64_t n_in_flight);
 
-/* The same, but 0 if only the floor has room. That pauses bulk requests, and no others. */
-int64_t lq_commit_window_room_without_floor(const struct lq_commit_window *window,
-                                            uint64_t n_in_flight);
+/* Returns the commit latency without load, which a single stall does not raise. It is UINT64_MAX
+ * before the first commit. */
+uint64_t lq_commit_window_unloaded_ms(const struct lq_commit_window *window);
 
 #endif

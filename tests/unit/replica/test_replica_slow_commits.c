@@ -272,5 +272,5 @@ LQ_TEST(a_burst_during_a_stall_does_not_hold_up_the_other_clients_of_its_node)
     work(1100);
     set_sync_times(100, 100, 100);
     work(300);
-    ck_assert_uint_le(ms_until_granted(2, 0), 1500);
+    ck_assert_uint_le(ms_until_granted(2, 0), 700);
 }
