@@ -153,11 +153,13 @@ static void wait_for_client(struct lq_handshaker *handshaker, struct lq_pending_
 
 /* Returns whether a client that has disconnected may have rejected the certificate, which some do
  * without an alert. If it closed its socket without reading the server's response, its kernel has
- * reset the connection, or has not acknowledged the response. */
-static bool may_distrust(const struct lq_pending_conn *conn)
+ * reset the connection, or has not acknowledged the response. On the admin port, disconnects are
+ * routine: the command line dials all nodes, and drops the others once the leader has responded. */
+static bool may_distrust(const struct lq_handshaker *handshaker, const struct lq_pending_conn *conn)
 {
-    return conn->scheduled.stage == LQ_STAGE_ANSWERED && !conn->is_delayed &&
-           !lq_stream_is_dead(&conn->stream) && lq_stream_is_all_acknowledged(&conn->stream);
+    return handshaker->port != LQ_PORT_ADMIN && conn->scheduled.stage == LQ_STAGE_ANSWERED &&
+           !conn->is_delayed && !lq_stream_is_dead(&conn->stream) &&
+           lq_stream_is_all_acknowledged(&conn->stream);
 }
 
 /* Advances the handshake. The caller must not use `conn` afterward. */
@@ -184,7 +186,7 @@ static void advance(struct lq_handshaker *handshaker, struct lq_pending_conn *co
         }
         break;
     case LQ_HANDSHAKE_CLOSED:
-        if (may_distrust(conn)) {
+        if (may_distrust(handshaker, conn)) {
             (void)lq_tls_fail(
                 &conn->fault, 0,
                 "the client disconnected during the handshake; it no longer needed the "

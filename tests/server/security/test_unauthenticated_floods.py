@@ -30,6 +30,7 @@ ONE_SOURCE, MANY_SOURCES = 1, 250
 # A ClientHello that announces 32 KB and stops just short of that.
 LARGE_HELLO = b"\x16\3\1\x40\0\1\0\x7f\0" + bytes(16380) + b"\x16\3\1\x3e\0" + bytes(15000)
 USER_CANCELED = b"\x15\3\3\0\2\1\x5a"
+UNKNOWN_CA = b"\x15\3\3\0\2\2\x30"
 
 
 def client_hello():
@@ -245,6 +246,18 @@ class Overload(FloodCase):
         distrustful.close()
         self.assertLogged(server, REFUSED, "may not trust", address="127.0.0.4")
         self.assertEqual([line for line in server.lines if REFUSED in line and "127.0.0.4" not in line], [])
+
+    def test_the_admin_port_counts_an_alert_but_not_a_disconnect(self):
+        server = self.single()
+        spare, distrustful = self.flood(server.admin, client_hello(), MANY_SOURCES, count=2)
+        spare.recv(65536)
+        spare.shutdown(socket.SHUT_WR)
+        self.assertEqual(spare.recv(1), b"")
+        distrustful.recv(65536)
+        distrustful.sendall(UNKNOWN_CA)
+        self.assertLogged(server, REFUSED, "CA that it does not trust", port="admin")
+        self.assertEqual(sum(REFUSED in line for line in server.lines), 1)
+        self.assertEqual(server.samples()['loquet_refused_connections_total{port="admin"}'], 1)
 
 
 class Bursts(FloodCase):
