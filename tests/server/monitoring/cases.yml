@@ -223,6 +223,21 @@ LoquetManyConnections:
   silent:
     1 loquet_connections: 100x3 80x36
 
+LoquetLockQuotaNearlyFull:
+  fires_at: 5
+  fires:
+    1 loquet_lock_quota_used_ratio: 0.81x40
+  silent:
+    1 loquet_lock_quota_used_ratio: 1x3 0.8x36
+    2 loquet_lock_quota_used_ratio: 1x3 0.8x36
+
+LoquetConnectionQuotaNearlyFull:
+  fires_at: 5
+  fires:
+    1 loquet_connection_quota_used_ratio: 0.81x40
+  silent:
+    1 loquet_connection_quota_used_ratio: 1x3 0.8x36
+
 LoquetManyReservations:
   fires_at: 5
   given:

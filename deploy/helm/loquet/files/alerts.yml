@@ -84,10 +84,10 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is not responding'
           description: >-
-            A three-node cluster cannot tolerate another failure. Check the end of the node's log and start it again. If
-            its disk is lost or it exited with status 3, see "Replace a dead node" in docs/membership.md. If it is
-            running, check the target's error in Prometheus: 403 means that the node does not recognize the host name
-            used to scrape it.
+            A three-node cluster cannot tolerate another failure. Fix the cause at the end of the node's log, such as a
+            file system that turned read-only, and start the node again. Only if its disk has failed, or its data is lost,
+            corrupt or an old copy, see "Replace a dead node" in docs/membership.md. If it is running, check the
+            target's error in Prometheus: 403 means that the node does not recognize the host name used to scrape it.
 
       - alert: LoquetNodeNotReady
         expr: loquet_ready == 0 and on (cluster) loquet_ready == 1
@@ -130,8 +130,8 @@ groups:
           summary: '{{ $labels.cluster }} changed its leader more than 7 times in 15 minutes'
           description: >-
             That is more than a rolling restart causes, and clients wait during each election. Correlate the times in
-            the web UI with slow disk writes, packet loss and paused virtual machines. If the nodes are far apart, set
-            `election_ms` to five times the round-trip time on all of them.
+            the web UI with slow disk writes, a lack of CPU, packet loss and paused virtual machines. If the nodes are
+            far apart, set `election_ms` to five times the round-trip time on all of them.
 
       - alert: LoquetPeerBehind
         expr: max by (cluster, peer) ((loquet_peer_lag_entries > 5000 or loquet_peer_healthy == 0) and loquet_peer_up == 1)
@@ -244,9 +244,10 @@ groups:
         annotations:
           summary: 'More than 1% of disk writes on {{ $labels.instance }} take over 100 ms'
           description: >-
-            Every grant waits for disk writes on a quorum of nodes. Check for other writers on the device and for an
-            exhausted IOPS quota, or move the data directory to a dedicated disk. If the node is the leader, move
-            leadership with `loquet member transfer`.
+            Every grant waits for disk writes on a quorum of nodes. Their time includes any wait for a CPU, so check
+            whether the node is throttled, paused or on a busy machine. Otherwise check for other writers on the device
+            and for an exhausted IOPS quota, or move the data directory to a dedicated disk. If the node is the leader,
+            move leadership with `loquet member transfer`.
 
       - alert: LoquetCommitsSlow
         expr: max by (cluster) (histogram_quantile(0.99, rate(loquet_commit_seconds_bucket[5m]))) > 0.5
@@ -255,9 +256,9 @@ groups:
         annotations:
           summary: 'More than 1% of commits in {{ $labels.cluster }} take over 500 ms'
           description: >-
-            Clients with short leases may fail to renew them. If disk writes are also slow, fix that first. Otherwise
-            measure the round-trip times between the nodes: a nearby voter may be down, so that the quorum depends on a
-            distant one.
+            Clients with short leases may fail to renew them. Check the nodes for slow disk writes and for a lack of
+            CPU. Otherwise measure the round-trip times between them: a nearby voter may be down, so that the quorum
+            depends on a distant one.
 
       - alert: LoquetProcessorBusy
         expr: rate(process_cpu_seconds_total{job="loquet"}[5m]) > 0.9
@@ -313,6 +314,28 @@ groups:
             At the limit, new clients are not served. `loquet status` shows which clients have the most
             connections; a process needs only one connection for all its locks. Otherwise raise `max_connections` and the open
             file limit.
+
+      - alert: LoquetLockQuotaNearlyFull
+        expr: max by (cluster) (loquet_lock_quota_used_ratio) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'An identity uses more than 80% of its lock_quota in {{ $labels.cluster }}'
+          description: >-
+            At the quota, its acquires fail with "busy". `loquet status` names the identity, and `loquet locks --holder`
+            lists its locks. If it leaks them, stop it and run `loquet force-release --holder`. Otherwise raise its
+            `lock_quota` on every node. See "Set quotas" in docs/quotas.md.
+
+      - alert: LoquetConnectionQuotaNearlyFull
+        expr: loquet_connection_quota_used_ratio > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'An identity uses more than 80% of its connection_quota on {{ $labels.instance }}'
+          description: >-
+            At the quota, its new connections are closed, so its clients may be unable to renew their locks. `loquet status`
+            names the identity. If it leaks connections, fix it: a process needs only one client for all its locks.
+            Otherwise raise its `connection_quota` on every node. See "Set quotas" in docs/quotas.md.
 
       - alert: LoquetManyReservations
         expr: loquet_reservations / loquet_reservations_limit > 0.8
