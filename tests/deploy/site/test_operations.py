@@ -96,6 +96,19 @@ class Operations(Case):
         shell.until("loquet ping")
         self.assertIn("ok", shell.section("Health checks"))
 
+    @covers(HEALTH, "Probe from the clients' side")
+    @isolated
+    def test_the_probe_notices_blocked_client_ports(self):
+        self.begin()
+        self.shell.type("export LOQUET_ENDPOINTS=10.0.0.1,10.0.0.2,10.0.0.3")
+        (probe,) = doc_blocks.commands_under(HEALTH, "Probe from the clients' side")
+        self.shell.type(f"{probe.rpartition(' -- ')[0]} -- {probe}")  # two at once
+        self.shell.type("nft 'add table ip t; add chain ip t c { type filter hook input priority 0; }; add rule ip t c tcp dport 7311 drop'")
+        self.shell.type("loquet status")
+        self.assertIn("timed out connecting", self.shell.type(probe.replace("--wait 10", "--wait 1"), status=69))
+        self.shell.type("nft delete table ip t")
+        self.shell.type(probe)
+
     @isolated
     def test_load_balancer(self):
         self.begin()

@@ -60,6 +60,18 @@ class Symptoms(Case):
         self.shell.agree(*doc_blocks.commands_under(PAGE, "A lock is stuck"))
         self.assertIn("web-3 hangs", self.shell.type("loquet why nightly"))
 
+    @isolated
+    def test_a_deadlock(self):
+        self.standalone()
+        for own, other in ("ab", "ba"):
+            inner = f"until loquet who {other} >/dev/null; do sleep 0.1; done; loquet run --name job-{own} --wait 60 {other} -- true"
+            self.shell.type(f"loquet run --name job-{own} {own} -- sh -c '{inner}' & {own}=$!")
+        self.assertIn("loquet locks --waiting", doc_blocks.spans(PAGE))
+        self.shell.until("test $(loquet locks --waiting | grep -c job-) = 2")
+        self.assertRegex(self.shell.type("loquet show a"), "(?s)job-a.*job-b")
+        self.assertRegex(self.shell.type("loquet show b"), "(?s)job-b.*job-a")
+        self.shell.type("kill $a && wait $b")
+
     @covers(PAGE, "A client cannot connect")
     @isolated
     def test_no_connection(self):
