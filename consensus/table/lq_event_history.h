@@ -28,6 +28,7 @@ enum lq_event_kind {
     LQ_EVENT_EXPIRED,
     LQ_EVENT_FORCED,
     LQ_EVENT_LATE_RENEWAL, /* a renewal was refused because the lock was no longer held */
+    LQ_EVENT_LATE_RELEASE, /* a release showed that the holder of an expired grant had lost it */
     LQ_EVENT_SUPERSEDED, /* a later attempt of its claim replaced a grant that nobody had received */
     LQ_EVENT_ABANDONED,
     LQ_EVENT_RELEASED_BY_OTHER, /* released with its token, but not by the holder's identity */

@@ -80,6 +80,9 @@ static void release(struct lq_apply *apply)
 {
     struct lq_lock *lock = lq_apply_lock(apply);
     struct lq_grant *grant = find_grant(apply, lock);
+    if (grant == NULL || grant->lease.end_ms <= apply->stamp->time_ms) {
+        lq_monitor_late_release(apply);
+    }
     if (grant == NULL) {
         lq_apply_emit(apply, LQ_OUTCOME_NOT_HELD);
         return;

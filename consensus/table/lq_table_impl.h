@@ -343,11 +343,14 @@ struct lq_holder lq_holder_of(const struct lq_table *table, const struct lq_gran
 
 /* ---- lq_table_stats.c: these hooks do nothing if the table has no monitor. */
 
-/* These hooks report an acquire, a grant and a refused renewal. */
+/* These hooks report an acquire and a grant. */
 void lq_monitor_acquire(const struct lq_apply *apply);
 void lq_monitor_granted(const struct lq_apply *apply, const struct lq_grant *grant,
                         const struct lq_grantee *grantee);
+
+/* These hooks report a renewal or a release whose token has no unexpired grant. */
 void lq_monitor_late_renewal(const struct lq_apply *apply);
+void lq_monitor_late_release(const struct lq_apply *apply);
 
 enum lq_reservation_step { LQ_RESERVED, LQ_UNRESERVED };
 void lq_monitor_reservation(const struct lq_apply *apply, const struct lq_reservation *reservation,

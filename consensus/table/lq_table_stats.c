@@ -8,14 +8,17 @@
 
 void lq_monitor_init(struct lq_monitor *monitor, size_t history_bytes)
 {
-    *monitor = (struct lq_monitor){
-        .history = history_bytes == 0 ? NULL : lq_history_new(history_bytes), .hot = lq_hot_new()};
+    *monitor =
+        (struct lq_monitor){.history = history_bytes == 0 ? NULL : lq_history_new(history_bytes),
+                            .hot = lq_hot_new(),
+                            .expired = lq_expired_grants_new()};
 }
 
 void lq_monitor_done(struct lq_monitor *monitor)
 {
     lq_history_free(monitor->history);
     lq_hot_free(monitor->hot);
+    lq_expired_grants_free(monitor->expired);
 }
 
 void lq_monitor_attach(struct lq_monitor *monitor, struct lq_table *table, struct lq_gap gap)
@@ -166,6 +169,11 @@ void lq_monitor_ending(const struct lq_apply *apply, const struct lq_grant *gran
         describe(apply, grant, kind, &event);
         record(apply->table, grant, &event, apply->key_hash);
     }
+    bool has_expired = kind == LQ_EVENT_EXPIRED ||
+                       (kind == LQ_EVENT_FORCED && grant->lease.end_ms <= apply->table->time_ms);
+    if (has_expired && monitor != NULL) {
+        lq_expired_grants_add(monitor->expired, grant->token, apply->key_hash);
+    }
     if (!is_counting(monitor)) {
         return;
     }
@@ -273,19 +281,44 @@ void lq_monitor_shortened(const struct lq_apply *apply, const struct lq_grant *g
     }
 }
 
-void lq_monitor_late_renewal(const struct lq_apply *apply)
+/* ---- Holders that return too late. Their return is what tells a lost lock from a minimum hold. */
+
+/* Returns true if the table still stores the command's grant, if only to remove it later. */
+static bool is_stored(const struct lq_apply *apply)
+{
+    struct lq_lock *lock = lq_apply_lock(apply);
+    uint64_t token = apply->command->token;
+    if (lock != NULL && lock->is_shared) {
+        return lq_sharer_find(apply->table, lock, token) != NULL;
+    }
+    return lock != NULL && lq_grant_find(apply->table, lock, token) != NULL;
+}
+
+/* Counts a lost lock and returns true if the command is the first for its grant since that expired.
+ * A replayed command is not counted, but still keeps later ones from counting. */
+static bool confirm_loss(const struct lq_apply *apply)
+{
+    struct lq_monitor *monitor = apply->table->monitor;
+    uint64_t token = apply->command->token;
+    uint8_t type = apply->command->type;
+    /* These come from an operator or a node, and not from the holder. */
+    if (monitor == NULL || type == LQ_COMMAND_FORCE_RELEASE || type == LQ_COMMAND_CONFIRM) {
+        return false;
+    }
+    if (is_stored(apply)) {
+        lq_expired_grants_add(monitor->expired, token, apply->key_hash);
+    }
+    if (!lq_expired_grants_note_return(monitor->expired, token, apply->key_hash)) {
+        return false;
+    }
+    monitor->counts.lost += is_counting(monitor);
+    return true;
+}
+
+static void record_late(const struct lq_apply *apply, enum lq_event_kind kind)
 {
     struct lq_monitor *monitor = apply->table->monitor;
     const struct lq_command *command = apply->command;
-    /* Do not report a refused renewal of token 0 as a lost lock. Token 0 is never granted. Clients
-     * renew it only as a probe, to check a lease length against `max_lease` or to detect a
-     * quarantine. */
-    if (command->token == 0) {
-        return;
-    }
-    if (is_counting(monitor)) {
-        monitor->counts.late_renewals++;
-    }
     if (is_recording(monitor)) {
         struct lq_event event = {.fields = {.index = monitor->index,
                                             .time_ms = apply->table->time_ms,
@@ -293,10 +326,34 @@ void lq_monitor_late_renewal(const struct lq_apply *apply)
                                             .since_ms = LQ_NEVER,
                                             .key_len = command->key_len,
                                             .by_len = command->name_len,
-                                            .kind = LQ_EVENT_LATE_RENEWAL},
+                                            .kind = (uint8_t)kind},
                                  .key = command->key,
                                  .by = command->name};
         lq_history_add(monitor->history, &event, apply->key_hash);
+    }
+}
+
+void lq_monitor_late_renewal(const struct lq_apply *apply)
+{
+    struct lq_monitor *monitor = apply->table->monitor;
+    /* Do not report a refused renewal of token 0 as a lost lock. Token 0 is never granted. Clients
+     * renew it only as a probe, to check a lease length against `max_lease` or to detect a
+     * quarantine. */
+    if (apply->command->token == 0) {
+        return;
+    }
+    if (is_counting(monitor)) {
+        monitor->counts.late_renewals++;
+    }
+    (void)confirm_loss(apply);
+    record_late(apply, LQ_EVENT_LATE_RENEWAL);
+}
+
+/* A release is recorded only if it confirms a loss. Most refused releases are just resent ones. */
+void lq_monitor_late_release(const struct lq_apply *apply)
+{
+    if (confirm_loss(apply)) {
+        record_late(apply, LQ_EVENT_LATE_RELEASE);
     }
 }
 

@@ -5,6 +5,7 @@
 #define LQ_TABLE_STATS_H
 
 #include "lq_event_history.h"
+#include "lq_expired_grants.h"
 #include "lq_histogram.h"
 #include "lq_hot_keys.h"
 #include "lq_table.h"
@@ -16,6 +17,7 @@
 struct lq_monitor_counts {
     uint64_t acquires, grants, handovers, releases, expiries, forced, renewals, late_renewals;
     uint64_t superseded, abandoned; /* grants that their claim ended */
+    uint64_t lost; /* expired grants whose holder returned with a renewal or a release */
     struct lq_histogram hold, expiry_delay;
     /* Histogram of renewals. Element i counts the renewals made during tenth i of the lease,
      * counting from 0. The extra last element always stays 0. */
@@ -45,6 +47,7 @@ struct lq_monitor {
     uint64_t old_index;
     struct lq_history *history; /* NULL if the history is disabled */
     struct lq_hot *hot;
+    struct lq_expired_grants *expired;
     struct lq_monitor_counts counts;
     /* cluster time at the last lq_monitor_attach; no event was missed since then */
     uint64_t from_ms;

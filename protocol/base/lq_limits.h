@@ -265,6 +265,10 @@
  * locks, and that quarter must hold several events of the maximum size. */
 #define LQ_HISTORY_BYTES_MIN 65536
 
+/* Number of expired grants that a node remembers, in order to count those whose holder returns. At
+ * 100 expiries per second, they cover a pause of over two minutes. They take less than 1 MiB. */
+#define LQ_EXPIRED_GRANTS_MAX 16384
+
 /* Maximum number of log lines per second for each kind of message about locks or clients. Further
  * lines are only counted. */
 #define LQ_LOG_LINES_PER_S 20

@@ -19,6 +19,7 @@ static const struct kind {
     [LQ_EVENT_EXPIRED] = {.name = "expired", .was_held = true, .has_ended = true},
     [LQ_EVENT_FORCED] = {.name = "forced", .was_held = true, .has_ended = true},
     [LQ_EVENT_LATE_RENEWAL] = {.name = "late_renewal"},
+    [LQ_EVENT_LATE_RELEASE] = {.name = "late_release"},
     [LQ_EVENT_SUPERSEDED] = {.name = "superseded", .was_held = true, .has_ended = true},
     [LQ_EVENT_ABANDONED] = {.name = "abandoned", .was_held = true, .has_ended = true},
     [LQ_EVENT_RELEASED_BY_OTHER] = {.name = "released", .was_held = true, .has_ended = true},

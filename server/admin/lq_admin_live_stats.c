@@ -13,6 +13,7 @@ static json_t *counters_of(const struct lq_monitor_counts *counts)
     lq_json_set_number(object, "forced", counts->forced);
     lq_json_set_number(object, "renewals", counts->renewals);
     lq_json_set_number(object, "late_renewals", counts->late_renewals);
+    lq_json_set_number(object, "lost_locks", counts->lost);
     return object;
 }
 

@@ -93,8 +93,13 @@ static void expose_locks(struct lq_prometheus_text *out, const struct lq_monitor
                       "Locks granted to a queued waiter, cluster-wide.");
     lq_expose_counter(out, "loquet_releases_total", counts->releases,
                       "Grants released, cluster-wide.");
-    lq_expose_counter(out, "loquet_expiries_total", counts->expiries,
-                      "Grants whose lease expired, cluster-wide.");
+    lq_expose_counter(
+        out, "loquet_expiries_total", counts->expiries,
+        "Grants whose lease expired, including minimum holds that ended as planned, cluster-wide.");
+    lq_expose_counter(
+        out, "loquet_lost_locks_total", counts->lost,
+        "Expired grants whose holder then tried to renew or release them, cluster-wide. "
+        "A release that an outage delayed also counts, although its work was protected.");
     lq_expose_counter(out, "loquet_superseded_grants_total", counts->superseded,
                       "Undelivered grants replaced by a later attempt, cluster-wide.");
     lq_expose_counter(out, "loquet_abandoned_grants_total", counts->abandoned,

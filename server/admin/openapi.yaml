@@ -168,7 +168,7 @@ paths:
         - name: lost
           in: query
           schema: {type: boolean, default: false}
-          description: Selects the losses, which are `expired`, `forced`, `late_renewal`, and `released` by another identity.
+          description: Selects only `expired`, `forced`, `late_renewal`, `late_release`, and `released` by another identity.
       responses:
         '200': {description: The recent events., content: {application/json: {schema: {$ref: '#/components/schemas/History'}}}}
         '503': *busy
@@ -858,7 +858,8 @@ components:
           type: object
           description: Counts for the whole cluster since this process started. Compute rates from two responses and `uptime_ms`.
           properties: {acquires: *integer, grants: *integer, handovers: *integer, releases: *integer, expiries: *integer,
-                       forced: *integer, renewals: *integer, late_renewals: *integer}
+                       forced: *integer, renewals: *integer, late_renewals: *integer,
+                       lost_locks: {type: integer, description: The same as the metric `loquet_lost_locks_total`.}}
         latency:
           type: object
           properties:
@@ -1042,10 +1043,12 @@ components:
 
         - `granted`, `handed_on`: the lock was granted at once, or after a wait.
         - `released`, `expired`, `forced`: the grant ended. If several holders of a shared lock expire together, some `expired`
-          events may follow the next grant.
+          events may follow the next grant. A minimum hold also ends with `expired`.
         - `renewed`: the last renewal by a client other than the holder.
         - `late_renewal`: a token's first or last renewal that was refused because its grant had ended or never existed. It has a
           `token`, but no `name`, `node` or `lease_ms`.
+        - `late_release`: the first release of an expired grant, unless a late renewal came before it. It shows that the holder
+          lost the lock, and has the fields of `late_renewal`.
         - `cancelled`: a waiter gave up or disconnected.
         - `dropped`: a waiter's node was lost. With a claim, the waiter keeps its position for five minutes.
         - `suspended`: a waiter with a claim left the queue, and likewise keeps its position. Its connection ended, its node was

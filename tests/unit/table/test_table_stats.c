@@ -45,9 +45,10 @@ static void after(uint64_t ms, const char *script)
 static const char *history_text(struct lq_history_search search)
 {
     static const char *const kinds[] = {
-        "granted", "handed",    "released",          "renewed",          "cancelled",
-        "dropped", "suspended", "waiter superseded", "waiter abandoned", "expired",
-        "forced",  "late",      "superseded",        "abandoned",        "released by other"};
+        "granted",          "handed",     "released",  "renewed",
+        "cancelled",        "dropped",    "suspended", "waiter superseded",
+        "waiter abandoned", "expired",    "forced",    "late",
+        "late release",     "superseded", "abandoned", "released by other"};
     static char text[1024];
     struct lq_event event;
     size_t len = 0;
@@ -133,6 +134,89 @@ LQ_TEST(replayed_entries_are_recorded_but_not_counted)
     after(0, "A 1 0 5 1 k; G 1 1 k");
     ck_assert_str_eq(history_text(all), "forced 1 /; granted 1 /; end");
     ck_assert_uint_eq(n_losses + monitor.counts.grants + monitor.counts.forced, 0);
+}
+
+/* Each case begins with the grant of token 1, and continues at the end of its lease. */
+static const struct {
+    const char *in_time, *late;
+    unsigned lost;
+} returns[] = {
+    {"", "X 1 k", 0},                              /* a minimum hold */
+    {"", "X 1 k; R 1 1 k; R 2 1 k; K 1 5 1 k", 1}, /* once, however often the holder returns */
+    {"", "X 1 k; K 1 5 1 k; K 1 5 1 k; R 1 1 k", 1},
+    {"", "X 1 k; A 1 0 5 1 k; R 1 1 k; R 1 2 k", 1}, /* the key has its next holder */
+    {"", "R 1 1 k; R 1 1 k", 1},                     /* not swept yet */
+    {"", "K 1 5 1 k; R 1 1 k", 1},
+    {"", "K 1 5 1 k; X 1 k; R 1 1 k", 1},
+    {"", "G 1 1 k; R 1 1 k", 1}, /* it had expired before it was forced */
+    {"", "G 1 1 k", 0},
+    {"", "X 1 k; G 1 1 k; F 1 k", 0},             /* an operator is not the holder */
+    {"", "M 1 5000 1 k; X 1 k; M 1 5000 1 k", 0}, /* nor is the node that has yet to deliver it */
+    {"", "R 1 1 other; R 1 2 k; X 1 k; R 1 1 other; R 1 2 k; R 1 0 k", 0},
+    {"R 1 1 k", "R 1 1 k; K 1 5 1 k", 0}, /* resent, or overtaken by the release */
+    {"G 1 1 k", "K 1 5 1 k; R 1 1 k", 0},
+    {"K 1 5 1 k", "R 1 1 k", 0},
+};
+
+LQ_LOOP_TEST(a_lock_is_lost_once_if_its_holder_returns_late, 0, sizeof returns / sizeof *returns)
+{
+    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 4, .instance = 1});
+    after(0, "A 1 0 5 1 k");
+    after(4000, returns[_i].in_time);
+    after(1001, returns[_i].late);
+    ck_assert_uint_eq(monitor.counts.lost, returns[_i].lost);
+}
+
+LQ_TEST(an_abandoned_grant_is_not_lost)
+{
+    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 4, .instance = 1});
+    after(0, "T 1 a1 0 1 k; T 1 b1 0 1 other");
+    after(31000, "X 1 k; Z 1 a1 k; Z 1 b1 other");
+    ck_assert_uint_eq(monitor.counts.lost, 0);
+}
+
+LQ_TEST(a_shared_holder_that_awaits_removal_is_lost_once)
+{
+    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 4, .instance = 1});
+    after(0, "S 1 0 1000 9 1 k; S 1 0 1000 9 1 k; S 1 0 1000 9 1 k");
+    after(2000, "X 1 k; R 1 2 k");
+    ck_assert_uint_eq(lq_table_counts(rig.table).ended, 2);
+    ck_assert_uint_eq(monitor.counts.lost, 1);
+    after(0, "X 2 k; X 3 k; R 1 1 k; R 1 2 k; R 1 3 k");
+    ck_assert_uint_eq(monitor.counts.lost, 3);
+}
+
+LQ_TEST(only_the_release_that_confirms_a_loss_is_recorded)
+{
+    after(0, "I a; A 1 0 5 1 k; R 1 1 k; R 1 1 k; A 1 0 5 1 k");
+    after(5001, "X 2 k; R 1 2 k; R 1 2 k; I b; A 1 0 5 1 k");
+    after(5001, "R 1 3 k; R 1 3 k");
+    ck_assert_str_eq(history_text((struct lq_history_search){.limit = 9, .only_losses = true}),
+                     "late release 3 /b; late release 2 /a; expired 2 a/; end");
+}
+
+LQ_TEST(a_loss_counts_after_a_restart_unless_it_was_confirmed_before)
+{
+    monitor.index = 7;
+    after(0, "A 1 0 5 1 k; A 1 0 5 1 other");
+    after(5001, "X 1 k; X 2 other; R 1 1 k");
+    monitor.index = 8;
+    after(0, "R 1 1 k");
+    ck_assert_uint_eq(monitor.counts.lost, 0);
+    after(0, "R 1 2 other");
+    ck_assert_uint_eq(monitor.counts.lost, 1);
+}
+
+LQ_TEST(only_the_latest_expired_grants_are_remembered)
+{
+    uint64_t n = 2 * LQ_EXPIRED_GRANTS_MAX + 7;
+    for (uint64_t token = 1; token <= n; token++) {
+        lq_expired_grants_add(monitor.expired, token, 1);
+    }
+    for (uint64_t token = 1; token <= n; token++) {
+        ck_assert(lq_expired_grants_note_return(monitor.expired, token, 1) ==
+                  (token > n - LQ_EXPIRED_GRANTS_MAX));
+    }
 }
 
 LQ_TEST(other_events_do_not_evict_a_loss)
