@@ -395,15 +395,18 @@ groups:
             docs/guarantees.md.
 
       - alert: LoquetLocksLost
-        expr: max by (cluster) (rate(loquet_late_renewals_total[5m])) > 0
+        # Late renewals also follow forced releases and restarts, and are all that releases before 0.9.0 report.
+        expr: >-
+          max by (cluster) (rate(loquet_late_renewals_total[5m])) > 0
+          or max by (cluster) (rate(loquet_lost_locks_total[5m])) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: 'Clients of {{ $labels.cluster }} keep renewing locks that they have lost'
+          summary: 'Clients of {{ $labels.cluster }} keep renewing or releasing locks that they have lost'
           description: >-
-            The clients may have kept working while another client held the lock. The log lists the expired locks, and
-            `loquet why KEY` explains what happened to a lock. Check those clients for pauses, give them longer leases,
-            and make sure that the storage they write to checks fencing tokens.
+            The clients may have kept working while another client held the lock. The log lists the expired locks,
+            including minimum holds, and `loquet why KEY` tells whether a lock was really lost. Check those clients for
+            pauses, give them longer leases, and make sure that the storage they write to checks fencing tokens.
 
       - alert: LoquetBadFrames
         expr: rate(loquet_bad_frames_total[5m]) > 0

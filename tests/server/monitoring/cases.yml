@@ -284,9 +284,14 @@ LoquetUnknownOutcomes:
 LoquetLocksLost:
   fires_at: 16
   fires:
-    1 loquet_late_renewals_total: 0+1x40
+    # Neither lasts long enough alone.
+    1 loquet_late_renewals_total: 0+1x8 8x31
+    1 loquet_lost_locks_total: 0x8 1+1x7 8x23
   silent:
+    # One outage, after which the holders return for five minutes.
     1 loquet_late_renewals_total: 0+100x5 500x34
+    1 loquet_lost_locks_total: 0+100x5 500x34
+    1 loquet_expiries_total: 0+100x40
 
 LoquetBadFrames:
   fires_at: 31
