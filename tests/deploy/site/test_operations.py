@@ -103,7 +103,8 @@ class Operations(Case):
         self.shell.type("export LOQUET_ENDPOINTS=10.0.0.1,10.0.0.2,10.0.0.3")
         (probe,) = doc_blocks.commands_under(HEALTH, "Probe from the clients' side")
         self.shell.type(f"{probe.rpartition(' -- ')[0]} -- {probe}")  # two at once
-        self.shell.type("nft 'add table ip t; add chain ip t c { type filter hook input priority 0; }; add rule ip t c tcp dport 7311 drop'")
+        self.shell.type("nft add table ip t && nft 'add chain ip t c { type filter hook input priority 0; }'")
+        self.shell.type("nft add rule ip t c tcp dport 7311 drop")
         self.shell.type("loquet status")
         self.assertIn("timed out connecting", self.shell.type(probe.replace("--wait 10", "--wait 1"), status=69))
         self.shell.type("nft delete table ip t")

@@ -40,8 +40,9 @@ class Symptoms(Case):
     @isolated
     def test_a_lost_lock(self):
         self.standalone()
-        self.shell.type("loquet acquire --name web-3 --lease 1s nightly")
+        self.shell.type("token=$(loquet acquire --name web-3 --lease 1s nightly)")
         self.shell.until("loquet why nightly | grep ' ago because '")
+        self.shell.type("loquet release nightly $token", status=76)
         shown = doc_blocks.block(PAGE, "$ loquet why").text.partition("\n")[2]
         numbers = re.compile(r"\d[\d.]*( m?s\b| min\b)?")
         self.assertEqual(numbers.sub("N", self.shell.section("A lock was lost")), numbers.sub("N", shown))
