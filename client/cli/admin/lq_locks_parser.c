@@ -369,6 +369,7 @@ static enum lq_locks_json_kind kind_of(const json_t *object)
         [LQ_LOCKS_JSON_FORCED] = "forced",
         [LQ_LOCKS_JSON_RENEWED] = "renewed",
         [LQ_LOCKS_JSON_LATE_RENEWAL] = "late_renewal",
+        [LQ_LOCKS_JSON_LATE_RELEASE] = "late_release",
         [LQ_LOCKS_JSON_CANCELLED] = "cancelled",
         [LQ_LOCKS_JSON_DROPPED] = "dropped",
         [LQ_LOCKS_JSON_SUPERSEDED] = "superseded",

@@ -186,6 +186,7 @@ enum lq_locks_json_kind {
     LQ_LOCKS_JSON_FORCED,
     LQ_LOCKS_JSON_RENEWED,
     LQ_LOCKS_JSON_LATE_RENEWAL,
+    LQ_LOCKS_JSON_LATE_RELEASE,
     LQ_LOCKS_JSON_CANCELLED,
     LQ_LOCKS_JSON_DROPPED,
     /* These two end a grant that its client never received or, if they have no token, a wait. */

@@ -181,6 +181,8 @@ static enum lq_exit print_json(const struct inquiry *inquiry)
     }
     set_event(object, "event", loss->event);
     set_event(object, "late_renewal", loss->late);
+    set_event(object, "late_release", loss->late_release);
+    set_event(object, "other_loss", loss->other_loss);
     set_event(object, "next", loss->next);
     lq_report_set_reservations(object, inquiry->lock.reservations);
     lq_json_set(object, "left_out", left_out(&inquiry->selector));

@@ -351,12 +351,17 @@ const struct lq_cli_command lq_cli_commands[] = {
      .usage = "KEY [TOKEN]",
      .summary = "Explain why a lock was lost",
      .details = "Explains what happened to the grant with TOKEN. Without TOKEN, it explains the\n"
-                "most recent loss, or else the current holder, or else the last grant that ended.\n"
-                "The key's reservations follow. Ages exclude the time that the cluster was down.\n"
+                "latest expiry or loss, or else the current holder, or else the last grant that\n"
+                "ended, and names the latest confirmed loss. The key's reservations follow. Ages\n"
+                "exclude the time that the cluster was down.\n"
+                "\n"
+                "An expiry is a confirmed loss only if a renewal or release arrived too late,\n"
+                "because a minimum hold (--keep-at-least) also ends with an expiry.\n"
                 "\n"
                 "Each node keeps its own history, so pass the admin addresses of all nodes.\n"
                 "loquet waits up to 3 s for slow nodes. It searches the key's last 250 events for\n"
-                "the next holder and, without TOKEN, for a release by another client.\n",
+                "the next holder and, without TOKEN, for a release by another client. It searches\n"
+                "the last 250 expiries and losses for a confirmed loss.\n",
      .notes = {"Results:\n"
                "  held                   the grant is still valid\n"
                "  lease_over             the lease has expired, but the lock is still listed\n"
@@ -369,8 +374,8 @@ const struct lq_cli_command lq_cli_commands[] = {
                "  superseded, abandoned  its client never received it\n"
                "  unknown                no node has a record of it, and the exit code is 70\n"
                "\n"
-               "JSON has the details in further fields (holder, event, late_renewal, next,\n"
-               "left_out).\n"},
+               "JSON has the details in further fields (holder, event, late_renewal,\n"
+               "late_release, next, other_loss, left_out).\n"},
      .examples = {"loquet why deploy \"$token\""},
      .group = LQ_CLI_INSPECTION,
      .options = INSPECTOR,

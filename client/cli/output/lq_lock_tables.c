@@ -206,7 +206,7 @@ static void add_detail(char cell[LQ_CELL_MAX], const char *what, struct lq_forma
                      formatted.text);
 }
 
-/* Explains the events of failovers, whose names do not speak for themselves. Returns "" for others. */
+/* Explains the events whose names do not speak for themselves. Returns "" for others. */
 static const char *meaning_of(const struct lq_locks_json_event *event)
 {
     if (event->kind == LQ_LOCKS_JSON_SUPERSEDED) {
@@ -216,6 +216,9 @@ static const char *meaning_of(const struct lq_locks_json_event *event)
     if (event->kind == LQ_LOCKS_JSON_ABANDONED) {
         return event->token != 0 ? "never received, given up by its client"
                                  : "its client gave up the wait";
+    }
+    if (event->kind == LQ_LOCKS_JSON_LATE_RELEASE) {
+        return "the lease had expired";
     }
     if (event->kind == LQ_LOCKS_JSON_DROPPED) {
         return "node lost, keeps its place if it has a claim";

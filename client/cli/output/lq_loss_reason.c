@@ -20,6 +20,7 @@ static bool was_never_received(const struct lq_locks_json_event *event)
            (event->kind == LQ_LOCKS_JSON_SUPERSEDED || event->kind == LQ_LOCKS_JSON_ABANDONED);
 }
 
+/* Includes every expiry, whether or not the loss is confirmed. */
 static bool is_loss(const struct lq_locks_json_event *event)
 {
     return event->kind == LQ_LOCKS_JSON_EXPIRED || event->kind == LQ_LOCKS_JSON_FORCED ||
@@ -34,6 +35,11 @@ static bool is_end(const struct lq_locks_json_event *event)
 static bool is_late(const struct lq_locks_json_event *event)
 {
     return event->kind == LQ_LOCKS_JSON_LATE_RENEWAL;
+}
+
+static bool is_late_release(const struct lq_locks_json_event *event)
+{
+    return event->kind == LQ_LOCKS_JSON_LATE_RELEASE;
 }
 
 static bool is_renewal(const struct lq_locks_json_event *event)
@@ -67,6 +73,35 @@ static struct found find(const struct lq_loss_reason_facts *facts, uint64_t toke
         }
     }
     return found;
+}
+
+static bool is_confirmed_loss(const struct lq_loss_reason_facts *facts,
+                              const struct lq_locks_json_event *event)
+{
+    if (event->kind == LQ_LOCKS_JSON_EXPIRED) {
+        return find(facts, event->token, is_late).first != NULL ||
+               find(facts, event->token, is_late_release).first != NULL;
+    }
+    /* A late release stands for the loss if it came before the sweep, or outlasted the expiry in the
+     * history. */
+    return is_late_release(event) ? find(facts, event->token, is_loss).first == NULL
+                                  : is_loss(event);
+}
+
+static const struct lq_locks_json_event *
+latest_confirmed_loss(const struct lq_loss_reason_facts *facts)
+{
+    const struct lq_locks_json_event *latest = NULL;
+    for (size_t h = 0; h < facts->n_histories; h++) {
+        for (size_t i = 0; i < facts->histories[h].n; i++) {
+            const struct lq_locks_json_event *event = &facts->histories[h].events[i];
+            if ((latest == NULL || event->index > latest->index) &&
+                is_confirmed_loss(facts, event)) {
+                latest = event;
+            }
+        }
+    }
+    return latest;
 }
 
 /* Returns true unless the grants have different slots of a pool. */
@@ -143,6 +178,13 @@ static const struct lq_locks_json_history *longest(const struct lq_loss_reason_f
 }
 
 /* ---- Sentence fragments. */
+
+static bool is_unconfirmed_expiry(const struct lq_loss_reason *loss)
+{
+    bool has_expired = loss->event != NULL ? loss->event->kind == LQ_LOCKS_JSON_EXPIRED
+                                           : loss->holder != NULL && loss->holder->left_ms == 0;
+    return has_expired && loss->late == NULL && loss->late_release == NULL;
+}
 
 static uint64_t between(uint64_t from_ms, uint64_t to_ms)
 {
@@ -297,7 +339,8 @@ static void append_holder(struct lq_loss_reason *loss, const struct lq_loss_reas
         return;
     }
     loss->end = LQ_LOSS_REASON_LEASE_OVER;
-    append_grant(loss, holder->name, holder->address, "has lost", facts->key);
+    append_grant(loss, holder->name, holder->address,
+                 is_unconfirmed_expiry(loss) ? "no longer holds" : "has lost", facts->key);
     append_lease(loss, holder->lease_ms);
     if (was_renewed) {
         APPEND(loss, ": it was last renewed %s ago",
@@ -378,7 +421,7 @@ static void append_recovery(struct lq_loss_reason *loss)
     }
 }
 
-/* Appends what happened after the grant ended: a late renewal, and the next holder. */
+/* Appends what happened after the grant ended: a late renewal or release, and the next holder. */
 static void append_aftermath(struct lq_loss_reason *loss, const struct lq_loss_reason_facts *facts)
 {
     const struct lq_locks_json_event *event = loss->event;
@@ -390,6 +433,11 @@ static void append_aftermath(struct lq_loss_reason *loss, const struct lq_loss_r
                event->kind == LQ_LOCKS_JSON_EXPIRED ? "; a renewal arrived %s too late"
                                                     : "; a renewal was refused %s later",
                lq_format_duration(between(event->time_ms, loss->late->time_ms + overdue_ms)).text);
+    }
+    if (loss->late_release != NULL && event->kind == LQ_LOCKS_JSON_EXPIRED) {
+        APPEND(loss, "; a release arrived %s too late",
+               lq_format_duration(between(event->time_ms, loss->late_release->time_ms + overdue_ms))
+                   .text);
     }
     for (size_t i = 0; i < facts->n_histories && loss->next == NULL; i++) {
         loss->next = next_in(&facts->histories[i], event);
@@ -408,7 +456,8 @@ static void append_end(struct lq_loss_reason *loss, const struct lq_loss_reason_
 {
     const struct lq_locks_json_event *event = loss->event;
     if (is_loss(event)) {
-        append_grant(loss, event->name, event->address, "lost", facts->key);
+        append_grant(loss, event->name, event->address,
+                     is_unconfirmed_expiry(loss) ? "stopped holding" : "lost", facts->key);
     } else if (was_never_received(event)) {
         append_grant(loss, event->name, event->address, "never received its grant of", facts->key);
         APPEND(loss, ":");
@@ -452,6 +501,37 @@ static void append_unknown(struct lq_loss_reason *loss, const struct lq_loss_rea
     }
 }
 
+static void append_other_loss(struct lq_loss_reason *loss, const struct lq_loss_reason_facts *facts)
+{
+    const struct lq_locks_json_event *event = loss->other_loss;
+    const char *name = is_late_release(event) ? event->by : event->name;
+
+    APPEND(loss,
+           ". The latest confirmed loss was %s ago, when the grant of %s with token %" PRIu64 " %s",
+           age(facts, event).text, lq_format_client_at(name, event->address, "a client").text,
+           event->token,
+           event->kind == LQ_LOCKS_JSON_EXPIRED  ? "expired"
+           : event->kind == LQ_LOCKS_JSON_FORCED ? "was released by force"
+           : is_late_release(event)              ? "was released too late"
+                                                 : "was released by another client");
+}
+
+/* Without a token, the question is whether any holder lost the key. */
+static void append_losses(struct lq_loss_reason *loss, const struct lq_loss_reason_facts *facts)
+{
+    const struct lq_locks_json_event *latest = latest_confirmed_loss(facts);
+    bool is_no_loss =
+        loss->end == LQ_LOSS_REASON_HELD || (loss->event != NULL && !is_loss(loss->event));
+
+    if (latest != NULL && latest->token != loss->token) {
+        loss->other_loss = latest;
+        append_other_loss(loss, facts);
+    } else if (latest == NULL && is_no_loss) {
+        APPEND(loss, "; ");
+        append_limits(loss, facts, "expiry or forced release");
+    }
+}
+
 void lq_loss_reason_explain(const struct lq_loss_reason_facts *facts,
                             struct lq_loss_reason *ret_loss)
 {
@@ -462,6 +542,7 @@ void lq_loss_reason_explain(const struct lq_loss_reason_facts *facts,
     if (token != 0) {
         loss->event = find(facts, token, is_end).last;
         loss->late = find(facts, token, is_late).first;
+        loss->late_release = find(facts, token, is_late_release).first;
         loss->holder = loss->event == NULL ? lq_locks_json_holder_of(facts->lock, token) : NULL;
     }
     if (loss->event != NULL) {
@@ -474,11 +555,16 @@ void lq_loss_reason_explain(const struct lq_loss_reason_facts *facts,
     if (loss->event == NULL && loss->late != NULL) {
         APPEND(loss, "; a renewal was refused %s ago", age(facts, loss->late).text);
     }
-    bool found_no_loss = facts->token == 0 && (loss->end == LQ_LOSS_REASON_HELD ||
-                                               (loss->event != NULL && !is_loss(loss->event)));
-    if (found_no_loss) {
-        APPEND(loss, "; ");
-        append_limits(loss, facts, "expiry or forced release");
+    if (loss->event == NULL && loss->late_release != NULL) {
+        APPEND(loss, "; a release arrived too late, %s ago", age(facts, loss->late_release).text);
+    }
+    if (is_unconfirmed_expiry(loss)) {
+        APPEND(loss,
+               ". Either a minimum hold (--keep-at-least) ended as planned, or the holder died, "
+               "paused or failed to renew");
+    }
+    if (facts->token == 0) {
+        append_losses(loss, facts);
     }
 }
 

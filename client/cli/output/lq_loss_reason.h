@@ -1,11 +1,11 @@
-/* Explains in one sentence what happened to a grant, from the lock state and the nodes' histories.
+/* Explains in one line what happened to a grant, from the lock state and the nodes' histories.
  * No I/O. */
 #ifndef LQ_LOSS_REASON_H
 #define LQ_LOSS_REASON_H
 
 #include "lq_locks_parser.h"
 
-#define LQ_LOSS_REASON_MAX 4096 /* enough for a key, five client names and a reason */
+#define LQ_LOSS_REASON_MAX 4096 /* enough for a key, six client names and a reason */
 
 struct lq_loss_reason_facts {
     const char *key;
@@ -40,16 +40,22 @@ struct lq_loss_reason {
     const struct lq_locks_json_holder *holder; /* set for HELD and LEASE_OVER */
     const struct lq_locks_json_event *event;   /* set for all others but UNKNOWN */
     const struct lq_locks_json_event *late;    /* the first rejected renewal */
-    const struct lq_locks_json_event *next;    /* the next grant of the key */
-    char sentence[LQ_LOSS_REASON_MAX];         /* escaped for the terminal */
+    const struct lq_locks_json_event *late_release;
+    const struct lq_locks_json_event
+        *other_loss;                        /* the latest confirmed loss, if of another grant */
+    const struct lq_locks_json_event *next; /* the next grant of the key */
+    char sentence[LQ_LOSS_REASON_MAX];      /* escaped for the terminal */
 };
 
 /* Explains what happened to the grant with `facts->token`. If there is no token, the first of these
  * grants that exists is explained:
- * 1. The most recently lost grant: one that expired, was force-released, or was released by another
- *    client.
+ * 1. The latest grant that expired, was force-released, or was released by another client.
  * 2. The grant of the current holder.
- * 3. The grant that was most recently released, superseded or abandoned. */
+ * 3. The grant that was most recently released, superseded or abandoned.
+ *
+ * An expiry is called a loss only if a late renewal or release confirms it, because a minimum hold
+ * ends in the same way. Without a token, the latest confirmed loss is named too, so that a later run
+ * of a scheduled job does not hide it. */
 void lq_loss_reason_explain(const struct lq_loss_reason_facts *facts,
                             struct lq_loss_reason *ret_loss);
 

@@ -236,7 +236,8 @@ class Why(FakeNodeCase):
         run = self.start("why", "k", " 7\n")
         self.until(lambda: len(leader.asked("/v1/lock")) == 2, "it asks anew")
         follower.thawed.set()
-        sentence = "deploy (10.0.0.3) lost 'k' (token 7) 60 s ago because its lease of 30 s expired\n"
+        sentence = ("deploy (10.0.0.3) stopped holding 'k' (token 7) 60 s ago because its lease of 30 s expired. "
+                    "Either a minimum hold (--keep-at-least) ended as planned, or the holder died, paused or failed to renew\n")
         self.assertEqual(run.end(), (0, sentence, ""))
 
     def test_an_old_loss_of_a_hot_key(self):

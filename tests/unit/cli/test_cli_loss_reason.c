@@ -4,10 +4,14 @@
 
 #include <string.h>
 
-#define NOW  10000000
-#define ANN  "::1 ann"
-#define BOB  "::2 bob"
-#define LOST "ann (::1) lost 'k' (token 7) 60 s ago because "
+#define NOW   10000000
+#define ANN   "::1 ann"
+#define BOB   "::2 bob"
+#define LOST  "ann (::1) lost 'k' (token 7) 60 s ago because "
+#define ENDED "ann (::1) stopped holding 'k' (token 7) 60 s ago because "
+#define EITHER                                                                                     \
+    ". Either a minimum hold (--keep-at-least) ended as planned, or the holder died, paused or "   \
+    "failed to renew"
 
 static struct lq_locks_json_lock lock;
 static struct lq_locks_json_history histories[2];
@@ -84,7 +88,10 @@ LQ_TEST(grant_still_in_the_table)
     holder->left_ms = 0;
     assert_contains(LQ_LOSS_REASON_LEASE_OVER,
                     "its lease of 30 s expired: it was last renewed 31 s ago; the lock");
+    assert_contains(LQ_LOSS_REASON_LEASE_OVER, "ann (::1) no longer holds 'k'");
+    assert_contains(LQ_LOSS_REASON_LEASE_OVER, EITHER);
     add(LQ_LOCKS_JSON_LATE_RENEWAL, 7, 500);
+    assert_contains(LQ_LOSS_REASON_LEASE_OVER, "ann (::1) has lost 'k'");
     assert_contains(LQ_LOSS_REASON_LEASE_OVER, "; a renewal was refused 0.5 s ago");
     add(LQ_LOCKS_JSON_EXPIRED, 7, 0); /* another node has already applied the expiry */
     explain(LQ_LOSS_REASON_EXPIRED);
@@ -107,14 +114,65 @@ LQ_TEST(expired)
                      "renewal arrived 3 s too late; bob (::2) acquired it next, 6 s later");
 }
 
+LQ_TEST(an_expiry_is_a_loss_only_if_the_holder_returns)
+{
+    add(LQ_LOCKS_JSON_LATE_RELEASE, 6, 61000);
+    add(LQ_LOCKS_JSON_EXPIRED, 7, 60000);
+    ck_assert_str_eq(explain(LQ_LOSS_REASON_EXPIRED),
+                     ENDED "its lease of 30 s expired: it was never renewed" EITHER);
+    add(LQ_LOCKS_JSON_LATE_RELEASE, 7, 57000);
+    facts.token = 0;
+    ck_assert_str_eq(
+        explain(LQ_LOSS_REASON_EXPIRED),
+        LOST "its lease of 30 s expired: it was never renewed; a release arrived 3 s too late");
+}
+
+LQ_TEST(a_later_expiry_does_not_hide_a_confirmed_loss)
+{
+    facts.token = 0;
+    add(LQ_LOCKS_JSON_FORCED, 1, 50000);
+    add(LQ_LOCKS_JSON_EXPIRED, 2, 40000);
+    add(LQ_LOCKS_JSON_EXPIRED, 3, 30000);
+    add(LQ_LOCKS_JSON_RELEASED, 4, 25000);
+    add(LQ_LOCKS_JSON_LATE_RENEWAL, 4, 24000); /* its release overtook it */
+    add(LQ_LOCKS_JSON_EXPIRED, 7, 20000);
+    assert_contains(LQ_LOSS_REASON_EXPIRED,
+                    EITHER ". The latest confirmed loss was 50 s ago, when the grant of bob (::2) "
+                           "with token 1 was released by force");
+    add(LQ_LOCKS_JSON_LATE_RENEWAL, 3, 9000);
+    add(LQ_LOCKS_JSON_LATE_RELEASE, 2, 8000);
+    assert_contains(LQ_LOSS_REASON_EXPIRED,
+                    "30 s ago, when the grant of bob (::2) with token 3 expired");
+    ck_assert_uint_eq(loss.token, 7);
+    facts.token = 7;
+    ck_assert_ptr_null(strstr(explain(LQ_LOSS_REASON_EXPIRED), "confirmed"));
+}
+
+/* A standalone server accepts a release until it has swept the expired grant. */
+LQ_TEST(a_late_release_without_an_expiry)
+{
+    struct lq_locks_json_event *late = add(LQ_LOCKS_JSON_LATE_RELEASE, 7, 60000);
+    late->name = "";
+    late->by = ANN;
+    assert_contains(LQ_LOSS_REASON_UNKNOWN, "; a release arrived too late, 60 s ago");
+    add(LQ_LOCKS_JSON_RELEASED, 7, 60000)->overdue_ms = 2000;
+    facts.token = 0;
+    ck_assert_str_eq(strrchr(explain(LQ_LOSS_REASON_RELEASED), ','),
+                     ", 2 s after its lease had expired");
+    hold(8, 21000);
+    assert_contains(LQ_LOSS_REASON_HELD, "left. The latest confirmed loss was 60 s ago, when the "
+                                         "grant of ann (::1) with token 7 was released too late");
+}
+
 LQ_TEST(level_1_expiry_omits_renewal_details)
 {
     struct lq_locks_json_event *expiry = add(LQ_LOCKS_JSON_EXPIRED, 7, 60000);
     assert_contains(LQ_LOSS_REASON_EXPIRED, "never renewed");
     expiry->name = "";
     expiry->held_ms = expiry->lease_ms = LQ_LOCKS_JSON_NONE;
-    ck_assert_str_eq(explain(LQ_LOSS_REASON_EXPIRED),
-                     "a client lost 'k' (token 7) 60 s ago because its lease expired");
+    ck_assert_str_eq(
+        explain(LQ_LOSS_REASON_EXPIRED),
+        "a client stopped holding 'k' (token 7) 60 s ago because its lease expired" EITHER);
 }
 
 static void restart(size_t node, uint64_t ago_ms)
@@ -135,8 +193,8 @@ LQ_TEST(restart_during_the_expired_lease)
     assert_contains(LQ_LOSS_REASON_EXPIRED, "never renewed");
     restart(2, 105000); /* the grant was */
     ck_assert_str_eq(explain(LQ_LOSS_REASON_EXPIRED),
-                     LOST "its lease of 30 s expired; node 2 restarted during that lease, and "
-                          "could not renew it while it was down");
+                     ENDED "its lease of 30 s expired; node 2 restarted during that lease, and "
+                           "could not renew it while it was down" EITHER);
     expiry->renewed_before_ms = 30000;
     ck_assert_ptr_null(strstr(explain(LQ_LOSS_REASON_EXPIRED), "restarted"));
     restart(2, 80000);
@@ -270,4 +328,9 @@ LQ_TEST(long_names_do_not_truncate_the_sentence)
     facts.key = event->name = event->by = event->reason = text;
     add(LQ_LOCKS_JSON_GRANTED, 8, 59000)->name = text;
     assert_contains(LQ_LOSS_REASON_FORCED, "acquired it next, 1 s later");
+    event = add(LQ_LOCKS_JSON_EXPIRED, 8, 1000);
+    event->name = event->address = text;
+    add(LQ_LOCKS_JSON_GRANTED, 9, 0)->name = text;
+    facts.token = 0;
+    assert_contains(LQ_LOSS_REASON_EXPIRED, "with token 7 was released by force");
 }
