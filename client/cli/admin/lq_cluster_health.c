@@ -181,25 +181,6 @@ void lq_health_add_once(json_t *lines, json_t *line)
     (void)json_array_append_new(lines, line);
 }
 
-/* Returns what `node` reports of its peer `id`, or NULL. */
-static const json_t *peer_of(const struct lq_health_node *node, uint32_t id)
-{
-    const json_t *peers = json_object_get(node->json, "peers");
-    for (size_t i = 0; i < json_array_size(peers); i++) {
-        if (json_integer_value(json_object_get(json_array_get(peers, i), "node")) == id) {
-            return json_array_get(peers, i);
-        }
-    }
-    return NULL;
-}
-
-/* Releases before 0.4.0 report only the link. */
-static bool is_unreachable(const json_t *peer)
-{
-    return json_is_false(json_object_get(peer, "up")) ||
-           lq_json_is_text(peer, "health", "unreachable");
-}
-
 /* Adds the nodes' own warnings, each message once. Skips two that other checks report. */
 static void add_warnings(json_t *notes, const struct lq_health_node *nodes, size_t n)
 {
@@ -321,7 +302,7 @@ static void report_missing(const struct lq_health *health, const struct lq_healt
         (void)snprintf(state, sizeof state, "did not respond");
     }
     for (size_t i = 0; i < n && lines == health->notes; i++) {
-        if (nodes[i].status.is_ready && is_unreachable(peer_of(&nodes[i], member->node))) {
+        if (nodes[i].status.is_ready && lq_reply_is_unreachable(nodes[i].json, member->node)) {
             lines = health->problems;
             (void)snprintf(state, sizeof state, "is unreachable from node %" PRIu32,
                            nodes[i].status.node);
@@ -338,7 +319,7 @@ static void check_links(json_t *problems, const struct lq_health_node *nodes, si
 {
     for (size_t i = 0; i < n; i++) {
         uint32_t one = nodes[i].status.node, other = own->status.node;
-        if (nodes[i].status.is_ready && is_unreachable(peer_of(&nodes[i], other))) {
+        if (nodes[i].status.is_ready && lq_reply_is_unreachable(nodes[i].json, other)) {
             lq_health_add_once(problems,
                                json_sprintf("nodes %" PRIu32 " and %" PRIu32
                                             " are not connected to each other",

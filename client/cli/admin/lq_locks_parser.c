@@ -9,8 +9,8 @@
 #include <string.h>
 
 const char *const lq_locks_json_counters[LQ_LOCKS_JSON_COUNTERS] = {
-    "acquires", "grants",        "handovers", "releases",
-    "renewals", "late_renewals", "expiries",  "forced"};
+    "acquires",      "grants",   "handovers", "releases",  "renewals",
+    "late_renewals", "expiries", "forced",    "lost_locks"};
 
 /* ---- Reading and validating single JSON fields. */
 
@@ -444,6 +444,7 @@ static void read_numbers(bool *ok, const json_t *list, size_t n, uint64_t *ret_n
 
 static void read_totals(bool *ok, const json_t *json, struct lq_locks_json_totals *ret_totals)
 {
+    const json_t *counters = json_object_get(json, "counters");
     const json_t *latency = json_object_get(json, "latency");
     const json_t *bounds = json_object_get(latency, "bounds_us");
     const json_t *wait = json_object_get(json_object_get(latency, "wait"), "counts");
@@ -453,8 +454,9 @@ static void read_totals(bool *ok, const json_t *json, struct lq_locks_json_total
     *ret_totals =
         (struct lq_locks_json_totals){.uptime_ms = number(ok, json, "uptime_ms"), .n_bounds = n};
     for (size_t i = 0; i < LQ_LOCKS_JSON_COUNTERS; i++) {
+        const char *name = lq_locks_json_counters[i];
         ret_totals->counters[i] =
-            number(ok, json_object_get(json, "counters"), lq_locks_json_counters[i]);
+            i == LQ_LOCKS_JSON_LOST ? number_or(ok, counters, name, 0) : number(ok, counters, name);
     }
     need(ok, n > 0);
     read_numbers(ok, bounds, n, ret_totals->bounds_us);
@@ -474,6 +476,8 @@ bool lq_locks_json_activity(const json_t *json, struct lq_locks_json_activity *r
     ret_activity->waiters = number(&ok, json, "waiters");
     ret_activity->connections = number(&ok, json, "connections");
     read_totals(&ok, json, &ret_activity->totals);
+    ret_activity->counts_lost = optional(json_object_get(json, "counters"),
+                                         lq_locks_json_counters[LQ_LOCKS_JSON_LOST]) != NULL;
     ret_activity->window_ms = number(&ok, hot, "window_ms");
     ret_activity->is_exact = flag(&ok, hot, "exact");
     ret_activity->n_hot = length(&ok, keys, LQ_LOCKS_JSON_HOT_MAX);

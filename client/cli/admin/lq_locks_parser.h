@@ -227,7 +227,9 @@ bool lq_locks_json_is_by_another(const struct lq_locks_json_event *event);
 
 /* ---- GET /v1/activity */
 
-#define LQ_LOCKS_JSON_COUNTERS 8
+#define LQ_LOCKS_JSON_COUNTERS 9
+#define LQ_LOCKS_JSON_EXPIRIES 6 /* index of that counter */
+#define LQ_LOCKS_JSON_LOST     8 /* index of the only counter that releases before 0.9.0 lack */
 
 /* The JSON names of the counters, in the order of `counters` below. */
 extern const char *const lq_locks_json_counters[LQ_LOCKS_JSON_COUNTERS];
@@ -246,6 +248,7 @@ struct lq_locks_json_activity {
     struct lq_locks_json_as_of as_of;
     uint64_t keys, waiters, connections;
     struct lq_locks_json_totals totals;
+    bool counts_lost; /* if false, that counter is 0 */
     uint64_t window_ms;
     bool is_exact;
     size_t n_hot;

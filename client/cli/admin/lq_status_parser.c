@@ -162,6 +162,25 @@ uint32_t lq_reply_most_caught_up(const json_t *json)
     return found;
 }
 
+const json_t *lq_reply_peer(const json_t *json, uint32_t node)
+{
+    const json_t *peers = json_object_get(json, "peers");
+    for (size_t i = 0; i < json_array_size(peers); i++) {
+        if (json_integer_value(json_object_get(json_array_get(peers, i), "node")) == node) {
+            return json_array_get(peers, i);
+        }
+    }
+    return NULL;
+}
+
+/* Releases before 0.4.0 report only the link. */
+bool lq_reply_is_unreachable(const json_t *json, uint32_t node)
+{
+    const json_t *peer = lq_reply_peer(json, node);
+    return json_is_false(json_object_get(peer, "up")) ||
+           lq_json_is_text(peer, "health", "unreachable");
+}
+
 bool lq_reply_members(const json_t *json, struct lq_reply_members *ret_members)
 {
     const json_t *list = json_object_get(json, "members");

@@ -40,6 +40,12 @@ bool lq_reply_is_leader(const struct lq_reply_status *status);
  * the leader. Returns 0 if there is none. */
 uint32_t lq_reply_most_caught_up(const json_t *json);
 
+/* Given a node's status, returns what it reports of its peer `node`, or NULL. */
+const json_t *lq_reply_peer(const json_t *json, uint32_t node);
+
+/* Given a node's status, returns true if it gets no response from its peer `node`. */
+bool lq_reply_is_unreachable(const json_t *json, uint32_t node);
+
 struct lq_reply_member {
     uint32_t node;
     const char *address, *role;

@@ -21,7 +21,7 @@
 #define ROWS  10
 #define WIDTH 120
 
-/* Timeout for fetching the lists of locks, which may be queued behind another client's long search.
+/* Timeout for fetching the status and the lists of locks, which may be queued behind another client's long search.
  * After a timeout, the screen is drawn without the lists. */
 #define LIST_MS 2000
 
@@ -30,7 +30,7 @@ struct top {
     struct lq_best_node_query selector;
     const struct lq_source *source; /* the node that `view` came from */
     struct lq_top_view view;
-    json_t *activity, *queues, *oldest; /* the responses that `view` points into */
+    json_t *activity, *queues, *oldest, *status; /* the responses that `view` points into */
     uint64_t queried_ms, answered_ms;
     bool is_lost; /* the last refresh got no response */
     struct lq_screen screen;
@@ -53,11 +53,47 @@ static json_t *fetch_list(const struct top *top, struct lq_source *source, const
                : NULL;
 }
 
+/* Fetches a cluster node's status, which the caller owns, or returns NULL. It shows which members do
+ * not respond, even if their admin addresses are unknown, and without waiting for a frozen one. */
+static json_t *fetch_status(const struct top *top, const struct lq_source *source)
+{
+    struct lq_fetch_call call = {.timeout_ms = LIST_MS};
+    struct lq_fetch *http;
+    json_t *status;
+
+    if (source->as_of.node == LQ_LOCKS_JSON_NONE || source->state == LQ_SOURCE_FAILED ||
+        source->state == LQ_SOURCE_ABANDONED) {
+        return NULL;
+    }
+    http = lq_fetch_new(top->selector.interrupt);
+    lq_fetch_begin(http, source->address, "/v1/status", &call);
+    status =
+        lq_fetch_next(http, LQ_NEVER) != NULL && call.status == 200 ? json_incref(call.json) : NULL;
+    lq_fetch_free(http);
+    lq_fetch_done(&call);
+    return status;
+}
+
+static void find_unreachable(struct lq_top_view *view, const json_t *status)
+{
+    struct lq_reply_members *members = &view->unreachable;
+    size_t n = 0;
+
+    view->knows_members = lq_reply_members(status, members);
+    for (size_t i = 0; view->knows_members && i < members->n; i++) {
+        if (lq_reply_is_unreachable(status, members->items[i].node)) {
+            members->items[n++] = members->items[i];
+        }
+    }
+    members->n = n;
+}
+
 static void free_responses(struct top *top)
 {
     json_decref(top->activity);
     json_decref(top->queues);
     json_decref(top->oldest);
+    json_decref(top->status);
 }
 
 static void fill_view(struct top *top, const struct lq_source *source)
@@ -74,6 +110,7 @@ static void fill_view(struct top *top, const struct lq_source *source)
     view->has_lists = lq_locks_json_page(top->queues, &view->queues) &&
                       lq_locks_json_page(top->oldest, &view->oldest);
     view->are_lists_denied = source->state == LQ_SOURCE_DENIED;
+    find_unreachable(view, top->status);
     top->source = source;
     top->answered_ms = lq_time_now_ms();
 }
@@ -91,10 +128,12 @@ static void refresh(struct top *top, size_t rows)
         json_t *activity = json_incref(source->call.json);
         json_t *queues = fetch_list(top, source, "waiters", rows);
         json_t *oldest = queues == NULL ? NULL : fetch_list(top, source, "age", rows);
+        json_t *status = fetch_status(top, source);
         free_responses(top);
         top->activity = activity;
         top->queues = queues;
         top->oldest = oldest;
+        top->status = status;
         fill_view(top, source);
     }
     top->is_lost = source == NULL;
@@ -174,18 +213,30 @@ static enum lq_exit run_on_screen(struct top *top)
 
 /* ---- Batch mode. */
 
-static json_t *rates_of(const struct lq_locks_json_totals *growth)
+static json_t *rates_of(const struct lq_top_view *view)
 {
+    const struct lq_locks_json_totals *growth = &view->growth;
     json_t *rates;
     if (growth->uptime_ms == 0) {
         return json_null();
     }
     rates = json_object();
     for (size_t i = 0; i < LQ_LOCKS_JSON_COUNTERS; i++) {
+        bool is_known = i != LQ_LOCKS_JSON_LOST || view->activity.counts_lost;
         lq_json_set(rates, lq_locks_json_counters[i],
-                    json_real(lq_top_view_rate(growth->counters[i], growth->uptime_ms)));
+                    is_known ? json_real(lq_top_view_rate(growth->counters[i], growth->uptime_ms))
+                             : json_null());
     }
     return rates;
+}
+
+static json_t *unreachable_of(const struct lq_top_view *view)
+{
+    json_t *nodes = view->knows_members ? json_array() : json_null();
+    for (size_t i = 0; i < view->unreachable.n; i++) {
+        (void)json_array_append_new(nodes, json_integer(view->unreachable.items[i].node));
+    }
+    return nodes;
 }
 
 static enum lq_exit print_json(const struct top *top)
@@ -197,7 +248,8 @@ static enum lq_exit print_json(const struct top *top)
     lq_json_set_text(object, "admin", top->view.address);
     lq_json_set_bool(object, "outdated", !top->view.activity.as_of.is_ready);
     lq_report_copy_fields(object, top->activity, fields);
-    lq_json_set(object, "per_second", rates_of(&top->view.growth));
+    lq_json_set(object, "per_second", rates_of(&top->view));
+    lq_json_set(object, "unreachable", unreachable_of(&top->view));
     lq_report_set(object, "longest_queues", json_object_get(top->queues, "locks"));
     lq_report_set(object, "unheld", json_object_get(top->queues, "unheld"));
     lq_report_set(object, "longest_held", json_object_get(top->oldest, "locks"));

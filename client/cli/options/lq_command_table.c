@@ -392,10 +392,11 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "Figures marked \"here\" describe the responding node, and the others the whole\n"
                 "cluster. A ~ marks an estimate. After a move to another node, rates are unknown\n"
                 "for one interval. With an ACL, the last two lists need the permission \"see\" on\n"
-                "*.\n",
+                "*. A lock counts as lost if its holder renews or releases it after it expired.\n"
+                "A warning names each node that does not respond to the responding one.\n",
      .notes = {"JSON:\n"
-               "A report is the admin API's activity object, with per_second, longest_queues and\n"
-               "longest_held added. Unknown rates are null.\n"},
+               "A report is the admin API's activity object, with per_second, longest_queues,\n"
+               "longest_held and unreachable (node IDs) added. What is unknown is null.\n"},
      .examples = {"loquet top --interval 5"},
      .wordings = {{"count", "print N reports, then exit"}},
      .group = LQ_CLI_INSPECTION,

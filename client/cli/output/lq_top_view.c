@@ -4,9 +4,11 @@
 #include "lq_lock_tables.h"
 #include "lq_safe_text.h"
 
+#include <inttypes.h>
 #include <string.h>
 
-#define HEAD_LINES      5  /* lines above the lists */
+#define HEAD_LINES      5  /* lines that are always above the lists */
+#define RATES           8  /* the first counters, which are shown per second */
 #define LIST_LINES      2  /* overhead per list: a blank line and the column headers */
 #define NUMBER_COLUMNS  33 /* width of the columns between the key and the holder */
 #define KEY_COLUMNS_MIN 14
@@ -86,8 +88,8 @@ static struct lq_format quantile(const struct lq_locks_json_totals *growth, cons
 
 static void print_head(FILE *stream, const struct lq_top_view *view)
 {
-    static const char *const names[LQ_LOCKS_JSON_COUNTERS] = {
-        "acquires", "grants", "handed on", "releases", "renewals", "late", "expiries", "forced"};
+    static const char *const names[RATES] = {"acquires", "grants", "handed on", "releases",
+                                             "renewals", "late",   "expiries",  "forced"};
     const struct lq_locks_json_activity *activity = &view->activity;
     const struct lq_locks_json_totals *growth = &view->growth;
 
@@ -97,7 +99,7 @@ static void print_head(FILE *stream, const struct lq_top_view *view)
                   lq_format_count(activity->waiters, "waiter").text,
                   lq_format_count(activity->connections, "connection").text,
                   lq_format_duration(activity->totals.uptime_ms).text);
-    for (size_t i = 0; i < LQ_LOCKS_JSON_COUNTERS; i++) {
+    for (size_t i = 0; i < RATES; i++) {
         bool is_last = i % 4 == 3;
         if (i % 4 == 0) {
             (void)fprintf(stream, "\n%-10s", i == 0 ? "per second" : "");
@@ -113,6 +115,26 @@ static void print_head(FILE *stream, const struct lq_top_view *view)
                       quantile(growth, growth->commit, 0.99).text);
     }
     (void)fputc('\n', stream);
+}
+
+/* Prints the lost locks as a total, because a rate would show a rare loss for only one refresh. Then
+ * prints the unreachable nodes. Returns the number of lines. */
+static size_t print_trouble(FILE *stream, const struct lq_top_view *view)
+{
+    const uint64_t *counters = view->activity.totals.counters;
+
+    if (view->activity.counts_lost) {
+        (void)fprintf(stream, "since startup: %s lost, %s expired (including minimum holds)\n",
+                      lq_format_count(counters[LQ_LOCKS_JSON_LOST], "lock").text,
+                      lq_format_count(counters[LQ_LOCKS_JSON_EXPIRIES], "lease").text);
+    }
+    for (size_t i = 0; i < view->unreachable.n; i++) {
+        const struct lq_reply_member *member = &view->unreachable.items[i];
+        (void)fprintf(stream,
+                      "WARNING: node %" PRIu32 " (%s) does not respond to node %" PRIu32 "\n",
+                      member->node, lq_format_text(member->address).text, view->unreachable.node);
+    }
+    return view->activity.counts_lost + view->unreachable.n;
 }
 
 /* ---- Lists. The first column has a fixed width, so that the layout is stable between frames. */
@@ -176,10 +198,10 @@ static void print_locks(FILE *stream, const struct lq_top_view *view, enum list 
 }
 
 /* Removes rows from the longest list until all lists fit. Each list keeps at least one row. */
-static void fit_rows(size_t n[LISTS], size_t height)
+static void fit_rows(size_t n[LISTS], size_t head_lines, size_t height)
 {
     for (;;) {
-        size_t used = HEAD_LINES, longest = 0;
+        size_t used = head_lines, longest = 0;
         for (size_t i = 0; i < LISTS; i++) {
             used += LIST_LINES + (n[i] == 0 ? 1 : n[i]);
             longest = n[i] > n[longest] ? i : longest;
@@ -200,8 +222,8 @@ void lq_top_view_print(FILE *stream, const struct lq_top_view *view, size_t widt
 
     key_width = key_width < KEY_COLUMNS_MIN ? KEY_COLUMNS_MIN : key_width;
     key_width = key_width > KEY_COLUMNS_MAX ? KEY_COLUMNS_MAX : key_width;
-    fit_rows(n, height);
     print_head(stream, view);
+    fit_rows(n, HEAD_LINES + print_trouble(stream, view), height);
     print_hot(stream, &view->activity, n[HOT], key_width);
     print_locks(stream, view, QUEUES, n[QUEUES], key_width);
     print_locks(stream, view, OLDEST, n[OLDEST], key_width);

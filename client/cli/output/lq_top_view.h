@@ -3,6 +3,7 @@
 #define LQ_TOP_VIEW_H
 
 #include "lq_locks_parser.h"
+#include "lq_status_parser.h"
 
 #include <stdio.h>
 
@@ -14,6 +15,8 @@ struct lq_top_view {
     struct lq_locks_json_page queues, oldest; /* valid only if `has_lists` is set */
     bool are_lists_denied;                    /* the ACL does not let this client read all keys */
     bool has_lists;
+    bool knows_members;
+    struct lq_reply_members unreachable; /* the members from which the node gets no response */
 };
 
 /* Returns the difference between two samples from the same server. The result is all zeros if the

@@ -40,6 +40,18 @@ class InspectionCase(CliCase):
         )
         return key, token
 
+    def lose_a_lock(self):
+        token = self.acquire("job", "--lease", 1)
+        self.output("run", "--wait", 30, "--keep-at-least", 1, "job", "true")
+        self.until(lambda: self.ask("why", "job")["token"] > token, "the minimum hold is over")
+        self.assertNotRegex(self.output("why", "job"), "lost|loss")
+        for _ in range(2):
+            self.assertEqual(self.loquet("release", "job", token)[0], 76)
+        self.until(lambda: "other_loss" in self.ask("why", "job"), "the release is in the history")
+        self.assertRegex(self.output("why", "job"), f"minimum hold.* confirmed loss .* token {token} expired")
+        self.assertRegex(self.output("why", "job", token), "lost 'job' .*; a release arrived .* too late")
+        self.assertIn("since startup: 1 lock lost", self.output("top", "--interval", 0.1))
+
 
 class OneServer(InspectionCase):
     def test_free_a_queue(self):
@@ -56,6 +68,10 @@ class OneServer(InspectionCase):
         self.assertIn("a restart drops all locks", self.ask("why", "k", 5, code=70)["message"])
         self.acquire("e", "--name", "heir")
         self.assertRegex(self.output("why", "e", expiring), "lease of 1 s expired: it was never renewed; heir .* next")
+
+    def test_a_loss_is_told_from_a_minimum_hold(self):
+        self.single()
+        self.lose_a_lock()
 
     def test_run_points_to_why(self):
         self.single()
@@ -95,10 +111,13 @@ class ThreeNodes(InspectionCase):
             self.environment["LOQUET_ADMIN"] = ",".join("%s:%d" % node.admin for node in nodes)
             self.output("cluster", "raise")
             key, token = self.free_a_queue()
+            self.lose_a_lock()
             leader = cluster.wait_for_leader()
             leader.freeze()
             self.assertEqual(self.ask("why", key, token)["result"], "forced")
             second = cluster.wait_for_leader(other_than=leader)
+            self.until(lambda: self.ask("top", "--interval", 0.1)["unreachable"] == [leader.id], "top names the frozen node")
+            self.assertEqual(self.ask("top", "--interval", 0.1)["counters"]["lost_locks"], 1)
             self.assertEqual(self.ask("force-release", "-y", "other")["result"], "released")
             second.kill()
             leader.kill()

@@ -40,15 +40,23 @@ class Top(FakeNodeCase):
         self.assertEqual((one["per_second"]["grants"], two["per_second"]), (700, None))
         self.assertEqual(one["longest_held"][0]["holder"]["token"], 7)
 
+    def test_a_server_that_does_not_count_lost_locks(self):
+        self.assertNotIn("lost", self.output("top", "--interval", "0.1"))
+        self.assertIsNone(self.ask("top", "--interval", "0.1")["per_second"]["lost_locks"])
+
     def test_it_fits_the_window(self):
+        members = [{"node": node, "address": EVIL, "role": "voter"} for node in (1, 2)]
+        status = {"node": 1, "leader": 1, "term": 1, "members": members, "peers": [{"node": 2, "up": False}]}
+        self.node.routes["/v1/status"] = lambda query: (200, status)
         self.node.locks.update({EVIL * 9 + "/%d" % i: ([holder(8, name=EVIL * 9)], [waiter(1)]) for i in range(30)})
         console = self.watch("1h")
-        for rows, columns in ((40, 130), (15, 50), (1, 1), (24, 80)):
+        for rows, columns in ((40, 130), (16, 50), (1, 1), (24, 80)):
             console.resize(rows, columns)
             self.until(lambda: len(console.screen()) == rows, "it is drawn anew")
             lines = console.screen()
             self.assertText("".join(lines))
             self.assertEqual(max(map(len, lines)), columns)
+            self.assertEqual(sum(line.startswith("WARNING: node 2") for line in lines), rows > 1)
             self.assertEqual(sum(line.startswith(("HOTTEST", "LONGEST")) for line in lines), 3 if rows > 1 else 0)
 
     def test_the_terminal_is_restored(self):
