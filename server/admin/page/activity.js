@@ -8,7 +8,7 @@ const CHART_MS = 60000;
 // Percentiles are of this much time. Answers that lie further apart are not compared.
 const WINDOW_MS = 5000;
 
-/** @typedef {Record<"keys" | "grants" | "expiries" | "wait" | "commit", number | null>} Values null: not known */
+/** @typedef {Record<"keys" | "grants" | "expiries" | "lost" | "wait" | "commit", number | null>} Values null: not known */
 
 /**
  * The answers of the last WINDOW_MS, oldest first.
@@ -54,7 +54,7 @@ function record(activity) {
   recent = [...recent.filter(old => activity.uptime_ms - old.uptime_ms <= WINDOW_MS), activity];
   const sample = {
     at, keys: recent.length > 1 ? activity.keys : null, grants: rate("grants"), expiries: rate("expiries"),
-    wait: percentile("wait", 0.99), commit: percentile("commit", 0.99),
+    lost: rate("lost_locks"), wait: percentile("wait", 0.99), commit: percentile("commit", 0.99),
   };
   samples = [...samples.filter(old => at - old.at <= CHART_MS), sample];
   return sample;
@@ -104,10 +104,10 @@ const figure = (title, value, remark, picture) =>
  * Only a leader commits; the others show how many leases run out.
  * @param {Activity} activity @param {Values} now
  */
-function lastFigure({ as_of: { role }, counters }, now) {
+function roleFigure({ as_of: { role } }, now) {
   return role === "leader"
     ? figure("Commit latency, p99", bound(now.commit), `disk write ${bound(percentile("journal", 0.99))}`, chart("commit", duration))
-    : figure("Expirations per second", amount(now.expiries), `${number(counters.expiries)} since startup`, chart("expiries", number));
+    : figure("Expirations per second", amount(now.expiries), "including minimum holds", chart("expiries", number));
 }
 
 /** @param {Activity["hot"]} hot */
@@ -123,11 +123,13 @@ function showHot({ keys, exact, window_ms: windowMs }) {
 /** @param {Activity} activity */
 export function showActivity(activity) {
   const now = record(activity);
-  const median = now.wait === null ? "no recent grants on this node" : `median ${bound(percentile("wait", 0.5))}`;
+  const median = now.wait === null ? "no recent grants here" : `median ${bound(percentile("wait", 0.5))}`;
   render("figures",
     figure("Locks held", number(activity.keys), `${count(activity.waiters, "request")} waiting`, chart("keys", number)),
     figure("Grants per second", amount(now.grants), `${amount(rate("acquires"))} requested`, chart("grants", number)),
     figure("Time to grant, p99", bound(now.wait), median, chart("wait", duration)),
-    lastFigure(activity, now));
+    roleFigure(activity, now),
+    figure("Locks lost since startup", number(activity.counters.lost_locks), "renewed or released too late",
+      chart("lost", perSecond => `${number(perSecond)}/s`)));
   showHot(activity.hot);
 }

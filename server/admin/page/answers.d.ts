@@ -66,7 +66,7 @@ interface Histogram { counts: number[] }
 interface LeaderChange { ago_ms: number; term: number; leader: number | null }
 interface Activity {
   as_of: AsOf; uptime_ms: number; keys: number; waiters: number;
-  counters: { acquires: number; grants: number; expiries: number; forced: number };
+  counters: { acquires: number; grants: number; expiries: number; forced: number; lost_locks: number };
   latency: { bounds_us: number[]; wait: Histogram; commit: Histogram | null; journal: Histogram | null };
   hot: { window_ms: number; exact: boolean; keys: { key: string; acquires: number }[] };
   leaders: LeaderChange[];

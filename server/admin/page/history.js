@@ -13,9 +13,10 @@ const KINDS = {
   handed_on: ["Granted from queue", "good"],
   released: ["Released", ""],
   renewed: ["Renewed", ""],
-  expired: ["Expired", "warn", "The lease expired."],
+  expired: ["Expired", "", "Either a minimum hold ended as planned, or the holder died, paused or failed to renew."],
   forced: ["Force-released", "bad"],
   late_renewal: ["Late renewal", "warn", "Rejected: the token did not hold the lock."],
+  late_release: ["Late release", "warn", "The lease had expired, so the holder had lost the lock."],
   cancelled: ["Stopped waiting", ""],
   dropped: ["Dropped", "", "The waiter's node went away. With a claim, it keeps its place if it returns."],
   superseded: ["Superseded", "", "The client never received this grant. Its retry replaced it.", "A retry took this place in the queue."],
@@ -38,7 +39,7 @@ function timesOf(event) {
 function rowOf(event, now) {
   const [title, tone, meaning = "", forWaiter = ""] = KINDS[event.event] || [event.event, ""];
   const isReservation = event.event === "reserved" || event.event === "unreserved";
-  const name = event.event === "late_renewal" || isReservation ? event.by : event.name;
+  const name = event.event.startsWith("late_") || isReservation ? event.by : event.name;
   const by = event.by && (event.by !== name || event.event === "forced") ? [meaning ? " By " : "By ", foreign(event.by)] : [];
   const reason = event.reason ? [!isReservation && ": ", el("q", foreign(event.reason))] : [];
   const what = el("small", slotsPhrase(event) || (isReservation && "whole key"));
@@ -63,7 +64,7 @@ function limitsOf(past) {
     ? `The server started ${duration(gap.ago_ms)} ago.`
     : `The server missed events until ${duration(gap.ago_ms)} ago.`);
   const reach = `This server's history covers all events in the last ${duration(past.reach_ms)}, ` +
-    `and all lost locks in the last ${duration(past.loss_reach_ms)}.`;
+    `and all expiries and losses in the last ${duration(past.loss_reach_ms)}.`;
   return [past.more ? "There are older events." : "", reach, ...gaps].join(" ");
 }
 

@@ -51,11 +51,12 @@ const keysOf = (listing, isByWaiters) => [...listing.unheld, ...listing.locks].s
 
 /** @param {Listing} listing */
 function showQueues(listing) {
-  const columns = { Key: "lead", "Blocked by": "", Waiters: "count", "Held for": "time", Action: "action" };
+  const columns = { Key: "lead", "Held by": "", Waiters: "count", "Held for": "time", Action: "action" };
   const rows = keysOf(listing, true)
     .map(lock => ({ id: lock.key, cells: [...cellsOf(lock), lock.holder !== null && releaseButton(lock, lock.holder)] }));
   const scope = scopeOf(search.prefix);
   render("queues", table("Longest queues", columns, rows) || el("p.quiet", "No clients are waiting for a lock."),
+    rows.length > 0 && el("p.note", "A queue can be normal: in an election, the candidates wait for as long as the leader holds the key."),
     !!scope && el("p.note", "Keys that start with ", el("code", foreign(scope)), "."),
     listing.next !== null && el("p.note", "More locks have waiters. Use the search below."));
 }

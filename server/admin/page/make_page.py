@@ -4,7 +4,7 @@
 usage: make_page.py OUT.c
 
 Of JavaScript's modules it knows `import { a, b } from "./name.js";` and `export` before a declaration. Lines lose their
-indentation, so no string may span lines.
+indentation, so no string may span lines. Nor may a string contain ` => `, ` === ` or ` !== `.
 """
 
 import base64
@@ -17,7 +17,9 @@ HERE = pathlib.Path(__file__).resolve().parent
 IMPORT = re.compile(r'^import (\{[\w\s,]+\}) from "\./(\w+)\.js";$', re.M)
 EXPORT = re.compile(r"^export ((?:async function|function|class|const) (\w+))", re.M)
 COMMENT = re.compile(r"^ *(?://[^\n]*|/\*.*?\*/)", re.M | re.S)
-# The page has to stay below 64 KiB, so it loses the blanks in imports and around CSS punctuation, and needless line ends in scripts.
+# The page has to stay below 64 KiB, so it loses the blanks in imports, around CSS punctuation and around some operators, and
+# needless line ends in scripts.
+OPERATOR_BLANKS = re.compile(r" (=>|===|!==) ")
 CSS_BLANKS = re.compile(r"\s*([{};,>])\s*|(:) ")
 LINE_END = re.compile(r"^((?:(?!//).)*[{}\[(,;])\n", re.M)
 BYTES_PER_LINE = 16
@@ -61,7 +63,7 @@ def constant(name: str, text: str) -> str:
 
 def main(out: pathlib.Path) -> None:
     style = CSS_BLANKS.sub(r"\1\2", read("page.css"))
-    script = LINE_END.sub(r"\1", "".join(modules("main").values()))
+    script = OPERATOR_BLANKS.sub(r"\1", LINE_END.sub(r"\1", "".join(modules("main").values())))
     html = inline(read("page.html"), '<link rel="stylesheet" href="page.css">', f"<style>{style}</style>")
     html = inline(html, '<script type="module" src="main.js">', f'<script type="module">{script}')
     policy = (

@@ -10,19 +10,22 @@ const THINNEST_PERCENT = 1;
 // The member address of a durable server that has begun to grow.
 const NO_ADDRESS = "0.0.0.0:0";
 
-/** @param {Status} status @param {Member} member @returns {string} what is wrong with another node, or "" */
+/** @param {Status} status @param {Member} member @returns {import("./dom.js").Content[] | false} what is wrong with another node */
 function linkTrouble(status, member) {
   const peer = (status.peers || []).find(({ node }) => node === member.node);
   if (!peer) {
-    return "Not connected";
+    return ["Not connected"];
   }
-  return peer.up ? "" : `Disconnected for ${duration(peer.changed_ago_ms)}${peer.reason && `: ${peer.reason}`}`;
+  if (peer.up) {
+    return peer.health === "unreachable" && ["Connected, but does not respond"];
+  }
+  return [`Disconnected for ${duration(peer.changed_ago_ms)}`, peer.reason && ": ", foreign(peer.reason)];
 }
 
 /** @param {Status} status @param {Member} member */
 function memberItem(status, member) {
   const self = member.node === status.node;
-  const trouble = self ? "" : linkTrouble(status, member);
+  const trouble = !self && linkTrouble(status, member);
   let state = member.leader ? el("span.state.good", "leader") : el("span.state", self ? status.role : "connected");
   if (trouble) {
     state = el("span.state.bad", "unreachable");
@@ -35,7 +38,7 @@ function memberItem(status, member) {
     el("div.bar", el("span", `Node ${member.node}`, self && el("span.quiet", " (this node)")),
       !trouble && !!weakness && el(`span.state.${tone}`, weakness), state),
     el("small", `${member.role} · `, member.address === NO_ADDRESS ? "no peer address yet" : foreign(member.address)),
-    trouble && el("small", foreign(trouble)));
+    trouble && el("small", ...trouble));
   return set(item, { "data-id": member.node });
 }
 

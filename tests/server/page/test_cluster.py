@@ -54,9 +54,9 @@ class Nodes(PageCase):
 
         def shows_work():
             client.release(b"hot", self.hold(client, "hot"))
-            return re.fullmatch(r"[12] \| (?!0 )[\d.]+( \| ≤ [\d.]+\xa0m?s){2}", " | ".join(self.texts("#figures b")))
+            return re.fullmatch(r"[12] \| (?!0 )[\d.]+( \| ≤ [\d.]+\xa0m?s){2} \| 0", " | ".join(self.texts("#figures b")))
 
-        self.until("all figures show the work", lambda: shows_work() and len(self.texts("#figures polyline")) >= 4)
+        self.until("all figures show the work", lambda: shows_work() and len(self.texts("#figures polyline")) >= 5)
         self.see("#hot li:first-child", "hot")
         self.until("the rate falls", lambda: self.texts("#figures b")[:2] == ["1", "0"])
 
@@ -67,6 +67,7 @@ class Nodes(PageCase):
         self.leader.kill()
         successor = self.cluster.wait_for_leader()
         self.see_node(self.leader, "unreachable")
+        self.assertNotIn("U+00A0", self.texts("#nodes")[0])
         self.see_node(successor, "leader")
         self.see("#timeline", f"Node {self.leader.id}", f"Node {successor.id} has been leader")
         self.click("summary")
@@ -106,6 +107,12 @@ class Nodes(PageCase):
         self.browser.get(proxy.url)
         self.see("#upkeep li:has(.bad)", "hung disk", "pending for 12\N{NO-BREAK SPACE}s")
         self.see_all("#nodes .warn", ["slow disk"] * 2)
+
+    def test_a_connected_node_that_does_not_respond(self):
+        proxy = self.enterContext(Proxy(self.node))
+        proxy.edit_status = lambda status: {**status, "peers": [{**peer, "health": "unreachable"} for peer in status["peers"]]}
+        self.browser.get(proxy.url)
+        self.see_node(self.other, "unreachable")
 
     def test_without_a_majority_nothing_is_done(self):
         self.open(self.node, "#key=nightly")

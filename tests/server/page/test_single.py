@@ -43,6 +43,16 @@ class Locks(SingleCase):
         self.see_all("#history .state", ["Late renewal", "Force-released"])
         self.assertNotIn("unknown", self.texts("#history")[0])
 
+    def test_a_loss_is_told_from_an_expiry(self):
+        token = self.hold(self.holder, "job", lease_ms=1000)
+        self.assertEqual(self.client(self.node, "web-5").share(b"job", self.owner(), LONG_MS, LONG_MS, 1).op, "A")
+        self.open(self.node, "#key=job")
+        self.see("#history tr", "Expired", "web-3", "minimum hold")
+        self.holder.release(b"job", token)
+        self.see("#history tr", "Late release", "web-3", "lost the lock")
+        self.click("#back")
+        self.see_all("#figures > :last-child b", ["1"])
+
     def test_the_events_of_claims_are_explained(self):
         def attempt(client, key, number):
             numbers = struct.pack(">IIHQ16sIQH", LONG_MS, LONG_MS, 1, self.owner(), b"claim", number, 0, 0)
