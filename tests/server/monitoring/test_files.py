@@ -7,6 +7,12 @@ from tests.server.monitoring import metrics, promtool
 from tests.support import lqserver
 
 
+def line(title, legend):
+    (panel,) = [panel for panel in promtool.DASHBOARD["panels"] if panel["title"] == title]
+    (target,) = [target for target in panel["targets"] if target["legendFormat"] == legend]
+    return target["expr"].replace("$cluster", "main")
+
+
 class Files(unittest.TestCase):
     def test_configuration_and_rules_are_valid(self):
         promtool.run("check", "config", "--lint-fatal", promtool.FILES / "prometheus.yml")
@@ -37,3 +43,15 @@ class Files(unittest.TestCase):
         cells = [(at["x"] + x, at["y"] + y) for at in places for x in range(at["w"]) for y in range(at["h"])]
         self.assertEqual(len(set(cells)), len(cells))
         self.assertEqual(len({panel["id"] for panel in panels}), len(panels))
+
+    def test_every_panel_says_what_it_means(self):
+        panels = [panel for panel in promtool.DASHBOARD["panels"] if panel["type"] != "row"]
+        self.assertEqual([panel["title"] for panel in panels if not panel.get("description")], [])
+
+    def test_the_lag_omits_a_node_that_the_new_leader_has_not_heard_from(self):
+        values = {'loquet_log_index{kind="first"}': 1, 'loquet_log_index{kind="last"}': 9000, 'loquet_peer_lag_entries{peer="2"}': 9000,
+                  'loquet_peer_lag_entries{peer="3"}': 0, 'loquet_peer_lag_entries{peer="4"}': 8999}  # fmt: skip
+        series = {promtool.scraped(name, 1): str(value) for name, value in values.items()}
+        series[promtool.scraped('loquet_log_index{kind="last"}', 3)] = "9005"  # a follower that was scraped later
+        shown = [{"labels": '{peer="3"}', "value": 0}, {"labels": '{peer="4"}', "value": 8999}]
+        promtool.replay(series, 30, 1, [{"expr": line("Replication lag (entries)", "node {{peer}}"), "exp_samples": shown}])
