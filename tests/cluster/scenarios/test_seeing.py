@@ -48,6 +48,27 @@ class Force(SeeCase):
         self.assertFalse([line for line in first.lines if "by force" in line])
 
 
+class LostLocks(SeeCase):
+    def test_each_node_counts_a_loss_once_across_a_failover_and_a_restart(self):
+        leader, (first, second) = self.cluster.wait_for_leader(), self.cluster.followers()
+        tokens = {key: self.grant(self.to(first), key, lease=1) for key in (b"a", b"b")}
+        for key in tokens:
+            waiter = self.to(first)
+            self.assertEqual(waiter.share(key, self.owner(), 30_000, 200_000).op, "A")
+        leader.kill()
+        self.cluster.wait_for_leader(other_than=leader)
+        for node in (first, second):
+            self.assertNotHeld(self.to(node.wait_ready()), b"a", tokens[b"a"])
+        leader.start().wait_ready()
+        self.caught_up()
+        second.stop()
+        second.start().wait_ready()
+        for key, token in tokens.items():
+            self.assertNotHeld(self.to(second), key, token)
+        self.caught_up()
+        self.assertEqual([node.samples()["loquet_lost_locks_total"] for node in (leader, first, second)], [2, 2, 1])
+
+
 class NoMajority(SeeCase):
     options = ("--election-ms=2000",)  # so long a leader does not know that it is alone
 
