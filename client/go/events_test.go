@@ -213,7 +213,7 @@ func TestWaitingForOwnLock(t *testing.T) {
 	}
 	first, second := acquire(t, c, "s", Limit(2)), acquire(t, c, "s", Limit(2))
 	ok(t, first.Release())
-	failsWith(t, <-begin(background, c, "s"), "is held by this client; locks are not reentrant", ErrHeld)
+	failsWith(t, <-begin(background, c, "s"), "is held by this client: by another thread or task", ErrHeld)
 	if ok(t, second.Release()); c.locks.has("s") {
 		t.Fatal("a released lock is still registered")
 	}

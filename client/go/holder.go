@@ -112,7 +112,7 @@ func (c *Client) heldError(key string, holder *HolderDetails) *Error {
 	if holder != nil && holder.Holders == 0 {
 		holder = nil
 	}
-	const thisClient = "this client; locks are not reentrant"
+	const thisClient = "this client: by another thread or task, or by the caller itself (locks are not reentrant)"
 	by := "another client"
 	switch isOwn := c.locks.has(key); {
 	case holder != nil && isOwn:

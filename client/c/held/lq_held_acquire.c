@@ -87,7 +87,8 @@ static bool holds(struct lq_client_base *base, const void *key, size_t len, uint
 static void explain_own(struct lq_client_base *base, const struct lq_request_params *acquire,
                         uint64_t now_ms, struct loquet_why *why)
 {
-    static const char own[] = "is held by this client; locks are not reentrant";
+    static const char own[] = "is held by this client: by another thread or task, or by the caller "
+                              "itself (locks are not reentrant)";
     char shown[LQ_KEY_QUOTED_MAX];
     size_t len = strlen(why->text);
 

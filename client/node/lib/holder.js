@@ -52,6 +52,8 @@ function describe({ holder, holders, waiters }) {
   return waiters > 0 ? `${text}; ${waiters} waiting` : text;
 }
 
+const THIS_CLIENT = 'this client: by another thread or task, or by the caller itself (locks are not reentrant)';
+
 /**
  * @param {import('./router').Router} router
  * @param {string} key
@@ -60,7 +62,7 @@ function describe({ holder, holders, waiters }) {
 function heldError(router, key, state = stateOf(undefined)) {
   const isOurs = router.locks.of(key).some(({ held }) => held);
   const before = state.holder ? `${describe(state)}. It is held by ` : '';
-  const holder = isOurs ? `${before}this client; locks are not reentrant` : describe(state);
+  const holder = isOurs ? before + THIS_CLIENT : describe(state);
   return new HeldError(`'${key}' is held by ${holder}`, { key, holder: state.holder });
 }
 

@@ -74,7 +74,7 @@ test('locks, errors, holders and clients can be logged', async (t) => {
   assert.match(inspect(lock), /^Lock {\s+key: 'k',\s+token: \d+n,\s+held: true,\s+remaining: \d+\s+}$/);
   const error = await until(() => client.acquire('k').catch((refusal) => refusal.holder && refusal));
   const { message } = error;
-  assert.match(message, /^'k' is held by tester .*\. It is held by this client; locks are not reentrant$/);
+  assert.match(message, /^'k' is held by tester .*\. It is held by this client: by another thread or task, .+$/);
   assert.deepEqual(json(error), { name: 'HeldError', code: 'LOQUET_HELD', key: 'k', message, holder: error.holder });
   assert.deepEqual(json(client), { endpoints: [endpoints], name: 'tester' });
   await assert.rejects(client.acquire('k', { wait: -1 }), { code: 'LOQUET_INVALID', key: 'k' });

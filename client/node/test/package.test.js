@@ -80,7 +80,7 @@ for (const [name, output] of Object.entries({
 
 test('errors.cjs', async (t) => {
   const output = await run(t, 'errors.cjs', (await serve(t)).endpoints).succeeds();
-  assert.match(output, /^'deploy' is held by (rollout .+\. It is held by )?this client; locks are not reentrant\n$/);
+  assert.match(output, /^'deploy' is held by (rollout .+\. It is held by )?this client: by another thread or task, .+\n$/);
   if (!output.includes('rollout')) t.skip('the holder query timed out: the machine is too slow');
 });
 

@@ -86,7 +86,7 @@ class Mistakes(Faked):
     def test_waiting_for_itself(self):
         with self.assertLogs("loquet", "WARNING") as logs, self.client.lock("k", limit=loquet.SHARED):
             self.client.lock("k", wait=TIMEOUT, limit=loquet.SHARED).release()
-            with self.assertRaisesRegex(loquet.Held, "is held by this client; locks are not reentrant") as caught:
+            with self.assertRaisesRegex(loquet.Held, "is held by this client: by another thread or task") as caught:
                 self.client.lock("k")
             self.assertRaises(loquet.LoquetError, self.client.lock, "k", wait=0.05)
         self.assertEqual((len(logs.output), caught.exception.key), (1, "k"))

@@ -114,7 +114,7 @@ LQ_TEST(own_lock_is_named)
     struct loquet_fake_holder holder;
 
     (void)expect_lock(0, LOQUET_ERROR_HELD);
-    ck_assert_ptr_nonnull(strstr(why.text, "is held by this client; locks are not reentrant"));
+    ck_assert_ptr_nonnull(strstr(why.text, "is held by this client: by another thread"));
     ck_assert_uint_eq(loquet_fake_holders(fake, "job", &holder, 1), 1);
     ck_assert_uint_eq(holder.token, loquet_ticket_token(ticket));
     ck_assert_str_eq(holder.name, "me");
@@ -278,7 +278,7 @@ LQ_TEST(libuv_client)
     (void)loquet_uv_lock(async, &request, on_uv_acquired, &ticket);
     (void)loquet_uv_lock(async, &request, on_uv_acquired, &ticket);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
-    ck_assert_ptr_nonnull(strstr(why.text, "is held by this client; locks are not reentrant"));
+    ck_assert_ptr_nonnull(strstr(why.text, "is held by this client: by another thread"));
     ck_assert(loquet_uv_keep(ticket, on_uv_lost, NULL));
     (void)loquet_fake_expire(fake, "job");
     ck_assert(!loquet_uv_ticket_is_held(ticket));

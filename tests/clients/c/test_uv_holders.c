@@ -97,7 +97,7 @@ LQ_LOOP_TEST(readers_share_a_lock_and_exclude_a_writer, 0, 2)
     ck_assert_str_eq(holder.name, "loop");
     ck_assert_uint_eq(holder.holders, 2);
     ck_assert_msg(strncmp(why.text, "'k' is held by loop for ", 24) == 0, "%s", why.text);
-    ck_assert_ptr_nonnull(strstr(why.text, ". It is held by this client; locks are not reentrant"));
+    ck_assert_ptr_nonnull(strstr(why.text, ". It is held by this client: by another thread"));
     loquet_uv_who(client, "k", 0, 1, on_told, NULL);
     ck_assert_int_eq(run(), LOQUET_ALIVE);
     ck_assert_uint_eq(told.limit, LOQUET_READER);

@@ -77,7 +77,9 @@ async def holder_is_named(s, wait):
 @case("The message for a key that the same client holds says so, but only while that client holds it", wait=(0, 1), also_level_4=True)
 async def held_by_this_client(s, wait):
     async def is_said(client, key="job"):
-        return "is held by this client; locks are not reentrant" in (await client.acquire(key, wait=wait).gives("held")).text
+        text = (await client.acquire(key, wait=wait).gives("held")).text
+        need("reentrant" not in text or "another thread or task" in text, f"the message blames only reentrancy: {text!r}")
+        return "is held by this client" in text
 
     s.serve("CR")
     client, other = await s.start(), await s.client()

@@ -175,7 +175,8 @@ class Acquire(Operation):
         if not is_own:
             return Held(f"{quoted(key)} is held by {holder or 'another client'}", holder)
         subject = f"{quoted(key)} is held by {holder}. It" if holder else quoted(key)
-        return Held(f"{subject} is held by this client; locks are not reentrant", holder)
+        return Held(f"{subject} is held by this client: by another thread or task, or by the caller itself "
+                    "(locks are not reentrant)", holder)
 
     def _query_holder(self, refused: Request) -> Generator[float, None, Holder | None]:
         """Asks the server that refused an acquire who holds the key. Returns None if there is no prompt response."""

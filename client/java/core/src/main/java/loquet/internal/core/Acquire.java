@@ -228,7 +228,8 @@ public final class Acquire extends Operation<Lease> {
     private void failAsHeld(HolderDetails holder, boolean isOwn) {
         String text = Text.quoted(key) + " is held by " + (holder == null ? "another client" : holder);
         if (isOwn) {
-            text = (holder == null ? Text.quoted(key) : text + ". It") + " is held by this client; locks are not reentrant";
+            text = (holder == null ? Text.quoted(key) : text + ". It")
+                    + " is held by this client: by another thread or task, or by the caller itself (locks are not reentrant)";
         }
         fail(new Failure(Kind.HELD, text, true, key, holder));
     }
