@@ -102,11 +102,15 @@ static void check_reload(json_t *warnings, const struct lq_node_view *view, cons
 static void check_disk(json_t *warnings, const struct lq_node_view *view, const char *who)
 {
     if (view->replica.health == LQ_HEALTH_HUNG_DISK) {
-        warn(warnings, "hung_disk", "the disk of %s is hung. Repair it, or replace the node", who);
+        warn(warnings, "hung_disk",
+             "the disk of %s is hung. Unless the node was only paused or short of CPU time, repair "
+             "the disk or replace the node",
+             who);
     } else if (view->replica.usual_sync_ms >= LQ_SYNC_SLOW_MS) {
         warn(warnings, "slow_disk",
              "the disk of %s is slow: a sync takes %" PRIu64
-             " ms. Check whether its volume is throttled or shared",
+             " ms. Check whether its volume is throttled or shared, or the node is short of CPU "
+             "time",
              who, view->replica.usual_sync_ms);
     }
 }

@@ -197,12 +197,18 @@ static void change_members(struct lq_node *node, uint64_t index)
 
 static void log_disk_speed(const struct lq_node *node, enum lq_member_health disk, uint64_t ms)
 {
+    /* The event loop times the syncs, so its own delays count as the disk's. */
+    static const char advice[] =
+        "check the volume, and whether this process is paused or short of CPU time";
+
     if (disk == LQ_HEALTH_HUNG_DISK) {
         lq_log(LQ_LOG_ERROR, "the disk is hung: this node is not ready until the write completes",
-               LQ_TEXT("data_dir", node->dir.path), LQ_NUMBER("pending_ms", ms));
+               LQ_TEXT("data_dir", node->dir.path), LQ_NUMBER("pending_ms", ms),
+               LQ_TEXT("advice", advice));
     } else if (disk == LQ_HEALTH_SLOW_DISK) {
         lq_log(LQ_LOG_WARN, "the disk is slow: requests and elections may take longer",
-               LQ_TEXT("data_dir", node->dir.path), LQ_NUMBER("sync_ms", ms));
+               LQ_TEXT("data_dir", node->dir.path), LQ_NUMBER("sync_ms", ms),
+               LQ_TEXT("advice", advice));
     } else {
         lq_log(LQ_LOG_INFO, "the disk is no longer slow or hung",
                LQ_TEXT("data_dir", node->dir.path));
