@@ -4,9 +4,12 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
+#include <strings.h>
 
 #define DIGITS  "0123456789"
 #define LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
+#define NAME    LETTERS DIGITS "_-*"
+#define BLANKS  " \t\xC2\xA0" /* with the bytes of a no-break space */
 
 void lq_conf_begin(struct lq_conf *conf, char *text)
 {
@@ -65,7 +68,7 @@ static enum lq_conf_result scan_comment(struct lq_conf *conf)
 
 static enum lq_conf_result scan_name(struct lq_conf *conf)
 {
-    size_t len = strspn(conf->at, LETTERS DIGITS "_-*");
+    size_t len = strspn(conf->at, NAME);
     size_t kept = len < LQ_CONF_NAME ? len : LQ_CONF_NAME - 1;
     memcpy(conf->name, conf->at, kept);
     conf->name[kept] = '\0';
@@ -145,6 +148,58 @@ static enum lq_conf_result scan_include(struct lq_conf *conf)
     return LQ_CONF_INCLUDE;
 }
 
+/* Returns the length of the number, true or false at `at`, or 0. */
+static size_t plain_value_len(const char *at)
+{
+    size_t len = strspn(at, "+-");
+
+    if (strncasecmp(at, "true", 4) == 0 || strncasecmp(at, "false", 5) == 0) {
+        return (*at | 0x20) == 't' ? 4 : 5;
+    }
+    if (strncasecmp(at, "0x", 2) == 0) {
+        len = 2 + strspn(at + 2, DIGITS "abcdefABCDEF");
+    } else {
+        len += strspn(at + len, DIGITS);
+        len += at[len] == '.' ? 1 + strspn(at + len + 1, DIGITS) : 0;
+    }
+    return len == 0 ? 0 : len + strspn(at + len, "L");
+}
+
+/* Returns true if a comment starts at `at`, or the setting or its line ends there. */
+static bool is_value_end(const char *at)
+{
+    return is_one_of(*at, ";\n#}") || strncmp(at, "//", 2) == 0 || strncmp(at, "/*", 2) == 0;
+}
+
+/* Returns true if the value at `at` is text without quotes, such as 10m, /var/lib or 1,000. */
+static bool lacks_quotes(const char *at)
+{
+    size_t len = plain_value_len(at), blanks;
+
+    if (len == 0) {
+        return !is_value_end(at) && !is_one_of(*at, "\"[({");
+    }
+    at += len + (at[len] == ',');
+    blanks = strspn(at, BLANKS);
+    if (is_value_end(at + blanks)) {
+        return false;
+    }
+    at += blanks + strspn(at + blanks, NAME); /* the key of another setting may follow */
+    return blanks == 0 || !is_one_of(at[strspn(at, BLANKS)], "=:");
+}
+
+/* Consumes the `=` or `:` after a key. */
+static enum lq_conf_result scan_assignment(struct lq_conf *conf)
+{
+    advance(conf, 1);
+    if (conf->unquoted_line == 0 && conf->name_line == conf->line &&
+        lacks_quotes(conf->at + strspn(conf->at, BLANKS))) {
+        memcpy(conf->unquoted_name, conf->name, sizeof conf->name);
+        conf->unquoted_line = conf->line;
+    }
+    return LQ_CONF_END;
+}
+
 /* Skips a line comment, or a character that does not start any other token. */
 static enum lq_conf_result scan_other(struct lq_conf *conf)
 {
@@ -169,6 +224,9 @@ static enum lq_conf_result scan_token(struct lq_conf *conf)
     }
     if (strncmp(at, "@include", strlen("@include")) == 0) {
         return scan_include(conf);
+    }
+    if (is_one_of(*at, "=:")) {
+        return scan_assignment(conf);
     }
     if (is_one_of(*at, LETTERS "*")) {
         return scan_name(conf);

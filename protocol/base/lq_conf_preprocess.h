@@ -4,6 +4,7 @@
  * - An unterminated comment silently hides the rest of the file.
  * - A comment on the last line must end with a line feed.
  * - A byte order mark, a no-break space and CR line endings are syntax errors.
+ * - A value without quotes is a mere "syntax error", often of a later line.
  * - Included files are resolved relative to the working directory.
  * This module does no I/O. The caller reads all files, including those named by @include. */
 #ifndef LQ_CONF_PREPROCESS_H
@@ -33,6 +34,10 @@ struct lq_conf {
     char name[LQ_CONF_NAME]; /* most recent key, possibly truncated; empty before the first key */
     unsigned name_line;
     char path[LQ_CONF_PATH];
+    /* The first setting whose value seems to lack its quotes; the line is 0 if there is none. This
+     * is a guess, which may explain an error but is none itself. */
+    char unquoted_name[LQ_CONF_NAME];
+    unsigned unquoted_line;
 };
 
 /* Starts scanning `text`, which is modified in place and must have one spare byte after its NUL. */

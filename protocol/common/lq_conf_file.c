@@ -18,6 +18,7 @@ struct file {
     unsigned depth;                  /* of includes; 0 for the first file */
     char included[PATH_MAX];         /* the path of the file that it is including */
     char text[LQ_CONF_FILE_MAX + 2]; /* plus the NUL and one spare byte for lq_conf_begin */
+    struct lq_conf conf;             /* what the preprocessor found */
 };
 
 static bool read_file(const struct lq_conf_reader *reader, const char *path, unsigned depth);
@@ -75,26 +76,43 @@ static bool read_included(struct file *file, const char *path)
     return read_file(file->reader, path, file->depth + 1);
 }
 
+/* Reports an error in the text, or the missing quotes that precede it and may have caused it. */
+static bool fail_in_text(const struct file *file, struct lq_conf_error error)
+{
+    const struct lq_conf *conf = &file->conf;
+    char advice[2 * LQ_CONF_NAME + 120];
+
+    if (lq_secret_is_in(file->text)) { /* a key's name may be a part of it */
+        error.kind = LQ_CONF_SYNTAX;
+        error.detail = "syntax error in a file with a private key or a token";
+    } else if (conf->unquoted_line != 0 && conf->unquoted_line <= error.line) {
+        (void)snprintf(advice, sizeof advice,
+                       "%s: unless the value is a plain number, true or false, put it in double "
+                       "quotes: %s = \"...\";",
+                       conf->unquoted_name, conf->unquoted_name);
+        error =
+            (struct lq_conf_error){LQ_CONF_SYNTAX, .line = conf->unquoted_line, .detail = advice};
+    } else if (error.kind == LQ_CONF_SYNTAX && strcmp(error.detail, "syntax error") == 0) {
+        error.detail = "syntax error: expected key = value; with text in double quotes";
+    }
+    return fail(file, error);
+}
+
 /* Reads the includes, and rejects syntax that libconfig would mishandle. */
 static bool preprocess(struct file *file)
 {
-    struct lq_conf conf;
+    struct lq_conf *conf = &file->conf;
     enum lq_conf_result found;
 
-    lq_conf_begin(&conf, file->text);
-    while ((found = lq_conf_next(&conf)) == LQ_CONF_INCLUDE) {
-        if (!read_included(file, conf.path)) {
+    lq_conf_begin(conf, file->text);
+    while ((found = lq_conf_next(conf)) == LQ_CONF_INCLUDE) {
+        if (!read_included(file, conf->path)) {
             return false;
         }
     }
-    if (found != LQ_CONF_END && lq_secret_is_in(file->text)) { /* conf.name may be a part of it */
-        return fail(file, (struct lq_conf_error){
-                              LQ_CONF_SYNTAX, .line = conf.line,
-                              .detail = "syntax error in a file with a private key or a token"});
-    }
     return found == LQ_CONF_END ||
-           fail(file, (struct lq_conf_error){LQ_CONF_FAULT, .fault = found, .line = conf.line,
-                                             .detail = conf.name});
+           fail_in_text(file, (struct lq_conf_error){LQ_CONF_FAULT, .fault = found,
+                                                     .line = conf->line, .detail = conf->name});
 }
 
 static bool deliver(const struct file *file, const config_setting_t *parsed)
@@ -135,9 +153,9 @@ static bool parse(const struct file *file)
 
     config_init(&config);
     is_read = config_read_string(&config, file->text) == CONFIG_TRUE ||
-              fail(file, (struct lq_conf_error){LQ_CONF_SYNTAX,
-                                                .line = (unsigned)config_error_line(&config),
-                                                .detail = config_error_text(&config)});
+              fail_in_text(file, (struct lq_conf_error){
+                                     LQ_CONF_SYNTAX, .line = (unsigned)config_error_line(&config),
+                                     .detail = config_error_text(&config)});
     for (int i = 0; is_read && i < config_setting_length(config_root_setting(&config)); i++) {
         is_read = deliver(file, config_setting_get_elem(config_root_setting(&config), (unsigned)i));
     }

@@ -36,7 +36,7 @@ enum lq_conf_error_kind {
     LQ_CONF_TOO_DEEP,    /* includes are nested too deeply, or their path has become too long */
     LQ_CONF_NOT_REGULAR, /* `detail` is the path of the included file */
     LQ_CONF_FAULT,       /* the preprocessor found `fault` in `line`; `detail` is the key */
-    LQ_CONF_SYNTAX,      /* libconfig rejected `line` of `text`; `detail` is its message */
+    LQ_CONF_SYNTAX,      /* `line` of `text` is malformed; `detail` is the message */
 };
 
 struct lq_conf_error {

@@ -27,7 +27,9 @@ static bool on_setting(void *context, const struct lq_conf_setting *setting)
     }
     if (setting->type == LQ_CONF_FLOAT || setting->type == LQ_CONF_COMPOUND) {
         return lq_config_fail(reading->error,
-                              "%s: must be a number, true, false or a quoted string", where);
+                              "%s: must be an integer, true, false or one string in double quotes, "
+                              "such as \"1.2\" or \"a,b\"",
+                              where);
     }
     if (lq_option_is_given(reading->config, option)) {
         return lq_config_fail(reading->error, "%s: already set in another configuration file",
@@ -67,8 +69,7 @@ static void on_error(void *context, const struct lq_conf_error *error)
                              lq_conf_fault_text(error->fault));
         break;
     case LQ_CONF_SYNTAX:
-        (void)lq_config_fail(out, "%s:%u: %s (expected: key = value;)", path, error->line,
-                             error->detail);
+        (void)lq_config_fail(out, "%s:%u: %s", path, error->line, error->detail);
         break;
     }
 }

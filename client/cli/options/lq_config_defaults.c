@@ -216,8 +216,7 @@ static void on_error(void *context, const struct lq_conf_error *error)
         break;
     case LQ_CONF_SYNTAX:
         lq_text_non_ascii_hint_for_line(hint, sizeof hint, error->text, (int)error->line);
-        (void)fail(context, "%s:%u: %s%s. Expected: key = value;", path, error->line, error->detail,
-                   hint);
+        (void)fail(context, "%s:%u: %s%s", path, error->line, error->detail, hint);
         break;
     }
 }

@@ -120,6 +120,9 @@ class Settings(CliCase):
             ('endpoint = "h";', 1, "endpoint:", "unknown key", "endpoints"),
             ("lease = 3;\nlease = 4;", 2, "duplicate"),
             ("lease 3;", 1, "key = value;"),
+            ("lease 3;\nwait = 1m;", 1, "key = value;"),
+            ("lease = 10m\n\nwait = 5", 1, "double quotes", 'lease = "'),
+            ("name = 08-web;", 1, "double quotes", 'name = "'),
         ):
             with self.subTest(text):
                 path = self.write_user(text)

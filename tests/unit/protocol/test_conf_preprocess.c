@@ -71,6 +71,38 @@ LQ_TEST(a_fault_names_its_key)
     }
 }
 
+static const struct {
+    const char *text;
+    unsigned line; /* of the key "a" if its value lacks quotes, or 0 */
+} quotes[] = {
+    {"a = 10m;", 1},
+    {"b = 1;\na = 10m\nc = 2h", 2},
+    {"b = 1; a: 10 minutes # c", 1},
+    {"a = 1.5h", 1},
+    {"a = 127.0.0.1:7311;", 1},
+    {"a = /var/lib;", 1},
+    {"a = 'x';", 1},
+    {"a = trueish;", 1},
+    {"a = 1,000,000;", 1},
+    {"a = 100,b=5;", 1},
+    {"a = 1=b:2;", 1},
+    {"a = 0123abc;", 1},
+    {"a = \"b = c\"; # d = e\n/* f = g */", 0},
+    {"a = -1 b = 0x1FL, c : .5 // d\ne = TRUE /* f */ g = false,\nh = { i = 1 }", 0},
+    {"a =\xC2\xA0"
+     "1\xC2\xA0;\r\nb = [1]; c = (1); d = # e\n1",
+     0},
+    {"a = 1;\n= b", 0},
+};
+
+LQ_TABLE_TEST(missing_quotes_are_noticed, quotes)
+{
+    (void)begin(quotes[_i].text);
+    ck_assert_msg(conf.unquoted_line == quotes[_i].line, "%s: line %u", quotes[_i].text,
+                  conf.unquoted_line);
+    ck_assert_str_eq(conf.unquoted_name, quotes[_i].line == 0 ? "" : "a");
+}
+
 LQ_TEST(includes_are_reported_in_order)
 {
     ck_assert_int_eq(
