@@ -40,7 +40,9 @@ static const struct wording {
     [LQ_WHY_NO_LEADER] = {OUTAGE, 200, "", " has no leader"},
     [LQ_WHY_STOPPING] = {OUTAGE, 200, "", " is shutting down"},
     [LQ_WHY_REFUSED] = {OUTAGE, 100, "", " rejected the request with unknown reason "},
-    [LQ_WHY_RANGE] = {DECISION, 0, "the requested lease exceeds the servers' max_lease setting",
+    [LQ_WHY_RANGE] = {DECISION, 0,
+                      "the requested lease exceeds the servers' max_lease setting, which is 1 h by "
+                      "default. Ask for less, or raise it with loquetd --max-lease",
                       ""},
     [LQ_WHY_FEATURE_LEVEL] = {DECISION, 0,
                               "the request needs a higher feature level: upgrade all servers, then "
@@ -65,7 +67,9 @@ static const struct wording {
     [LQ_WHY_STRAY_RENEWAL] = {DECISION, 0,
                               "an unanswered renewal may still arrive and shorten the lease", ""},
     [LQ_WHY_MAX_WATCHES] =
-        {DECISION, 0, "the server has reached its limit on watches, in total or for this client",
+        {DECISION, 0,
+         "the server has reached its limit on watches, in total or for this client (max_watches, "
+         "max_watches_per_connection, lock_quota or max_state_bytes)",
          ""},
     [LQ_WHY_UNCONFIRMED] = {DECISION, 0, "no renewal was confirmed in time", ""},
     [LQ_WHY_CONNECTION_QUOTA] = {OUTAGE, 100, "",

@@ -228,7 +228,8 @@ static enum lq_exit report_decision(const struct lq_cli *cli, struct lq_driver *
 
     if (outcome->result == LOQUET_BUSY) {
         return lq_out_fail(
-            cli, "busy", LQ_EXIT_NOT_ACQUIRED, "'%s' was not acquired: %s. Try again later",
+            cli, "busy", LQ_EXIT_NOT_ACQUIRED,
+            "'%s' was not acquired: %s. Try again later, or raise that limit; see loquet status",
             cli->arguments[0],
             limit != NULL ? limit : "the server has reached its limit on keys, waiters or memory");
     }

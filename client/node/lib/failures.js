@@ -136,13 +136,15 @@ function ofReason(reason, { op, text }, server, identity) {
       `${identity} lacks the right '${isRead ? 'see' : 'lock'}' on '${text}'`);
     case Reason.RANGE: return final(InvalidError,
       op === Op.WATCH ? `${server} does not allow this kind of watch`
-        : `${server} does not allow a lease this long (see max_lease, which also limits keepAtLeast)`);
+        : `${server} does not allow a lease this long: max_lease, which also limits keepAtLeast, is 1 h by default. `
+          + 'Ask for less, or raise it with loquetd --max-lease');
     case Reason.LEVEL: return final(InvalidError,
       `the feature level of the cluster at ${server} is too low: upgrade all servers, then raise the level`);
     case Reason.NO_LEADER: return noLeader(server);
     case Reason.STOPPING: return stopping(server);
     case Reason.QUARANTINE: return isRead || op === Op.CHECK ? refused(quarantine(server).text) : quarantine(server);
-    case Reason.MAX_WATCHES: return final(BusyError, `${server} has reached its limit on watches`);
+    case Reason.MAX_WATCHES: return final(BusyError,
+      `${server} has reached its limit on watches (max_watches, max_watches_per_connection, lock_quota or max_state_bytes)`);
     default: return refused(`${server} refused the request (reason ${reason})`);
   }
 }

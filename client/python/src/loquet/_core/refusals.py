@@ -34,14 +34,16 @@ def request_failure(request: Request, reason: int, describe: Callable[[str], str
         right = "see" if request.op in wire.READS else "lock"
         return Failure(Denied, f"{identity or 'this client'} lacks the right '{right}' on {quoted(request.key)}")
     if reason == wire.F_MAX_WATCHES and request.op == wire.OP_WATCH:
-        return Failure(Busy, describe(f"has reached its limit on watches and cannot watch {quoted(request.key)}"))
+        return Failure(Busy, describe(f"has reached its limit on watches and cannot watch {quoted(request.key)} "
+                                      "(max_watches, max_watches_per_connection, lock_quota or max_state_bytes)"))
     if reason == wire.F_RANGE and request.op == wire.OP_WATCH:
         return Failure(Invalid, describe("does not support this kind of watch"))
     if reason == wire.F_RANGE and request.op == wire.OP_CHECK:
         return Failure(Invalid, describe("does not accept this token"))
     if reason == wire.F_RANGE:
         seconds = request.lease_ms / 1000
-        return Failure(Invalid, describe(f"does not allow a lease of {seconds:g} s (see max_lease, which also limits keep_at_least)"))
+        return Failure(Invalid, describe(f"does not allow a lease of {seconds:g} s: max_lease, which also limits keep_at_least, "
+                                         "is 1 h by default. Ask for less, or raise it with loquetd --max-lease"))
     if reason == wire.F_LEVEL:
         return Failure(Invalid, "the cluster's feature level is too low: upgrade all servers, then raise the level")
     if reason == wire.F_SUPERSEDED and request.op in wire.ATTEMPTS:

@@ -27,10 +27,12 @@ final class Refusals {
         return switch (reason) {
             case Reason.NO_RIGHT -> Failure.of(Kind.DENIED, identity + " lacks the right '" + right + "' on " + Text.quoted(request.key));
             case Reason.RANGE -> Failure.of(Kind.INVALID, connection.describe(request.op == Op.WATCH ? "does not support this kind of watch"
-                    : "does not allow a lease of " + Text.seconds(request.leaseMs) + " (see max_lease, which also limits keepAtLeast)"));
+                    : "does not allow a lease of " + Text.seconds(request.leaseMs) + ": max_lease, which also limits keepAtLeast,"
+                            + " is 1 h by default. Ask for less, or raise it with loquetd --max-lease"));
             case Reason.LEVEL -> Failure.of(Kind.INVALID, LEVEL_TOO_LOW);
             case Reason.OTHER_POOL -> otherPool(request.key, "");
-            case Reason.MAX_WATCHES -> Failure.of(Kind.BUSY, connection.describe("has reached its limit on watches (max_watches)"));
+            case Reason.MAX_WATCHES -> Failure.of(Kind.BUSY, connection.describe(
+                    "has reached its limit on watches (max_watches, max_watches_per_connection, lock_quota or max_state_bytes)"));
             default -> Failure.reported(Kind.UNAVAILABLE, connection.describe(outage(reason)));
         };
     }
