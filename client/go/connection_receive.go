@@ -202,8 +202,8 @@ func (c *connection) refusal(q *requestFrame, reason byte) *Error {
 		if q.op == opWatch {
 			return fail(ErrInvalid, "%s does not allow this kind of watch", c.server)
 		}
-		return fail(ErrInvalid, "the servers do not allow a lease of %v: max_lease, which also limits KeepAtLeast, is 1 h by default. "+
-			"Ask for less, or raise it with loquetd --max-lease", q.lease)
+		return fail(ErrInvalid, "the servers do not allow a lease of %v: max_lease, which also limits KeepAtLeast, "+
+			"is 1 h by default. Ask for less, or raise it with loquetd --max-lease", q.lease)
 	case reasonLevel:
 		if level, _ := q.needs(); level > 0 {
 			return c.belowLevel(q)
@@ -216,7 +216,8 @@ func (c *connection) refusal(q *requestFrame, reason byte) *Error {
 	case reasonQuarantine:
 		return c.quarantine()
 	case reasonMaxWatches:
-		return fail(ErrBusy, "%s has reached its limit on watches (max_watches, max_watches_per_connection, lock_quota or max_state_bytes)", c.server)
+		return fail(ErrBusy, "%s has reached its limit on watches "+
+			"(max_watches, max_watches_per_connection, lock_quota or max_state_bytes)", c.server)
 	case reasonSuperseded:
 		return fail(ErrUnavailable, "%s reported that the attempt was superseded", c.server)
 	case reasonOtherPool:

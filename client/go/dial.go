@@ -7,6 +7,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"net"
 	"slices"
 	"syscall"
@@ -179,6 +180,8 @@ func (c *connection) handshake() (reason byte, err error) {
 	c.noteProgress()
 	for sentAt := time.Now(); ; {
 		switch a, err := c.next(); {
+		case errors.Is(err, errHungUp):
+			return 0, fmt.Errorf("%w during the handshake: is this the client port of a Loquet server?", err)
 		case err != nil:
 			return 0, err
 		case a.op == opInfo:

@@ -124,6 +124,7 @@ static bool deliver(const struct file *file, const config_setting_t *parsed)
                                       .type = LQ_CONF_BOOL_OR_INTEGER,
                                       .text = number};
 
+    setting.may_lack_quotes = setting.line == file->conf.unquoted_line;
     switch (config_setting_type(parsed)) {
     case CONFIG_TYPE_STRING:
         setting.type = LQ_CONF_STRING;

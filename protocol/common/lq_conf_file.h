@@ -26,6 +26,8 @@ struct lq_conf_setting {
     unsigned line;
     enum lq_conf_type type;
     const char *text; /* the value in command-line syntax; "" if it is compound */
+    bool
+        may_lack_quotes; /* its line has something like `a = 1,b=2`, which counts as two settings */
 };
 
 enum lq_conf_error_kind {

@@ -22,6 +22,10 @@ static bool on_setting(void *context, const struct lq_conf_setting *setting)
     if (option == NULL && lq_option_nearest_key(setting->name, strlen(setting->name), meant)) {
         return lq_config_fail(reading->error, "%s: unknown key; did you mean %s?", where, meant);
     }
+    if (option == NULL && setting->may_lack_quotes) {
+        return lq_config_fail(reading->error,
+                              "%s: unknown key; put a value with commas in double quotes", where);
+    }
     if (option == NULL) {
         return lq_config_fail(reading->error, "%s: unknown key; see loquetd --help", where);
     }

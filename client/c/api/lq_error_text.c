@@ -11,6 +11,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#define IS_IT_THE_PORT " (is this the client port of a Loquet server, 7311 by default?)"
+
 /* A message is `before`, up to `where_max` bytes of the server's name, `after`, and then the details
  * that add_details writes. The name is cut so that it leaves room for the rest. */
 static const struct wording {
@@ -20,11 +22,10 @@ static const struct wording {
 } wordings[] = {
     [LQ_WHY_NOTHING] = {DECISION, 0, "", ""},
     [LQ_WHY_DIAL] = {OUTAGE, 200, "could not connect to ", ": "},
-    [LQ_WHY_EOF] = {OUTAGE, 200, "", " closed the connection"},
+    [LQ_WHY_EOF] = {OUTAGE, 140, "", " closed the connection"},
     [LQ_WHY_BROKEN] = {OUTAGE, 200, "lost the connection to ", ": "},
-    [LQ_WHY_GARBAGE] = {OUTAGE, 200, "", " does not speak the protocol (is it a Loquet server?)"},
-    [LQ_WHY_UNSOLICITED] = {OUTAGE, 200, "",
-                            " does not speak the protocol (is it a Loquet server?)"},
+    [LQ_WHY_GARBAGE] = {OUTAGE, 140, "", " does not speak the protocol" IS_IT_THE_PORT},
+    [LQ_WHY_UNSOLICITED] = {OUTAGE, 140, "", " does not speak the protocol" IS_IT_THE_PORT},
     [LQ_WHY_ERROR_FRAME] = {OUTAGE, 80, "", " responded with error "},
     [LQ_WHY_PING_TIMEOUT] = {OUTAGE, 200, "no answer from ", ""},
     [LQ_WHY_RESPONSE_TIMEOUT] = {OUTAGE, 200, "no answer from ", ""},
@@ -158,6 +159,8 @@ static void add_details(const struct lq_operation_outcome *outcome, const char *
 
     if (outcome->why == LQ_WHY_DIAL || outcome->why == LQ_WHY_BROKEN) {
         (void)snprintf(ret_text, cap, "%s", error_text(outcome->code));
+    } else if (outcome->why == LQ_WHY_EOF && outcome->code == LQ_IN_HANDSHAKE) {
+        (void)snprintf(ret_text, cap, " during the handshake" IS_IT_THE_PORT);
     } else if (outcome->why == LQ_WHY_ERROR_FRAME) {
         (void)snprintf(ret_text, cap, "%d: %s", outcome->error_code,
                        lq_wire_error_text(outcome->error_code));
@@ -183,6 +186,13 @@ static void add_details(const struct lq_operation_outcome *outcome, const char *
     }
 }
 
+/* The handshake starts with pings, which every server knows. The HTTP port rejects them. */
+static bool is_http_port(const struct lq_operation_outcome *outcome)
+{
+    return outcome->why == LQ_WHY_ERROR_FRAME && outcome->code == LQ_IN_HANDSHAKE &&
+           outcome->error_code == LQ_WIRE_UNKNOWN_OP;
+}
+
 void lq_error_text(const struct lq_operation_outcome *outcome, const char *where, char *ret_text,
                    size_t cap)
 {
@@ -192,6 +202,11 @@ void lq_error_text(const struct lq_operation_outcome *outcome, const char *where
 
     if (outcome->why == LQ_WHY_HELD && is_unknown) { /* an earlier attempt may be the holder */
         (void)snprintf(ret_text, cap, "the next attempt timed out");
+    } else if (is_http_port(outcome)) {
+        (void)snprintf(ret_text, cap,
+                       "%.100s seems to be the port of the HTTP API: use the server's client port "
+                       "(--listen, 7311 by default)",
+                       where);
     } else {
         (void)snprintf(ret_text, cap, "%s%.*s%s", wording->before, wording->where_max, where,
                        wording->after);
@@ -250,6 +265,11 @@ bool lq_error_text_stall(uint64_t stall_ms, uint32_t lease_ms, char *ret_text, s
 bool lq_error_text_is_tls(const struct lq_operation_outcome *outcome)
 {
     return lq_tls_backoff_is_refusal(outcome->why) || outcome->why == LQ_WHY_CERT_WITHDRAWN;
+}
+
+bool lq_error_text_is_wrong_port(const struct lq_operation_outcome *outcome)
+{
+    return is_http_port(outcome) || outcome->why == LQ_WHY_GARBAGE;
 }
 
 bool lq_error_text_is_outage(const struct lq_operation_outcome *outcome)

@@ -36,6 +36,9 @@ bool lq_error_text_stall(uint64_t stall_ms, uint32_t lease_ms, char *ret_text, s
  * TLS. Reads only the outcome's `why`. */
 bool lq_error_text_is_tls(const struct lq_operation_outcome *outcome);
 
+/* Returns whether something responded that is not the client port of a Loquet server. */
+bool lq_error_text_is_wrong_port(const struct lq_operation_outcome *outcome);
+
 /* Returns whether the request failed because the service was unavailable, such as when no server
  * was reachable or none had a leader. Returns false if a server made a decision (the lock is held,
  * or a limit is reached) or the caller canceled. Reads only the outcome's `why`. */

@@ -99,7 +99,7 @@ enum lq_goal {
 enum lq_why {
     LQ_WHY_NOTHING,
     LQ_WHY_DIAL,             /* could not connect */
-    LQ_WHY_EOF,              /* the server closed the connection */
+    LQ_WHY_EOF,              /* the server closed the connection; see LQ_IN_HANDSHAKE */
     LQ_WHY_BROKEN,           /* reading or writing failed */
     LQ_WHY_GARBAGE,          /* the server sent bytes that are not a valid response */
     LQ_WHY_UNSOLICITED,      /* a response matched no request */
@@ -140,6 +140,10 @@ enum lq_why {
     LQ_WHY_LIST_WANTED,      /* the server asked for the pool's list, but no time was left */
     LQ_WHY_COUNT,
 };
+
+/* The `code` of LQ_WHY_EOF and LQ_WHY_ERROR_FRAME during the handshake, where they can mean that
+ * the endpoint has the wrong port. */
+#define LQ_IN_HANDSHAKE 1
 
 /* One holder of a lock, as reported by a server. */
 struct lq_holder {

@@ -114,6 +114,9 @@ void lq_router_lose(struct lq_core *core, struct lq_connection *connection, stru
     }
     fault.address = connection->address;
     if (lq_connection_is_dialing(connection)) {
+        if (fault.why == LQ_WHY_EOF || fault.why == LQ_WHY_ERROR_FRAME) {
+            fault.code = LQ_IN_HANDSHAKE;
+        }
         lq_tls_backoff_record(core, &fault, now_ms);
         lq_first_contact_failed(core, &fault);
     } else {

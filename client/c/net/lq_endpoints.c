@@ -237,6 +237,21 @@ void lq_endpoints_lookup_error(const char *host, int code, char *ret_text, size_
                    code == EAI_AGAIN ? LQ_ENDPOINTS_TIMED_OUT : gai_strerror(code));
 }
 
+void lq_endpoints_add_hint(const struct lq_endpoint *items, size_t n, char *text, size_t cap)
+{
+    size_t len = strlen(text);
+
+    for (size_t i = 0; i < n; i++) {
+        struct lq_endpoint meant;
+        if (copy_port(&meant, items[i].host, strlen(items[i].host))) {
+            (void)snprintf(text + len, cap - len,
+                           "; '%s' was taken as a host: for a port, write HOST:%s", meant.port,
+                           meant.port);
+            return;
+        }
+    }
+}
+
 bool lq_endpoints_resolve(struct lq_endpoints *endpoints, char *ret_error, size_t error_cap)
 {
     const struct lq_endpoints old = *endpoints;

@@ -61,6 +61,10 @@ void lq_endpoints_update(struct lq_endpoints *endpoints, size_t i, const struct 
 /* Writes the message for a lookup of `host` for which getaddrinfo returned `code`. */
 void lq_endpoints_lookup_error(const char *host, int code, char *ret_text, size_t cap);
 
+/* Appends a hint to the message of a failed connect if one of the `n` hosts looks like a port.
+ * Resolvers take such a number for an IPv4 address, and "0" even works, so it is not refused. */
+void lq_endpoints_add_hint(const struct lq_endpoint *items, size_t n, char *text, size_t cap);
+
 /* Returns the index of an address in the list, or SIZE_MAX. */
 size_t lq_endpoints_find(const struct lq_endpoints *endpoints,
                          const struct lq_endpoint_address *address);

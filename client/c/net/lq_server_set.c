@@ -218,6 +218,8 @@ void lq_server_set_explain(const struct lq_server_set *cluster,
     explain_outcome(cluster, outcome, ret_why);
     if (lq_server_set_is_unreached(outcome)) {
         add_timed_out_lookup(&cluster->endpoints, outcome, ret_why);
+        lq_endpoints_add_hint(cluster->endpoints.items, cluster->endpoints.n, ret_why->text,
+                              sizeof ret_why->text);
     }
     if (outcome->is_continued) {
         lq_error_text_add_continued(ret_why->text, sizeof ret_why->text);
@@ -253,4 +255,5 @@ void lq_server_set_explain_unreached(const struct lq_server_set *cluster, char *
         explain_endpoint(cluster, i, &why);
         (void)snprintf(ret_text + len, cap - len, "%s %s", i == 0 ? ":" : ";", why.text);
     }
+    lq_endpoints_add_hint(cluster->endpoints.items, cluster->endpoints.n, ret_text, cap);
 }

@@ -211,8 +211,11 @@ static void receive_pong(struct lq_admin_port_match *probe, struct lq_admin_port
         link->handshake.why = LQ_WHY_NEEDS_TLS;
     }
     if (len <= 0 || memcmp(link->received, link->pings, n_echoed) != 0) {
-        fail(probe, link,
-             len <= 0 ? "closed the connection" : "sent an unexpected response to a ping");
+        fail(
+            probe, link,
+            len <= 0
+                ? "closed the connection: is this a client port, 7311 by default?"
+                : "sent an unexpected response to a ping: is this a client port, 7311 by default?");
     } else if (has_pong(link)) {
         probe->n_pending--;
         probe->n_confirmed++;

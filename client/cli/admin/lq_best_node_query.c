@@ -345,6 +345,9 @@ void lq_best_node_query_gather(struct lq_best_node_query *selector)
                    probe.n_confirmed > 0 ? "" : probe.reason);
     if (evidence->ping == LQ_PING_TLS_REJECTED) {
         lq_cli_tls_explain(probe.denial, selector->probe_error, sizeof selector->probe_error);
+    } else if (selector->probe_error[0] != '\0') {
+        lq_endpoints_add_hint(selector->endpoints.items, selector->endpoints.n,
+                              selector->probe_error, sizeof selector->probe_error);
     }
     lq_admin_port_match_done(&probe);
     selector->checked_ms = lq_time_now_ms();

@@ -267,7 +267,7 @@ static const char *error_text(CURLcode code, CURL *curl)
         return "response is too large";
     case CURLE_UNSUPPORTED_PROTOCOL:
     case CURLE_WEIRD_SERVER_REPLY:
-        return "does not speak HTTP";
+        return "does not speak HTTP (is this a loquetd admin port, 7313 by default?)";
     default:
         return curl_easy_strerror(code);
     }
@@ -294,8 +294,18 @@ static void detect_denial(struct lq_fetch_call *call)
     }
 }
 
-static void finish(struct lq_fetch_call *call, CURLcode code)
+/* Returns whether the HTTP lock API has responded. Its 404 would pass for that of an old release. */
+static bool is_lock_api(const struct lq_fetch_call *call)
 {
+    const char *message = lq_json_text(call->json, "message");
+
+    return call->status == 404 && message != NULL &&
+           strstr(message, "port has /v1/acquire") != NULL;
+}
+
+static void finish(const struct lq_transfer *transfer, CURLcode code)
+{
+    struct lq_fetch_call *call = transfer->call;
     CURL *curl = call->curl;
     if (code != CURLE_OK && call->handshake.why != LQ_WHY_NOTHING) {
         lq_cli_tls_explain(&call->handshake, call->reason, sizeof call->reason);
@@ -307,6 +317,7 @@ static void finish(struct lq_fetch_call *call, CURLcode code)
         call->may_have_arrived =
             !is_unsent(code) && (call->handshake.is_complete || !lq_cli_tls_is_on());
         (void)snprintf(call->reason, sizeof call->reason, "%s", error_text(code, curl));
+        lq_endpoints_add_hint(&transfer->endpoint, 1, call->reason, sizeof call->reason);
         return;
     }
     call->may_have_arrived = false;
@@ -317,6 +328,12 @@ static void finish(struct lq_fetch_call *call, CURLcode code)
         (void)snprintf(call->reason, sizeof call->reason,
                        "returned HTTP %ld without JSON: is this a loquetd admin port?",
                        call->status);
+    } else if (is_lock_api(call)) {
+        json_decref(call->json);
+        call->json = NULL;
+        call->status = 0; /* no admin port has responded, and nothing was executed */
+        (void)snprintf(call->reason, sizeof call->reason,
+                       "is the port of the HTTP API, not the admin port (7313 by default)");
     } else if (call->status == 403) {
         detect_denial(call);
     }
@@ -339,7 +356,7 @@ struct lq_fetch_call *lq_transfer_complete(CURL *curl, CURLcode code)
 
     LQ_CHECK(curl_easy_getinfo(curl, CURLINFO_PRIVATE, (char **)&transfer) == CURLE_OK);
     if (!may_repeat_handshake(transfer, code)) {
-        finish(transfer->call, code);
+        finish(transfer, code);
         transfer->call->is_returned = true;
         return transfer->call;
     }

@@ -108,7 +108,8 @@ static enum lq_exit print_text(const struct lq_status_poll *view)
         lq_out_line("set the trusted CAs with --ca, and the client certificate with --cert and "
                     "--key; see loquet status --help");
     } else if (health->n_answered == 0) {
-        lq_out_line("check --admin or LOQUET_ADMIN, and that loquetd is running");
+        lq_out_line("check --admin or LOQUET_ADMIN, and that loquetd is running; its admin port is "
+                    "7313 by default");
     }
     return lq_out_end();
 }

@@ -86,10 +86,11 @@ enum lq_exit lq_error_exit_outage(const struct lq_cli *cli, const struct lq_driv
     if (is_reachable) {
         return lq_out_fail(cli, "closed", LQ_EXIT_UNAVAILABLE, "%s: %s", what, why.text);
     }
-    return lq_out_fail(
-        cli, "closed", LQ_EXIT_UNAVAILABLE,
-        "%s: %s. Check that loquetd is running there, or set --endpoints or LOQUET_ENDPOINTS", what,
-        why.text);
+    return lq_out_fail(cli, "closed", LQ_EXIT_UNAVAILABLE,
+                       "%s: %s. %s --endpoints or LOQUET_ENDPOINTS", what, why.text,
+                       lq_error_text_is_wrong_port(outcome)
+                           ? "Check"
+                           : "Check that loquetd is running there, or set");
 }
 
 bool lq_error_exit_needs_upgrade(const struct lq_operation_outcome *outcome)

@@ -31,7 +31,8 @@ static void explain_no_response(const struct lq_best_node_query *selector,
         failure, "). %s",
         selector->evidence.is_guessing && selector->must_match_endpoints
             ? "The endpoints respond, so set --admin or LOQUET_ADMIN to the nodes' admin addresses"
-            : "Check --admin or LOQUET_ADMIN, and that loquetd is running");
+            : "Check --admin or LOQUET_ADMIN, and that loquetd is running; its admin port is 7313 "
+              "by default");
 }
 
 struct lq_report_failure lq_report_explain(const struct lq_best_node_query *selector)

@@ -134,7 +134,8 @@ class Connection {
       socket.write(Buffer.concat([wire.PROBE_3, wire.PROBE].map((id) => wire.encode({ op: Op.PING, id, text: '' }))));
     });
     socket.on('data', (bytes) => this.#read(bytes));
-    socket.on('end', () => this.fail(failures.unreachable(`${this.label} closed the connection`)));
+    socket.on('end', () => this.fail(failures.unreachable(`${this.label} closed the connection${
+      this.established ? '' : ' during the handshake: is this the client port of a Loquet server?'}`)));
     socket.on('error', (error) => this.fail('authorizationError' in socket && socket.authorizationError
       ? failures.insecure(`the certificate of ${this.label} is not trusted: ${error.message}`, error)
       : failures.ofSocket(error, this.label)));

@@ -143,8 +143,8 @@ function ofReason(reason, { op, text }, server, identity) {
     case Reason.NO_LEADER: return noLeader(server);
     case Reason.STOPPING: return stopping(server);
     case Reason.QUARANTINE: return isRead || op === Op.CHECK ? refused(quarantine(server).text) : quarantine(server);
-    case Reason.MAX_WATCHES: return final(BusyError,
-      `${server} has reached its limit on watches (max_watches, max_watches_per_connection, lock_quota or max_state_bytes)`);
+    case Reason.MAX_WATCHES: return final(BusyError, `${server} has reached its limit on watches `
+      + '(max_watches, max_watches_per_connection, lock_quota or max_state_bytes)');
     default: return refused(`${server} refused the request (reason ${reason})`);
   }
 }

@@ -95,6 +95,10 @@ class Flags(OptionsCase):
             self.assertRefused((word, "-listen"), word + ": unknown or ambiguous option, or unexpected value; see --help")
         self.assertRefused(("--config", self.config("inspect = 1;")), "inspect: unknown key; see loquetd --help")
 
+    def test_missing_quotes(self):
+        for text in ("max_lease = 2h;", "lock_quota = 100,batch=5;"):
+            self.assertRefused(("--config", self.config(text)), "double quotes")
+
     def test_control_characters_are_not_printed(self):
         self.assertRefused(("--lis\x1bten\n",), "--lis?ten?: unknown")
 

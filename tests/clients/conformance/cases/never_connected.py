@@ -46,3 +46,10 @@ async def only_without_server(s):
     await warned(unserved, call)
     await sleep_until(call.began + WARNS_WITHIN)
     need(not served.warnings(), "a client that has a ready server warned")
+
+
+@case("A server that closes the connection during the handshake, as the peer port does, raises doubt about the port")
+async def closed_in_handshake(s):
+    s.on_probe = lambda conn: conn.end()
+    call = await (await s.start()).acquire().gives("unavailable")
+    need(re.search(r"\bport\b", call.text), f"the message is {call.text!r}")

@@ -124,6 +124,9 @@ public final class Connection {
     /** Reports that the transport failed, or that the server closed it if {@code cause} is null. */
     public void lost(String cause) {
         String text = cause == null ? "closed the connection" : (established ? "dropped the connection: " : "is unreachable: ") + cause;
+        if (cause == null && !established) {
+            text += " during the handshake: is this the client port of a Loquet server?";
+        }
         boolean wasIdle = established && ready && load == earlyNotices && !retired;
         if (wasIdle) {
             close(); // Losing an idle connection does not mean that the server has failed.
