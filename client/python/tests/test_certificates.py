@@ -6,6 +6,7 @@ from unittest import mock
 
 import loquet
 from doc_examples import ROOT
+from loquet._credentials import Credentials
 from support import Case
 
 
@@ -24,6 +25,18 @@ class Certificates(Case):
                                     ("key", self.folder / "pki/n/key.pem", "its matching key"), ("key", encrypted, "is encrypted")]:
             with self.subTest(pattern), self.assertRaisesRegex(loquet.Invalid, pattern):
                 self.open(**{**self.files, name: path})
+
+    def test_an_overwritten_file_is_reloaded_where_ctime_is_the_creation_time(self):
+        def stat_on_windows(path, stat=os.stat):
+            found = stat(path)
+            return mock.Mock(st_ino=found.st_ino, st_size=found.st_size, st_mtime_ns=found.st_mtime_ns, st_ctime_ns=0)
+
+        os.utime(self.files["cert"], (0, 0))
+        with mock.patch("os.stat", stat_on_windows):
+            credentials = Credentials(**{name: str(path) for name, path in self.files.items()})
+            self.assertFalse(credentials.refresh())
+            self.files["cert"].write_bytes(self.files["cert"].read_bytes())
+            self.assertTrue(credentials.refresh())
 
     def test_environment_enables_tls_without_fallback(self):
         with mock.patch.dict(os.environ, {f"LOQUET_TLS_{name.upper()}": f"{path}\r" for name, path in self.files.items()}):

@@ -96,12 +96,13 @@ class Credentials:
         self._seen = versions
         return True
 
-    def _file_versions(self) -> list[tuple[int, int, int]]:
+    def _file_versions(self) -> list[tuple[int, ...]]:
         try:
             found = [os.stat(path) for path in (self._cert, self._key, self._ca) if path]
         except OSError as error:
             raise Invalid(f"cannot read {error.filename!r}: {error.strerror}") from None
-        return [(each.st_ino, each.st_size, each.st_ctime_ns) for each in found]
+        # On Windows, ctime is the time of creation.
+        return [(each.st_ino, each.st_size, each.st_ctime_ns, each.st_mtime_ns) for each in found]
 
     def _no_password(self) -> str:
         raise Invalid(f"the key in {self._key or self._cert!r} is encrypted; use a key without a passphrase")

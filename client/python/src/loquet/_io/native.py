@@ -115,6 +115,8 @@ def wait_for_descriptors(watched: Sequence[tuple[int, int]], seconds: float) -> 
 
 
 def identity(sock: _socket.socket) -> tuple[int, int] | None:
+    if not hasattr(os, "fork"):  # On Windows, fstat would take the socket's handle for the descriptor of some file.
+        return None
     try:
         found = os.fstat(sock.fileno())
     except OSError as error:
@@ -140,6 +142,8 @@ class Wakeup:
         self.descriptor: int = self._reader.fileno()
         self._reader.setblocking(False)
         self._writer.setblocking(False)
+        if self._writer.family in (_socket.AF_INET, _socket.AF_INET6):  # as on Windows, where Nagle's algorithm could delay a wakeup
+            self._writer.setsockopt(_socket.IPPROTO_TCP, _socket.TCP_NODELAY, 1)
 
     def wake(self) -> None:
         try:

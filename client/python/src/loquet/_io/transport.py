@@ -9,6 +9,7 @@ import _socket
 import contextlib
 import errno
 import os
+import socket
 import ssl
 from typing import Any
 
@@ -17,8 +18,9 @@ from .._credentials import Credentials, refusal
 from . import forks, native
 
 _READ_SIZE = (16384,)
-# These keepalive settings detect an unreachable host within 15 s.
-_TCP_OPTIONS = {"TCP_NODELAY": 1, "TCP_KEEPIDLE": 5, "TCP_KEEPINTVL": 5, "TCP_KEEPCNT": 2, "TCP_USER_TIMEOUT": 15000}
+# These keepalive settings detect an unreachable host within 15 s. TCP_KEEPALIVE is macOS's name for TCP_KEEPIDLE.
+_TCP_OPTIONS = {"TCP_NODELAY": 1, "TCP_KEEPIDLE": 5, "TCP_KEEPALIVE": 5, "TCP_KEEPINTVL": 5, "TCP_KEEPCNT": 2, "TCP_USER_TIMEOUT": 15000}
+_WINSOCK_TEXTS: dict[int, str] = getattr(socket, "errorTab", {})  # On Windows, os.strerror knows no socket errors.
 
 
 class Transport:
@@ -88,14 +90,11 @@ class Transport:
         return has_read
 
     def _finish_connecting(self) -> bool:
+        # Only this test is portable. While a socket connects, getpeername succeeds on Windows, and may fail with EINVAL on macOS.
+        if not native.wait_for_descriptors(((self.descriptor, native.WRITE),), 0):
+            return False
         if code := self._socket.getsockopt(_socket.SOL_SOCKET, _socket.SO_ERROR):
             raise OSError(code, os.strerror(code))
-        try:
-            self._socket.getpeername()
-        except OSError as error:
-            if error.errno != errno.ENOTCONN:
-                raise
-            return False
         self._connecting = False
         self.connection.connected()
         if self._tls:
@@ -185,4 +184,6 @@ def host_argument(host: str) -> Any:
 
 
 def error_text(error: OSError) -> str:
-    return os.strerror(error.errno) if error.errno and not isinstance(error, ssl.SSLError) else str(error)
+    if not error.errno or isinstance(error, ssl.SSLError):
+        return str(error)
+    return _WINSOCK_TEXTS.get(error.errno, "").rstrip(".") or os.strerror(error.errno)
