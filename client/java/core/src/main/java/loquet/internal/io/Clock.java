@@ -8,18 +8,20 @@ import java.io.InputStream;
 import java.util.function.DoubleSupplier;
 
 /**
- * The clock for leases and deadlines: System.nanoTime plus, on Linux, the time for which the machine was suspended.
+ * The clock for leases and deadlines: System.nanoTime plus the time for which the machine was suspended, which nanoTime omits on Linux
+ * and macOS.
  *
  * <p>A suspend shows as a jump of the wall clock. So does setting that clock, and therefore a jump only prompts a look at the kernel's
- * uptime, which includes suspends.
+ * uptime, which includes suspends. Java cannot read that on macOS, so every forward jump counts there. At worst, a lease ends early.
  */
 public final class Clock {
     private static final long ORIGIN = System.nanoTime();
-    private static final Clock SYSTEM =
-            new Clock(() -> 1 + (System.nanoTime() - ORIGIN) / 1e9, () -> System.currentTimeMillis() / 1e3, Clock::readUptime);
+    private static final Clock SYSTEM = new Clock(System.getProperty("os.name", ""),
+            () -> 1 + (System.nanoTime() - ORIGIN) / 1e9, () -> System.currentTimeMillis() / 1e3, Clock::readUptime);
     /** A smaller difference between two clocks may be due to their resolution. */
     private static final double JUMP = 0.05;
 
+    private final boolean isMacOs;
     private final DoubleSupplier monotonic;
     private final DoubleSupplier wall;
     private final DoubleSupplier uptime;
@@ -28,7 +30,8 @@ public final class Clock {
     private volatile double suspended;
 
     /** {@code uptime} returns NaN if it is unknown. */
-    Clock(DoubleSupplier monotonic, DoubleSupplier wall, DoubleSupplier uptime) {
+    Clock(String osName, DoubleSupplier monotonic, DoubleSupplier wall, DoubleSupplier uptime) {
+        isMacOs = osName.startsWith("Mac");
         this.monotonic = monotonic;
         this.wall = wall;
         this.uptime = uptime;
@@ -44,19 +47,24 @@ public final class Clock {
 
     double read() {
         double time = monotonic.getAsDouble();
-        double offset = wall.getAsDouble() - time;
-        if (Math.abs(offset - wallOffset) > JUMP) {
-            // In this order, a delay between the two reads can only underestimate the time suspended.
-            recordJump(offset, uptime.getAsDouble() - monotonic.getAsDouble() - uptimeOffset);
+        if (Math.abs(wall.getAsDouble() - time - wallOffset) > JUMP) {
+            recordJump();
         }
         return time + suspended;
     }
 
-    private synchronized void recordJump(double offset, double totalSuspended) {
+    /** Reads the clocks again, so that a jump counts once however many threads saw it. */
+    private synchronized void recordJump() {
+        // In this order, a delay between two reads can only underestimate the time suspended, now and at the next jump.
+        double before = monotonic.getAsDouble();
+        double date = wall.getAsDouble();
+        double totalSuspended = isMacOs
+                ? suspended + date - monotonic.getAsDouble() - wallOffset
+                : uptime.getAsDouble() - monotonic.getAsDouble() - uptimeOffset;
         if (totalSuspended > suspended + JUMP) {
             suspended = totalSuspended;
         }
-        wallOffset = offset;
+        wallOffset = date - before;
     }
 
     private static double readUptime() {

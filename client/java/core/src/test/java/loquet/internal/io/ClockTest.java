@@ -1,14 +1,17 @@
 package loquet.internal.io;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.util.Random;
+import java.util.function.DoubleSupplier;
 import org.junit.jupiter.api.Test;
 
 class ClockTest {
     private double monotonic = 10;
     private double wall = 1e9;
     private double uptime = 500;
-    private final Clock clock = new Clock(() -> monotonic, () -> wall, () -> uptime);
+    private final Clock clock = new Clock("Linux", () -> monotonic, () -> wall, () -> uptime);
 
     @Test
     void aSuspendCounts() {
@@ -31,5 +34,34 @@ class ClockTest {
         wall += 60;
         monotonic += 1;
         assertEquals(11, clock.read());
+    }
+
+    @Test
+    void onWindowsTheWallClockDoesNotCount() {
+        Clock windows = new Clock("Windows 11", () -> monotonic, () -> wall, () -> Double.NaN);
+        wall += 60;
+        assertEquals(10, windows.read());
+    }
+
+    @Test
+    void onMacOsEachForwardJumpCountsOnce() {
+        Clock mac = new Clock("Mac OS X", () -> monotonic, () -> wall, () -> Double.NaN);
+        wall += 60;
+        assertEquals(70, mac.read(), 1e-6);
+        wall -= 3600;
+        assertEquals(70, mac.read(), 1e-6);
+        wall += 30;
+        assertEquals(100, mac.read(), 1e-6);
+        assertEquals(100, mac.read(), 1e-6);
+    }
+
+    @Test
+    void onMacOsAPauseBetweenTwoReadsIsNoSuspend() {
+        Random random = new Random(1);
+        DoubleSupplier afterPause = () -> monotonic += random.nextInt(2);
+        Clock mac = new Clock("Mac OS X", afterPause, () -> wall + afterPause.getAsDouble(), () -> Double.NaN);
+        for (int i = 0; i < 100; i++) {
+            assertTrue(mac.read() <= monotonic);
+        }
     }
 }
