@@ -28,6 +28,8 @@ site=(mkdocs mkdocs-material python3-markdown-it python3-pygments python3-yaml p
 roots=(debootstrap systemd-container lintian e2fsprogs busybox bubblewrap btrfs-progs xfsprogs)
 # For the virtual machine of tests/deploy/guest.
 guest=("${roots[@]}" qemu-system-x86 qemu-utils nbdkit)
+# For the Windows build of Python in tests/clients/windows.
+wine=(wine wine64)
 tarball=(patchelf)
 # The subset of "test" that the black-box tests of the admin port and TLS need.
 smoke=(python3-cryptography python3-jsonschema python3-yaml strace "${pytest[@]}")
