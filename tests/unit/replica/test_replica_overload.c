@@ -213,6 +213,7 @@ LQ_TEST(the_leader_serves_nodes_in_turn)
     form(0);
     holder = holder_on(3);
     replica_of(2)->proposer.window.size = N_FLOODS * FLOOD_DEPTH;
+    replica_of(2)->options.entry_bytes = 1 << 20; /* nor a limit on its bytes in flight */
     flood(2, 0);
     lq_nodes_advance(&nodes, 3);
     ck_assert_uint_ge(replica_of(1)->lead.queue_bytes, 50 * nodes.options.entry_bytes);
