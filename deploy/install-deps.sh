@@ -15,6 +15,7 @@
 #   arm64       for cross-compiling; adds the architecture to dpkg
 #   api         for tests/cluster/upgrade/api/check.sh
 #   guest       for the virtual machine of tests/deploy/guest
+#   wine        for tests/clients/windows
 #   zookeeper   for tests/bench/measure.sh, which compares with it
 #
 # The script may add a repository: Debian 12's backports, from the system's mirror, for libraft and Go, or EPEL for libsodium.
@@ -109,7 +110,7 @@ debian_packages=()
 for group in "${groups[@]}"; do
     case $group in
     cli | build | quick) ;;
-    test | bench | zookeeper | admin | clients | apps | packages | past | api | site | roots | tarball | smoke | arm64 | guest)
+    test | bench | zookeeper | admin | clients | apps | packages | past | api | site | roots | tarball | smoke | arm64 | guest | wine)
         list="${group}[@]"
         if has_apt; then
             debian_packages+=("${!list}")

@@ -11,6 +11,7 @@ declare -A packages=(
     [glibc-2.28]="sysroot_linux-64=2.28"
     [jdk-21]="openjdk=21"
     [python-3.9]="python=3.9 pytest"
+    [python-windows]="--platform=win-64 python=3.11.16"
     [staticcheck-v0.7.0]="staticcheck=2026.1"
     [traefik]="traefik=3.7.1"
 )
