@@ -145,9 +145,10 @@ class Scripts(ScriptCase):
         (manifest,) = map(yaml.safe_load, blocks("yaml"))
         return manifest["spec"]["jobTemplate"]["spec"]["template"]["spec"]["containers"][0]
 
-    def pod(self, wait="30s"):
+    def pod(self, wait="30s", options=""):
         """Starts the CronJob's command as PID 1. tests/deploy/containers runs the whole CronJob."""
         command = " ".join(self.container()["command"]).replace("/opt/loquet/bin/", "").replace("--wait 2m", f"--wait {wait}")
+        command = command.replace(" run ", f" run {options} ")
         return self.start("-rpf", "--mount-proc", "--kill-child", *command.replace("/srv/app", self.folder).split(), executable="unshare")
 
     def test_cron_job_names_the_keys_of_the_charts_secrets(self):
@@ -165,6 +166,14 @@ class Scripts(ScriptCase):
         self.until(self.noted, "the job runs")
         os.kill(children(first.pid)[0], TERM)
         self.assertEqual((first.end(), self.noted()), ((0, "", ""), ["up", "TERM", "drained"]))
+
+    @needs_namespaces
+    def test_cron_job_whose_command_stops_its_own_children(self):
+        self.script("nightly", f"SERVICE_JOB=1 exec {SERVICE} 0.2 {self.folder}/notes")
+        pod = self.pod(options=re.search(r"`(--forward-to, \w+)`", PAGE.read_text())[1].replace(",", ""))
+        self.until(self.noted, "the job runs")
+        os.kill(children(pod.pid)[0], TERM)
+        self.assertEqual((pod.end(), self.noted()), ((0, "", ""), ["up", "TERM", "drained"]))
 
     @needs_namespaces
     def test_cron_job_runs_a_short_job_once(self):
