@@ -1,17 +1,19 @@
-"""The shell examples of docs/http-api.md do their work only while they hold the lock."""
+"""The examples of docs/http-api.md do their work only while they hold the lock."""
+import http.client
 import http.server
+import json
 import os
 import re
 import signal
 import socket
 import subprocess
-import textwrap
 import threading
 
+from tests.server.http import examples
 from tests.server.http.httpcase import ROOT, HttpCase, http_address
 
-BLOCKS = re.findall(r"\n\n((?:    .*\n)+)", (ROOT / "docs/http-api.md").read_text())
-START, LOCKS, POOL, CHECK, CLAIMS, READS = map(textwrap.dedent, BLOCKS)
+START, LOCKS, POOL, CHECK, CLAIMS, READS = map(examples.block, (
+    "HTTP API", "Acquire, renew and release", "Take an item from a pool", "Check a token", examples.SHELL, "Read and watch a key"))
 README = re.search(r"curl .*/v1/acquire.*", (ROOT / "README.md").read_text())[0]
 EXAMPLES = {"locks": LOCKS, "curl --json": LOCKS.replace(" -d ", " --json "), "claims": CLAIMS}
 SHELLS = (["bash", "-c"], ["bash", "-ec"], ["bash", "-euo", "pipefail", "-c"])
@@ -38,7 +40,8 @@ class Manual(HttpCase):
         self.down, self.bad_gateway = "%s:%d" % down.getsockname(), "%s:%d" % proxy.server_address
 
     def shell(self, script, nodes, shell=SHELLS[1]):
-        script = script.replace("127.0.0.1:7314", nodes).replace('"wait_ms": 10000', '"wait_ms": 10').replace("sleep 0.5", "sleep 0.01")
+        # The script's clock advances by a second whenever it pauses.
+        script = "sleep() { ((++SECONDS)); }\n" + script.replace("127.0.0.1:7314", nodes).replace('" 10; then', '" 0; then')
         return subprocess.run([*shell, script], env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, timeout=60, check=False)
 
     def runs(self, nodes, examples=EXAMPLES):
@@ -102,12 +105,6 @@ class Manual(HttpCase):
         examples = {name: re.sub(r'echo "working.*"', work, script) for name, script in {**EXAMPLES, "pool": POOL}.items()}
         self.assertStopped(self.runs(self.node, examples), "began")
 
-    def test_a_claim_moves_on_to_a_node_that_responds(self):
-        nodes, claims = f"{self.bad_gateway} {self.down} {self.bad_gateway} {self.node}", {"claims": CLAIMS}
-        self.assertWorked(self.runs(nodes, claims))
-        self.http().hold("job", lease_ms=600000)
-        self.assertStopped(self.runs(nodes, claims), '"error":"held"')
-
     def begin(self, script):
         """Starts an example whose work lasts until its standard input ends."""
         script = re.sub(r'echo "working.*', "sh -c 'echo working; exec cat'", script.replace("127.0.0.1:7314", self.node))
@@ -117,7 +114,8 @@ class Manual(HttpCase):
     def test_a_script_that_is_canceled_while_it_waits_does_not_work(self):
         """Ctrl-C signals the process group, and GitHub Actions only the shell."""
         c = self.http()
-        for name, script in {"locks": LOCKS.replace('"wait_ms": 0', '"wait_ms": 10000'), "claims": CLAIMS}.items():
+        claims = CLAIMS.replace("timeout=2 ", "timeout=20 ")
+        for name, script in {"locks": LOCKS.replace('"wait_ms": 0', '"wait_ms": 10000'), "claims": claims}.items():
             for kill in (os.killpg, os.kill):
                 key = name + kill.__name__
                 token = c.hold(key, lease_ms=600000)
@@ -135,3 +133,91 @@ class Manual(HttpCase):
                 shell.terminate()
                 shell.wait(60)
                 self.assertEqual(self.http().get("holders", key).body["holders"], 1)
+
+    def test_a_read_lock(self):
+        (field,) = [span for span in examples.spans() if span.startswith('"limit"')]
+        self.http().hold("job", **json.loads("{%s}" % field))
+        self.assertEqual([self.shell(script, self.node).returncode for script in (LOCKS.replace('"wait_ms": 0', field), LOCKS)], [0, 1])
+
+
+class Relay(http.server.BaseHTTPRequestHandler):
+    """Passes requests to `server.node`. For each request, `server.faults` may list what happens instead."""
+
+    def do_POST(self):
+        name, body = self.path.removeprefix("/v1/"), self.rfile.read(int(self.headers["Content-Length"]))
+        self.server.requests.append((name, json.loads(body)))
+        fault = (self.server.faults.get(name) or [None]).pop(0)
+        if fault == "refuse":
+            return self.send_error(503)
+        node = http.client.HTTPConnection(self.server.node)
+        node.request("POST", "/v1/release" if fault == "release" else self.path, body, {"Content-Type": "application/json"})
+        response = node.getresponse()
+        data = response.read()
+        node.close()
+        if fault is None or fault == "truncate":
+            self.send_response(response.status)
+            self.send_header("Content-Length", str(len(data)))
+            self.end_headers()
+            self.wfile.write(data[:-5] if fault else data)
+
+    def log_message(self, *_):
+        pass
+
+
+class ShellForClusters(HttpCase):
+    """test_http_examples_under_faults.py runs the same examples against a real cluster."""
+
+    example = examples.SHELL
+
+    def setUp(self):
+        super().setUp()
+        self.relay = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Relay))
+        self.relay.node = "%s:%d" % http_address(self.server)
+        threading.Thread(target=self.relay.serve_forever, args=(0.01,)).start()
+        self.addCleanup(self.relay.shutdown)
+
+    def job(self, before=(), work="echo worked", wait=None, **faults):
+        """Returns whether the job succeeded, its output, and the number of holders afterward."""
+        self.relay.faults, self.relay.requests = faults, []
+        self.done = examples.run(self.example, [*before, self.relay.server_address], work, wait=wait)
+        return self.done.returncode == 0, self.done.stdout, self.http().get("holders", "job").body["holders"]
+
+    def test_a_frozen_or_dead_node_is_tried_once(self):
+        frozen, dead = self.enterContext(socket.create_server(("127.0.0.1", 0))), self.enterContext(socket.socket())
+        dead.bind(("127.0.0.1", 0))
+        self.assertEqual(self.job([frozen.getsockname(), dead.getsockname()]), (True, "worked\n", 0), self.done)
+        acquire = self.relay.requests[0][1]
+        self.assertEqual((acquire["attempt"], 0 < acquire["wait_ms"] <= 8000, self.done.stderr), (3, True, ""), acquire)
+        frozen.setblocking(False)
+        frozen.accept()[0].close()
+        self.assertRaises(BlockingIOError, frozen.accept)
+
+    def test_lost_responses_are_no_failure(self):
+        faults = {name: ["drop", "truncate"] for name in ("acquire", "renew", "release")}
+        self.assertEqual((self.job(**faults), self.done.stderr), ((True, "worked\n", 0), ""), self.done)
+
+    def test_it_outlasts_an_election(self):
+        self.assertEqual(self.job(wait=0, acquire=["refuse"] * 4, renew=["refuse"] * 4, release=["refuse"] * 4), (True, "worked\n", 0))
+
+    def test_a_held_key_is_abandoned(self):
+        self.http().hold("job")
+        self.assertEqual(self.job(wait=0, acquire=["drop"], abandon=["refuse"]), (False, "", 1))
+        self.assertIn('"error":"held"', self.done.stderr)
+        self.assertEqual([(name, body["attempt"]) for name, body in self.relay.requests[1:]], [("acquire", 2), *[("abandon", 2)] * 2])
+
+    def test_a_lock_that_is_lost_is_no_success(self):
+        self.assertEqual(self.job(renew=["release"]), (False, "", 0))
+        self.assertEqual(self.job(renew=[None, "release"]), (False, "worked\n", 0))
+        self.assertIn('"error":"not_held"', self.done.stderr)
+
+    def test_work_that_fails_releases_the_lock(self):
+        self.assertEqual(self.job(work="false"), (False, "", 0))
+
+
+class Php(ShellForClusters):
+    example = examples.PHP
+
+    def test_the_example_as_it_is_printed(self):
+        text = examples.block(self.example).replace(examples.ADDRESS, self.relay.node)
+        done = subprocess.run(examples.PHP_COMMAND, input=text, env=examples.ENVIRONMENT, capture_output=True, text=True, check=True)
+        self.assertRegex(done.stdout + done.stderr, r"^working with token \d+\n$")
