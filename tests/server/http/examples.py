@@ -6,6 +6,7 @@ import subprocess
 from tests.deploy.site import doc_blocks
 
 PAGE = "docs/http-api.md"
+BLOCKS = doc_blocks.blocks(PAGE)  # before any thread runs, since the parser is not thread-safe
 SHELL, PHP = "Recover from a lost response", "A client in PHP"  # their headings
 ADDRESS = "127.0.0.1:7314"
 ENVIRONMENT = {"PATH": os.environ["PATH"]}
@@ -13,7 +14,7 @@ PHP_COMMAND = ["php", "-d", "error_reporting=-1", "-d", "display_errors=stderr",
 
 
 def block(heading):
-    (text,) = [each.text for each in doc_blocks.blocks(PAGE) if each.heading == heading]
+    (text,) = [each.text for each in BLOCKS if each.heading == heading]
     return text
 
 

@@ -41,7 +41,7 @@ class Manual(HttpCase):
 
     def shell(self, script, nodes, shell=SHELLS[1]):
         # The script's clock advances by a second whenever it pauses.
-        script = "sleep() { ((++SECONDS)); }\n" + script.replace("127.0.0.1:7314", nodes).replace('" 10; then', '" 0; then')
+        script = "sleep() { ((++SECONDS)); }\n" + script.replace("127.0.0.1:7314", nodes).replace('" 60; then', '" 0; then')
         return subprocess.run([*shell, script], env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, timeout=60, check=False)
 
     def runs(self, nodes, examples=EXAMPLES):
@@ -187,7 +187,7 @@ class ShellForClusters(HttpCase):
         dead.bind(("127.0.0.1", 0))
         self.assertEqual(self.job([frozen.getsockname(), dead.getsockname()]), (True, "worked\n", 0), self.done)
         acquire = self.relay.requests[0][1]
-        self.assertEqual((acquire["attempt"], 0 < acquire["wait_ms"] <= 8000, self.done.stderr), (3, True, ""), acquire)
+        self.assertEqual((acquire["attempt"], 50000 < acquire["wait_ms"] <= 58000, self.done.stderr), (3, True, ""), acquire)
         frozen.setblocking(False)
         frozen.accept()[0].close()
         self.assertRaises(BlockingIOError, frozen.accept)
