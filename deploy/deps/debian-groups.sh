@@ -9,9 +9,9 @@ bench=(libhiredis-dev redis-server libnghttp2-dev etcd-server python3)
 # The library package contains the server too, and installs no service.
 zookeeper=(libzookeeper-java)
 command -v java >/dev/null || zookeeper+=(default-jre-headless)
-# For testing the web UI, the metrics and TLS, and for linting JavaScript and Python.
+# For testing the web UI, the metrics, the HTTP API and TLS, and for linting JavaScript and Python.
 admin=(chromium chromium-driver python3-selenium fonts-dejavu-core prometheus prometheus-alertmanager python3-yaml eslint
-    node-typescript flake8 mypy nginx haproxy libnss3-tools golang-cfssl jq)
+    node-typescript flake8 mypy nginx haproxy libnss3-tools golang-cfssl jq php-cli php-curl)
 # For testing the Python, Node.js, Go and Java clients. Go's race detector needs gcc. golang-src is listed explicitly
 # because apt does not take dependencies from backports by itself.
 clients=(gcc libc6-dev python3 'golang-go>=2:1.21~' 'golang-src>=2:1.21~' flake8 mypy python3-build
