@@ -19,7 +19,7 @@
  * the longest commit timeout.
  *
  * The pause is the usual commit time divided by LQ_INFLIGHT_PAUSES_PER_COMMIT, from 1 ms to
- * LQ_INFLIGHT_PAUSE_MS. If the queuing delay on a voter's link is longer than a commit, it counts
+ * LQ_INFLIGHT_PAUSE_MS. If the queuing delay on a member's link is longer than a commit, it counts
  * instead, because fewer entries need less bandwidth for their headers. The pause is the longest one
  * whenever another entry would only queue: if more are in flight than the usual commit time explains,
  * or if they could exceed the size of LQ_INFLIGHT_MAX full entries. */
@@ -28,15 +28,6 @@
 #define LQ_INFLIGHT_PAUSES_PER_COMMIT 10
 #define LQ_INFLIGHT_SLOW_MAX          64
 #define LQ_INFLIGHT_CLIENTS_MAX       512
-
-/* Limits on the size of a node's commands in flight, in full entries, beyond which its bulk requests
- * pause. The commit window counts commands whatever their size, and one stall widens it.
- *
- * More than a flooded leader proposes in the meantime would only queue: LQ_INFLIGHT_MAX entries for
- * each of a follower's two round trips, and one per LQ_INFLIGHT_PAUSE_MS. The maximum keeps three
- * flooded nodes from filling the leader's queue, which would then drop other nodes' commands. */
-#define LQ_BULK_ENTRIES_MIN 8
-#define LQ_BULK_ENTRIES_MAX 32
 
 /* Maximum size of a command entry, regardless of the journal segment size. It is half the maximum
  * size of a peer message. */
@@ -74,6 +65,16 @@
 /* Limit on the submitted commands that a leader queues for future entries. The leader drops
  * submissions beyond the limit, and the submitting nodes resend them. */
 #define LQ_LEADER_QUEUE_BYTES_MAX (UINT64_C(8) << 20)
+
+/* A node's bulk requests are also limited by the size of its commands in flight, because the commit
+ * window counts commands whatever their size, and one stall widens it.
+ *
+ * The limit is what a flooded leader proposes during an unloaded commit, since more would only queue:
+ * LQ_INFLIGHT_MAX entries for each of a follower's two round trips, and one per LQ_INFLIGHT_PAUSE_MS.
+ * A follower does not know the leader's `entry_bytes`, and assumes at least the default. The maximum
+ * keeps a flood from filling the leader's queue, which would then drop other nodes' commands. */
+#define LQ_BULK_ENTRY_BYTES_MIN (UINT32_C(64) << 10)
+#define LQ_BULK_BYTES_MAX       (LQ_LEADER_QUEUE_BYTES_MAX / 4)
 
 /* A follower ignores new entries while its disk backlog exceeds this size. */
 #define LQ_BACKLOG_BYTES_MAX (UINT64_C(32) << 20)

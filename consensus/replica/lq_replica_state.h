@@ -417,7 +417,7 @@ struct lq_lead {
     uint64_t proposed;    /* index of the latest entry that this leader proposed */
     uint64_t proposed_ms;
     uint64_t pause_ms; /* minimum pause between two proposed entries */
-    /* the longest queuing delay on the link to a voter that is making progress */
+    /* the longest queuing delay on the link to a member that is making progress */
     uint64_t queuing_ms;
     /* index of the latest entry that was proposed because a lease expired */
     uint64_t expires_index;

@@ -179,6 +179,7 @@ struct lq_request *lq_requests_add(struct lq_hub *hub, struct lq_session *sessio
         session->n_pending++;
         session->n_changes += lq_op_is_change(frame->op);
     }
+    request->queued.len = (uint16_t)(request->key_len + request->value_len);
     lq_scheduler_add(&hub->scheduler, &session->queue, &request->queued, priority_of(hub, request));
     return request;
 }

@@ -64,7 +64,7 @@ static enum lq_lane lane_of(const struct lq_scheduler_queue *queue)
     if (queue->n_urgent > 0) {
         return LQ_LANE_URGENT;
     }
-    if (queue->n > LQ_SCHEDULER_LIGHT) {
+    if (queue->n > LQ_SCHEDULER_LIGHT || queue->len > LQ_SCHEDULER_LIGHT_BYTES) {
         return LQ_LANE_BULK;
     }
     if (queue->n == 0) {
@@ -122,6 +122,7 @@ void lq_scheduler_add(struct lq_scheduler *scheduler, struct lq_scheduler_queue 
     lq_list_append(kind == LQ_SCHEDULE_NORMAL ? &queue->normal : &queue->ordered, &item->in_queue);
     scheduler->n++;
     queue->n++;
+    queue->len += item->len;
     queue->n_urgent += kind == LQ_SCHEDULE_URGENT;
     place(scheduler, queue);
 }
@@ -134,6 +135,7 @@ void lq_scheduler_remove(struct lq_scheduler *scheduler, struct lq_scheduler_que
     lq_list_remove(&item->in_queue);
     scheduler->n--;
     queue->n--;
+    queue->len -= item->len;
     queue->n_urgent -= item->kind == LQ_SCHEDULE_URGENT;
     place(scheduler, queue);
 }

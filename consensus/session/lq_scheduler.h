@@ -32,6 +32,7 @@ enum lq_scheduler_kind {
 struct lq_scheduler_item {
     struct lq_list in_arrived, in_queue;
     uint32_t number; /* position in its queue's order of arrival; may wrap around */
+    uint16_t len;    /* of the key and the value; the caller sets it before adding the item */
     uint8_t kind;    /* an enum lq_scheduler_kind */
 };
 
@@ -51,6 +52,7 @@ struct lq_scheduler_queue {
     struct lq_list in_group;        /* linked while the queue is not empty */
     struct lq_list normal, ordered; /* `ordered` has the releases and the urgent requests */
     uint32_t n, n_urgent;
+    uint32_t len; /* the sum over its items */
     uint32_t next_number;
     uint32_t n_served; /* requests taken in the current turn */
     uint8_t lane;      /* an enum lq_lane, or LQ_LANES if the queue is empty */

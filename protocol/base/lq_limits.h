@@ -157,6 +157,10 @@
  * length of its turn. */
 #define LQ_SCHEDULER_LIGHT 8
 
+/* Nor may their keys and values exceed this size. One read (LQ_READ_BYTES) holds only a few large
+ * requests, so a connection that pipelines them would otherwise always count as light. */
+#define LQ_SCHEDULER_LIGHT_BYTES 5120
+
 /* Requests per turn of a pipelining connection. Each turn costs a write to the connection, so
  * shorter turns would cost throughput. */
 #define LQ_SCHEDULER_TURN 128

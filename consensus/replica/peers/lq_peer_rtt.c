@@ -9,8 +9,9 @@
  * is down, stalled, far behind or receiving a snapshot. Such a voter must first catch up on its
  * own.
  *
- * Long before a voter lags that far, a full link shows as a rising RTT. The leader then proposes
- * fewer entries beyond LQ_INFLIGHT_MAX (lq_replica_limits.h), which costs its clients little. */
+ * Long before a member lags that far, a full link shows as a rising RTT. The leader then proposes
+ * fewer entries beyond LQ_INFLIGHT_MAX (lq_replica_limits.h). That costs its clients little, so it
+ * does the same for a standby, which has clients too and may be about to vote. */
 #include "lq_replica_impl.h"
 
 /* How far a voter may lag, in addition to its RTT, before the leader slows down. */
@@ -176,11 +177,11 @@ void lq_peer_rtt_iterate(struct lq_replica *replica)
             continue;
         }
         update_lag(replica, peer);
-        if (!lq_members_is_voter(members, peer->node)) {
-            continue;
-        }
         if (is_progressing(replica, peer) && peer->rtt.ms > peer->rtt.base_ms) {
             queuing_ms = lq_later(queuing_ms, peer->rtt.ms - peer->rtt.base_ms);
+        }
+        if (!lq_members_is_voter(members, peer->node)) {
+            continue;
         }
         late_ms = lag_ms(replica, peer);
         if (peer->lag.is_keeping_up && late_ms <= allowed_ms) {

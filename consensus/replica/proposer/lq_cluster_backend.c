@@ -16,14 +16,21 @@ static struct lq_replica *replica_of(struct lq_backend *backend)
     return LQ_CONTAINER(backend, struct lq_replica, backend);
 }
 
+/* Returns the size of the commands in flight beyond which bulk requests pause (lq_replica_limits.h). */
+static uint64_t bulk_bytes_max(const struct lq_replica *replica)
+{
+    uint64_t ms = lq_earlier(lq_commit_window_unloaded_ms(&replica->proposer.window), UINT32_MAX);
+    uint64_t n_entries = 2 * (uint64_t)LQ_INFLIGHT_MAX + ms / LQ_INFLIGHT_PAUSE_MS;
+    uint64_t entry_bytes = lq_later(replica->options.entry_bytes, LQ_BULK_ENTRY_BYTES_MIN);
+    return lq_earlier(n_entries * entry_bytes, LQ_BULK_BYTES_MAX);
+}
+
 /* Too many bytes in flight make the room 0, but never negative. That pauses only bulk requests. */
 static int64_t window_room(const struct lq_replica *replica)
 {
     const struct lq_proposer *proposer = &replica->proposer;
     int64_t room = lq_commit_window_room(&proposer->window, proposer->last_seq - proposer->through);
-    uint64_t n_pauses = lq_commit_window_unloaded_ms(&proposer->window) / LQ_INFLIGHT_PAUSE_MS;
-    uint64_t n_entries = lq_earlier(LQ_BULK_ENTRIES_MIN + n_pauses, LQ_BULK_ENTRIES_MAX);
-    return room > 0 && proposer->outbox_bytes > n_entries * replica->options.entry_bytes ? 0 : room;
+    return room > 0 && proposer->outbox_bytes > bulk_bytes_max(replica) ? 0 : room;
 }
 
 /* Returns whether requests can be submitted. If commits have stalled with a full window, further

@@ -205,3 +205,14 @@ LQ_TEST(random_traffic_keeps_the_order_of_each_connection)
     ck_assert_uint_eq(scheduler.n_active, 0);
     ck_assert_ptr_null(take(PLENTY));
 }
+
+LQ_TEST(a_few_large_requests_count_as_bulk)
+{
+    for (unsigned i = 0; i < 3; i++) {
+        items[i] = (struct item){.base.len = LQ_KEY_MAX + LQ_VALUE_MAX};
+        lq_scheduler_add(&scheduler, &queues[0], &items[i].base, LQ_SCHEDULE_NORMAL);
+    }
+    ck_assert_ptr_null(take(0));
+    ck_assert_ptr_eq(take(1), &items[0]);
+    ck_assert_ptr_eq(take(0), &items[1]);
+}
