@@ -294,42 +294,50 @@ static bool is_stored(const struct lq_apply *apply)
     return lock != NULL && lq_grant_find(apply->table, lock, token) != NULL;
 }
 
-/* Counts a lost lock and returns true if the command is the first for its grant since that expired.
- * A replayed command is not counted, but still keeps later ones from counting. */
+/* Returns true if the command is the first for its grant since that expired. A replayed command
+ * keeps later ones from being the first, too. */
 static bool confirm_loss(const struct lq_apply *apply)
 {
     struct lq_monitor *monitor = apply->table->monitor;
     uint64_t token = apply->command->token;
     uint8_t type = apply->command->type;
     /* These come from an operator or a node, and not from the holder. */
-    if (monitor == NULL || type == LQ_COMMAND_FORCE_RELEASE || type == LQ_COMMAND_CONFIRM) {
+    if (type == LQ_COMMAND_FORCE_RELEASE || type == LQ_COMMAND_CONFIRM) {
         return false;
     }
     if (is_stored(apply)) {
         lq_expired_grants_add(monitor->expired, token, apply->key_hash);
     }
-    if (!lq_expired_grants_note_return(monitor->expired, token, apply->key_hash)) {
-        return false;
-    }
-    monitor->counts.lost += is_counting(monitor);
-    return true;
+    return lq_expired_grants_note_return(monitor->expired, token, apply->key_hash);
 }
 
-static void record_late(const struct lq_apply *apply, enum lq_event_kind kind)
+/* Counts and reports the loss that the command confirms, if any, and records the command. A release
+ * is recorded only if it confirms a loss, because most refused releases are just resent ones. */
+static void report_late(const struct lq_apply *apply, enum lq_event_kind kind)
 {
     struct lq_monitor *monitor = apply->table->monitor;
     const struct lq_command *command = apply->command;
-    if (is_recording(monitor)) {
-        struct lq_event event = {.fields = {.index = monitor->index,
-                                            .time_ms = apply->table->time_ms,
-                                            .token = command->token,
-                                            .since_ms = LQ_NEVER,
-                                            .key_len = command->key_len,
-                                            .by_len = command->name_len,
-                                            .kind = (uint8_t)kind},
-                                 .key = command->key,
-                                 .by = command->name};
+    if (monitor == NULL) {
+        return;
+    }
+    bool is_loss = confirm_loss(apply);
+    struct lq_event event = {.fields = {.index = monitor->index,
+                                        .time_ms = apply->table->time_ms,
+                                        .token = command->token,
+                                        .since_ms = LQ_NEVER,
+                                        .key_len = command->key_len,
+                                        .by_len = command->name_len,
+                                        .kind = (uint8_t)kind},
+                             .key = command->key,
+                             .by = command->name};
+    if (is_recording(monitor) && (is_loss || kind == LQ_EVENT_LATE_RENEWAL)) {
         lq_history_add(monitor->history, &event, apply->key_hash);
+    }
+    if (is_loss && is_counting(monitor)) {
+        monitor->counts.lost++;
+        if (monitor->on_loss != NULL) {
+            monitor->on_loss(monitor->context, &event);
+        }
     }
 }
 
@@ -345,16 +353,12 @@ void lq_monitor_late_renewal(const struct lq_apply *apply)
     if (is_counting(monitor)) {
         monitor->counts.late_renewals++;
     }
-    (void)confirm_loss(apply);
-    record_late(apply, LQ_EVENT_LATE_RENEWAL);
+    report_late(apply, LQ_EVENT_LATE_RENEWAL);
 }
 
-/* A release is recorded only if it confirms a loss. Most refused releases are just resent ones. */
 void lq_monitor_late_release(const struct lq_apply *apply)
 {
-    if (confirm_loss(apply)) {
-        record_late(apply, LQ_EVENT_LATE_RELEASE);
-    }
+    report_late(apply, LQ_EVENT_LATE_RELEASE);
 }
 
 /* ---- Reservations. */

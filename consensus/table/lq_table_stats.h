@@ -54,8 +54,8 @@ struct lq_monitor {
     struct lq_gap gaps[LQ_MONITOR_GAPS]; /* periods missing from the history, newest first */
     size_t n_gaps;
     /* Optional callback for a grant that expires or is force-released, or that another identity
-     * releases or shortens (LQ_EVENT_RENEWED), and for each change of a reservation. It must not
-     * access the table. */
+     * releases or shortens (LQ_EVENT_RENEWED), for a late renewal or release that confirms a loss,
+     * and for each change of a reservation. It must not access the table. */
     void (*on_loss)(void *context, const struct lq_event *event);
     void *context;
     uint8_t slots[LQ_EVENT_SLOTS_BYTES]; /* of the event that is being reported */

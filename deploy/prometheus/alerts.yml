@@ -404,9 +404,10 @@ groups:
         annotations:
           summary: 'Clients of {{ $labels.cluster }} keep renewing or releasing locks that they have lost'
           description: >-
-            The clients may have kept working while another client held the lock. The log lists the expired locks,
-            including minimum holds, and `loquet why KEY` tells whether a lock was really lost. Check those clients for
-            pauses, give them longer leases, and make sure that the storage they write to checks fencing tokens.
+            The clients may have kept working while another client held the lock. The log names the keys and clients
+            under `a lock was lost`, and `loquet why KEY` explains a loss. Without such lines, look for forced releases,
+            restarts and `a lock expired`. Check those clients for pauses, give them longer leases, and make sure that
+            the storage they write to checks fencing tokens.
 
       - alert: LoquetBadFrames
         expr: rate(loquet_bad_frames_total[5m]) > 0

@@ -10,6 +10,7 @@
 
 static const char *const messages[LQ_NOTICE_KINDS] = {
     [LQ_NOTICE_EXPIRED] = "a lock expired",
+    [LQ_NOTICE_LOST] = "a lock was lost",
     [LQ_NOTICE_FORCED] = "a lock was released by force",
     [LQ_NOTICE_RELEASED_BY_OTHER] = "a lock was released by another identity",
     [LQ_NOTICE_SHORTENED_BY_OTHER] = "a lease was shortened by another identity",
@@ -130,6 +131,9 @@ static void log_reservation(const struct lq_event *event, enum lq_notice_kind ki
 static enum lq_notice_kind notice_of(uint8_t event_kind)
 {
     switch (event_kind) {
+    case LQ_EVENT_LATE_RENEWAL:
+    case LQ_EVENT_LATE_RELEASE:
+        return LQ_NOTICE_LOST;
     case LQ_EVENT_FORCED:
         return LQ_NOTICE_FORCED;
     case LQ_EVENT_RELEASED_BY_OTHER:
@@ -153,6 +157,11 @@ void lq_log_rate_limit_loss(void *context, const struct lq_event *event)
     }
     if (lq_event_is_reservation(event->fields.kind)) {
         log_reservation(event, kind);
+    } else if (kind == LQ_NOTICE_LOST) { /* only the late request is known, not the grant */
+        lq_log(level_of(kind), messages[kind],
+               lq_log_bytes("key", event->key, event->fields.key_len),
+               LQ_NUMBER("token", event->fields.token),
+               lq_log_bytes("by", event->by, event->fields.by_len));
     } else {
         log_loss(event, kind);
     }

@@ -162,6 +162,14 @@ class Log(SeeCase):
         (event,) = self.server.see("history", key="k", lost="true")["events"]
         self.assertEqual(event["renewed_before_ms"] - event["overdue_ms"], 1001)
 
+    def test_a_lost_lock(self):
+        c = self.named(b"one")
+        token = self.grant(c, b"k")
+        c.renew(b"k", token, 1)
+        self.server.logged("a lock expired", key="k")
+        c.release(b"k", token)
+        self.server.logged("a lock was lost", key="k", token=str(token), by="127.0.0.1 one")
+
     def test_a_flood_is_counted(self):
         self.hold_all([b"%d" % i for i in range(300)], lease=1)
         self.server.logged("lines were left out", about="a lock expired", lines="280")

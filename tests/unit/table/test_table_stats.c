@@ -81,7 +81,7 @@ LQ_TEST(every_kind_of_event)
                      "forced 2 b/op; handed 2 b/; end");
     ck_assert_str_eq(history_text((struct lq_history_search){.limit = 2, .only_losses = true}),
                      "forced 2 b/op; expired 1 a/; more");
-    ck_assert_uint_eq(n_losses, 2);
+    ck_assert_uint_eq(n_losses, 3);
     ck_assert_uint_eq(monitor.counts.acquires, 5);
     ck_assert_uint_eq(monitor.counts.handovers, 2);
     ck_assert_uint_eq(monitor.counts.renewed_in[0], 2);
@@ -202,9 +202,10 @@ LQ_TEST(a_loss_counts_after_a_restart_unless_it_was_confirmed_before)
     after(5001, "X 1 k; X 2 other; R 1 1 k");
     monitor.index = 8;
     after(0, "R 1 1 k");
-    ck_assert_uint_eq(monitor.counts.lost, 0);
-    after(0, "R 1 2 other");
+    ck_assert_uint_eq(monitor.counts.lost + n_losses, 0);
+    after(0, "R 1 2 other; K 1 5 2 other");
     ck_assert_uint_eq(monitor.counts.lost, 1);
+    ck_assert_uint_eq(n_losses, 1);
 }
 
 LQ_TEST(only_the_latest_expired_grants_are_remembered)
