@@ -161,39 +161,58 @@ static size_t plain_value_len(const char *at)
     } else {
         len += strspn(at + len, DIGITS);
         len += at[len] == '.' ? 1 + strspn(at + len + 1, DIGITS) : 0;
+        if (len > 0 && at[len] != '.' && is_float(at + len)) {
+            len += 1 + strspn(at + len + 1, DIGITS "+-");
+        }
     }
     return len == 0 ? 0 : len + strspn(at + len, "L");
 }
 
-/* Returns true if a comment starts at `at`, or the setting or its line ends there. */
+/* Returns true if a comment starts at `at`, or the setting or its line ends there, blanks aside. */
 static bool is_value_end(const char *at)
 {
+    at += strspn(at, BLANKS);
     return is_one_of(*at, ";\n#}") || strncmp(at, "//", 2) == 0 || strncmp(at, "/*", 2) == 0;
 }
 
 /* Returns true if the value at `at` is text without quotes, such as 10m, /var/lib or 1,000. */
 static bool lacks_quotes(const char *at)
 {
-    size_t len = plain_value_len(at), blanks;
+    size_t len = plain_value_len(at);
 
     if (len == 0) {
         return !is_value_end(at) && !is_one_of(*at, "\"[({");
     }
-    at += len + (at[len] == ',');
-    blanks = strspn(at, BLANKS);
-    if (is_value_end(at + blanks)) {
-        return false;
+    at += len + strspn(at + len, BLANKS ",");
+    len = strspn(at, NAME); /* the key of another setting may follow */
+    return !is_value_end(at) && (len == 0 || !is_one_of(at[len + strspn(at + len, BLANKS)], "=:"));
+}
+
+static enum lq_conf_unquoted classify_unquoted(const char *at)
+{
+    static const char *const switches[] = {"yes", "no", "on", "off"};
+
+    for (size_t i = 0; i < sizeof switches / sizeof *switches; i++) {
+        size_t len = strlen(switches[i]);
+        if (strncasecmp(at, switches[i], len) == 0 && is_value_end(at + len)) {
+            return LQ_CONF_UNQUOTED_SWITCH;
+        }
     }
-    at += blanks + strspn(at + blanks, NAME); /* the key of another setting may follow */
-    return blanks == 0 || !is_one_of(at[strspn(at, BLANKS)], "=:");
+    at += strspn(at, DIGITS);
+    while (*at == ',' && strspn(at + 1, DIGITS) == 3) {
+        at += 4;
+    }
+    return is_value_end(at) ? LQ_CONF_UNQUOTED_NUMBER : LQ_CONF_UNQUOTED_TEXT;
 }
 
 /* Consumes the `=` or `:` after a key. */
 static enum lq_conf_result scan_assignment(struct lq_conf *conf)
 {
+    const char *value = conf->at + 1 + strspn(conf->at + 1, BLANKS);
+
     advance(conf, 1);
-    if (conf->unquoted_line == 0 && conf->name_line == conf->line &&
-        lacks_quotes(conf->at + strspn(conf->at, BLANKS))) {
+    if (conf->unquoted_line == 0 && conf->name_line == conf->line && lacks_quotes(value)) {
+        conf->unquoted = classify_unquoted(value);
         memcpy(conf->unquoted_name, conf->name, sizeof conf->name);
         conf->unquoted_line = conf->line;
     }

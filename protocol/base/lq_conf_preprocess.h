@@ -28,14 +28,22 @@ enum lq_conf_result {
     LQ_CONF_LONG_PATH,    /* an @include path that is too long */
 };
 
+/* What a value without quotes looks like. */
+enum lq_conf_unquoted {
+    LQ_CONF_UNQUOTED_TEXT,
+    LQ_CONF_UNQUOTED_SWITCH, /* yes, no, on or off */
+    LQ_CONF_UNQUOTED_NUMBER, /* with thousands separators */
+};
+
 struct lq_conf {
     char *at;                /* next character to scan */
     unsigned line;           /* line number of `at`, starting at 1 */
     char name[LQ_CONF_NAME]; /* most recent key, possibly truncated; empty before the first key */
     unsigned name_line;
     char path[LQ_CONF_PATH];
-    /* The first setting whose value seems to lack its quotes; the line is 0 if there is none. This
-     * is a guess, which may explain an error but is none itself. */
+    /* The first setting whose value has no quotes and is no number, true or false; the line is 0 if
+     * there is none. This may explain an error, but is none itself. */
+    enum lq_conf_unquoted unquoted;
     char unquoted_name[LQ_CONF_NAME];
     unsigned unquoted_line;
 };

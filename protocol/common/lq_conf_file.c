@@ -76,23 +76,63 @@ static bool read_included(struct file *file, const char *path)
     return read_file(file->reader, path, file->depth + 1);
 }
 
-/* Reports an error in the text, or the missing quotes that precede it and may have caused it. */
+/* Returns true if `name` is assigned to right after a comma, so it may be meant as part of a list. */
+static bool follows_comma(const struct file *file, const char *name)
+{
+    size_t len = strlen(name);
+
+    for (const char *at = strchr(file->text, ','); at != NULL; at = strchr(at, ',')) {
+        at += 1 + strspn(at + 1, " \t");
+        if (strncmp(at, name, len) == 0 && at[len + strspn(at + len, " \t")] == '=') {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void advise_on_unquoted(const struct file *file, char *ret_text, size_t cap)
+{
+    const char *name = file->conf.unquoted_name;
+
+    switch (file->conf.unquoted) {
+    case LQ_CONF_UNQUOTED_SWITCH:
+        (void)snprintf(ret_text, cap,
+                       "%s: write true or false, or put the value in double quotes if it is text",
+                       name);
+        break;
+    case LQ_CONF_UNQUOTED_NUMBER:
+        (void)snprintf(ret_text, cap, "%s: write the number without commas", name);
+        break;
+    case LQ_CONF_UNQUOTED_TEXT:
+        (void)snprintf(ret_text, cap,
+                       "%s: unless the value is a plain number, true or false, put it in double "
+                       "quotes: %s = \"...\";%s",
+                       name, name,
+                       follows_comma(file, name) ? " if it is part of a list, quote the whole list"
+                                                 : "");
+        break;
+    }
+}
+
+/* Reports an error in the text. An unquoted value explains a mere "syntax error" from its line on,
+ * and digits in it that were taken for a number. */
 static bool fail_in_text(const struct file *file, struct lq_conf_error error)
 {
     const struct lq_conf *conf = &file->conf;
-    char advice[2 * LQ_CONF_NAME + 120];
+    bool is_vague = error.kind == LQ_CONF_SYNTAX && strcmp(error.detail, "syntax error") == 0;
+    bool is_number = error.kind == LQ_CONF_FAULT &&
+                     (error.fault == LQ_CONF_LEADING_ZERO || error.fault == LQ_CONF_TOO_LARGE);
+    char advice[2 * LQ_CONF_NAME + 160];
 
     if (lq_secret_is_in(file->text)) { /* a key's name may be a part of it */
         error.kind = LQ_CONF_SYNTAX;
         error.detail = "syntax error in a file with a private key or a token";
-    } else if (conf->unquoted_line != 0 && conf->unquoted_line <= error.line) {
-        (void)snprintf(advice, sizeof advice,
-                       "%s: unless the value is a plain number, true or false, put it in double "
-                       "quotes: %s = \"...\";",
-                       conf->unquoted_name, conf->unquoted_name);
+    } else if (conf->unquoted_line != 0 && ((is_vague && conf->unquoted_line <= error.line) ||
+                                            (is_number && conf->unquoted_line == error.line))) {
+        advise_on_unquoted(file, advice, sizeof advice);
         error =
             (struct lq_conf_error){LQ_CONF_SYNTAX, .line = conf->unquoted_line, .detail = advice};
-    } else if (error.kind == LQ_CONF_SYNTAX && strcmp(error.detail, "syntax error") == 0) {
+    } else if (is_vague) {
         error.detail = "syntax error: expected key = value; with text in double quotes";
     }
     return fail(file, error);
@@ -124,7 +164,7 @@ static bool deliver(const struct file *file, const config_setting_t *parsed)
                                       .type = LQ_CONF_BOOL_OR_INTEGER,
                                       .text = number};
 
-    setting.may_lack_quotes = setting.line == file->conf.unquoted_line;
+    setting.may_lack_quotes = follows_comma(file, setting.name);
     switch (config_setting_type(parsed)) {
     case CONFIG_TYPE_STRING:
         setting.type = LQ_CONF_STRING;

@@ -25,9 +25,8 @@ struct lq_conf_setting {
     const char *path, *name;
     unsigned line;
     enum lq_conf_type type;
-    const char *text; /* the value in command-line syntax; "" if it is compound */
-    bool
-        may_lack_quotes; /* its line has something like `a = 1,b=2`, which counts as two settings */
+    const char *text;     /* the value in command-line syntax; "" if it is compound */
+    bool may_lack_quotes; /* it follows a comma, as in `a = 1,b=2`, which is two settings */
 };
 
 enum lq_conf_error_kind {

@@ -96,8 +96,21 @@ class Flags(OptionsCase):
         self.assertRefused(("--config", self.config("inspect = 1;")), "inspect: unknown key; see loquetd --help")
 
     def test_missing_quotes(self):
-        for text in ("max_lease = 2h;", "lock_quota = 100,batch=5;"):
+        for text in ("max_lease = 2h;", "lock_quota = 100,batch=5;", "lock_quota = 100, batch=5;"):
             self.assertRefused(("--config", self.config(text)), "double quotes")
+
+    def test_quotes_are_not_blamed_for_other_errors(self):
+        valid = "max_keys = 1000,max_waiters=10\n"
+        for text, said in (
+            (valid + 'listen = "x', ":2: listen: unterminated string"),
+            (valid + "max_keys = 5", ":2: duplicate setting"),
+            (valid + "max_lease 5", ":2: syntax error"),
+            ('max_lease = 2h\nlisten = "x', ":2: listen: unterminated string"),
+            ("durable = yes", "durable: write true or false"),
+            ("max_keys = 1,000", "max_keys: write the number without commas"),
+        ):
+            with self.subTest(text):
+                self.assertRefused(("--config", self.config(text)), said)
 
     def test_control_characters_are_not_printed(self):
         self.assertRefused(("--lis\x1bten\n",), "--lis?ten?: unknown")
