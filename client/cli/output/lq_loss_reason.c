@@ -479,6 +479,9 @@ static void append_end(struct lq_loss_reason *loss, const struct lq_loss_reason_
                lq_format_duration(event->overdue_ms).text);
     }
     if (event->kind == LQ_LOCKS_JSON_RELEASED && !is_loss(event)) {
+        if (event->overdue_ms != LQ_LOCKS_JSON_NONE) {
+            APPEND(loss, ", which counts as a lost lock");
+        }
         append_outage(loss, facts, event->held_ms, event->time_ms);
     }
     append_aftermath(loss, facts);

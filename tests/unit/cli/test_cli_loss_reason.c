@@ -157,8 +157,8 @@ LQ_TEST(a_late_release_without_an_expiry)
     assert_contains(LQ_LOSS_REASON_UNKNOWN, "; a release arrived too late, 60 s ago");
     add(LQ_LOCKS_JSON_RELEASED, 7, 60000)->overdue_ms = 2000;
     facts.token = 0;
-    ck_assert_str_eq(strrchr(explain(LQ_LOSS_REASON_RELEASED), ','),
-                     ", 2 s after its lease had expired");
+    ck_assert_str_eq(strstr(explain(LQ_LOSS_REASON_RELEASED), ", 2 s"),
+                     ", 2 s after its lease had expired, which counts as a lost lock");
     hold(8, 21000);
     assert_contains(LQ_LOSS_REASON_HELD, "left. The latest confirmed loss was 60 s ago, when the "
                                          "grant of ann (::1) with token 7 was released too late");
