@@ -203,7 +203,7 @@ func (c *connection) refusal(q *requestFrame, reason byte) *Error {
 			return fail(ErrInvalid, "%s does not allow this kind of watch", c.server)
 		}
 		return fail(ErrInvalid, "the servers do not allow a lease of %v: max_lease, which also limits KeepAtLeast, "+
-			"is 1 h by default. Ask for less, or raise it with loquetd --max-lease", q.lease)
+			"is 1 h unless changed. Ask for less, or raise it on every node with loquetd --max-lease", q.lease)
 	case reasonLevel:
 		if level, _ := q.needs(); level > 0 {
 			return c.belowLevel(q)

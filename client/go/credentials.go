@@ -194,7 +194,7 @@ var alerts = map[string]string{
 	"bad certificate":                "rejected the client certificate: it is not valid yet, has no name, or is malformed",
 	"unknown certificate authority":  "rejected the client certificate: it is self-signed or from an untrusted CA",
 	"error decrypting message":       "rejected the client certificate: it is not signed by a CA that the server trusts",
-	"unsupported certificate":        "rejected the client certificate: it lacks the key usage clientAuth",
+	"unsupported certificate":        "rejected the client certificate: it lacks the key usage clientAuth, or this is a peer port",
 	"revoked certificate":            "rejected the client certificate: it is revoked",
 	"unknown certificate":            "rejected the client certificate: it violates its CA's constraints; if its only name is a plain CN, the server needs trust_plain_cn",
 	"certificate required":           "requires a client certificate: set CertFile and KeyFile, or LOQUET_TLS_CERT and LOQUET_TLS_KEY",

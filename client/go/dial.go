@@ -181,7 +181,7 @@ func (c *connection) handshake() (reason byte, err error) {
 	for sentAt := time.Now(); ; {
 		switch a, err := c.next(); {
 		case errors.Is(err, errHungUp):
-			return 0, fmt.Errorf("%w during the handshake: is this the client port of a Loquet server?", err)
+			return 0, fmt.Errorf("%w during the handshake: is the server running, and is this its client port?", err)
 		case err != nil:
 			return 0, err
 		case a.op == opInfo:

@@ -41,10 +41,11 @@ static const struct wording {
     [LQ_WHY_NO_LEADER] = {OUTAGE, 200, "", " has no leader"},
     [LQ_WHY_STOPPING] = {OUTAGE, 200, "", " is shutting down"},
     [LQ_WHY_REFUSED] = {OUTAGE, 100, "", " rejected the request with unknown reason "},
-    [LQ_WHY_RANGE] = {DECISION, 0,
-                      "the requested lease exceeds the servers' max_lease setting, which is 1 h by "
-                      "default. Ask for less, or raise it with loquetd --max-lease",
-                      ""},
+    [LQ_WHY_RANGE] =
+        {DECISION, 0,
+         "the requested lease exceeds the servers' max_lease setting, which is 1 h "
+         "unless changed. Ask for less, or raise it on every node with loquetd --max-lease",
+         ""},
     [LQ_WHY_FEATURE_LEVEL] = {DECISION, 0,
                               "the request needs a higher feature level: upgrade all servers, then "
                               "run 'loquet cluster raise'",
@@ -160,7 +161,9 @@ static void add_details(const struct lq_operation_outcome *outcome, const char *
     if (outcome->why == LQ_WHY_DIAL || outcome->why == LQ_WHY_BROKEN) {
         (void)snprintf(ret_text, cap, "%s", error_text(outcome->code));
     } else if (outcome->why == LQ_WHY_EOF && outcome->code == LQ_IN_HANDSHAKE) {
-        (void)snprintf(ret_text, cap, " during the handshake" IS_IT_THE_PORT);
+        (void)snprintf(ret_text, cap,
+                       " during the handshake (is the server running, and is this its client port, "
+                       "7311 by default?)");
     } else if (outcome->why == LQ_WHY_ERROR_FRAME) {
         (void)snprintf(ret_text, cap, "%d: %s", outcome->error_code,
                        lq_wire_error_text(outcome->error_code));

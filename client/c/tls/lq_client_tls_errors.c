@@ -60,7 +60,7 @@ static const char *alert_text(const struct lq_client_tls_client *client, int ale
     case SSL_AD_DECRYPT_ERROR: /* the issuer has the name of a trusted CA, but a different key */
         return "it is from a CA that the server does not trust, or self-signed";
     case SSL_AD_UNSUPPORTED_CERTIFICATE:
-        return "it lacks the key usage clientAuth";
+        return "it lacks the key usage clientAuth, or this is a peer port";
     case SSL_AD_CERTIFICATE_REVOKED:
         return "it is revoked";
     case SSL_AD_CERTIFICATE_UNKNOWN:

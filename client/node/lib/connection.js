@@ -135,7 +135,7 @@ class Connection {
     });
     socket.on('data', (bytes) => this.#read(bytes));
     socket.on('end', () => this.fail(failures.unreachable(`${this.label} closed the connection${
-      this.established ? '' : ' during the handshake: is this the client port of a Loquet server?'}`)));
+      this.established ? '' : ' during the handshake: is the server running, and is this its client port?'}`)));
     socket.on('error', (error) => this.fail('authorizationError' in socket && socket.authorizationError
       ? failures.insecure(`the certificate of ${this.label} is not trusted: ${error.message}`, error)
       : failures.ofSocket(error, this.label)));

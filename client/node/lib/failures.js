@@ -136,8 +136,8 @@ function ofReason(reason, { op, text }, server, identity) {
       `${identity} lacks the right '${isRead ? 'see' : 'lock'}' on '${text}'`);
     case Reason.RANGE: return final(InvalidError,
       op === Op.WATCH ? `${server} does not allow this kind of watch`
-        : `${server} does not allow a lease this long: max_lease, which also limits keepAtLeast, is 1 h by default. `
-          + 'Ask for less, or raise it with loquetd --max-lease');
+        : `${server} does not allow a lease this long: max_lease, which also limits keepAtLeast, is 1 h `
+          + 'unless changed. Ask for less, or raise it on every node with loquetd --max-lease');
     case Reason.LEVEL: return final(InvalidError,
       `the feature level of the cluster at ${server} is too low: upgrade all servers, then raise the level`);
     case Reason.NO_LEADER: return noLeader(server);
@@ -167,7 +167,8 @@ const ALERTS = [
   [/alert certificate revoked/, 'rejected the client certificate: it is revoked'],
   [/alert bad certificate/, 'rejected the client certificate: it is not valid yet, has no name, or is malformed'],
   [/alert (unknown ca|decrypt error)/, 'rejected the client certificate: it is not signed by a CA that the server trusts'],
-  [/alert unsupported certificate/, 'rejected the client certificate: it lacks the key usage clientAuth'],
+  [/alert unsupported certificate/,
+    'rejected the client certificate: it lacks the key usage clientAuth, or this is a peer port'],
   [/alert certificate unknown/, 'rejected the client certificate: it violates its CA\'s constraints; ' +
     'if its only name is a plain CN, the server needs trust_plain_cn'],
   [/alert certificate required/, 'requires a client certificate: set tls.cert and tls.key, or LOQUET_TLS_CERT and _KEY'],

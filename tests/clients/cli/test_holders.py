@@ -103,7 +103,7 @@ class Named(CliCase):
 
     def test_lease_beyond_what_the_server_allows(self):
         for words in (("--lease", "11m"), ("--keep-at-least", "11m")):
-            self.assertSays(self.loquet("run", *words, "k", "true"), 64, "max_lease", "1 h", "--max-lease")
+            self.assertSays(self.loquet("run", *words, "k", "true"), 64, "max_lease", "1 h unless changed", "every node", "--max-lease")
         for words in (("--shared",), ("--limit", 3), ("--keep-at-least", "5m")):  # they are not to blame
             self.assertSays(self.loquet("run", *words, "--lease", "11m", "k", "true"), 64, "with this --lease: ")
         self.assertFalse(self.is_held("k"))

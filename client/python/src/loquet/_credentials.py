@@ -19,7 +19,7 @@ _REFUSALS = {  # keyed by the suffix of OpenSSL's reason name
     "ALERT_BAD_CERTIFICATE": "rejected the client certificate: it is not valid yet, has no name, or is malformed",
     "ALERT_UNKNOWN_CA": "rejected the client certificate: it is self-signed or from an untrusted CA",
     "ALERT_DECRYPT_ERROR": "rejected the client certificate: it is not signed by a CA that the server trusts",
-    "ALERT_UNSUPPORTED_CERTIFICATE": "rejected the client certificate: it lacks the key usage clientAuth",
+    "ALERT_UNSUPPORTED_CERTIFICATE": "rejected the client certificate: it lacks the key usage clientAuth, or this is a peer port",
     "ALERT_CERTIFICATE_REVOKED": "rejected the client certificate: it is revoked",
     "ALERT_CERTIFICATE_UNKNOWN": "rejected the client certificate: it violates its CA's constraints; "
                                  "if its only name is a plain CN, the server needs trust_plain_cn",

@@ -48,8 +48,8 @@ async def only_without_server(s):
     need(not served.warnings(), "a client that has a ready server warned")
 
 
-@case("A server that closes the connection during the handshake, as the peer port does, raises doubt about the port")
+@case("A server that closes the connection during the handshake, as the peer port or a proxy without a backend does, raises both doubts")
 async def closed_in_handshake(s):
     s.on_probe = lambda conn: conn.end()
     call = await (await s.start()).acquire().gives("unavailable")
-    need(re.search(r"\bport\b", call.text), f"the message is {call.text!r}")
+    need(re.search(r"\brunning\b.*\bport\b", call.text), f"the message is {call.text!r}")

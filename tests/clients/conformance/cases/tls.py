@@ -11,7 +11,7 @@ from tests.support import frames, lqpki
 
 PATTERNS = {  # defect of the client certificate -> pattern that the error message must match
     "expired": "expired", "not_yet_valid": "valid", "other_CA": r"\bCA\b|authority", "self-signed": r"\bCA\b|authority",
-    "usage": "usage|clientAuth", "revoked": "revoked|locked out", "none": "certificate", "constraints": "constraints",
+    "usage": "clientAuth.*peer port", "revoked": "revoked|locked out", "none": "certificate", "constraints": "constraints",
 }
 
 

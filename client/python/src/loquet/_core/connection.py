@@ -132,7 +132,7 @@ class Connection:
         """Reports that the transport failed, or that the server closed it if `cause` is None."""
         text = f"{'dropped the connection' if self.established else 'is unreachable'}: {cause}" if cause else "closed the connection"
         if not cause and not self.established:
-            text += " during the handshake: is this the client port of a Loquet server?"
+            text += " during the handshake: is the server running, and is this its client port?"
         was_idle = self.established and self.ready and not self.load and not self.retired
         if was_idle:
             self.close()  # Losing an idle connection does not mean that the server has failed.

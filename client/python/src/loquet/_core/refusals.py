@@ -43,7 +43,7 @@ def request_failure(request: Request, reason: int, describe: Callable[[str], str
     if reason == wire.F_RANGE:
         seconds = request.lease_ms / 1000
         return Failure(Invalid, describe(f"does not allow a lease of {seconds:g} s: max_lease, which also limits keep_at_least, "
-                                         "is 1 h by default. Ask for less, or raise it with loquetd --max-lease"))
+                                         "is 1 h unless changed. Ask for less, or raise it on every node with loquetd --max-lease"))
     if reason == wire.F_LEVEL:
         return Failure(Invalid, "the cluster's feature level is too low: upgrade all servers, then raise the level")
     if reason == wire.F_SUPERSEDED and request.op in wire.ATTEMPTS:

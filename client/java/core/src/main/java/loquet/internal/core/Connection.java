@@ -125,7 +125,7 @@ public final class Connection {
     public void lost(String cause) {
         String text = cause == null ? "closed the connection" : (established ? "dropped the connection: " : "is unreachable: ") + cause;
         if (cause == null && !established) {
-            text += " during the handshake: is this the client port of a Loquet server?";
+            text += " during the handshake: is the server running, and is this its client port?";
         }
         boolean wasIdle = established && ready && load == earlyNotices && !retired;
         if (wasIdle) {

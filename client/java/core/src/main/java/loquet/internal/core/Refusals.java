@@ -28,7 +28,7 @@ final class Refusals {
             case Reason.NO_RIGHT -> Failure.of(Kind.DENIED, identity + " lacks the right '" + right + "' on " + Text.quoted(request.key));
             case Reason.RANGE -> Failure.of(Kind.INVALID, connection.describe(request.op == Op.WATCH ? "does not support this kind of watch"
                     : "does not allow a lease of " + Text.seconds(request.leaseMs) + ": max_lease, which also limits keepAtLeast,"
-                            + " is 1 h by default. Ask for less, or raise it with loquetd --max-lease"));
+                            + " is 1 h unless changed. Ask for less, or raise it on every node with loquetd --max-lease"));
             case Reason.LEVEL -> Failure.of(Kind.INVALID, LEVEL_TOO_LOW);
             case Reason.OTHER_POOL -> otherPool(request.key, "");
             case Reason.MAX_WATCHES -> Failure.of(Kind.BUSY, connection.describe(

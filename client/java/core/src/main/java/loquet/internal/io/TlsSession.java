@@ -26,7 +26,7 @@ final class TlsSession {
             "bad_certificate", REJECTED + ": it is not valid yet, has no name, or is malformed",
             "unknown_ca", REJECTED + ": it is self-signed or from an untrusted CA",
             "decrypt_error", REJECTED + ": it is not signed by a CA that the server trusts",
-            "unsupported_certificate", REJECTED + ": it lacks the key usage clientAuth",
+            "unsupported_certificate", REJECTED + ": it lacks the key usage clientAuth, or this is a peer port",
             "certificate_revoked", REJECTED + ": it is revoked",
             "certificate_unknown", REJECTED + ": it violates its CA's constraints; "
                     + "if its only name is a plain CN, the server needs trust_plain_cn",
