@@ -1,11 +1,11 @@
 """Generates the Markdown reference for loquet from its help, whose layout lq_help.h describes."""
 
-import os
 import re
 import subprocess
 from pathlib import Path
 
 from site_pages import fenced, plain
+from tests.support import lqprograms
 
 SOURCE = "the help of loquet (client/cli/options)"
 INTRODUCTION = """# Commands
@@ -48,7 +48,7 @@ def linked(rows: str, prefix: str) -> str:
 
 
 def page(root: Path) -> str:
-    loquet = os.environ.get("LOQUET") or f"{os.environ.get('LQ_BUILD') or root / 'build'}/release/client/cli/loquet"
+    loquet = lqprograms.find("LOQUET")
 
     def blocks(*words: str) -> list[str]:
         text = subprocess.run([loquet, "help", *words], check=True, capture_output=True, text=True).stdout

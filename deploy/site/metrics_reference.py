@@ -1,10 +1,11 @@
 """Generates the Markdown reference for the metrics. It starts each kind of server on loopback, and reads its /metrics."""
 
 import re
-import sys
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
+
+from tests.support import lqadmin, lqcluster, lqpki
 
 SOURCE = "the HELP and TYPE lines of /metrics"
 INTRODUCTION = """# Metrics reference
@@ -14,11 +15,8 @@ INTRODUCTION = """# Metrics reference
 OPEN_LABELS = {"version", "cluster_id", "node", "instance_id", "peer", "which", "status", "code"}
 
 
-def scrapes(root: Path) -> Iterator[tuple[str, str, str]]:
+def scrapes() -> Iterator[tuple[str, str, str]]:
     """Yields the heading, introduction and /metrics of each kind of server. Each kind adds metrics to those before it."""
-    sys.path.append(str(root))
-    from tests.support import lqadmin, lqcluster, lqpki
-
     http = "--http=127.0.0.1:0"
     with lqadmin.Single() as server:
         yield "Every server", "", server.ask("GET", "/metrics", timeout=lqadmin.PATIENCE)[1]
@@ -47,7 +45,7 @@ def labels_of(name: str, text: str) -> dict[str, list[str]]:
 
 
 def page(root: Path) -> str:
-    kinds = list(scrapes(root))
+    kinds = list(scrapes())
     everything = "\n".join(text for _, _, text in kinds)
     parts, seen = [INTRODUCTION], set()
     histograms: dict[str, list[str]] = {}

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """Writes the pages of docs/reference/, each from the one place that defines its subject. Pages that come from a program's
-output need the programs in LQ_BUILD (default: build/release)."""
+output use the build that LOQUETD belongs to, or else the first of build/release, build/dev and build/quick."""
 
 import argparse
 import importlib
@@ -11,6 +11,9 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 
 ROOT = Path(__file__).resolve().parents[2]
+sys.path.append(str(ROOT))
+from tests.support.lqprograms import NotBuilt  # noqa: E402
+
 # Maps each page to its module. A module has SOURCE, which says what defines the page, and page(root), which returns it.
 MODULES = {
     "admin-api": "admin_api_reference",
@@ -45,5 +48,5 @@ if __name__ == "__main__":
         sys.exit(f"{failed.stderr or ''}reference: {failed}")
     except ImportError as missing:
         sys.exit(f"reference: {missing}: run deploy/install-deps.sh site")
-    except (OSError, ValueError) as problem:
+    except (NotBuilt, OSError, ValueError) as problem:
         sys.exit(f"reference: {problem}")

@@ -1,7 +1,7 @@
 """Finds what the tests need from the build, or says how to build it.
 
 Each file is named by an environment variable. If that is unset, the file is taken from the build that LOQUETD belongs to, or
-else from the release or dev build in LQ_BUILD (default: build/).
+else from the release, dev or quick build in LQ_BUILD (default: build/).
 """
 
 import os
@@ -43,11 +43,11 @@ def path_of(variable):
     """Returns the absolute path of a file in FILES, which may not exist."""
     if os.environ.get(variable):
         return os.path.abspath(os.environ[variable])
-    builds = [BUILD / "release", BUILD / "dev"]
+    builds = [BUILD / "release", BUILD / "dev", BUILD / "quick"]
     if os.environ.get("LOQUETD"):
         builds.insert(0, pathlib.Path(os.environ["LOQUETD"]).absolute().parent.parent)
     paths = [os.path.normpath(build / FILES[variable][0]) for build in builds]
-    return next(filter(os.path.exists, paths), paths[-2])
+    return next(filter(os.path.exists, paths), paths[-3])
 
 
 def find(variable):
