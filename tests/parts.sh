@@ -622,9 +622,10 @@ quickstart() {
     test_case quickstart deploy/quickstart.sh
 }
 
-# Tests the runner, tests/conftest.py and the conformance suite's retries.
+# Tests the runner, tests/conftest.py, the support modules and the conformance suite's retries.
 test_tools() {
-    each "run_pytest tests/support/runner" "suite support/test_conftest.py 0" "suite mutants 0" "suite clients/conformance 0"
+    each "run_pytest tests/support/runner" "suite support 0 test_conftest.py test_lqmanual.py test_lqwait.py" \
+        "suite mutants 0" "suite clients/conformance 0"
 }
 
 # Tests the fault injection, the history checkers and the Jepsen-style harness.

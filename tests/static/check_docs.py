@@ -1,12 +1,12 @@
 """Checks that documentation points to what exists: relative links in Markdown, their #headings, and paths of the
 project written as code (`tests/run.sh`). Also checks the pages and headings that messages, alerts and comments cite,
-including those of earlier releases."""
+including those of earlier releases, and the recipes that tests look up."""
 
 import pathlib
 import re
 import sys
 
-from tests.static import tree
+from tests.static import manual_lookups, tree
 from tests.support import junit
 
 RELEASED = "tests/static/released_citations.txt"
@@ -102,6 +102,7 @@ def main():
     tally.add("citations", [f"{path}: {fault}" for path, text in texts.items() if "docs/" in text for fault in citation_faults(text)])
     rows = (row for row in tree.read(RELEASED).splitlines() if not row.startswith("#"))
     tally.add(RELEASED, [fault for row in rows if (fault := released_fault(row))])
+    tally.add("recipes", list(manual_lookups.faults()))
     return tally.close()
 
 

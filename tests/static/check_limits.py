@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from fractions import Fraction
 
 from tests.static import tree
-from tests.support import junit
+from tests.support import junit, lqmanual
 
 PAGE = "docs/clients.md"
 DATA = "client/limits.toml"
@@ -55,8 +55,7 @@ def evaluate(name: str, defined: dict[str, str]) -> float:
 
 def documented() -> dict[str, str]:
     """The figures of each constant. A row that is missing from the page has none, and one that is missing from ROWS is an error."""
-    section = tree.read(PAGE).partition("\n## Timeouts and limits\n")[2].partition("\n#")[0]
-    rows = {ROWS[row]: figures for row, figures in re.findall(r"^\| (.+) \| (.*\d.*) \|$", section, re.M)}
+    rows = {ROWS.get(row, f'the row "{row}", which ROWS lacks,'): figures for row, figures in lqmanual.rows(PAGE, "Timeouts and limits")}
     return dict.fromkeys(ROWS.values(), "") | rows | tomllib.loads(tree.read(DATA))
 
 
@@ -87,7 +86,7 @@ def faults(constant: str, values: dict[str, float], defined: dict[str, dict[str,
         actual = [round(evaluate(name, defined[client]) / (1000 if name.endswith("_MS") else 1), 9) for name in names]
         expected = [values[client]] if client in values else []
         if actual != expected:
-            source = PAGE if constant in ROWS.values() else DATA
+            source = PAGE if constant in ROWS.values() or " " in constant else DATA
             yield f"{constant} of {client} is {actual or 'missing'}, but {source} says {expected or 'nothing'}"
 
 

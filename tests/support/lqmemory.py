@@ -3,8 +3,8 @@
 import pathlib
 import re
 
+from tests.support import lqmanual
 from tests.support.lqprocess import memory_bytes
-from tests.support.lqprograms import ROOT
 
 MIB = 1 << 20
 UNITS = {"": 1, "K": 1 << 10, "M": MIB, "G": 1 << 30}
@@ -18,7 +18,7 @@ def size(text):
 
 def formula():
     """Returns the factor of each option in the manual's formula. The constant term has the name ""."""
-    text = re.search(r"^    peak = (.*?)\n\n", (ROOT / "docs/sizing.md").read_text(), re.M | re.S)[1]
+    text = lqmanual.block("docs/sizing.md", "Peak memory", "peak = ").text.removeprefix("peak = ")
     terms = [re.fullmatch(r"(\d+(?: \w+B)?)?(?: × )?([a-z_]*)", term.strip()) for term in text.split("+")]
     return {term[2]: size(term[1] or "1") for term in terms}
 

@@ -1,23 +1,16 @@
-"""Extracts the examples from docs/python.md. When run as a program, writes them to the given directory."""
+"""The examples of docs/python.md. When run as a program, writes them to the given directory."""
 
-import re
 import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
+sys.path.append(str(ROOT))
+from tests.support import lqmanual  # noqa: E402
 
-
-def blocks(language, page="docs/python.md"):
-    """Returns the code blocks in `language`, keyed by the heading of their section."""
-    found = {}
-    for section in re.split(r"(?m)^#+ ", (ROOT / page).read_text(encoding="utf-8")):
-        title = re.sub(r"\W+", "_", section.partition("\n")[0].lower())
-        for code in re.findall(rf"(?s)```{language}\n(.*?)```", section):
-            assert title not in found, f"two examples under {title}"
-            found[title] = code
-    return found
-
+PAGE = "docs/python.md"
+DOCUMENTED = {"take_a_lock": lqmanual.block(PAGE, "Take a lock").text, "errors": lqmanual.block(PAGE, "Errors").text,
+              "asyncio": lqmanual.block(PAGE, "asyncio").text}
 
 if __name__ == "__main__":
-    for title, code in blocks("python").items():
+    for title, code in DOCUMENTED.items():
         Path(sys.argv[1], f"example_{title}.py").write_text(code, encoding="utf-8")

@@ -9,14 +9,19 @@ import subprocess
 from pathlib import Path
 
 import loquet
-from doc_examples import ROOT, blocks
+from doc_examples import DOCUMENTED
 from support import TIMEOUT, Case
+from tests.support.lqmanual import ROOT, all_blocks, block
 
-EXAMPLES = blocks("python") | {path.stem: path.read_text() for path in ROOT.glob("client/python/examples/*.py")}
+EXAMPLES = DOCUMENTED | {path.stem: path.read_text() for path in ROOT.glob("client/python/examples/*.py")}
 OUTPUTS = {"take_a_lock": r"working with token \d+", "exports": r"exporting orders with token \d+",
            "errors": r"'deploy' is held by .*", "asyncio": r"worked with token \d+\ncleaned up",
            "gpus": "training on gpu0,gpu1\nstill held",
            "fake_server": "held: False", "several_keys": r"tokens: \{'accounts/a': \d+, 'accounts/b': \d+\}"}
+
+
+def python_in(page):
+    return [each.text for each in all_blocks(page) if each.language == "python"]
 
 
 class Page(Case):
@@ -30,7 +35,7 @@ class Page(Case):
 
         For pip, PIP_NO_BUILD_ISOLATION=0 disables build isolation.
         """
-        [command] = blocks("sh").values()
+        command = block("docs/python.md", "Install", "pip install ./").text
         shutil.copytree(ROOT / "client/python", self.folder / "client/python")
         offline = {"PATH": os.defpath, "PIP_NO_INDEX": "1", "PIP_NO_BUILD_ISOLATION": "0", "PIP_NO_CACHE_DIR": "1", "PIP_TARGET": "to"}
         done = subprocess.run(command, shell=True, cwd=self.folder, env=offline, capture_output=True, text=True)
@@ -38,7 +43,8 @@ class Page(Case):
 
     def test_short_examples(self):
         self.assertEqual(set(EXAMPLES), {*OUTPUTS, "worker", "leader", "follower", "test_exports"})
-        self.assertEqual(blocks("python", "client/python/README.md"), {"loquet": EXAMPLES["take_a_lock"]})
+        self.assertCountEqual(python_in("docs/python.md"), DOCUMENTED.values())
+        self.assertEqual(python_in("client/python/README.md"), [EXAMPLES["take_a_lock"]])
         for title, output in OUTPUTS.items():
             with self.subTest(title):
                 self.assertRegex(self.finish(self.start(EXAMPLES[title])), f"^{output}$")

@@ -6,23 +6,23 @@ Each client's own documentation test runs the `sh` blocks of its page. Blocks th
 
 import json
 import os
-import re
 import shutil
 import tempfile
 from pathlib import Path
 
 from tests.clients.apps.appcase import INSTALLED, PYTHON, ROOT
 from tests.static import tree
-from tests.support import lqcase
+from tests.support import lqcase, lqmanual
 from tests.support.lqprocess import run
 
 REVISION = "tested"
+PYTHON_BLOCKS = lqmanual.recipes("docs/python.md", "Install")
+NODE_BLOCKS = lqmanual.recipes("docs/node.md", "Install")
+GO_BLOCKS = lqmanual.recipes("docs/go.md", "Install")
 
 
-def install_block(page, word):
-    """Returns the only command block in the page's section "Install" that contains `word`."""
-    section = (ROOT / "docs" / page).read_text().partition("\n## Install\n")[2].partition("\n## ")[0]
-    [block] = [each for each in re.findall(r"(?s)```(?:ba)?sh\n(.*?)```", section) if word in each]
+def block_with(word, blocks):
+    [block] = [each for each in blocks if word in each]
     return block
 
 
@@ -60,7 +60,7 @@ class Python(InstallCase):
         # The new environment borrows pip, because installing pip takes longer than the rest of the test.
         self.shell(f"""{PYTHON} -m venv --without-pip venv
                        pip() {{ {PYTHON} -m pip --python venv/bin/python "$@"; }}
-                       {install_block("python.md", word)}""")
+                       {block_with(word, PYTHON_BLOCKS)}""")
         (self.project / "job.py").write_text(
             "import loquet, loquet.testing\nwith loquet.Client().lock('job') as lock:\n    print('token', lock.token)\n")
         self.check_lock("venv/bin/python job.py")
@@ -88,10 +88,10 @@ class Node(InstallCase):
         return {each["path"] for each in package["files"]}
 
     def test_tarball(self):
-        self.install(install_block("node.md", "LOQUET_SOURCE"))
+        self.install(block_with("LOQUET_SOURCE", NODE_BLOCKS))
 
     def test_git_url(self):
-        self.install(install_block("node.md", "git+"))
+        self.install(block_with("git+", NODE_BLOCKS))
 
     def test_the_root_manifest_mirrors_the_package(self):
         """npm cannot install a subdirectory of a repository, so the root has a package.json that points into client/node."""
@@ -134,13 +134,13 @@ func main() {
     def test_source_archive(self):
         self.environment["SOURCE"] = str(self.folder / "unpacked")
         self.shell('mkdir "$SOURCE"; git -C "$LOQUET_SOURCE" archive HEAD | tar -C "$SOURCE" -xf -')
-        self.install(install_block("go.md", "third_party") + 'rm -r "$SOURCE"')
+        self.install(block_with("third_party", GO_BLOCKS) + 'rm -r "$SOURCE"')
 
     def test_git_url(self):
         """A module path cannot be a file URL, so git rewrites every URL that Go derives from the path."""
         self.environment.update(LOQUET_REPO="git.invalid/team/loquet.git", GIT_ALLOW_PROTOCOL="file:https")
         self.shell(f"git config --global url.{self.folder.as_uri()}/.insteadOf https://git.invalid/team/")
-        self.install(install_block("go.md", "GOPRIVATE"))
+        self.install(block_with("GOPRIVATE", GO_BLOCKS))
 
 
 class C(InstallCase):
@@ -165,5 +165,5 @@ int main(void)
     def test_git_url(self):
         self.environment.update(PREFIX=str(self.folder / "prefix"), CMAKE_BUILD_TYPE="Debug", CMAKE_BUILD_PARALLEL_LEVEL="2")
         (self.project / "job.c").write_text(self.PROGRAM)
-        self.shell(install_block("client-library.md", "git clone") + "rm -rf loquet")
+        self.shell(lqmanual.block("docs/client-library.md", "Install").text + "rm -rf loquet")
         self.check_lock("./job")

@@ -2,6 +2,7 @@
 
 from tests.clients.apps.appcase import BIN, TIMEOUT, AppCase
 from tests.clients.fencing import recipes
+from tests.support import lqmanual
 from tests.support.lqpostgres import Postgres
 
 MODELS = """from django.db import models
@@ -23,7 +24,7 @@ class Django(AppCase):
         self.database = self.enterContext(Postgres()).create()
         self.database.query(recipes.ACCOUNTS)
         (self.folder / "bank").mkdir()
-        for name, text in (("__init__", ""), ("models", MODELS), ("views", *recipes.snippets("Django", "docs/transactions.md"))):
+        for name, text in (("__init__", ""), ("models", MODELS), ("views", lqmanual.block("docs/transactions.md", "Django").text)):
             (self.folder / f"bank/{name}.py").write_text(text)
         fd = self.listen()
         master = self.start(BIN / "gunicorn", "--preload", "--workers", 4, "--bind", f"fd://{fd}", "django_bank", pass_fds=[fd],

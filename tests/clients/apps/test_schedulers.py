@@ -1,13 +1,16 @@
 """The recipes of docs/schedulers.md, with three replicas of each scheduler. Only their times are changed."""
 
-import re
 import shutil
 import subprocess
 import time
 from collections import defaultdict
 
 from tests.clients.apps.appcase import HERE, INSTALLED, PYTHON, ROOT, AppCase
+from tests.support import lqmanual
 
+APSCHEDULER = lqmanual.block("docs/schedulers.md", "APScheduler").text
+NODE_CRON = lqmanual.block("docs/schedulers.md", "node-cron").text
+GOCRON = lqmanual.block("docs/schedulers.md", "gocron").text
 REPLICAS, TICKS = 3, 3
 INTERVAL = 5  # seconds; the wait is 1 s and the hold 2 s
 RAN, SKIPPED = "sending the report", "another replica has this run"
@@ -43,19 +46,18 @@ class Schedulers(AppCase):
             replica.wait()
         return [sum(each) for each in ticks]
 
-    def check_recipe(self, language, times, option, command_for):
-        [recipe] = re.findall(rf"(?s)```{language}\n(.*?)```", (ROOT / "docs/schedulers.md").read_text())
+    def check_recipe(self, recipe, times, option, command_for):
         recipe = self.replace(recipe, times)
         self.assertEqual(self.runs_per_tick(command_for(recipe)), [1] * TICKS)
         self.assertEqual(self.runs_per_tick(command_for(self.replace(recipe, {option: ""}))), [REPLICAS] * TICKS)
 
     def test_apscheduler(self):
         times = {"hour=2": f'second="*/{INTERVAL}"', "wait=5": "wait=1", "=600": "=2"}
-        self.check_recipe("python", times, ", keep_at_least=2", lambda text: (PYTHON, "-E", "-c", LINE_BUFFERED + text))
+        self.check_recipe(APSCHEDULER, times, ", keep_at_least=2", lambda text: (PYTHON, "-E", "-c", LINE_BUFFERED + text))
 
     def test_node_cron(self):
         times = {"0 2 * * *": f"*/{INTERVAL} * * * * *", "5000": "1000", "600_000": "2000"}
-        self.check_recipe("js", times, ", keepAtLeast: 2000", lambda text: ("node", "--input-type=module", "--eval", text))
+        self.check_recipe(NODE_CRON, times, ", keepAtLeast: 2000", lambda text: ("node", "--input-type=module", "--eval", text))
 
     def test_gocron(self):
         def build(text):
@@ -67,4 +69,4 @@ class Schedulers(AppCase):
         module = shutil.copytree(HERE / "go", self.folder / "go")
         subprocess.run(["go", "mod", "edit", "-require=loquet@v0.0.0", f"-replace=loquet={ROOT}/client/go"], cwd=module, check=True)
         times = {'"0 2 * * *", false': f'"*/{INTERVAL} * * * * *", true', "5*time.Second": "time.Second", "10*time.Minute": "2*time.Second"}
-        self.check_recipe("go", times, ", loquet.KeepAtLeast(2*time.Second)", build)
+        self.check_recipe(GOCRON, times, ", loquet.KeepAtLeast(2*time.Second)", build)

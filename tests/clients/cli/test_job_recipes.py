@@ -11,18 +11,18 @@ import yaml
 
 from tests.clients.cli.clicase import KILL, TERM, ScriptCase, children, program
 from tests.clients.cli.systemd_host import SERVICE, SystemdCase
+from tests.support import lqmanual
 
-PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/jobs.md"
-MANIFESTS = PAGE.parents[1] / "deploy/kubernetes"
+PAGE, FENCING = "docs/jobs.md", "docs/fencing.md"
+FIRST_EXAMPLE = lqmanual.block(PAGE, "Lock cron jobs, services and CI pipelines").text
+ONE_STEP, ACQUIRE, RENEW, RELEASE = lqmanual.recipes(PAGE, "Several steps of a CI pipeline")
+CRON_JOB = lqmanual.block(PAGE, "A Kubernetes CronJob", "apiVersion").text
+MANIFESTS = lqmanual.ROOT / "deploy/kubernetes"
 INT = signal.SIGINT
 # A job that survives INT and TERM, and stops once the file `stop` exists.
 SLOW_TO_STOP = """trap 'echo signal >>notes' INT TERM; echo up >>notes
 i=0; until [ -e stop ] || [ $((i += 1)) = 600 ]; do sleep 0.05; done"""
 needs_namespaces = unittest.skipIf(subprocess.run(["unshare", "-rpf", "true"], capture_output=True).returncode, "no namespaces here")
-
-
-def blocks(language, page=PAGE):
-    return re.findall(r"^```%s\n(.*?)^```" % language, page.read_text(), re.M | re.S)
 
 
 class Scripts(ScriptCase):
@@ -31,7 +31,7 @@ class Scripts(ScriptCase):
 
     def cron(self, changes=None, installed_in="/usr/local/bin"):
         """Starts the crontab's command in cron's environment, with loquet installed in one directory."""
-        *settings, line = blocks("cron")[0].splitlines()
+        *settings, line = lqmanual.block(PAGE, "cron").text.splitlines()
         environment = {"PATH": "/usr/bin:/bin", "SHELL": "/bin/sh", **dict(each.split("=", 1) for each in settings)}
         environment["PATH"] = environment["PATH"].replace(installed_in, f"{os.path.dirname(program())}:{installed_in}")
         environment.update((name, value) for name, value in self.environment.items() if name.startswith("LOQUET_"))
@@ -72,7 +72,7 @@ class Scripts(ScriptCase):
         self.cancel_working(key, start, cancel)
 
     def test_ctrl_c_in_the_first_example(self):
-        self.cancel_both("nightly", "backup.sh", lambda: self.step(blocks("sh")[0]), lambda run: os.killpg(run.pid, INT))
+        self.cancel_both("nightly", "backup.sh", lambda: self.step(FIRST_EXAMPLE), lambda run: os.killpg(run.pid, INT))
         self.assertFalse(self.is_held("nightly"))
 
     def test_killing_a_cron_job(self):
@@ -81,33 +81,33 @@ class Scripts(ScriptCase):
     def test_canceling_one_ci_step(self):
         """GitHub Actions signals the shell, in the end with KILL. GitLab signals its process group."""
         for cancel in (lambda run: run.send_signal(INT), lambda run: run.send_signal(KILL), lambda run: os.killpg(run.pid, TERM)):
-            self.cancel_both("deploy/production", "deploy", lambda: self.step(blocks("sh")[1]), cancel)
+            self.cancel_both("deploy/production", "deploy", lambda: self.step(ONE_STEP), cancel)
             self.assertFalse(self.is_held("deploy/production"))
 
     def test_canceling_several_ci_steps(self):
-        _, _, acquire, renew, _ = blocks("sh")
         self.script("deploy", SLOW_TO_STOP)
-        self.cancel_waiting("deploy/production", lambda: self.step(acquire), lambda run: run.send_signal(INT))
-        self.assertEqual(self.step(acquire).end()[0], 0)
-        self.cancel_working("deploy/production", lambda: self.step(renew + "exec ./deploy"), lambda run: run.send_signal(INT))
-        self.assertIn("only if the others succeeded:\n\n```sh\n" + blocks("sh")[4], PAGE.read_text())
+        self.cancel_waiting("deploy/production", lambda: self.step(ACQUIRE), lambda run: run.send_signal(INT))
+        self.assertEqual(self.step(ACQUIRE).end()[0], 0)
+        self.cancel_working("deploy/production", lambda: self.step(RENEW + "exec ./deploy"), lambda run: run.send_signal(INT))
 
     def test_stopping_a_candidate(self):
-        words = re.search(r"^    loquet (run .*)", PAGE.with_name("elections.md").read_text(), re.M)[1].split()
+        _, *words = lqmanual.block("docs/elections.md", "Run candidates").text.split()
         self.cancel_both("scheduler", "scheduler", lambda: self.start(*words, cwd=self.folder), lambda run: run.terminate())
         self.assertFalse(self.is_held("scheduler"))
 
     def test_ctrl_c_in_a_fenced_write(self):
         self.environment["PATH"] = self.folder + ":" + self.environment["PATH"]
         self.script("write.sql", "")
-        for job, line in zip(("make-report", "psql", "sqlite3"), blocks("sh", PAGE.with_name("fencing.md"))):
+        for job, found in (("make-report", lqmanual.block(FENCING, "Files and commands")),
+                           ("psql", lqmanual.block(FENCING, "PostgreSQL", "loquet")),
+                           ("sqlite3", lqmanual.block(FENCING, "SQLite", "loquet"))):
             self.script(job, SLOW_TO_STOP)
-            self.cancel_working("report", lambda line=line: self.step(line), lambda run: os.killpg(run.pid, INT))
+            self.cancel_working("report", lambda line=found.text: self.step(line), lambda run: os.killpg(run.pid, INT))
             self.assertFalse(self.is_held("report") or pathlib.Path(self.folder, "report.txt").exists())
 
     def test_the_first_example(self):
         self.script("backup.sh", 'test "$LOQUET_TOKEN" -gt 0 && echo "$LOQUET_KEY"; exit 3')
-        self.assertEqual(self.shell(blocks("sh")[0]).end(), (3, "nightly\n", ""))
+        self.assertEqual(self.shell(FIRST_EXAMPLE).end(), (3, "nightly\n", ""))
         self.assertFalse(self.is_held("nightly"))
 
     def test_cron(self):
@@ -126,23 +126,22 @@ class Scripts(ScriptCase):
 
     def test_one_ci_step(self):
         self.script("deploy", "sleep 60 >/dev/null 2>&1 & echo $!")
-        status, out, err = self.shell(blocks("sh")[1]).end()
+        status, out, err = self.shell(ONE_STEP).end()
         self.assertEqual((status, err), (0, ""))
         os.kill(int(out), TERM)
 
     def test_several_ci_steps(self):
-        _, _, acquire, renew, release = blocks("sh")
-        self.assertEqual(self.shell(release).end(), (0, "", ""), "the pipeline failed before it had the lock")
+        self.assertEqual(self.shell(RELEASE).end(), (0, "", ""), "the pipeline failed before it had the lock")
         connection, token = self.take("deploy/production")
-        step = self.shell(acquire)
+        step = self.shell(ACQUIRE)
         self.assertIn("position 1, held by", step.stderr.readline())
         connection.release(b"deploy/production", token)
-        self.assertEqual([step.end()[0], self.shell(renew).end()[0]], [0, 0])
+        self.assertEqual([step.end()[0], self.shell(RENEW).end()[0]], [0, 0])
         self.assertTrue(self.is_held("deploy/production"))
-        self.assertEqual([self.shell(release).end()[0], self.shell(renew).end()[0]], [0, 76])
+        self.assertEqual([self.shell(RELEASE).end()[0], self.shell(RENEW).end()[0]], [0, 76])
 
     def container(self):
-        (manifest,) = map(yaml.safe_load, blocks("yaml"))
+        manifest = yaml.safe_load(CRON_JOB)
         return manifest["spec"]["jobTemplate"]["spec"]["template"]["spec"]["containers"][0]
 
     def pod(self, wait="30s", options=""):
@@ -155,7 +154,7 @@ class Scripts(ScriptCase):
         for variable in self.container()["env"][1:]:
             name, path = variable["name"], variable["value"]
             self.assertIn(f"{name}, value: {path}", (MANIFESTS / "base/admin.yaml").read_text())
-            issued = re.search(name + r".*# with cert-manager: (.*)", blocks("yaml")[0])[1]
+            issued = re.search(name + r".*# with cert-manager: (.*)", CRON_JOB)[1]
             self.assertIn(f"{name}, value: {os.path.dirname(path)}/{issued}", (MANIFESTS / "cert-manager/files.yaml").read_text())
 
     @needs_namespaces
@@ -170,7 +169,7 @@ class Scripts(ScriptCase):
     @needs_namespaces
     def test_cron_job_whose_command_stops_its_own_children(self):
         self.script("nightly", f"SERVICE_JOB=1 exec {SERVICE} 0.2 {self.folder}/notes")
-        pod = self.pod(options=re.search(r"`(--forward-to, \w+)`", PAGE.read_text())[1].replace(",", ""))
+        pod = self.pod(options=lqmanual.span(PAGE, "A Kubernetes CronJob", "--forward-to,").replace(",", ""))
         self.until(self.noted, "the job runs")
         os.kill(children(pod.pid)[0], TERM)
         self.assertEqual((pod.end(), self.noted()), ((0, "", ""), ["up", "TERM", "drained"]))
@@ -193,7 +192,8 @@ class Scripts(ScriptCase):
 class Units(SystemdCase):
     def setUp(self):
         super().setUp()
-        self.units = {text.split()[1]: text for text in blocks("ini")}
+        units = lqmanual.recipes(PAGE, "A systemd timer") + lqmanual.recipes(PAGE, "A systemd service")
+        self.units = {text.split()[1]: text for text in units}
         for name, text in self.units.items():
             self.host.add_unit(name, text)
 

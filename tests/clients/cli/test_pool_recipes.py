@@ -9,17 +9,12 @@ import signal
 import time
 
 from tests.clients.cli.clicase import ScriptCase, members
-from tests.support.lqprograms import ROOT
+from tests.support.lqmanual import recipes
 
-
-def recipes(title, page="docs/pools.md"):
-    section = (ROOT / page).read_text().partition("\n## %s\n" % title)[2].partition("\n## ")[0]
-    return re.findall(r"^```sh\n(.*?)^```", section, re.M | re.S)
-
-
-ONE_GPU, TWO_GPUS, WHO = recipes("GPUs on several machines")
-(DEVICE,) = recipes("Test devices beside a shared daemon")
-GROW, DRAIN = recipes("Change the list")
+PAGE = "docs/pools.md"
+ONE_GPU, TWO_GPUS, WHO = recipes(PAGE, "GPUs on several machines")
+(DEVICE,) = recipes(PAGE, "Test devices beside a shared daemon")
+GROW, DRAIN = recipes(PAGE, "Change the list")
 UNTIL_DONE = "until [ -e done ]; do sleep 0.05; done"
 
 
@@ -83,18 +78,18 @@ class Recipes(ScriptCase):
 
     def test_canceling_a_typed_command(self):
         for recipe, key in ((ONE_GPU, "gpus/a"), (TWO_GPUS, "gpus/a"), (DRAIN, "gpus/a"),
-                            (*recipes("Protect an item from a paused holder"), "disks")):
+                            (*recipes(PAGE, "Protect an item from a paused holder"), "disks")):
             self.cancel(recipe, key, os.killpg, signal.SIGINT)
             self.cancel("exec " + recipe, key, os.kill, signal.SIGINT)
 
     def test_canceling_a_ci_step(self):
         """GitHub Actions signals the shell, and GitLab its process group."""
-        for recipe, key in ((DEVICE, "devices/a"), (*recipes("Keep an item across several steps"), "staging")):
+        for recipe, key in ((DEVICE, "devices/a"), (*recipes(PAGE, "Keep an item across several steps"), "staging")):
             self.cancel(recipe, key, os.kill, signal.SIGINT)
             self.cancel(recipe, key, os.killpg, signal.SIGTERM)
 
     def test_canceling_the_workers(self):
-        recipe = recipes("Assign worker IDs")[0].replace("sleep 2", ":")
+        recipe = recipes(PAGE, "Assign worker IDs")[0].replace("sleep 2", ":")
         self.cancel(recipe, "worker-ids", os.killpg, signal.SIGINT, n=4)
         self.cancel(recipe, "worker-ids", os.kill, signal.SIGTERM, n=4)
 
@@ -124,7 +119,7 @@ class Recipes(ScriptCase):
         self.until(lambda: members(int(daemon)) == [int(daemon)], "the daemon runs")
 
     def test_a_broken_device(self):
-        reserve, unreserve = recipes("Take a broken device out of use")
+        reserve, unreserve = recipes(PAGE, "Take a broken device out of use")
         self.script("train", 'echo "$CUDA_VISIBLE_DEVICES"')
         self.assertEqual(self.shell(ONE_GPU).end(), (0, "0\n", ""))
         self.assertEqual(self.shell(reserve).end()[0], 0)
@@ -140,11 +135,11 @@ class Recipes(ScriptCase):
         self.assertEqual(self.shell(DEVICE).end(), (0, "emulator-5554\n", ""))
 
     def test_a_freeze(self):
-        freeze, thaw = recipes("Freeze deployments")
+        freeze, thaw = recipes(PAGE, "Freeze deployments")
         self.script("deploy", "echo deployed")
         self.assertEqual(self.shell(freeze).end()[0], 0)
         self.assertSays(self.loquet("run", "deploy/production", "true"), 75, "is reserved by", "until the audit ends")
-        deployment = self.shell(recipes("Several steps of a CI pipeline", "docs/jobs.md")[0])
+        deployment = self.shell(recipes("docs/jobs.md", "Several steps of a CI pipeline")[0])
         self.assertIn("until the audit ends", next(line for line in deployment.stderr if "reserved" in line))
         self.assertEqual(self.shell(thaw).end()[0], 0)
         self.assertEqual(deployment.end()[:2], (0, "deployed\n"))
@@ -173,7 +168,7 @@ class Recipes(ScriptCase):
 
     def test_worker_ids(self):
         self.script("worker", 'echo "$@" >>running; ' + UNTIL_DONE)
-        began, workers = time.monotonic(), self.shell(*recipes("Assign worker IDs"))
+        began, workers = time.monotonic(), self.shell(*recipes(PAGE, "Assign worker IDs"))
         self.until(lambda: self.file("running").read_text(), "a worker has started")
         self.assertGreaterEqual(time.monotonic() - began, 2)
         self.assertEqual(self.running(4), ["--id %d" % n for n in range(4)])
@@ -181,18 +176,18 @@ class Recipes(ScriptCase):
 
     def test_a_killed_worker_fails_the_script(self):
         self.script("worker", "if mkdir first; then kill -KILL $$; fi; echo done")
-        self.assertEqual(self.step(recipes("Assign worker IDs")[0].replace("sleep 2", ":")).end()[:2], (1, "done\n" * 3))
+        self.assertEqual(self.step(recipes(PAGE, "Assign worker IDs")[0].replace("sleep 2", ":")).end()[:2], (1, "done\n" * 3))
 
     def test_several_steps(self):
         self.script("deploy", 'echo "$1"; exit 3')
-        self.assertEqual(self.shell(*recipes("Keep an item across several steps")).end(), (3, "staging-a\n", ""))
+        self.assertEqual(self.shell(*recipes(PAGE, "Keep an item across several steps")).end(), (3, "staging-a\n", ""))
         self.assertFalse(self.is_held("staging"))
 
     def test_fencing(self):
         self.script("make-index", 'echo "$1"')
         stale, other = (self.ask("acquire", "--pool", "disk0,disk1", "disks")["token"] for _ in range(2))
         self.output("release", "disks", stale)
-        self.assertEqual(self.shell(*recipes("Protect an item from a paused holder")).end(), (0, "", ""))
+        self.assertEqual(self.shell(*recipes(PAGE, "Protect an item from a paused holder")).end(), (0, "", ""))
         self.assertEqual(self.file("disk0/index").read_text(), "disk0\n")
         for item, token, code in (("disk0", stale, 76), ("disk1", other, 0)):
             self.assertEqual(self.loquet("fence", "--state", item + ".fence", token, "true", cwd=self.folder)[0], code)

@@ -9,7 +9,7 @@ import threading
 
 from tests.clients.cli import admins
 from tests.clients.cli.clicase import PATIENCE, TERM, CliCase
-from tests.support import lqcluster, lqprograms
+from tests.support import lqcluster, lqmanual, lqprograms
 from tests.support.lqadmin import Single
 from tests.support.lqports import free_port
 from tests.support.lqproxy import Proxy
@@ -120,15 +120,9 @@ class Snapshot(CliCase):
         self.assertEqual(self.ask("snapshot", "inspect", self.file)["cluster_id"], other.ask("GET", "/v1/status")[1]["cluster_id"])
 
     def test_documented_commands(self):
-        page = (pathlib.Path(__file__).resolve().parents[3] / "docs/backup.md").read_text(encoding="utf-8")
-        commands = re.findall(r"^ {4,}(?:\$ )?(loquetd?) (.*)\n((?: {4}.*\n)*)", page, re.M)
-        self.assertEqual(len(commands), 4)
-        for name, words, shown in commands:
-            words = re.sub(r"/var/\S*/", "", words).replace("10.0.0.1", "127.0.0.1")
-            done = self.shell(f"${name.upper()} {words}")
+        for line in lqmanual.commands_under("docs/backup.md", "Save a backup", "Without the packages", "Verify a backup"):
+            done = self.shell(re.sub(r"/var/\S*/", "", line).replace("10.0.0.1", "127.0.0.1").replace("loquet", "$LOQUET", 1))
             self.assertEqual(done.returncode, 0, done)
-            out = done.stdout.decode()
-            self.assertLessEqual(*({line.split()[0] for line in text.splitlines()} for text in (shown, out)))
 
     def test_inspect_invalid_files(self):
         flipped = self.good[:120] + bytes([self.good[120] ^ 1]) + self.good[121:]

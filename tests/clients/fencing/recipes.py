@@ -1,17 +1,9 @@
 """The manual's recipes, and the database on which Django and Spring run those of docs/transactions.md."""
 
-import re
-
-from tests.support.lqprograms import ROOT
-
-
-def snippets(title: str, page: str = "docs/fencing.md") -> list[str]:
-    section = (ROOT / page).read_text(encoding="utf-8").partition(f"\n## {title}\n")[2].partition("\n## ")[0]
-    return re.findall(r"^```\w+\n(.*?)^```", section, re.M | re.S)
-
+from tests.support import lqmanual
 
 # Commits are slow, so that the next holder reads before any commit that follows its release.
-ACCOUNTS = snippets("PostgreSQL")[0] + """
+ACCOUNTS = lqmanual.block("docs/fencing.md", "PostgreSQL", "CREATE").text + """
 CREATE TABLE account (id int PRIMARY KEY, balance bigint);
 INSERT INTO account VALUES (7, 0);
 CREATE FUNCTION delay() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(0.03); RETURN NULL; END';

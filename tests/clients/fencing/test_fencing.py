@@ -11,10 +11,11 @@ import pathlib
 import subprocess
 
 from tests.clients.cli import clicase
-from tests.clients.fencing.recipes import snippets
 from tests.support import lqpostgres
+from tests.support.lqmanual import recipes
 from tests.support.lqwait import wait_until
 
+PAGE = "docs/fencing.md"
 PATIENCE = 60
 REPORT = "CREATE TABLE report (id int, runs int, fence bigint NOT NULL DEFAULT 0); INSERT INTO report VALUES (7, 0, 0);"
 
@@ -69,18 +70,18 @@ class Files(Case):
             self.assertEqual([holder.returncode for holder in holders], [76, 0])
 
     def test_every_accepted_increment_remains(self):
-        self.check_increments(*snippets("Files and commands"), "report", "make-report", "report.txt")
+        self.check_increments(*recipes(PAGE, "Files and commands"), "report", "make-report", "report.txt")
 
     def test_every_accepted_increment_of_a_pool_item_remains(self):
-        (line,) = snippets("Protect an item from a paused holder", "docs/pools.md")
+        (line,) = recipes("docs/pools.md", "Protect an item from a paused holder")
         self.check_increments(line, "disks", "make-index", "disk0/index", LOQUET_ITEM="disk0")
 
     def test_a_late_writer_changes_nothing_under_readers(self):
         self.program("make-report", "echo paused >&2; read resume; echo new")
         self.program("read-report", "cat report.txt; echo paused >&2; read resume; cat report.txt")
         pathlib.Path(self.folder, "report.txt").write_text("old\n")
-        writer = self.paused(self.holder_of(self.token(), *snippets("Files and commands")))
-        readers = [self.paused(self.shell(*snippets("Shared locks"))) for _ in range(2)]
+        writer = self.paused(self.holder_of(self.token(), *recipes(PAGE, "Files and commands")))
+        readers = [self.paused(self.shell(*recipes(PAGE, "Shared locks"))) for _ in range(2)]
         print(file=writer.stdin, flush=True)
         self.assertRaises(subprocess.TimeoutExpired, writer.wait, 0.4)
         self.assertEqual([self.succeed(reader) for reader in readers], ["old\nold"] * 2)
@@ -91,7 +92,7 @@ class Database:
     """Tests shared by both databases. `title` is the section of docs/fencing.md, and `console` is the SQL shell command."""
 
     def prepare(self):
-        once, self.write, self.line = snippets(self.title)
+        once, self.write, self.line = recipes(PAGE, self.title)
         pathlib.Path(self.folder, "write.sql").write_text(self.write)
         self.sql(REPORT + once)
 
@@ -156,7 +157,7 @@ class Database:
         self.check_increments(self.transaction("SELECT runs FROM report"), self.transaction("UPDATE report SET runs = :runs RETURNING 1"))
 
     def test_a_single_row(self):
-        read, write = snippets("A single row")
+        read, write = recipes(PAGE, "A single row")
         self.check_increments(read, write.replace(";", " RETURNING 1;"))
 
 
@@ -202,7 +203,7 @@ class Postgres(Database, Case):
 
 class TokenChecks(Case):
     def test_only_a_holder_prints(self):
-        (line,) = snippets("Token checks")
+        (line,) = recipes(PAGE, "Token checks")
         line = line.replace("./print-label", "echo printed")
         token = self.output("acquire", "printer").strip()
         self.assertEqual(self.succeed(self.shell(line, token=token)), "printed")

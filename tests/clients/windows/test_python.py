@@ -7,13 +7,13 @@ import pathlib
 import tempfile
 import unittest
 
-from client.python.tests.doc_examples import blocks
 from tests.clients.windows.wine import SECONDS, Wine, windows_path
-from tests.support import lqpki, lqports, lqserver
+from tests.support import lqmanual, lqpki, lqports, lqserver
 from tests.support.lqcluster import Cluster
 from tests.support.lqprograms import ROOT
 
-EXAMPLES = blocks("python")
+TAKE_A_LOCK = lqmanual.block("docs/python.md", "Take a lock").text
+ASYNCIO = lqmanual.block("docs/python.md", "asyncio").text
 
 
 class Windows(unittest.TestCase):
@@ -40,14 +40,14 @@ class Windows(unittest.TestCase):
         return self.finish(self.start(code, endpoints, **variables))
 
     def test_the_first_example(self):
-        self.assertRegex(self.output(EXAMPLES["take_a_lock"], self.serve()), r"\Aworking with token \d+\n\Z")
+        self.assertRegex(self.output(TAKE_A_LOCK, self.serve()), r"\Aworking with token \d+\n\Z")
 
     def test_asyncio_with_both_event_loops(self):
         endpoint = self.serve()
         for loop in ("Proactor", "Selector"):
             with self.subTest(loop):
                 policy = f"import asyncio; asyncio.set_event_loop_policy(asyncio.Windows{loop}EventLoopPolicy())\n"
-                self.assertRegex(self.output(policy + EXAMPLES["asyncio"], endpoint), r"\Aworked with token \d+\ncleaned up\n\Z")
+                self.assertRegex(self.output(policy + ASYNCIO, endpoint), r"\Aworked with token \d+\ncleaned up\n\Z")
 
     def test_the_fake_server(self):
         self.assertEqual(self.output((ROOT / "client/python/examples/fake_server.py").read_text()), "held: False\n")
@@ -61,7 +61,7 @@ class Windows(unittest.TestCase):
         def variables(files):
             return {name: windows_path(path) for name, path in files.environment().items()}
 
-        code = EXAMPLES["take_a_lock"] + EXAMPLES["asyncio"]
+        code = TAKE_A_LOCK + ASYNCIO
         self.assertRegex(self.output(code, endpoint, **variables(authority.client())), r"\Aworking .*\nworked .*\ncleaned up\n\Z")
         self.assertIn("rejected the client certificate: it has expired", self.output("""
             import loquet

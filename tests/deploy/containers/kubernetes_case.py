@@ -13,8 +13,8 @@ import unittest
 from tests.deploy.containers.control_plane import ControlPlane
 from tests.deploy.containers.kubelet import KUBECTL, Kubelet
 from tests.deploy.containers.runtime import HAS_TOOLS, Image, show_logs
-from tests.deploy.site import doc_blocks
 from tests.deploy.site.lqshell import Case, Shell, run, until
+from tests.support import lqmanual
 
 PAGE, KUSTOMIZE = "docs/helm.md", "deploy/kubernetes/README.md"
 HOME = "/api/v1/namespaces/locks"
@@ -56,9 +56,7 @@ class KubernetesCase(Case):
         self.shell.type(KUBECTL)
 
     def follow(self, page, heading):
-        commands = doc_blocks.commands_under(page, heading)
-        self.assertTrue(commands, heading)
-        return "".join(self.shell.type(command, seconds=300) for command in commands)
+        return "".join(self.shell.type(command, seconds=300) for command in lqmanual.commands_under(page, heading))
 
     def refresh_files(self):
         for name in NODES:
@@ -66,10 +64,10 @@ class KubernetesCase(Case):
 
     def start_before_names_resolve(self):
         self.kubelet.lag_s = math.inf
-        self.shell.block("hosts=")
+        self.shell.block("Install with existing secrets", "hosts=")
         OVERLAY.parent.mkdir()
-        OVERLAY.write_text(doc_blocks.block(KUSTOMIZE, "namespace:").text + ("" if IS_LONG else SHORT_DELAY))
-        guard, apply, wait_for_admin, init, *commands = doc_blocks.block(KUSTOMIZE, "kubectl apply").commands
+        OVERLAY.write_text(lqmanual.block(KUSTOMIZE, "Start", "namespace:").text + ("" if IS_LONG else SHORT_DELAY))
+        guard, apply, wait_for_admin, init, *commands = lqmanual.block(KUSTOMIZE, "Start", "kubectl apply").commands
         for command in (guard, apply, wait_for_admin):
             self.shell.type(command)
         creation = self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(self.shell.type, init)

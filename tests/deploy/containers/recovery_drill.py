@@ -3,15 +3,15 @@
 import json
 import time
 
-from tests.deploy.site import doc_blocks
 from tests.deploy.site.lqshell import until
+from tests.support import lqmanual
 
 COMPOSE, HELM = "deploy/container/README.md", "deploy/helm/README.md"
 CREATE_DELAY_S = 2
 
 
 def headings(page):
-    return {block.heading for block in doc_blocks.blocks(page)}
+    return {block.heading for block in lqmanual.all_blocks(page)}
 
 
 class Drill:
@@ -23,9 +23,7 @@ class Drill:
         self.instances = {self.nodes()[0]["instance_id"]}
 
     def follow(self, step):
-        commands = doc_blocks.commands_under(self.page, step)
-        self.case.assertTrue(commands, step)
-        return "".join(map(self.shell.type, commands))
+        return "".join(map(self.shell.type, lqmanual.commands_under(self.page, step)))
 
     def nodes(self):
         """Returns the status of each node that responds."""

@@ -11,9 +11,9 @@ import subprocess
 import tempfile
 
 from tests.deploy.containers.network import GATEWAY
-from tests.deploy.site.doc_blocks import ROOT
 from tests.deploy.site.lqshell import run, until
 from tests.support import lqprograms
+from tests.support.lqmanual import ROOT
 
 TOOLS = lqprograms.BUILD / "tools/containers"  # see prepare.sh
 HAS_TOOLS = (TOOLS / "stamp").exists()

@@ -12,11 +12,10 @@ import unittest
 import yaml
 
 from tests.deploy.containers.runtime import HAS_TOOLS
-from tests.deploy.site import doc_blocks
-from tests.deploy.site.doc_blocks import ROOT
 from tests.deploy.site.lqshell import LOQUETD, run
 from tests.server.monitoring import promtool
-from tests.support import lqmemory, lqpki
+from tests.support import lqmanual, lqmemory, lqpki
+from tests.support.lqmanual import ROOT
 
 CHART, MANIFESTS = ROOT / "deploy/helm/loquet", ROOT / "deploy/kubernetes"
 IMAGE = {"image": {"repository": "loquet", "tag": "local"}}
@@ -118,7 +117,7 @@ class Chart(unittest.TestCase):
         run("helm", "lint", "--strict", CHART, "--set", "image.repository=loquet")
 
     def test_the_manual_certifies_the_same_names(self):
-        (command,) = re.findall(r"^    (hosts=.*)", (ROOT / "docs/helm.md").read_text(), re.M)
+        command = lqmanual.block("docs/helm.md", "Install with existing secrets", "hosts=").commands[0]
         nodes = self.render(tls={"source": "cert-manager"})["Certificate/loquet-nodes"]
         self.assertEqual(nodes["spec"]["dnsNames"], run("bash", "-c", command + "; echo $hosts").split())
 
@@ -134,7 +133,8 @@ class Chart(unittest.TestCase):
         self.assertLessEqual({"loquet.123.svc.k8s.example", "*.example.org"}, set(issued["loquet"]["dnsNames"]))
 
     def test_only_the_named_secret_is_copied(self):
-        options = yaml.safe_load(doc_blocks.block("docs/helm.md", "tls:").text)["tls"]["certManager"] | {"clients": ["billing", "search"]}
+        values = yaml.safe_load(lqmanual.block("docs/helm.md", "Connect clients").text)
+        options = values["tls"]["certManager"] | {"clients": ["billing", "search"]}
         objects = self.render(tls={"source": "cert-manager", "certManager": options})
         copied = {name: template for name, each in objects.items() if (template := each.get("spec", {}).get("secretTemplate"))}
         self.assertEqual(copied, {"Certificate/loquet-client-billing": {"annotations": options["clientAnnotations"]["billing"]}})

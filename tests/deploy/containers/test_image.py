@@ -8,10 +8,9 @@ import unittest
 from tests.deploy.containers import recovery_drill
 from tests.deploy.containers.fake_docker import Engine
 from tests.deploy.containers.runtime import HAS_TOOLS, show_logs
-from tests.deploy.site import doc_blocks
-from tests.deploy.site.doc_blocks import covers
 from tests.deploy.site.lqshell import LOQUET, LOQUETD, Case, isolated, run
-from tests.support import lqprograms
+from tests.support import lqmanual, lqprograms
+from tests.support.lqmanual import covers
 
 PAGE = "docs/containers.md"
 ENDPOINTS = "--endpoints 127.0.0.1:7311,127.0.0.1:7321,127.0.0.1:7331"
@@ -20,7 +19,7 @@ ENDPOINTS = "--endpoints 127.0.0.1:7311,127.0.0.1:7321,127.0.0.1:7331"
 def built(case):
     case.addCleanup(show_logs)
     engine = Engine()
-    engine.type(doc_blocks.block(PAGE, "docker build").commands[0])
+    engine.type(lqmanual.block(PAGE, "The image").commands[0])
     return engine
 
 
@@ -29,7 +28,7 @@ class Image(Case):
     @isolated
     def test_single_server(self):
         engine = built(self)
-        _, *commands, stop = doc_blocks.commands_under(PAGE, "The image")
+        _, *commands, stop = lqmanual.commands_under(PAGE, "The image")
         self.assertRegex("".join(map(engine.type, commands)), r"token \d{16}")
         self.assertIn("single", engine.type("loquet ping && loquet status"))
         status = engine.type("docker exec loquet cat /proc/1/status")
@@ -64,7 +63,7 @@ class Image(Case):
     @isolated
     def test_a_durable_server_outlives_its_container(self):
         engine = built(self)
-        start, stop = doc_blocks.commands_under(PAGE, "Keep locks in a volume")
+        start, stop = lqmanual.commands_under(PAGE, "Keep locks in a volume")
         engine.type(start)
         engine.type("curl --fail --header 'Host: loquet-durable:7313' http://127.0.0.1:7313/metrics")
         engine.type("loquet run --wait 60 --lease 10m job -- timeout 500 sh -c 'until [ -e done ]; do sleep 0.1; done' &")
@@ -87,10 +86,10 @@ class Image(Case):
 
     @isolated
     def test_the_context_is_enough_to_configure_the_build(self):
-        folder = doc_blocks.ROOT / "deploy/container"
+        folder = lqmanual.ROOT / "deploy/container"
         for name in re.findall(r"^!(.*)", (folder / "Dockerfile.dockerignore").read_text(), re.M):
             pathlib.Path("context", name).parent.mkdir(parents=True, exist_ok=True)
-            run("cp", "-rs", doc_blocks.ROOT / name, f"context/{name}")
+            run("cp", "-rs", lqmanual.ROOT / name, f"context/{name}")
         run("context/deploy/install-deps.sh", "build")
         run(*re.search(r"^RUN (cmake .*)", (folder / "Dockerfile").read_text(), re.M)[1].split(), cwd="context")
 
@@ -108,15 +107,15 @@ class Compose(Case):
     @isolated
     def test_late_names_and_new_addresses(self):
         engine = built(self)
-        engine.type(doc_blocks.commands_under(PAGE, "Compose")[0])
+        engine.type(lqmanual.commands_under(PAGE, "Compose")[0])
         service = engine.services()["node1"]
         engine.start_service("node1", service)
         engine.wait_until_healthy("node1", engine.images[service["image"]].health)
         engine.type("docker compose exec node1 loquet cluster init --wait 1", status=69)
         self.assertLessEqual({"node2", "node3"}, engine.network.unknown)
-        self.assertIn("one at a time", engine.block("export COMPOSE_FILE"))
+        self.assertIn("one at a time", engine.block("Compose", "export COMPOSE_FILE"))
         token = engine.type(f"loquet acquire {ENDPOINTS} --wait 60 --lease 10m kept")
-        engine.block("docker compose down")
+        engine.block("Compose", "docker compose down")
         engine.type("docker compose up --wait")
         engine.until("docker compose exec node1 loquet status")
         engine.type(f"loquet release {ENDPOINTS} kept {token}")
@@ -124,7 +123,7 @@ class Compose(Case):
     @isolated
     def test_volumes_of_a_file_with_bootstrap(self):
         engine = built(self)
-        engine.type(doc_blocks.commands_under(PAGE, "Compose")[0])
+        engine.type(lqmanual.commands_under(PAGE, "Compose")[0])
         for name, service in engine.services().items():
             service["environment"] = service["environment"] | {"LOQUETD_BOOTSTRAP": "true", "LOQUETD_CREATE_DELAY_MS": "0"}
             engine.start_service(name, service)
@@ -140,7 +139,7 @@ class Compose(Case):
     @isolated
     def test_disasters(self):
         engine = built(self)
-        engine.block("export COMPOSE_FILE")
+        engine.block("Compose", "export COMPOSE_FILE")
         drill = recovery_drill.Drill(self, engine, recovery_drill.COMPOSE, "docker compose exec node1 loquet")
         drill.hold("saved")
         engine.type("loquet snapshot save --admin 127.0.0.1:7313,127.0.0.1:7323,127.0.0.1:7333 backup.snapshot")

@@ -8,8 +8,8 @@ import unittest
 
 from tests.deploy.containers.network import GATEWAY, Host, Network
 from tests.deploy.containers.runtime import TOOLS, Container, Image, Spec
-from tests.deploy.site import doc_blocks
 from tests.deploy.site.lqshell import PATIENCE_S, Case, isolated, run
+from tests.support import lqmanual
 
 OLD_GLIBC = next(TOOLS.parent.glob("glibc-2.28/x86_64-*/sysroot"), None)
 # Prints its environment and the files that it has loaded.
@@ -25,7 +25,7 @@ __attribute__((constructor)) static void announce(void) { fputs("the module is l
 
 class BaseImages(Case):
     def begin(self, *compiler):
-        self.image = Image().copied_by(doc_blocks.block("docs/jobs.md", "COPY").text)
+        self.image = Image().copied_by(lqmanual.block("docs/jobs.md", "A Kubernetes CronJob", "COPY").text)
         run(*compiler, "-o", self.image.root / "job", "-xc", "-", input=JOB)
         self.host = Host(Network(lambda name: [GATEWAY] * (name == "loquet.locks.test")))
         run("deploy/certificates.sh", "--node", "node=loquet", "--admin", "operator")

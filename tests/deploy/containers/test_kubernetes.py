@@ -8,9 +8,9 @@ import re
 from tests.deploy.containers import recovery_drill
 from tests.deploy.containers.cert_manager import CertManager
 from tests.deploy.containers.kubernetes_case import HOME, KUSTOMIZE, LOQUET, NODES, OVERLAY, PAGE, KubernetesCase
-from tests.deploy.site import doc_blocks
-from tests.deploy.site.doc_blocks import covers
 from tests.deploy.site.lqshell import isolated, until
+from tests.support import lqmanual
+from tests.support.lqmanual import covers
 
 
 class Kubernetes(KubernetesCase):
@@ -19,8 +19,8 @@ class Kubernetes(KubernetesCase):
     def test_disasters(self):
         self.begin()
         self.start_before_names_resolve()
-        modes = re.findall(r"^\| `(\w+)` \| `(kubectl .*)` \|$", (doc_blocks.ROOT / KUSTOMIZE).read_text(), re.M)
-        upgrade = doc_blocks.commands_under(PAGE, "Change values")[0]
+        modes = [[cell.strip("`") for cell in row] for row in lqmanual.rows(KUSTOMIZE, "Disaster recovery")]
+        upgrade = lqmanual.commands_under(PAGE, "Change values")[0]
         self.shell.filled = {f"{upgrade} --set mode={mode}": command for mode, command in modes}
         drill = recovery_drill.Drill(self, self.shell, recovery_drill.HELM, LOQUET)
         drill.hold("saved")
@@ -58,12 +58,12 @@ class Kubernetes(KubernetesCase):
         self.begin()
         issuer = CertManager(self.api, "locks")
         OVERLAY.parent.mkdir()
-        OVERLAY.write_text(doc_blocks.block(KUSTOMIZE, "namespace:").text.replace("kubernetes/base", "kubernetes/cert-manager"))
+        OVERLAY.write_text(lqmanual.block(KUSTOMIZE, "Start", "namespace:").text.replace("kubernetes/base", "kubernetes/cert-manager"))
         self.shell.type("kubectl create namespace locks")
         self.shell.until("kubectl -n locks apply -f deploy/kubernetes/cert-manager/issuer.yaml"
                          " -f deploy/kubernetes/cert-manager/certificates.yaml")  # fmt: skip
         issuer.issue(days=100)
-        for command in doc_blocks.block(KUSTOMIZE, "kubectl apply").commands[:4]:
+        for command in lqmanual.block(KUSTOMIZE, "Start", "kubectl apply").commands[:4]:
             self.shell.type(command)
         self.shell.until(f"{LOQUET} status")
         self.shell.until(f"{LOQUET} ping")
@@ -80,7 +80,7 @@ class Kubernetes(KubernetesCase):
         self.shell.until(f"{LOQUET} renew --lease 1h kept {token}")
 
     def add_a_client(self):
-        self.shell.block("deploy/certificates.sh --client")
+        self.shell.block("Add a client to existing secrets", "deploy/certificates.sh --client")
         self.shell.type("tar -C certificates -c billing | kubectl -n locks exec -i loquet-admin-0 -- tar -C /tmp -x")
         acquire = f"{LOQUET} acquire --cert /tmp/billing/cert.pem --key /tmp/billing/key.pem --endpoints"
         self.assertIn("lacks the right", self.shell.type(f"! {acquire} loquet billing/first"))
@@ -106,7 +106,7 @@ class Kubernetes(KubernetesCase):
 
     def replace_a_volume(self):
         before = dict(self.kubelet.pods)
-        self.shell.block("kubectl -n locks delete --timeout=3m persistentvolumeclaim/data")
+        self.shell.block("Replace a lost volume", "kubectl -n locks delete --timeout=3m persistentvolumeclaim/data")
         self.shell.until(f"{LOQUET} status")
         members = json.loads(self.shell.type(f"{LOQUET} member list --json"))["members"]
         self.assertEqual({member["node"]: member["role"] for member in members}, {1: "voter", 3: "voter", 4: "voter"})

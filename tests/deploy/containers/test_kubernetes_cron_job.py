@@ -8,9 +8,9 @@ import time
 
 from tests.deploy.containers.kubernetes_case import LOQUET, PAGE, KubernetesCase
 from tests.deploy.containers.runtime import Image
-from tests.deploy.site import doc_blocks
-from tests.deploy.site.doc_blocks import covers
 from tests.deploy.site.lqshell import isolated, run, until
+from tests.support import lqmanual
+from tests.support.lqmanual import covers
 
 JOBS = "docs/jobs.md"
 # Works until it is stopped if the name of its Job begins with "long". Like many programs, it exits with 0 on TERM.
@@ -35,12 +35,13 @@ class CronJob(KubernetesCase):
         self.shell.section("Install with existing secrets")
         self.shell.type("kubectl create namespace finance")
         self.shell.section("Add a client to existing secrets")
-        for command in doc_blocks.commands_under(PAGE, "Install with cert-manager")[1:]:
+        for command in lqmanual.commands_under(PAGE, "Install with cert-manager")[1:]:
             self.shell.type(command)
         self.refresh_files()
         for number in range(3):
             self.shell.type(f"kubectl -n locks exec loquet-{number} -- loquetd --reload 1")
-        image = self.kubelet.images["registry.example.org/billing"] = Image().copied_by(doc_blocks.block(JOBS, "COPY").text)
+        dockerfile = lqmanual.block(JOBS, "A Kubernetes CronJob", "COPY").text
+        image = self.kubelet.images["registry.example.org/billing"] = Image().copied_by(dockerfile)
         (image.root / "srv/app").mkdir(parents=True)
         run("gcc", "-static", "-o", image.root / "srv/app/nightly", "-xc", "-", input=WORK)
 
@@ -90,11 +91,11 @@ class CronJob(KubernetesCase):
     def test_jobs_report_what_was_done(self):
         self.install()
         self.assertNotRegex(self.shell.attempt(f"{LOQUET} status")[1], r"\.timer|systemctl|journalctl")
-        recipe = doc_blocks.block(JOBS, "apiVersion").text
+        recipe = lqmanual.block(JOBS, "A Kubernetes CronJob", "apiVersion").text
         self.apply(recipe)
         self.interrupt("long-killed", lambda pod: os.kill(pod.container.pid, signal.SIGKILL))
         self.interrupt("long-evicted", self.evict)
         self.assertEqual(self.tick("a", "b", "c"), [["Complete", "began", "finished"], ["Failed"], ["Failed"]])
-        (option,) = [span for span in doc_blocks.spans(JOBS) if span.startswith("-E,")]
+        option = lqmanual.span(JOBS, "A Kubernetes CronJob", "-E,")
         self.apply(recipe.replace(" run,", f" run, {option},"))
         self.assertEqual(self.tick("d", "e", "f"), [["Complete"], ["Complete"], ["Complete", "began", "finished"]])

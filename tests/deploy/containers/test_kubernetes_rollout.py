@@ -5,9 +5,9 @@ import unittest
 
 from tests.deploy.containers.control_plane import ControlPlane
 from tests.deploy.containers.runtime import HAS_TOOLS
-from tests.deploy.site import doc_blocks
-from tests.deploy.site.doc_blocks import covers
 from tests.deploy.site.lqshell import Case, Shell, isolated, until
+from tests.support import lqmanual
+from tests.support.lqmanual import covers
 
 PAGE = "docs/helm.md"
 PODS = "/api/v1/namespaces/locks/pods"
@@ -118,7 +118,7 @@ class Rollout(Case):
         """The documented check must fail once the API server has stopped watching StatefulSets."""
         shell.type("kubectl delete validatingadmissionpolicybindings --all && sleep 2")
         shell.type("kubectl apply -k deploy/kubernetes/permanent-guard && sleep 2")
-        add, remove = doc_blocks.commands_under(PAGE, "Check the rollout guard")
+        add, remove = lqmanual.commands_under(PAGE, "Check the rollout guard")
         shell.type(add)
         shell.type(remove, status=1)
 

@@ -7,9 +7,9 @@ import unittest
 from tests.deploy.containers.control_plane import ControlPlane, launch
 from tests.deploy.containers.kubernetes_case import HOME, NODES, PAGE
 from tests.deploy.containers.runtime import HAS_TOOLS
-from tests.deploy.site import doc_blocks
-from tests.deploy.site.doc_blocks import covers
 from tests.deploy.site.lqshell import Case, Shell, isolated, until
+from tests.support import lqmanual
+from tests.support.lqmanual import covers
 
 ADMIN, HOSTNAME = "loquet-admin-0", "kubernetes.io/hostname"
 
@@ -71,7 +71,7 @@ class Scheduling(Case):
 
     def correct(self, values, tag):
         notes = self.helm(values, tag)
-        self.assertEqual(re.findall(r"kubectl .* delete .*", notes), commands := doc_blocks.commands_under(PAGE, "If a rollout waits"))
+        self.assertEqual(re.findall(r"kubectl .* delete .*", notes), commands := lqmanual.commands_under(PAGE, "If a rollout waits"))
         for command in commands:
             self.shell.type(command)
 

@@ -13,9 +13,9 @@ import unittest
 from collections.abc import Sequence
 
 from tests.deploy.site import lqshell
-from tests.deploy.site.doc_blocks import ROOT
 from tests.deploy.site.lqshell import LOQUET, LOQUETD, run
 from tests.support import lqprograms
+from tests.support.lqmanual import ROOT
 from tests.support.lqwait import wait_until
 
 BASE = lqprograms.BUILD / "guest"

@@ -7,7 +7,7 @@ import unittest
 
 from tests.deploy.containers.runtime import HAS_TOOLS, TOOLS
 from tests.deploy.guest.guest import GuestCase
-from tests.deploy.site import doc_blocks
+from tests.support import lqmanual
 
 PAGE = "docs/containers.md"
 # Under emulation, a health check can take seconds, and frequent ones would starve the servers.
@@ -39,7 +39,7 @@ class ContainerGuide(GuestCase):
         # What to check after the block that begins with these words.
         checks = {"docker build": self.check_first_job, "docker run": self.check_durable_server,
                   "export COMPOSE_FILE": self.check_cluster, "deploy/certificates.sh": self.check_cluster_with_tls}
-        for block in doc_blocks.blocks(PAGE):
+        for block in lqmanual.all_blocks(PAGE):
             said = ""
             for command in block.commands:
                 if command.endswith("loquet status"):  # It fails while a slow node catches up.

@@ -12,8 +12,8 @@ import shutil
 import subprocess
 
 from tests.deploy.guest.guest import GuestCase
-from tests.deploy.site.doc_blocks import ROOT
 from tests.deploy.site.lqshell import run, until
+from tests.support.lqmanual import ROOT
 from tests.support.lqseed import SEED
 
 LOAD = "python3 -m tests.deploy.guest.load"

@@ -1,7 +1,7 @@
 """Reboots a machine that runs the shipped units and the manual's scheduler."""
 
 from tests.deploy.guest.guest import GuestCase
-from tests.deploy.site import doc_blocks
+from tests.support import lqmanual
 
 # It stops slowly, so that a server that did not wait for it would be gone before the release.
 SCHEDULER = """#!/bin/sh
@@ -19,7 +19,7 @@ class Reboot(GuestCase):
     def test_a_durable_server_and_its_jobs_return(self):
         guest = self.guest
         (guest.source / "scheduler").write_text(SCHEDULER)
-        (guest.source / "scheduler.service").write_text(doc_blocks.block("docs/jobs.md", "# scheduler.service").text)
+        (guest.source / "scheduler.service").write_text(lqmanual.block("docs/jobs.md", "A systemd service").text)
         guest.boot()
         guest.install()
         guest.type("systemd-sysusers $PWD/deploy/debian/*.sysusers && install -D -m 644 -t /etc/loquet deploy/debian/loquetd.conf")

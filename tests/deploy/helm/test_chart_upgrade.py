@@ -6,9 +6,8 @@ import pathlib
 from tests.deploy.containers.kubernetes_case import IS_LONG, LOQUET, NODES, PAGE, KubernetesCase
 from tests.deploy.containers.network import Host
 from tests.deploy.containers.runtime import Container, Image, Spec
-from tests.deploy.site import doc_blocks
 from tests.deploy.site.lqshell import isolated, run, until
-from tests.support import lqprograms
+from tests.support import lqmanual, lqprograms
 
 RELEASE = "0.8.0"
 REPOSITORY = "registry.example.org/loquet"
@@ -43,10 +42,10 @@ class Upgrade(KubernetesCase):
         old, new = Image(), Image()
         run("cp", "--remove-destination", released / "bin/loquetd", released / "bin/loquet", old.root / "usr/bin")
         self.kubelet.images = {f"{REPOSITORY}:{RELEASE}": old, f"{REPOSITORY}:new": new}
-        self.shell.block("hosts=")
+        self.shell.block("Install with existing secrets", "hosts=")
         values = f"image.repository={REPOSITORY}" + ("" if IS_LONG else ",stopDelaySeconds=2")
         self.shell.type(f"helm -n locks install loquet {released}/source/deploy/helm/loquet --set {values}")
-        for command in doc_blocks.commands_under(PAGE, "Install with cert-manager")[1:]:
+        for command in lqmanual.commands_under(PAGE, "Install with cert-manager")[1:]:
             self.shell.type(command)
         self.shell.until(f"{LOQUET} ping")
 

@@ -11,9 +11,9 @@ import yaml
 from tests.deploy.containers import recovery_drill
 from tests.deploy.containers.cert_manager import CertManager
 from tests.deploy.containers.kubernetes_case import HOME, IS_LONG, KUSTOMIZE, LOQUET, OVERLAY, PAGE, KubernetesCase
-from tests.deploy.site import doc_blocks
-from tests.deploy.site.doc_blocks import covers
 from tests.deploy.site.lqshell import Shell, isolated, run, until
+from tests.support import lqmanual
+from tests.support.lqmanual import covers
 
 VALUES = pathlib.Path("my-loquet.yaml")
 
@@ -54,9 +54,9 @@ class Installations(KubernetesCase):
         issuer = CertManager(self.api, "locks")
         self.api.define("monitoring.coreos.com", "ServiceMonitor")
         self.api.define("monitoring.coreos.com", "PrometheusRule")
-        self.values = yaml.safe_load(doc_blocks.block(PAGE, "image:").text)
+        self.values = yaml.safe_load(lqmanual.block(PAGE, "Install with cert-manager", "image:").text)
         self.change_values(**{} if IS_LONG else {"stopDelaySeconds": 2})
-        install, *commands = doc_blocks.commands_under(PAGE, "Install with cert-manager")
+        install, *commands = lqmanual.commands_under(PAGE, "Install with cert-manager")
         self.assertIn("loquet cluster init", self.shell.type(install))
         issuer.issue()
         for command in commands:
@@ -121,7 +121,7 @@ class Installations(KubernetesCase):
 
     def shrink(self):
         self.change_values(nodes=3)
-        upgrade = doc_blocks.commands_under(PAGE, "Change values")[0]
+        upgrade = lqmanual.commands_under(PAGE, "Change values")[0]
         self.shell.type("kubectl -n locks rollout status statefulset/loquet")
         self.assertIn("loquet member remove", self.shell.type(upgrade, status=1))
         self.shell.type(f"{upgrade} --set nodes=5 && kubectl -n locks rollout status statefulset/loquet-admin")
@@ -137,13 +137,13 @@ class Installations(KubernetesCase):
     @isolated
     def test_the_chart_with_existing_secrets_on_ipv6(self):
         self.begin(family=socket.AF_INET6)
-        self.shell.block("hosts=")
-        install = doc_blocks.commands_under(PAGE, "Install with existing secrets")[-1]
+        self.shell.block("Install with existing secrets", "hosts=")
+        install = lqmanual.commands_under(PAGE, "Install with existing secrets")[-1]
         waiting = Shell()
         waiting.filled = {install: install + ",nodes=5,ipv6=true,runAsUser=1234 --wait"}
         installation = self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(waiting.type, install)
         self.shell.until("kubectl -n locks get statefulset/loquet-admin")
-        for command in doc_blocks.commands_under(PAGE, "Install with cert-manager")[1:]:
+        for command in lqmanual.commands_under(PAGE, "Install with cert-manager")[1:]:
             self.shell.type(command)
         installation.result()
         self.await_voters(5)
@@ -156,7 +156,7 @@ class Installations(KubernetesCase):
         self.start_before_names_resolve()
         self.follow(KUSTOMIZE, "Bearer tokens")
         self.follow(KUSTOMIZE, "Scheduled backups")
-        self.shell.block("deploy/certificates.sh --client")
+        self.shell.block("Add a client to existing secrets", "deploy/certificates.sh --client")
         OVERLAY.write_text(OVERLAY.read_text() + "components: [../deploy/kubernetes/http, ../deploy/kubernetes/backup]\n")
         self.shell.type("kubectl apply -k my-loquet && kubectl -n locks rollout status statefulset", seconds=300)
         self.await_voters(3)

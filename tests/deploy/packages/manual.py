@@ -1,34 +1,31 @@
-"""Extracts the commands from docs/install.md, the monitoring guide, and the sections of other pages that need the
-Debian packages. test_manual.py checks that the tests have run all of them."""
+"""The sections of the manual whose commands need the Debian packages. test_manual.py checks that the tests have run all of them."""
 
 import re
-import textwrap
 
-from tests.deploy.packages.machines import TOP
+from tests.support.lqmanual import recipes, section, sections
 
-PAGES = {"docs/CHANGELOG.md": r"^### (Remove bootstrap)\n",
-         "docs/install.md": r"^## (.*)\n", "docs/growing.md": r"^## (.*)\n", "deploy/prometheus/README.md": r"^## (.*)\n",
-         "docs/maintenance.md": r"^## (Rolling upgrade)\n",
-         "docs/membership.md": r"^## (Replace a dead node|Move a node)\n",
-         "docs/access.md": r"^## (Add a client|Use bearer tokens over HTTP)\n",
-         "docs/revocation.md": r"^## (Offboard a client)\n",
-         "docs/certificates.md": r"^## (Renew certificates)\n",
-         "docs/backup.md": r"^## (Schedule backups)\n",
-         "docs/disaster-recovery.md": r"^## (Restore a backup|Recover from a surviving disk|Start over|A single node)\n"}
+SECTIONS = [
+    *sections("docs/install.md", "Build the packages", "Run a standalone server", "Make the server durable", "Secure the durable server",
+              "Set up one secure node", "Create a three-node cluster", "Install the client libraries", "The systemd service",
+              "Run several servers on one machine", "Finish an interrupted installation", "Remove"),
+    *sections("docs/growing.md", "From a node of loquet-setup", "From a durable server"),
+    *sections("deploy/prometheus/README.md", "Scrape the nodes", "Send alerts to someone", "Test the delivery"),
+    *sections("docs/membership.md", "Replace a dead node", "Move a node"),
+    *sections("docs/access.md", "Add a client", "Use bearer tokens over HTTP"),
+    *sections("docs/disaster-recovery.md", "Restore a backup", "Recover from a surviving disk", "Start over", "A single node"),
+    section("docs/CHANGELOG.md", "Remove bootstrap"),
+    section("docs/maintenance.md", "Rolling upgrade"),
+    section("docs/revocation.md", "Offboard a client"),
+    section("docs/certificates.md", "Renew certificates"),
+    section("docs/backup.md", "Schedule backups"),
+]
 
 taken = set()
 
 
-def without_pictures(page):
-    return re.sub(r"(?ms)^```text\n.*?^```\n", "", (TOP / page).read_text())
-
-
 def blocks():
     """Returns {(heading, zero-based block index): commands}."""
-    return {(heading, number): textwrap.dedent(block)
-            for page, pattern in PAGES.items()
-            for heading, text in re.findall(pattern + r"((?:[^#\n].*\n|\n)*)", without_pictures(page), re.M)
-            for number, block in enumerate(re.findall(r"(?:^    .*\n)+", text, re.M))}
+    return {(each.heading, number): text for each in SECTIONS for number, text in enumerate(recipes(each.page, each.heading))}
 
 
 def commands(heading, number=0, **values):

@@ -7,6 +7,5 @@ from tests.deploy.packages import manual
 
 class Manual(unittest.TestCase):
     def test_all_commands_were_run(self):
-        elsewhere = {"Build the packages", "Tarball"}  # prepare.py and tests/deploy/platforms run the commands under these headings
-        left = {block for block in manual.blocks() if block[0] not in elsewhere} - manual.taken
+        left = manual.blocks().keys() - manual.taken - {("Build the packages", 0)}  # prepare.py runs that
         self.assertEqual(sorted(left), [], "commands of the manual that no test ran")

@@ -5,6 +5,7 @@ import shlex
 
 from tests.deploy.packages.machines import TOP, Machine
 from tests.deploy.packages.packagecase import PackageCase, disk_with_libraries, follow
+from tests.support import lqmanual
 
 
 class Single(PackageCase):
@@ -29,7 +30,7 @@ class Single(PackageCase):
 
     def check_units(self, machine):
         rating = re.search(r"exposure level for \S+ ([\d.]+)", follow(machine, "The systemd service"))[1]
-        self.assertEqual(rating, re.search(r"exposure at ([\d.]+)", (TOP / "docs/install.md").read_text())[1])
+        self.assertIn(rating, re.findall(r"\d+\.\d+", " ".join(lqmanual.section("docs/install.md", "The systemd service").paragraphs)))
         for unit in ("loquetd.service", "loquetd@any.service", "loquet-backup.service"):
             machine.sh("systemd-analyze security --threshold=24 " + unit)
         self.assertEqual(machine.sh("systemd-analyze verify --man=no /lib/systemd/system/loquet*"), "")

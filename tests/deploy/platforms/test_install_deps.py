@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 import unittest
 
-from tests.deploy.site import doc_blocks
+from tests.support import lqmanual
 from tests.support.lqprograms import ROOT
 
 USER = 65534
@@ -140,7 +140,7 @@ class Machine(unittest.TestCase):
         shutil.copy(ROOT / "tests/run.sh", self.top / "tests")
         for name in ("quickstart.sh", "install-deps.sh", "../tests/run.sh"):
             advice = [line.strip() for line in self.script(name, status=1).splitlines() if line.startswith("    ")]
-            self.assertEqual(advice, doc_blocks.commands_under("docs/install.md", "macOS and Windows"))
+            self.assertEqual(advice, lqmanual.commands_under("docs/install.md", "macOS and Windows"))
         for command in advice:  # It needs only Docker on the host, and means the same in PowerShell.
             self.assertRegex(command, r'^docker [\w ./:"-]+$')
 

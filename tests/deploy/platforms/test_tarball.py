@@ -3,13 +3,12 @@ Linux 9, which comes from conda-forge."""
 
 import os
 import pathlib
-import re
 import shutil
 import subprocess
 import tempfile
 import unittest
 
-from tests.support import lqprograms
+from tests.support import lqmanual, lqprograms
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
 ROOTS = lqprograms.BUILD / "roots"
@@ -67,8 +66,7 @@ class Tarball(unittest.TestCase):
             self.check_in(ROOTS / release, script, expected)
 
     def test_the_commands_of_the_manual(self):
-        section = (TOP / "docs/install.md").read_text().partition("\n## Tarball\n")[2].partition("\n## ")[0]
-        build, use, _ = re.findall(r"(?:^    .*\n)+", section, re.M)
+        build, use, _ = lqmanual.recipes("docs/install.md", "Tarball")
         self.assertEqual(build.strip(), "./deploy/tarball.sh")
         self.check(use, "one at a time")
 

@@ -4,8 +4,8 @@ them as docs/operations.md describes."""
 import pathlib
 import re
 
-from tests.deploy.site import doc_blocks
 from tests.deploy.site.lqshell import Shell, run, typed
+from tests.support import lqmanual
 
 PAGE = "docs/operations.md"
 
@@ -21,7 +21,7 @@ class Machines:
         run("ip", "address", "add", "10.0.0.1/24", "dev", "lo")
         for node in (1, 2, 3):
             self.start(node, node)
-        export, init, status = doc_blocks.block(PAGE, "export LOQUET_ADMIN").commands
+        export, init, status = lqmanual.block(PAGE, "Start a cluster", "export LOQUET_ADMIN").commands
         self.shell.type(export)
         self.shell.type(init)
         self.shell.until(status)
@@ -33,14 +33,14 @@ class Machines:
         """
         folder = pathlib.Path(f"node{node}").resolve()
         folder.mkdir(exist_ok=True)
-        text = doc_blocks.block(PAGE, "node_id").text.replace("node_id = 1", f"node_id = {node}")
+        text = lqmanual.block(PAGE, "Start a cluster", "node_id").text.replace("node_id = 1", f"node_id = {node}")
         text = text.replace('"10.0.0.1:', f'"10.0.0.{machine}:')
         if join_config:
             text = re.sub(r"(?m)^(node_id|peer|initial_cluster) .*", "", text) + "".join(re.findall(r"\w+ = [^;]*;", join_config))
         # Use a long election timeout, so that a busy machine does not cause an election between two commands.
         text += "election_ms = 2000; create_delay_ms = 0;\n"
         (folder / "loquetd.conf").write_text(text.replace("/var/lib/loquet", f"{folder}/data"))
-        (command,) = doc_blocks.block(PAGE, "loquetd --config").commands
+        (command,) = lqmanual.block(PAGE, "Start a cluster", "loquetd --config").commands
         typed[command] += 1
         self.shell.type(f"set -m; (cd node{node} && {command}) >node{node}/log 2>&1 & node{node}=$!")
 

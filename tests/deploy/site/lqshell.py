@@ -10,8 +10,7 @@ import subprocess
 import tempfile
 import unittest
 
-from tests.deploy.site import doc_blocks
-from tests.support import lqnamespaces, lqprocess
+from tests.support import lqmanual, lqnamespaces, lqprocess
 from tests.support.lqprograms import path_of
 from tests.support.lqwait import wait_until
 
@@ -46,7 +45,7 @@ def prepare_sandbox(folder):
     os.mkdir("bin")
     os.symlink(LOQUETD, "bin/loquetd")
     os.symlink(LOQUET, "bin/loquet")
-    os.symlink(doc_blocks.ROOT / "deploy", "deploy")
+    os.symlink(lqmanual.ROOT / "deploy", "deploy")
 
 
 def isolated(test):
@@ -58,7 +57,7 @@ def isolated(test):
             return run_inside(case)
         prepare_sandbox(os.environ[INSIDE])
         test(case)
-        wanted = collections.Counter(command for place in getattr(outside, "covers", ()) for command in doc_blocks.commands_under(*place))
+        wanted = collections.Counter(command for place in getattr(outside, "covers", ()) for command in lqmanual.commands_under(*place))
         case.assertFalse(list(wanted - typed), "the page has commands that this test did not run")
 
     return outside
@@ -92,13 +91,11 @@ class Shell:
     def until(self, command):
         until(command, lambda: self.attempt(command)[0] == 0)
 
-    def block(self, beginning):
-        return "".join(map(self.type, doc_blocks.block(self.page, beginning).commands))
+    def block(self, heading, beginning=""):
+        return "".join(map(self.type, lqmanual.block(self.page, heading, beginning).commands))
 
     def section(self, heading):
-        commands = doc_blocks.commands_under(self.page, heading)
-        assert commands, f"{self.page} has no commands under {heading!r}"
-        return "".join(map(self.type, commands))
+        return "".join(map(self.type, lqmanual.commands_under(self.page, heading)))
 
     def variables(self):
         return dict(pair.split("=", 1) for pair in self.type("env -0").split("\0") if pair)

@@ -3,10 +3,11 @@
 import pathlib
 import subprocess
 
-from tests.deploy.site import doc_blocks, test_advice
-from tests.deploy.site.doc_blocks import covers
+from tests.deploy.site import test_advice
 from tests.deploy.site.lqshell import PATIENCE_S, isolated, until
 from tests.deploy.site.test_setup import HOSTS, PAGE
+from tests.support import lqmanual
+from tests.support.lqmanual import covers
 
 GROWING = "docs/growing.md"
 FIRST = HOSTS[0]
@@ -23,7 +24,7 @@ def tokens():
 
 
 def cluster_settings(number, host):
-    return doc_blocks.block(GROWING, "node_id").text.replace("1", str(number), 1).replace(FIRST, host, 1)
+    return lqmanual.block(GROWING, "From a durable server", "node_id").text.replace("1", str(number), 1).replace(FIRST, host, 1)
 
 
 class OneNode(test_advice.AdviceCase):
@@ -39,7 +40,7 @@ class OneNode(test_advice.AdviceCase):
 
     def create_durable(self):
         self.prepare()
-        line = doc_blocks.commands_under(PAGE, "Make the server durable")[0].split("'")[1]
+        line = lqmanual.commands_under(PAGE, "Make the server durable")[0].split("'")[1]
         self.configure(FIRST, line + ' listen = "0.0.0.0:7311"; admin = "0.0.0.0:7313";\n')
         self.start_durable()
         self.shell.type(f"export LOQUET_ENDPOINTS={FIRST} LOQUET_ADMIN={FIRST}")
@@ -47,7 +48,7 @@ class OneNode(test_advice.AdviceCase):
 
     def create_secure(self):
         self.prepare()
-        setup, init = doc_blocks.commands_under(PAGE, "Set up one secure node")
+        setup, init = lqmanual.commands_under(PAGE, "Set up one secure node")
         self.assertIn(init, self.shell.type(setup))
         self.start(FIRST)
         self.shell.type(init)
@@ -96,7 +97,7 @@ class OneNode(test_advice.AdviceCase):
     def test_a_secure_node_grows(self):
         self.create_secure()
         self.start_load()
-        setup, join = doc_blocks.commands_under(GROWING, "From a node of loquet-setup")
+        setup, join = lqmanual.commands_under(GROWING, "From a node of loquet-setup")
         self.assertTrue(self.shell.type(setup).endswith(f":\n    {join}\n"))
         self.start_all()
         self.shell.type(join)
@@ -111,7 +112,7 @@ class OneNode(test_advice.AdviceCase):
             self.configure(host, cluster_settings(number, host))
         self.start_all()
         self.shell.type("unset LOQUET_ENDPOINTS LOQUET_ADMIN")
-        self.shell.type(next(span for span in doc_blocks.spans(GROWING) if span.startswith("mkdir")))
+        self.shell.type(lqmanual.span(GROWING, "From a durable server", "mkdir"))
         self.shell.page, self.shell.filled = GROWING, {"/etc/": ".config/", "systemctl": ":"}
         self.shell.section("From a durable server")
         self.lose_the_first()
@@ -138,7 +139,7 @@ class OneNode(test_advice.AdviceCase):
     def grow_with_certificates(self, etc):
         """The reader deletes each line that has a replaced setting, which must leave the ACL."""
         kept = self.shell.type(f"grep -vE '(durable|listen|admin) =' {etc}/loquet/loquetd.conf").replace(str(etc), "/etc")
-        issue, install = doc_blocks.commands_under(GROWING, "Certificates for the new nodes")
+        issue, install = lqmanual.commands_under(GROWING, "Certificates for the new nodes")
         self.shell.type("loquet-certificates() { deploy/certificates.sh \"$@\"; }")
         self.shell.type(issue)
         self.stop(FIRST)

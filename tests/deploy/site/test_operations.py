@@ -3,25 +3,18 @@
 import json
 import pathlib
 
-from tests.deploy.site import doc_blocks
-from tests.deploy.site.doc_blocks import covers
 from tests.deploy.site.hosts import PAGE, Machines
 from tests.deploy.site.lqshell import Case, Shell, isolated, until
+from tests.support import lqmanual
+from tests.support.lqmanual import covers
 
 HEALTH, MAINTENANCE, MEMBERSHIP = "docs/health.md", "docs/maintenance.md", "docs/membership.md"
-
-
-def step(beginning, page=MEMBERSHIP):
-    in_blocks = [command for block in doc_blocks.blocks(page) for command in block.commands]
-    found = [command for command in (*doc_blocks.spans(page), *in_blocks) if command.startswith(beginning)]
-    assert found, f"{page} has no `{beginning}...`"
-    return found[0]
 
 
 class Operations(Case):
     def begin(self):
         self.machines, self.shell = Machines(), Shell(MAINTENANCE)
-        self.shell.type(step("export LOQUET_ADMIN", PAGE))
+        self.shell.type(lqmanual.block(PAGE, "Start a cluster", "export LOQUET_ADMIN").commands[0])
 
     def voters(self):
         members = json.loads(self.shell.type("loquet member list --json"))["members"]
@@ -33,7 +26,7 @@ class Operations(Case):
     def test_start_and_maintenance(self):
         self.begin()
         self.assertIn("reported", self.shell.type("loquet run --endpoints 10.0.0.1,10.0.0.2,10.0.0.3 nightly-report -- echo reported"))
-        self.shell.type(step("loquet cluster raise", MAINTENANCE))
+        self.shell.type(*lqmanual.block(MAINTENANCE, "Rolling upgrade", "loquet cluster raise").commands)
         self.shell.section("Planned maintenance")
         self.shell.until("loquet status | grep 'node 3 leads'")
 
@@ -41,7 +34,8 @@ class Operations(Case):
         self.begin()
         self.machines.kill(2)
         told = pathlib.Path("told")
-        self.shell.type(step("loquet member replace 2 4").replace("10.0.0.4", f"10.0.0.{machine}") + " >told 2>&1 &")
+        _, replace = lqmanual.commands_under(MEMBERSHIP, "Replace a dead node")
+        self.shell.type(replace.replace("10.0.0.4", f"10.0.0.{machine}") + " >told 2>&1 &")
         until("the configuration", lambda: told.exists() and told.read_text().count(" = ") >= 3)
         self.machines.start(4, machine, told.read_text())
         self.shell.type("wait $! || ! cat told")
@@ -58,14 +52,14 @@ class Operations(Case):
     @isolated
     def test_move_and_rejoin(self):
         self.begin()
-        self.shell.type(step("loquet member update 3"))
+        self.shell.type(lqmanual.commands_under(MEMBERSHIP, "Move a node")[1])
         self.machines.kill(3)
         self.machines.start(3, 13, 'node_id = 3; peer = "10.0.0.13:7312";')
         self.machines.wait(1, 2, 13)
         self.machines.kill(2)
         self.shell.type("rm -r node2/data; LOQUET_ADMIN=10.0.0.1,10.0.0.2,10.0.0.13")
         self.machines.start(2, 2)
-        self.shell.type(step("loquet member replace 2"))
+        self.shell.type(lqmanual.span(MEMBERSHIP, "Replace a dead node", "loquet member replace 2"))
         self.assertEqual(self.voters(), [1, 3, 4])
 
     @isolated
@@ -75,9 +69,9 @@ class Operations(Case):
         for node in (4, 5):
             self.machines.start(node, node, f'node_id = {node}; peer = "10.0.0.{node}:7312"; initial_cluster = "{members}";')
         self.shell.type("LOQUET_ADMIN+=,10.0.0.4,10.0.0.5")
-        self.shell.type(step("loquet cluster join"))
+        self.shell.type(lqmanual.commands_under(MEMBERSHIP, "Grow from three to five")[1])
         self.assertEqual(self.voters(), [1, 2, 3, 4, 5])
-        self.shell.type(step("loquet member remove"))
+        self.shell.type(lqmanual.span(MEMBERSHIP, "Replace a dead node", "loquet member remove"))
         self.assertEqual(self.voters(), [1, 2, 3, 5])
 
     @isolated
@@ -101,7 +95,7 @@ class Operations(Case):
     def test_the_probe_notices_blocked_client_ports(self):
         self.begin()
         self.shell.type("export LOQUET_ENDPOINTS=10.0.0.1,10.0.0.2,10.0.0.3")
-        (probe,) = doc_blocks.commands_under(HEALTH, "Probe from the clients' side")
+        (probe,) = lqmanual.commands_under(HEALTH, "Probe from the clients' side")
         self.shell.type(f"{probe.rpartition(' -- ')[0]} -- {probe}")  # two at once
         self.shell.type("nft add table ip t && nft 'add chain ip t c { type filter hook input priority 0; }'")
         self.shell.type("nft add rule ip t c tcp dport 7311 drop")
@@ -114,7 +108,7 @@ class Operations(Case):
     def test_load_balancer(self):
         self.begin()
         # The nodes share this machine, so the balancer cannot have port 7311 on every address.
-        site = (doc_blocks.ROOT / "deploy/proxies/haproxy-tcp.cfg").read_text().replace("bind :", "bind 127.0.0.1:")
+        site = (lqmanual.ROOT / "deploy/proxies/haproxy-tcp.cfg").read_text().replace("bind :", "bind 127.0.0.1:")
         pathlib.Path("haproxy.cfg").write_text("global\n    maxconn 200\n    nbthread 1\n" + site)
         self.shell.type("/usr/sbin/haproxy -db -f haproxy.cfg >haproxy.log 2>&1 &")
         self.shell.until("loquet run --endpoints 127.0.0.1 before -- true")

@@ -6,9 +6,9 @@ import re
 import shutil
 import sys
 
-from tests.deploy.site import doc_blocks
-from tests.deploy.site.doc_blocks import ROOT, covers
 from tests.deploy.site.lqshell import Case, Shell, isolated, run
+from tests.support import lqmanual
+from tests.support.lqmanual import ROOT, covers
 from tests.support.lqprograms import BUILD
 
 PAGE = "README.md"
@@ -53,11 +53,11 @@ def at_the_top_of_the_source(page):
 
 
 def run_the_example(case, shell):
-    server, client, curl, stop = doc_blocks.commands_under(PAGE, "Example")
+    server, client, curl, stop = lqmanual.commands_under(PAGE, "Example")
     shell.filled["loquetd --http"] = "sleep 1 && exec loquetd --http"  # When both are pasted, the client may start first.
     shell.type(server)
     case.assertIn("one at a time\n", shell.type(client))
-    program = doc_blocks.block(PAGE, "import loquet").text
+    program = lqmanual.block(PAGE, "Example", "import loquet").text
     output = run(sys.executable, "-B", "-c", program, env={"PYTHONPATH": str(ROOT / "client/python/src")})
     case.assertRegex(output, r"^working with fencing token \d+\n$")
     shell.type("loquet who inventory", status=76)
@@ -78,14 +78,14 @@ class Readme(Case):
         # the host's linker cache.
         shell.filled = {"sudo ldconfig": "ldconfig -X -C ~/cache && mount --bind ~/cache /etc/ld.so.cache", "sudo ": ""}
         shell.filled["./tests/run.sh"] = "./tests/run.sh --list"
-        said = "".join(shell.type(command, seconds=500) for command in doc_blocks.commands_under(PAGE, "Quick start"))
+        said = "".join(shell.type(command, seconds=500) for command in lqmanual.commands_under(PAGE, "Quick start"))
         self.assertRegex(said, r"(?s)http://127\.0\.0\.1:\d+/.*\$ loquet locks\n.*web-1.*\$ loquet who .*\n.*web-2"
                                r".*Running the backup with token")
         self.assertLess(said.partition("Start a three-node")[2].partition("paste this")[0].count("\n"), 60)
         advice = re.search(r"paste this:\n\n(.*?)\n\n", said, re.S)[1]
         self.assertIn("one at a time\n", shell.type(f"(set -e; cd /; PATH=/usr/bin\n{advice})"))
-        shell.type(next(span for span in doc_blocks.spans(PAGE) if span.endswith(" destroy")))
-        for command in doc_blocks.commands_under(PAGE, "Build from source"):  # the example links to it
+        shell.type(lqmanual.span(PAGE, "Example", "./deploy/cluster.sh destroy"))
+        for command in lqmanual.commands_under(PAGE, "Build from source"):  # the example links to it
             shell.type(command, seconds=500)
         run_the_example(self, shell)
         shell.type("loquetd &")
@@ -96,15 +96,15 @@ class Readme(Case):
     @isolated
     def test_install_in_the_home_directory(self):
         shell = at_the_top_of_the_source(BUILDING)
-        for command in doc_blocks.commands_under(BUILDING, "Install without root"):
+        for command in lqmanual.commands_under(BUILDING, "Install without root"):
             shell.type(command, seconds=500)
         shell.type("cd && loquet-setup 127.0.0.{1,2,3} && loquet-install-node --prefix node loquet-cluster/bundles/127.0.0.1.tar")
         shell.type("loquetd --config node/etc/loquet/loquetd.conf --check-config")
 
     def build_a_program(self):
         shell = Shell(LIBRARY)
-        pathlib.Path("job.c").write_text(JOB % doc_blocks.block(LIBRARY, "#include").text.replace("10.0.0.1,", "127.0.0.1,"))
-        for command in doc_blocks.commands_under(LIBRARY, "Compiling and linking"):
+        pathlib.Path("job.c").write_text(JOB % lqmanual.block(LIBRARY, "Take a lock").text.replace("10.0.0.1,", "127.0.0.1,"))
+        for command in lqmanual.commands_under(LIBRARY, "Compiling and linking"):
             if command.startswith("find_package"):
                 lines = ["cmake_minimum_required(VERSION 3.25)", "project(job C)", "add_executable(job job.c)", *command.split("  ")]
                 pathlib.Path("CMakeLists.txt").write_text("\n".join(lines))

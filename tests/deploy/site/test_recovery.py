@@ -2,10 +2,10 @@
 
 import re
 
-from tests.deploy.site import doc_blocks
-from tests.deploy.site.doc_blocks import covers
 from tests.deploy.site.hosts import Machines
 from tests.deploy.site.lqshell import Case, Shell, isolated
+from tests.support import lqmanual
+from tests.support.lqmanual import covers
 
 PAGE = "docs/disaster-recovery.md"
 BY_HAND = "Without loquet-setup"
@@ -30,7 +30,7 @@ class Recovery(Case):
     @isolated
     def test_restore(self):
         self.lose_cluster()
-        restore, _, join = doc_blocks.commands_under(PAGE, BY_HAND)
+        restore, _, join = lqmanual.commands_under(PAGE, BY_HAND)
         self.shell.type(restore)
         for node in (1, 2, 3):
             self.machines.start(node, node)
@@ -44,9 +44,9 @@ class Recovery(Case):
     def test_restore_as_release_0_3_0_described_it(self):
         """Its Debian procedure set cluster_id for the first start only, and added the nodes one by one."""
         self.lose_cluster()
-        output = self.shell.type(doc_blocks.commands_under(PAGE, BY_HAND)[0])
+        output = self.shell.type(lqmanual.commands_under(PAGE, BY_HAND)[0])
         cluster = re.search(r"new cluster is (\w{16})", output)[1]
-        members = re.search("initial_cluster.*", doc_blocks.block("docs/operations.md", "node_id").text)[0]
+        members = re.search("initial_cluster.*", lqmanual.block("docs/operations.md", "Start a cluster", "node_id").text)[0]
         self.machines.start(1, 1)
         self.wait_for_quarantine()
         for node in (2, 3):
@@ -62,7 +62,7 @@ class Recovery(Case):
     @isolated
     def test_recover(self):
         self.lose_cluster()
-        restore, recover, join = doc_blocks.commands_under(PAGE, BY_HAND)
+        restore, recover, join = lqmanual.commands_under(PAGE, BY_HAND)
         self.shell.type(recover)
         self.assertIn("not an empty directory", self.shell.type(restore, status=1))
         self.machines.start(1, 1)
@@ -78,7 +78,7 @@ class Recovery(Case):
         self.lose_cluster()
         for node in (1, 2, 3):
             self.machines.start(node, node)
-        (init,) = [command for command in doc_blocks.commands_under(PAGE, "Start over") if "cluster init" in command]
+        (init,) = [command for command in lqmanual.commands_under(PAGE, "Start over") if "cluster init" in command]
         self.shell.type(init)
         self.shell.type(f"{ACQUIRE} --wait 1 kept", status=69)
         self.shell.section("Quarantine")
@@ -90,7 +90,7 @@ class Recovery(Case):
         self.machines, self.shell = Machines(), Shell(PAGE)
         self.shell.type("export LOQUET_ADMIN=10.0.0.1,10.0.0.2,10.0.0.3")
         self.shell.type(f"loquet transfer 1 && {ACQUIRE} --wait 60 kept && loquet snapshot save backup.snapshot")
-        restore, start, look = doc_blocks.commands_under(PAGE, "Drills")
+        restore, start, look = lqmanual.commands_under(PAGE, "Drills")
         self.shell.type(restore)
         self.shell.type(start)
         self.shell.type("echo 'tls = true;' >secure.conf")

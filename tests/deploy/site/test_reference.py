@@ -1,13 +1,14 @@
 """Runs the commands in the CLI, HTTP API and protocol documentation."""
 
+import itertools
 import json
 import pathlib
 import re
 
-from tests.deploy.site import doc_blocks
-from tests.deploy.site.doc_blocks import covers
 from tests.deploy.site.hosts import Machines, script
 from tests.deploy.site.lqshell import Case, Shell, isolated
+from tests.support import lqmanual
+from tests.support.lqmanual import covers
 
 PAGE = "docs/command-line.md"
 COMMANDS = "docs/reference/commands.md"
@@ -29,13 +30,14 @@ def heads(text):
 
 
 def synopsis_of(command):
-    return doc_blocks.block(COMMANDS, f"loquet {command} [OPTION]").text.strip()
+    return lqmanual.block(COMMANDS, f"loquet {command}", f"loquet {command} [OPTION]").text.strip()
 
 
 def actions_of(command):
     """Returns a synopsis for each action that the reference lists."""
-    actions = (doc_blocks.ROOT / COMMANDS).read_text().partition(f"## loquet {command}\n")[2].split("**Actions**\n\n")[1]
-    return [f"loquet {command} {usage}" for usage in re.findall(r"(?m)^- `(.*?)`", actions.partition("\n\n")[0])]
+    after = lqmanual.section(COMMANDS, f"loquet {command}").paragraphs
+    actions = itertools.takewhile(lambda text: text.startswith("- "), after[after.index("**Actions**") + 1 :])
+    return [f"loquet {command} {lqmanual.spans_in(action)[0]}" for action in actions]
 
 
 class CommandLine(Case):
@@ -56,9 +58,8 @@ class CommandLine(Case):
     @isolated
     def test_every_command_of_the_overview(self):
         self.begin()
-        overview = (doc_blocks.ROOT / PAGE).read_text().partition("## Commands")[2].partition("\n## ")[0]
-        names = [*re.findall(r"`([a-z-]+)`", overview), "version"]
-        sections = re.findall(r"(?m)^## loquet (?!help)(\S+)$", (doc_blocks.ROOT / COMMANDS).read_text())
+        names = [name for _, cell in lqmanual.rows(PAGE, "Commands") for name in lqmanual.spans_in(cell)] + ["version"]
+        sections = [match[1] for each in lqmanual.all_sections(COMMANDS) if (match := re.fullmatch(r"loquet (?!help)(\S+)", each.heading))]
         self.assertCountEqual([*names, "completion"], sections)
         values = dict(COMMAND="true", PREFIX="key", NAME="worker", SUBJECT="worker", NODE=2)
         for name in names:
@@ -133,13 +134,13 @@ class CommandLine(Case):
     def test_reserve(self):
         shell = single_server(COMMANDS)
         shell.type("loquet acquire --lease 10m --pool gpu0,gpu1 --count 2 gpus")
-        self.assertIn("still holds", shell.block("loquet reserve --item"))
+        self.assertIn("still holds", shell.block("loquet reserve", "loquet reserve --item"))
         self.assertIn("item 'gpu1' is reserved by", shell.type("loquet run --pool gpu0,gpu1 --count 2 gpus -- ./train", status=75))
 
     @isolated
     def test_configuration_file(self):
         Machines()
-        pathlib.Path("loquet.conf").write_text(doc_blocks.block(PAGE, "endpoints =").text + "json = true;\n")
+        pathlib.Path("loquet.conf").write_text(lqmanual.block(PAGE, "Configuration files").text + "json = true;\n")
         self.assertIn("token", json.loads(Shell().type("loquet acquire --config loquet.conf --wait 10m key")))
         Shell().until("loquet status --config loquet.conf")
 
@@ -164,19 +165,19 @@ class CommandLine(Case):
     def test_election_guide(self):
         shell = single_server(ELECTIONS)
         script("scheduler", "exec sleep 60")
-        run, watch = doc_blocks.commands_under(ELECTIONS, "Run candidates", "Observe the leader")
+        run, watch = lqmanual.commands_under(ELECTIONS, "Run candidates", "Observe the leader")
         shell.filled = {run: run + " &", watch: watch + " | head -n 1 || [ $? = 74 ]"}
         shell.type(run)
         shell.until("loquet leader scheduler")
         said = shell.type(watch)
-        self.assertEqual(f"$ {watch}\n" + said.replace("127.0.0.1", "10.0.0.3"), doc_blocks.block(ELECTIONS, "$ loquet watch").text)
+        self.assertEqual(f"$ {watch}\n" + said.replace("127.0.0.1", "10.0.0.3"), lqmanual.block(ELECTIONS, "Observe the leader").text)
         shell.type("kill $!")
 
     @isolated
     def test_bench(self):
         shell = single_server(COMMANDS)
         shell.filled["--seconds 10"] = "--seconds 1"
-        self.assertIn("\n0 errors", shell.block("loquet bench --seconds"))
+        self.assertIn("\n0 errors", shell.block("loquet bench", "loquet bench --seconds"))
 
 
 class WithoutAClient(Case):

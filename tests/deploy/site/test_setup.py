@@ -9,9 +9,9 @@ import shlex
 import subprocess
 import tarfile
 
-from tests.deploy.site import doc_blocks
-from tests.deploy.site.doc_blocks import ROOT, covers
 from tests.deploy.site.lqshell import Case, Shell, isolated, run, until
+from tests.support import lqmanual
+from tests.support.lqmanual import ROOT, covers
 
 PAGE = "docs/install.md"
 MEMBERSHIP = "docs/membership.md"
@@ -70,7 +70,7 @@ class Cluster(SetupCase):
     def test_a_job_keeps_its_lock(self):
         self.prepare()
         watcher = self.beside("watch_ports.py")
-        *install, init = doc_blocks.commands_under(PAGE, "Create a three-node cluster")
+        *install, init = lqmanual.commands_under(PAGE, "Create a three-node cluster")
         self.assertEqual([line.strip() for line in self.shell.type(install[0]).splitlines() if line[:1] == " "], [*install[1:], init])
         for host, command in zip(HOSTS, install[1:], strict=True):
             self.assertIn(init, self.shell.type(command))
@@ -85,7 +85,7 @@ class Cluster(SetupCase):
         self.assertEqual(set(watcher.communicate(timeout=120)[0].splitlines()), {f"{port} protected" for port in (7311, 7312, 7313)})
 
     def start_job(self):
-        add, use = doc_blocks.commands_under(ACCESS, "Add a client")
+        add, use = lqmanual.commands_under(ACCESS, "Add a client")
         self.shell.type(add)
         self.reload()
         self.shell.until("loquet status")
@@ -104,13 +104,13 @@ class Cluster(SetupCase):
             self.assertFalse([path for path, text in contents(folder).items() if ca_key in text])
 
     def rotate(self):
-        self.shell.type(doc_blocks.commands_under("docs/certificates.md", "Renew certificates")[0])
+        self.shell.type(lqmanual.commands_under("docs/certificates.md", "Renew certificates")[0])
         for host in HOSTS:
             self.shell.until(f"loquet status --json --admin {host} | jq -e '.nodes[0].status.security.certificate_days == 0'; "
                              "[ ${PIPESTATUS[1]} = 0 ]")
 
-    def change(self, beginning, host):
-        setup, finish = doc_blocks.block(MEMBERSHIP, beginning).commands
+    def change(self, heading, host):
+        setup, finish = lqmanual.block(MEMBERSHIP, heading).commands
         self.assertIn(finish, self.shell.type(setup))
         self.reload()
         self.start(host)
@@ -119,7 +119,7 @@ class Cluster(SetupCase):
     def move(self):
         self.stop("10.0.0.3")
         self.shell.type("mv hosts/10.0.0.3 hosts/10.0.0.13 && sed -i s,hosts/10.0.0.3,hosts/10.0.0.13, hosts/10.0.0.13/etc/loquet/*.conf")
-        self.change("loquet-setup --move", "10.0.0.13")
+        self.change("Move a node", "10.0.0.13")
 
     def replace(self):
         self.assertIn("is still running", self.shell.type("loquet-setup --replace 10.0.0.2=10.0.0.4", 1))
@@ -128,7 +128,7 @@ class Cluster(SetupCase):
         self.shell.type("deploy/certificates.sh --dir loquet-cluster/certificates --node node4=10.0.0.44")
         self.stop("10.0.0.2")
         self.shell.until("(loquet status --json || true) | jq -e '[.nodes[].status.role] | index(\"leader\")'")
-        self.change("loquet-setup --replace", "10.0.0.4")
+        self.change("Replace a dead node", "10.0.0.4")
         old = "LOQUET_CONFIG=hosts/10.0.0.2/etc/loquet/loquet.conf loquet ping --endpoints 10.0.0.1"
         self.assertIn("revoked", self.shell.type(old, 79))
 
@@ -140,7 +140,7 @@ class Cluster(SetupCase):
         for host in HOSTS:
             self.start(host)
         self.shell.type("loquet cluster init --wait 60")
-        setup, join = doc_blocks.block(MEMBERSHIP, "loquet-setup --add").commands
+        setup, join = lqmanual.block(MEMBERSHIP, "Grow from three to five").commands
         self.assertIn(join, self.shell.type(setup))
         self.reload()
         for host in ("10.0.0.4", "10.0.0.5"):
@@ -176,13 +176,14 @@ class Cluster(SetupCase):
         sink = self.beside("mail_sink.py", "mail")
         self.shell.type("cp -r loquet-cluster/prometheus loquet && sed s/15s/500ms/g loquet/prometheus.yml >prometheus.yml")
         self.shell.type("sed -i '/^ *for:/d' loquet/alerts.yml")
-        configure = doc_blocks.block(GUIDE, "TO=").text.rpartition("systemctl")[0]
+        configure = lqmanual.block(GUIDE, "Send alerts to someone").text.rpartition("systemctl")[0]
         self.shell.type(configure.replace("/etc/prometheus/", "").replace("10s", "0s"))
+        commands = "\n".join(lqmanual.commands_under(GUIDE, "Scrape the nodes", "Send alerts to someone"))
         for program, more in (("prometheus-alertmanager", "--config.file=alertmanager.yml --storage.path=alerts"),
                               ("prometheus", "--config.file=prometheus.yml --storage.tsdb.path=series --rules.alert.resend-delay=1s")):
-            documented = re.search(rf'ARGS="(.*)"\' >/etc/default/{program}$', (ROOT / GUIDE).read_text(), re.M)[1]
+            documented = re.search(rf'ARGS="(.*)"\' >/etc/default/{program}$', commands, re.M)[1]
             self.shell.type(f"{program} {documented} {more} >{program}.log 2>&1 &")
-        self.shell.until(doc_blocks.block(GUIDE, "amtool").text)
+        self.shell.until(lqmanual.block(GUIDE, "Test the delivery").text)
         for alert in ("LoquetTest", "LoquetNoCluster"):
             self.shell.until(f"grep '^Subject: .*FIRING.*{alert}' mail")
         self.shell.type("grep 'RCPT TO:<ops@example.org>' mail")

@@ -8,9 +8,10 @@ import pathlib
 import re
 import ssl
 
-from tests.deploy.site import doc_blocks, test_setup
+from tests.deploy.site import test_setup
 from tests.deploy.site.lqshell import isolated, run, until
 from tests.deploy.site.test_setup import ACCESS, HOSTS, SETUP, contents
+from tests.support import lqmanual
 
 PKI = "loquet-cluster/certificates"
 INSTALL = f"ssh {HOSTS[0]} loquet-install-node <loquet-cluster/bundles/{HOSTS[0]}.tar"
@@ -35,7 +36,7 @@ class Access(test_setup.SetupCase):
     @isolated
     def test_offboarding_binds_a_node_with_old_files_and_a_restored_cluster(self):
         self.create("--token 'billing=billing/*' --client 'search=search/*'")
-        self.shell.type(doc_blocks.commands_under(ACCESS, "Use bearer tokens over HTTP")[1])
+        self.shell.type(lqmanual.commands_under(ACCESS, "Use bearer tokens over HTTP")[1])
         self.shell.type(f"cp -r {PKI}/billing {PKI}/search . && mkdir backups && loquet snapshot save backups/1.snapshot")
         self.shell.type("loquet member transfer 1")
         self.stop(HOSTS[2])
@@ -82,7 +83,7 @@ class Access(test_setup.SetupCase):
 
     @isolated
     def test_a_connection_quota_must_fit_the_memory_limit(self):
-        limit = re.search(r"LOQUETD_MAX_CONNECTIONS=(\d+)", (doc_blocks.ROOT / "deploy/loquetd-memory.conf").read_text())[1]
+        limit = re.search(r"LOQUETD_MAX_CONNECTIONS=(\d+)", (lqmanual.ROOT / "deploy/loquetd-memory.conf").read_text())[1]
         os.environ["LOQUETD_MAX_CONNECTIONS"] = limit
         self.create("")
         self.assertNotIn("max_connections", self.shell.type("loquet-setup"))
@@ -138,7 +139,7 @@ class Access(test_setup.SetupCase):
         self.assertIn("its data is unchanged", self.shell.type(f"ssh {HOSTS[0]} loquet-reset-node --restore - <billing/token", 1))
         self.shell.type(f"ls hosts/{HOSTS[0]}/var/lib/loquet/identity")
         self.shell.type(f"""echo 'cluster_id = "0123456789abcdef";' >>hosts/{HOSTS[1]}/etc/loquet/loquetd.conf""")
-        *resets, join, _ = doc_blocks.commands_under("docs/disaster-recovery.md", "Restore a backup")
+        *resets, join, _ = lqmanual.commands_under("docs/disaster-recovery.md", "Restore a backup")
         for command in resets:
             self.shell.type(command.replace("/var/lib/loquet-backups", "backups"))
         self.shell.type(f"ls hosts/{HOSTS[0]}/var/lib/loquet.old.*/identity")

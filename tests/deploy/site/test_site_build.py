@@ -6,9 +6,9 @@ import pathlib
 import re
 import urllib.parse
 
-from tests.deploy.site.doc_blocks import ROOT, covers
 from tests.deploy.site.lqshell import LOQUETD, Case, Shell, isolated, run, until
 from tests.server.page.pagecase import start_browser
+from tests.support.lqmanual import ROOT, covers
 
 PAGE = "deploy/site/README.md"
 URL = "http://127.0.0.1:8000/"

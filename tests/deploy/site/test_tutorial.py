@@ -3,10 +3,10 @@
 import pathlib
 import re
 
-from tests.deploy.site import doc_blocks
-from tests.deploy.site.doc_blocks import covers
 from tests.deploy.site.lqshell import Case, Shell, isolated, until
 from tests.deploy.site.test_readme import at_the_top_of_the_source, run_the_example
+from tests.support import lqmanual
+from tests.support.lqmanual import covers
 from tests.support.lqprograms import BUILD
 
 PAGE = "docs/tutorial.md"
@@ -33,9 +33,9 @@ class Tutorial(Case):
     @isolated
     def test_from_the_source_to_a_failover(self):
         shell = at_the_top_of_the_source(PAGE)
-        self.outputs = [block.text for block in doc_blocks.blocks(PAGE) if not block.has_commands]
+        self.outputs = [block.text for block in lqmanual.all_blocks(PAGE) if not block.has_commands]
         shell.filled = {"$PWD/build": f"'{BUILD}'", 'the lock" &': 'the lock" >~/bob &'}
-        for command in doc_blocks.commands_under(PAGE, "Build Loquet"):
+        for command in lqmanual.commands_under(PAGE, "Build Loquet"):
             shell.type(command, seconds=500)
         run_the_example(self, shell)
         self.acquire(shell)
@@ -52,25 +52,25 @@ class Tutorial(Case):
 
     def acquire(self, shell):
         shell.filled["loquetd --log"] = "sleep 1 && exec loquetd --log"  # When all is pasted, the client may start first.
-        shell.block("loquetd")
-        self.assertShown(shell.block("token="))
-        (second,) = doc_blocks.block(PAGE, "loquet acquire --name bob").commands
+        shell.block("Acquire a lock", "loquetd")
+        self.assertShown(shell.block("Acquire a lock", "token="))
+        (second,) = lqmanual.block(PAGE, "Acquire a lock", "loquet acquire --name bob").commands
         self.assertShown(shell.type(second, status=HELD))
 
     def wait_in_the_queue(self, shell):
-        shell.block("loquet run")
-        self.assertShown(until("Bob to join the queue", lambda: "bob" in (shown := shell.block("loquet show")) and shown))
+        shell.block("Wait for a lock", "loquet run")
+        self.assertShown(until("Bob to wait", lambda: "bob" in (shown := shell.block("Wait for a lock", "loquet show")) and shown))
         self.assertEqual(pathlib.Path("bob").read_text(), "")
-        shell.block("loquet release")
+        shell.block("Wait for a lock", "loquet release")
         self.assertEqual(pathlib.Path("bob").read_text(), "Bob has the lock\n")
 
     def use_a_semaphore(self, shell):
-        first, second, third = doc_blocks.block(PAGE, "loquet acquire --name worker-1").commands
+        first, second, third = lqmanual.block(PAGE, "Use a semaphore", "loquet acquire --name worker-1").commands
         self.assertShown(shell.type(first) + shell.type(second) + shell.type(third, HELD))
-        shell.block("kill")
+        shell.block("Use a semaphore", "kill")
 
     def crash_a_durable_server(self, shell):
-        commands = doc_blocks.commands_under(PAGE, "Keep locks across a crash")
+        commands = lqmanual.commands_under(PAGE, "Keep locks across a crash")
         said = [shell.type(command, 137 if "-KILL" in command else 0) for command in commands]
         self.assertShown("".join(said))
 
@@ -78,10 +78,10 @@ class Tutorial(Case):
         self.assertShown(shell.section("Start a three-node cluster"))
         second = Shell(PAGE)
         second.filled = shell.filled
-        second.type(doc_blocks.commands_under(PAGE, "Build Loquet")[-1])
+        second.type(lqmanual.commands_under(PAGE, "Build Loquet")[-1])
         self.assertIn("alice", second.type("loquet who report"))
-        shell.block("leader=")
-        self.assertShown(shell.block("loquet who"))
-        self.assertIn("3 of 3 answered", shell.block("./deploy/cluster.sh start"))
+        shell.block("Survive a failover", "leader=")
+        self.assertShown(shell.block("Survive a failover", "loquet who"))
+        self.assertIn("3 of 3 answered", shell.block("Survive a failover", "./deploy/cluster.sh start"))
         shell.section("Clean up")
         shell.type("test ! -e build/cluster")

@@ -3,23 +3,14 @@ import os
 import re
 import subprocess
 
-from tests.deploy.site import doc_blocks
+from tests.support import lqmanual
 
 PAGE = "docs/http-api.md"
-BLOCKS = doc_blocks.blocks(PAGE)  # before any thread runs, since the parser is not thread-safe
-SHELL, PHP = "Recover from a lost response", "A client in PHP"  # their headings
+SHELL = lqmanual.block(PAGE, "Recover from a lost response").text
+PHP = lqmanual.block(PAGE, "A client in PHP").text
 ADDRESS = "127.0.0.1:7314"
 ENVIRONMENT = {"PATH": os.environ["PATH"]}
 PHP_COMMAND = ["php", "-d", "error_reporting=-1", "-d", "display_errors=stderr", "-d", "log_errors=0"]
-
-
-def block(heading):
-    (text,) = [each.text for each in BLOCKS if each.heading == heading]
-    return text
-
-
-def spans():
-    return doc_blocks.spans(PAGE)
 
 
 def change(text, pattern, new):
@@ -31,7 +22,7 @@ def change(text, pattern, new):
 
 def run(example, nodes, work, wait=None, timeout=None):
     """Runs one job. `work` is a shell command, which gets the fencing token as $1."""
-    text, nodes = block(example), ["%s:%d" % node for node in nodes]
+    text, nodes = example, ["%s:%d" % node for node in nodes]
     if example == SHELL:
         text = change(text, ADDRESS, " ".join(nodes))
         text = change(text, r"(?<=timeout=)\d+", timeout)

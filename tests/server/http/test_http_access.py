@@ -1,13 +1,12 @@
 """TLS, client certificates and bearer tokens on the HTTP port."""
 import json
 import os
-import re
 import ssl
 import subprocess
 
-from tests.server.http.httpcase import HTTP, ROOT, Clients, SecureCase, Standalone, acquire, bearer, http_address, request, token_line
+from tests.server.http.httpcase import HTTP, Clients, SecureCase, Standalone, acquire, bearer, http_address, request, token_line
 from tests.server.security.securecase import DENIED, REFUSED, text_of
-from tests.support import lqprograms, lqserver
+from tests.support import lqmanual, lqprograms, lqserver
 from tests.support.lqwait import wait_until
 
 INVALID_TOKEN = 'Bearer realm="loquet", error="invalid_token"'
@@ -190,9 +189,10 @@ class Access(Clients, SecureCase):
         self.as_bearer("ops").hold("b")
 
     def test_the_commands_in_the_manual(self):
-        section = (ROOT / "docs/access.md").read_text().partition("## Use bearer tokens over HTTP")[2].partition("\n## ")[0]
-        use = re.search(r"^    curl .*?\n\n", section, re.S | re.M)[0].replace("loquet-cluster/certificates/billing/", "")
-        create = re.search("`(loquet token) NAME`", section)[1] + " billing >printed; head -1 printed >token; tail -1 printed >>tokens"
+        _, use = lqmanual.commands_under("docs/access.md", "Use bearer tokens over HTTP")
+        use = use.replace("loquet-cluster/certificates/billing/", "")
+        create = lqmanual.span("docs/access.md", "Use bearer tokens over HTTP", "loquet token NAME").replace("NAME", "billing")
+        create += " >printed; head -1 printed >token; tail -1 printed >>tokens"
         self.write(**{"ca.pem": text_of(self.ca.path)}, rights="lock billing billing/*\n",
                    conf=f'http_tokens = "{self.folder}/tokens";')
 

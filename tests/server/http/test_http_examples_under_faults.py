@@ -5,6 +5,7 @@ import time
 
 from tests.cluster.scenarios.layers import lay
 from tests.server.http import examples
+from tests.support import lqmanual
 from tests.support.clustercase import ClusterCase
 from tests.support.lqcase import together
 from tests.support.lqports import free_port
@@ -85,7 +86,7 @@ class SlowDisks(ExampleCase):
         self.addCleanup(lay(node).close)
 
     def work_through_each_node(self, example):
-        (timeout,) = [span.removeprefix("timeout=") for span in examples.spans() if span.startswith("timeout=")]
+        timeout = lqmanual.span("docs/http-api.md", "Recover from a lost response", "timeout=").removeprefix("timeout=")
         rules = [node.layer.stall("sync", ms=1000) for node in self.cluster.nodes.values()]
         for first in range(self.n_nodes):
             done = examples.run(example, self.nodes(first), "echo worked", timeout=timeout)

@@ -3,8 +3,8 @@ import base64
 import signal
 import socket
 
-from tests.server.http.httpcase import OPENAPI, ROOT, HttpCase, acquire, http_address, query, request
-from tests.support import lqmemory, lqserver, lqwire
+from tests.server.http.httpcase import OPENAPI, HttpCase, acquire, http_address, query, request
+from tests.support import lqmanual, lqmemory, lqserver, lqwire
 from tests.support.lqwait import wait_until
 
 
@@ -141,7 +141,7 @@ class Locks(HttpCase):
                      for code in response["content"]["application/json"]["schema"]["allOf"][1]["properties"]["error"]["enum"]}
         codes = set(self.server.status()["http"]["responses"]) - {"ok"}
         self.assertEqual(codes - described, {"not_found", "method"})
-        self.assertFalse([code for code in codes if f"`{code}`" not in (ROOT / "docs/reference/http-api.md").read_text()])
+        self.assertLessEqual(codes, set(lqmanual.all_spans("docs/reference/http-api.md")))
 
 
 class Watches(HttpCase):

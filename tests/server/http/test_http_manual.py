@@ -10,11 +10,17 @@ import subprocess
 import threading
 
 from tests.server.http import examples
-from tests.server.http.httpcase import ROOT, HttpCase, http_address
+from tests.server.http.httpcase import HttpCase, http_address
+from tests.support import lqmanual
 
-START, LOCKS, POOL, CHECK, CLAIMS, READS = map(examples.block, (
-    "HTTP API", "Acquire, renew and release", "Take an item from a pool", "Check a token", examples.SHELL, "Read and watch a key"))
-README = re.search(r"curl .*/v1/acquire.*", (ROOT / "README.md").read_text())[0]
+PAGE = "docs/http-api.md"
+START = lqmanual.block(PAGE, "HTTP API").text
+LOCKS = lqmanual.block(PAGE, "Acquire, renew and release").text
+POOL = lqmanual.block(PAGE, "Take an item from a pool").text
+CHECK = lqmanual.block(PAGE, "Check a token").text
+CLAIMS = examples.SHELL
+READS = lqmanual.block(PAGE, "Read and watch a key").text
+README = lqmanual.block("README.md", "Example", "curl").text
 EXAMPLES = {"locks": LOCKS, "curl --json": LOCKS.replace(" -d ", " --json "), "claims": CLAIMS}
 SHELLS = (["bash", "-c"], ["bash", "-ec"], ["bash", "-euo", "pipefail", "-c"])
 
@@ -135,7 +141,7 @@ class Manual(HttpCase):
                 self.assertEqual(self.http().get("holders", key).body["holders"], 1)
 
     def test_a_read_lock(self):
-        (field,) = [span for span in examples.spans() if span.startswith('"limit"')]
+        field = lqmanual.span(PAGE, "Acquire, renew and release", '"limit"')
         self.http().hold("job", **json.loads("{%s}" % field))
         self.assertEqual([self.shell(script, self.node).returncode for script in (LOCKS.replace('"wait_ms": 0', field), LOCKS)], [0, 1])
 
@@ -218,6 +224,6 @@ class Php(ShellForClusters):
     example = examples.PHP
 
     def test_the_example_as_it_is_printed(self):
-        text = examples.block(self.example).replace(examples.ADDRESS, self.relay.node)
+        text = self.example.replace(examples.ADDRESS, self.relay.node)
         done = subprocess.run(examples.PHP_COMMAND, input=text, env=examples.ENVIRONMENT, capture_output=True, text=True, check=True)
         self.assertRegex(done.stdout + done.stderr, r"^working with token \d+\n$")

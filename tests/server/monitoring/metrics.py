@@ -2,15 +2,18 @@
 
 import re
 
-from tests.server.monitoring.promtool import ROOT
+from tests.support import lqmanual
+
+PAGE = "docs/reference/metrics.md"
 
 
 def documented(without=()):
     """{name: its labels}, perhaps without those under some headings."""
     found = {}
-    for section in (ROOT / "docs/reference/metrics.md").read_text(encoding="utf-8").split("\n## "):
-        if section.partition("\n")[0] not in without:
-            for name, labels, kind in re.findall(r"^\| `(\w+)(?:\{(.*?)\})?` \| (\w+)", section, re.M):
+    for section in lqmanual.all_sections(PAGE):
+        if section.heading not in without:
+            for metric, kind, _ in lqmanual.rows(PAGE, section.heading):
+                name, _, labels = metric.strip("`").partition("{")
                 found |= series_of(name, set(re.findall(r"\w+", labels)), kind)
     return found
 

@@ -4,7 +4,7 @@ import re
 import unittest
 
 from tests.server.monitoring import metrics, promtool
-from tests.support import lqserver
+from tests.support import lqmanual, lqserver
 
 
 def line(title, legend):
@@ -35,7 +35,7 @@ class Files(unittest.TestCase):
             for option in re.findall(r"`(\w+_\w+)`", advice):
                 self.assertIn("--" + option.replace("_", "-"), usage, name)
             for heading, page in re.findall(r'"([^"]+)" in (docs/\S+\.md)', advice):
-                self.assertIn(f"# {heading}\n", (promtool.ROOT / page).read_text(encoding="utf-8"), name)
+                lqmanual.section(page, heading)
 
     def test_panels_have_ids_and_places_of_their_own(self):
         panels = promtool.DASHBOARD["panels"]

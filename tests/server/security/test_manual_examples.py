@@ -8,14 +8,15 @@ import textwrap
 
 from tests.server.page import pagecase
 from tests.server.security.securecase import SecureCase
-from tests.support import lqpki, lqprograms
+from tests.support import lqmanual, lqpki, lqprograms
 from tests.support.lqports import free_port
 from tests.support.lqprocess import run
 from tests.support.lqprograms import ROOT
 from tests.support.lqwait import wait_until
 
-PAGES = (ROOT / "docs/access.md").read_text() + (ROOT / "docs/tls.md").read_text()
-RIGHTS, IMPORT, CONF = map(textwrap.dedent, re.findall(r"\n\n(?!    loquet-setup)((?:    .*\n)+)", PAGES))
+RIGHTS = lqmanual.block("docs/access.md", "Control access with an ACL").text
+IMPORT = lqmanual.block("docs/access.md", "Connect probes, Prometheus and browsers").text
+CONF = lqmanual.block("docs/tls.md", "Set up mTLS").text
 TASKS = re.findall(r"^#   \w.*?  +(--.*\n)", (ROOT / "deploy/certificates.sh").read_text(), re.M)
 MAKE, RENEW, REVOKE, *NEW_CA = ("deploy/certificates.sh " + arguments for arguments in TASKS)
 PROXY = (ROOT / "deploy/proxies/nginx-web-ui.conf").read_text()
