@@ -37,6 +37,7 @@ nav:
       - source/deploy/kubernetes/index.md
       - jobs.md
       - schedulers.md
+      - leases.md
       - pools.md
       - elections.md
       - fencing.md

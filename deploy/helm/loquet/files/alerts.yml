@@ -392,8 +392,7 @@ groups:
           description: >-
             The clients cannot tell whether their requests took effect. A few cases are normal when a leader fails. If
             the reason is `overdue`, check the commit latency and this node's link to the leader. If it is `lost`, check
-            whether the node is lagging and whether leases are too short for its link: see "Choosing a lease" in
-            docs/guarantees.md.
+            whether the node is lagging and whether leases are too short for its link: see docs/leases.md.
 
       - alert: LoquetLocksLost
         # Late renewals also follow forced releases and restarts, and are all that releases before 0.9.0 report.
