@@ -104,7 +104,7 @@ class EveryLimit(ClusterCase):
 
 class Manifests(unittest.TestCase):
     def check(self, path, limit_pattern):
-        text = (lqmemory.ROOT / path).read_text()
+        text = (lqprograms.ROOT / path).read_text()
         usage = subprocess.run([lqprograms.find("LOQUETD"), "--help"], capture_output=True, text=True, check=True).stdout
         options = {}
         for name in filter(None, lqmemory.formula()):

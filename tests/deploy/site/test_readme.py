@@ -53,7 +53,10 @@ def at_the_top_of_the_source(page):
 
 
 def run_the_example(case, shell):
-    server, client, curl, stop = lqmanual.commands_under(PAGE, "Example")
+    path, forget, server, client, curl, stop = lqmanual.commands_under(PAGE, "Example")
+    shell.filled["$PWD/build"] = f"'{BUILD}'"
+    shell.type(path)
+    shell.type(forget)
     shell.filled["loquetd --http"] = "sleep 1 && exec loquetd --http"  # When both are pasted, the client may start first.
     shell.type(server)
     case.assertIn("one at a time\n", shell.type(client))
@@ -61,6 +64,7 @@ def run_the_example(case, shell):
     output = run(sys.executable, "-B", "-c", program, env={"PYTHONPATH": str(ROOT / "client/python/src")})
     case.assertRegex(output, r"^working with fencing token \d+\n$")
     shell.type("loquet who inventory", status=76)
+    shell.type("loquet status")
     case.assertRegex(shell.type(curl), r'\{"token":"\d+"')
     case.assertIn('"error":"held"', shell.type(curl, status=22))
     shell.type(stop)
@@ -84,10 +88,11 @@ class Readme(Case):
         self.assertLess(said.partition("Start a three-node")[2].partition("paste this")[0].count("\n"), 60)
         advice = re.search(r"paste this:\n\n(.*?)\n\n", said, re.S)[1]
         self.assertIn("one at a time\n", shell.type(f"(set -e; cd /; PATH=/usr/bin\n{advice})"))
-        shell.type(lqmanual.span(PAGE, "Example", "./deploy/cluster.sh destroy"))
-        for command in lqmanual.commands_under(PAGE, "Build from source"):  # the example links to it
-            shell.type(command, seconds=500)
+        shell.type('path=$PATH; eval "$(deploy/cluster.sh env)"')  # the advice ran in a subshell
         run_the_example(self, shell)
+        shell.type("PATH=$path")
+        for command in lqmanual.commands_under(PAGE, "Build from source"):
+            shell.type(command, seconds=500)
         shell.type("loquetd &")
         shell.until("loquet ping")
         self.build_a_program()
