@@ -55,7 +55,10 @@ def evaluate(name: str, defined: dict[str, str]) -> float:
 
 def documented() -> dict[str, str]:
     """The figures of each constant. A row that is missing from the page has none, and one that is missing from ROWS is an error."""
-    rows = {ROWS.get(row, f'the row "{row}", which ROWS lacks,'): figures for row, figures in lqmanual.rows(PAGE, "Timeouts and limits")}
+    table = dict(lqmanual.rows(PAGE, "Timeouts and limits"))
+    if unknown := table.keys() - ROWS.keys():
+        sys.exit(f"{PAGE} has the rows {sorted(unknown)}: add them to ROWS in {__file__}")
+    rows = {ROWS[row]: figures for row, figures in table.items()}
     return dict.fromkeys(ROWS.values(), "") | rows | tomllib.loads(tree.read(DATA))
 
 
@@ -86,7 +89,7 @@ def faults(constant: str, values: dict[str, float], defined: dict[str, dict[str,
         actual = [round(evaluate(name, defined[client]) / (1000 if name.endswith("_MS") else 1), 9) for name in names]
         expected = [values[client]] if client in values else []
         if actual != expected:
-            source = PAGE if constant in ROWS.values() or " " in constant else DATA
+            source = PAGE if constant in ROWS.values() else DATA
             yield f"{constant} of {client} is {actual or 'missing'}, but {source} says {expected or 'nothing'}"
 
 

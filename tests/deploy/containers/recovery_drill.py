@@ -8,10 +8,9 @@ from tests.support import lqmanual
 
 COMPOSE, HELM = "deploy/container/README.md", "deploy/helm/README.md"
 CREATE_DELAY_S = 2
-
-
-def headings(page):
-    return {block.heading for block in lqmanual.all_blocks(page)}
+covers_compose = lqmanual.covers(COMPOSE, "Restore a backup", "Recover from a volume", "Add the other nodes", "Start over")
+covers_helm = lqmanual.covers(HELM, "Stop the old cluster", "Restore a backup", "Recover from a volume", "Add the other nodes",
+                              "Start over")
 
 
 class Drill:

@@ -135,7 +135,7 @@ class Compose(Case):
         engine.type("docker compose exec node1 loquet cluster init", status=78)
         engine.type(f"loquet release {ENDPOINTS} kept {token}")
 
-    @covers(recovery_drill.COMPOSE, *recovery_drill.headings(recovery_drill.COMPOSE))
+    @recovery_drill.covers_compose
     @isolated
     def test_disasters(self):
         engine = built(self)

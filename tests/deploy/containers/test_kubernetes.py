@@ -14,7 +14,7 @@ from tests.support.lqmanual import covers
 
 
 class Kubernetes(KubernetesCase):
-    @covers(recovery_drill.HELM, *recovery_drill.headings(recovery_drill.HELM))
+    @recovery_drill.covers_helm
     @isolated
     def test_disasters(self):
         self.begin()
