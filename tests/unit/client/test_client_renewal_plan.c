@@ -47,16 +47,16 @@ LQ_TEST(work_starts_only_with_time_for_a_slow_renewal_and_a_busy_client)
     ck_assert(!lq_renewal_plan_may_start(&plan, 5000, plan.lease_term_ms - 5000 / 4 - 200));
 }
 
-/* Returns the text of "Choosing a lease" from `start` on. The next call overwrites it. */
+/* Returns the text of "When renewals fail" from `start` on. The next call overwrites it. */
 static char *manual_from(const char *start)
 {
     static char page[1 << 16];
-    FILE *file = fopen(LQ_GUARANTEES_PATH, "re");
+    FILE *file = fopen(LQ_LEASES_PATH, "re");
 
     ck_assert_ptr_nonnull(file);
     page[fread(page, 1, sizeof page - 1, file)] = '\0';
     ck_assert_int_eq(fclose(file), 0);
-    char *section = strstr(page, "## Choosing a lease");
+    char *section = strstr(page, "## When renewals fail");
     ck_assert_ptr_nonnull(section);
     char *found = strstr(section, start);
     ck_assert_ptr_nonnull(found);
@@ -96,21 +96,19 @@ LQ_TEST(the_manual_draws_the_schedule)
 
 LQ_TEST(the_manual_lists_the_schedule_in_whole_seconds)
 {
-    char *at = manual_from("| Lease | Renewal due after | Time to renew | Time to stop |");
+    char *at = manual_from("| --- |");
+    uint32_t stop_ms;
 
     do {
         struct lq_renewal_plan plan = plan_for(next_ms(&at));
         ck_assert_uint_eq(next_ms(&at) / 1000, plan.renew_ms / 1000);
         ck_assert_uint_eq(next_ms(&at) / 1000, (plan.lease_term_ms - plan.renew_ms) / 1000);
-        ck_assert_uint_eq(next_ms(&at) / 1000, (plan.lease_kill_ms - plan.lease_term_ms) / 1000);
+        stop_ms = next_ms(&at);
+        ck_assert_uint_eq(stop_ms / 1000, (plan.lease_kill_ms - plan.lease_term_ms) / 1000);
         at += strcspn(at, "\n");
     } while (strncmp(at, "\n|", 2) == 0);
-}
 
-LQ_TEST(the_manual_states_the_longest_time_to_stop)
-{
-    char *at = manual_from("No lease gives");
-    struct lq_renewal_plan plan = plan_for(UINT32_MAX);
-
-    ck_assert_uint_eq(next_ms(&at), plan.lease_kill_ms - plan.lease_term_ms);
+    /* No lease gives more time to stop than the last row. */
+    struct lq_renewal_plan longest = plan_for(UINT32_MAX);
+    ck_assert_uint_eq(stop_ms, longest.lease_kill_ms - longest.lease_term_ms);
 }
