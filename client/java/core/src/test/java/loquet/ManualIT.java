@@ -49,7 +49,8 @@ class ManualIT {
         Path sources = Files.createDirectories(project.resolve("src/main/java/example"));
         Files.writeString(project.resolve("pom.xml"), POM.formatted(VERSION, blocks("xml").get(0)));
         Files.writeString(sources.resolveSibling("module-info.java"), "module example { requires loquet.client; }");
-        Files.writeString(sources.resolve("Orders.java"), "package example;\n" + blocks("java").get(0));
+        String program = blocks("java").stream().filter(text -> text.startsWith("import ")).findFirst().orElseThrow();
+        Files.writeString(sources.resolve("Orders.java"), "package example;\n" + program);
         Files.writeString(sources.resolve("Features.java"),
                 "package example;\n" + Files.readString(Support.ROOT.resolve("client/java/examples/Features.java")));
         Files.writeString(sources.resolve("Snippets.java"), SNIPPETS);
