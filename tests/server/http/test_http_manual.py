@@ -153,8 +153,8 @@ class Relay(http.server.BaseHTTPRequestHandler):
         name, body = self.path.removeprefix("/v1/"), self.rfile.read(int(self.headers["Content-Length"]))
         self.server.requests.append((name, json.loads(body)))
         fault = (self.server.faults.get(name) or [None]).pop(0)
-        if fault == "refuse":
-            return self.send_error(503)
+        if fault in ("refuse", "limit"):
+            return self.send_error(503 if fault == "refuse" else 429)
         node = http.client.HTTPConnection(self.server.node)
         node.request("POST", "/v1/release" if fault == "release" else self.path, body, {"Content-Type": "application/json"})
         response = node.getresponse()
@@ -204,6 +204,10 @@ class ShellForClusters(HttpCase):
 
     def test_it_outlasts_an_election(self):
         self.assertEqual(self.job(wait=0, acquire=["refuse"] * 4, renew=["refuse"] * 4, release=["refuse"] * 4), (True, "worked\n", 0))
+
+    def test_a_rate_limit_ends_only_an_acquire(self):
+        self.assertEqual(self.job(renew=["limit"], release=["limit"]), (True, "worked\n", 0))
+        self.assertEqual(self.job(acquire=["limit"]), (False, "", 0))
 
     def test_a_held_key_is_abandoned(self):
         self.http().hold("job")
