@@ -9,6 +9,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 /* Defaults for --wait and --lease: a single attempt, and a lease short enough that a crashed holder
  * does not block other clients for long. */
@@ -110,7 +111,8 @@ struct lq_cli {
     uint32_t keep;           /* --keep of `snapshot`, or 0 if not given */
     const char *state;       /* --state of `fence`, or NULL if not given */
     const char *certificate; /* --certificate of `revoke`, or NULL if not given */
-    unsigned used;           /* bitmask of the lq_cli_option_set groups that were given */
+    uint64_t used;           /* the option groups that were given */
+    bool has_flock_wait;     /* flock's -n or -w was given, which `used` omits */
     int n_arguments;
     char **arguments; /* positional arguments, NULL-terminated */
     char *title;      /* the original argv memory, which ps(1) shows as the process title */
@@ -144,40 +146,41 @@ static inline size_t lq_cli_count(const struct lq_cli *cli)
     return cli->count != 0 ? cli->count : 1;
 }
 
-/* Option groups. Each command lists the groups that it accepts. */
-enum lq_cli_option_set {
-    LQ_CLI_COMMON = 1, /* --json, --verbose, --help; accepted by every command */
-    LQ_CLI_SERVER = 2, /* --endpoints */
-    LQ_CLI_WAIT = 4,
-    LQ_CLI_LEASE = 8,
-    LQ_CLI_ADMIN = 16, /* --admin */
-    LQ_CLI_NO_WAIT = 32,
-    LQ_CLI_RUN = 64,          /* the options that only `run` has */
-    LQ_CLI_CONFIG = 128,      /* --config, --no-json and the TLS options; for network commands */
-    LQ_CLI_BENCH = 256,       /* --seconds, --connections, --key-prefix */
-    LQ_CLI_LIMIT_QUIET = 512, /* --limit, --quiet */
-    LQ_CLI_NAME = 1024,       /* --name */
-    LQ_CLI_LOCKS = 2048,      /* --waiting, --sort, --after, --all */
-    LQ_CLI_ROWS = 4096,
-    LQ_CLI_OFFSET = 8192,
-    LQ_CLI_TOP = 16384,   /* --interval */
-    LQ_CLI_FORCE = 32768, /* --dry-run, --prefix, --all-keys, --up-to */
-    LQ_CLI_SHARED = 65536,
-    LQ_CLI_KEEP = 131072,
-    LQ_CLI_STATE = 262144,
-    LQ_CLI_QUARANTINE = 524288,
-    LQ_CLI_END_QUARANTINE = 1048576, /* --force */
-    LQ_CLI_HOLDER = 2097152,
-    LQ_CLI_VALUE = 4194304, /* --value, --retry-mismatch */
-    LQ_CLI_POOL = 1 << 23,  /* --pool, --pool-file */
-    LQ_CLI_COUNT = 1 << 24,
-    LQ_CLI_ITEM = 1 << 25,
-    LQ_CLI_YES = 1 << 26,
-    LQ_CLI_REASON = 1 << 28,
-    LQ_CLI_CERTIFICATE = 1 << 29,
-    /* The groups that most commands accept. The help of a command does not explain them again. */
-    LQ_CLI_GLOBAL = LQ_CLI_COMMON | LQ_CLI_CONFIG | LQ_CLI_SERVER | LQ_CLI_ADMIN,
-};
+/* Option groups, as bits of a uint64_t. Each command lists the groups that it accepts. */
+#define LQ_CLI_COMMON         (UINT64_C(1) << 0) /* --json, --verbose, --help; for every command */
+#define LQ_CLI_SERVER         (UINT64_C(1) << 1) /* --endpoints */
+#define LQ_CLI_WAIT           (UINT64_C(1) << 2)
+#define LQ_CLI_LEASE          (UINT64_C(1) << 3)
+#define LQ_CLI_ADMIN          (UINT64_C(1) << 4) /* --admin */
+#define LQ_CLI_NO_WAIT        (UINT64_C(1) << 5)
+#define LQ_CLI_RUN            (UINT64_C(1) << 6) /* the options that only `run` has */
+#define LQ_CLI_CONFIG         (UINT64_C(1) << 7) /* --config, --no-json and the TLS options */
+#define LQ_CLI_BENCH          (UINT64_C(1) << 8) /* --seconds, --connections, --key-prefix */
+#define LQ_CLI_LIMIT          (UINT64_C(1) << 9)
+#define LQ_CLI_QUIET          (UINT64_C(1) << 10)
+#define LQ_CLI_NAME           (UINT64_C(1) << 11) /* --name */
+#define LQ_CLI_LOCKS          (UINT64_C(1) << 12) /* --waiting, --sort, --after, --all */
+#define LQ_CLI_ROWS           (UINT64_C(1) << 13)
+#define LQ_CLI_OFFSET         (UINT64_C(1) << 14)
+#define LQ_CLI_TOP            (UINT64_C(1) << 15) /* --interval */
+#define LQ_CLI_FORCE          (UINT64_C(1) << 16) /* --dry-run, --prefix, --all-keys, --up-to */
+#define LQ_CLI_SHARED         (UINT64_C(1) << 17)
+#define LQ_CLI_KEEP           (UINT64_C(1) << 18)
+#define LQ_CLI_STATE          (UINT64_C(1) << 19)
+#define LQ_CLI_QUARANTINE     (UINT64_C(1) << 20)
+#define LQ_CLI_END_QUARANTINE (UINT64_C(1) << 21) /* --force */
+#define LQ_CLI_HOLDER         (UINT64_C(1) << 22)
+#define LQ_CLI_VALUE          (UINT64_C(1) << 23)
+#define LQ_CLI_RETRY_MISMATCH (UINT64_C(1) << 24)
+#define LQ_CLI_POOL           (UINT64_C(1) << 25) /* --pool, --pool-file */
+#define LQ_CLI_COUNT          (UINT64_C(1) << 26)
+#define LQ_CLI_ITEM           (UINT64_C(1) << 27)
+#define LQ_CLI_YES            (UINT64_C(1) << 28)
+#define LQ_CLI_REASON         (UINT64_C(1) << 29)
+#define LQ_CLI_CERTIFICATE    (UINT64_C(1) << 30)
+
+/* The groups that most commands accept. The help of a command does not explain them again. */
+#define LQ_CLI_GLOBAL (LQ_CLI_COMMON | LQ_CLI_CONFIG | LQ_CLI_SERVER | LQ_CLI_ADMIN)
 
 /* The sections of `loquet --help`. */
 enum lq_cli_group {
@@ -193,7 +196,7 @@ struct lq_cli_action {
     const char *name;
     const char *usage; /* synopsis of the arguments after the name */
     const char *summary, *example;
-    unsigned unused_options; /* the command's option groups that the action's help omits */
+    uint64_t unused_options; /* the command's option groups that the action's help omits */
 };
 
 /* The description of an option that has different meanings, for one command. */
@@ -215,10 +218,11 @@ struct lq_cli_command {
     const char *examples[LQ_CLI_EXAMPLES_MAX]; /* shell commands; actions have their own */
     struct lq_cli_wording wordings[LQ_CLI_WORDINGS_MAX];
     enum lq_cli_group group;
-    unsigned options;  /* bitmask of enum lq_cli_option_set */
+    uint64_t options;  /* the option groups that it accepts */
     int n_arguments;   /* number of required arguments */
     int n_optional;    /* number of optional arguments */
     bool has_key;      /* the first argument is a key */
+    bool acquires;     /* takes --wait forever, and flock's -n and -w */
     bool takes_grant;  /* the token may be followed by the words that acquire printed after it */
     bool has_file;     /* the argument after the action (subcommand) is a file path */
     bool is_hidden;    /* omitted from shell completion */

@@ -150,7 +150,7 @@ static const char bash_tail[] =
     "\n"
     "complete -F _loquet loquet\n";
 
-static void print_bash_options(const char *command, unsigned set)
+static void print_bash_options(const char *command, uint64_t set)
 {
     const char *before = "";
     (void)printf("    %s) echo '", command);
@@ -264,7 +264,7 @@ static void print_zsh_option(const struct lq_cli_option *option, const char *ind
     (void)printf("' \\\n");
 }
 
-static void print_zsh_options(unsigned set, const char *indent)
+static void print_zsh_options(uint64_t set, const char *indent)
 {
     for (const struct lq_cli_option *option = lq_cli_options; option->name != NULL; option++) {
         if ((option->set & set) != 0) {

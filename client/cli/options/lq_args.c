@@ -249,13 +249,12 @@ static bool reject_missing_value(struct lq_cli *cli, const char *given, const ch
     return reject(cli, "option", given, fix);
 }
 
-/* Returns the set of options that a command must support to accept `given`. Only the commands that
- * acquire take flock's -n and -w: for `loquet member`, -n could be meant as a dry run. */
-static unsigned set_of(const struct lq_cli_option *option, const char *given)
+/* Returns whether the command supports the options so far. Only the commands that acquire take
+ * flock's -n and -w: for `loquet member`, -n could be meant as a dry run. */
+static bool are_options_supported(const struct lq_cli *cli)
 {
-    bool is_n_or_w = option->set == LQ_CLI_WAIT && (given[1] != '-' || given[2] == 'n');
-
-    return is_n_or_w ? LQ_CLI_VALUE : option->set;
+    return (cli->used & ~cli->command->options) == 0 &&
+           (cli->command->acquires || !cli->has_flock_wait);
 }
 
 /* Parses the option argv[*at], and advances `*at` if the option's value is the next argument. */
@@ -267,8 +266,12 @@ static bool parse_option(struct lq_cli *cli, char **argv, int *at)
     if (option == NULL) {
         return reject_option(cli, given);
     }
-    cli->used |= set_of(option, given);
-    if (cli->command != NULL && (cli->command->options & set_of(option, given)) == 0) {
+    if (option->set == LQ_CLI_WAIT && (given[1] != '-' || given[2] == 'n')) {
+        cli->has_flock_wait = true;
+    } else {
+        cli->used |= option->set;
+    }
+    if (cli->command != NULL && !are_options_supported(cli)) {
         return reject(cli, "option", given, "not supported by this command");
     }
     if (option->value == NULL && value != NULL) {
@@ -309,7 +312,7 @@ static bool choose_command(struct lq_cli *cli, const char *name)
     if (cli->command == NULL) {
         return reject_command(cli, name);
     }
-    return (cli->used & ~cli->command->options) == 0 ||
+    return are_options_supported(cli) ||
            reject(cli, "command", name, "does not support an option given before it");
 }
 
@@ -539,7 +542,7 @@ bool lq_args_parse(struct lq_cli *ret_cli, int argc, char **argv)
     if (!check_sharing(cli) || !check_count(cli)) {
         return false;
     }
-    if (cli->is_wait_endless && (cli->command->options & LQ_CLI_VALUE) == 0) {
+    if (cli->is_wait_endless && !cli->command->acquires) {
         return usage_error(cli, "only acquire and run support --wait forever");
     }
     return (cli->shell_command == NULL || expand_shell_command(cli)) && check_arguments(cli) &&

@@ -8,8 +8,8 @@
 #define INSPECTOR (SERVER | LQ_CLI_ADMIN)
 #define HOLDER    (SERVER | LQ_CLI_NAME)
 #define ACQUIRER                                                                                   \
-    (HOLDER | LQ_CLI_WAIT | LQ_CLI_LEASE | LQ_CLI_LIMIT_QUIET | LQ_CLI_SHARED | LQ_CLI_VALUE |     \
-     LQ_CLI_POOL | LQ_CLI_COUNT)
+    (HOLDER | LQ_CLI_WAIT | LQ_CLI_LEASE | LQ_CLI_LIMIT | LQ_CLI_QUIET | LQ_CLI_SHARED |           \
+     LQ_CLI_VALUE | LQ_CLI_RETRY_MISMATCH | LQ_CLI_POOL | LQ_CLI_COUNT)
 
 #define WAIT_FOR_LOCK                                                                              \
     {                                                                                              \
@@ -43,6 +43,7 @@ const struct lq_cli_command lq_cli_commands[] = {
      .wordings = {WAIT_FOR_LOCK, COUNT_OF_ITEMS},
      .group = LQ_CLI_LOCKING,
      .options = ACQUIRER,
+     .acquires = true,
      .n_arguments = 1,
      .has_key = true,
      .run = lq_cmd_acquire},
@@ -219,6 +220,7 @@ const struct lq_cli_command lq_cli_commands[] = {
      .wordings = {WAIT_FOR_LOCK, COUNT_OF_ITEMS},
      .group = LQ_CLI_LOCKING,
      .options = ACQUIRER | LQ_CLI_RUN,
+     .acquires = true,
      .n_arguments = 2,
      .has_key = true,
      .runs_command = true,

@@ -290,8 +290,8 @@ const struct lq_cli_option lq_cli_options[] = {
      "queues behind a waiting writer",
      LQ_CLI_SHARED, SWITCH(is_shared)},
     {"exclusive", NULL, "be the only holder (default)", LQ_CLI_SHARED, OWN(parse_exclusive)},
-    {"limit", "N", "use the lock as a semaphore with at most N holders (default 1)",
-     LQ_CLI_LIMIT_QUIET, COUNT(limit, 1, UINT16_MAX)},
+    {"limit", "N", "use the lock as a semaphore with at most N holders (default 1)", LQ_CLI_LIMIT,
+     COUNT(limit, 1, UINT16_MAX)},
     {"pool", "ITEMS",
      "take one of these comma-separated items, such as gpu0,gpu1,gpu2; a single number is a size, "
      "and gives a slot from 0",
@@ -303,7 +303,7 @@ const struct lq_cli_option lq_cli_options[] = {
     {"retry-mismatch", NULL,
      "while others use a different pool, say so and retry until --wait ends, instead of exiting "
      "with 78 at once",
-     LQ_CLI_VALUE, SWITCH(retries_mismatch)},
+     LQ_CLI_RETRY_MISMATCH, SWITCH(retries_mismatch)},
     {"count", "N",
      "take N items of the pool together, up to 64 (default 1); top: print N reports, then exit",
      LQ_CLI_COUNT, COUNT(count, 1, UINT32_MAX), .invalid = "expected an integer of at least 1"},
@@ -426,7 +426,7 @@ const struct lq_cli_option lq_cli_options[] = {
      BYTES(config, 1, UINT32_MAX, "expected a file path; use /dev/null for no configuration")},
     {"json", NULL, "print one JSON object instead of text", LQ_CLI_COMMON, OWN(parse_json),
      .brief = "print one JSON object instead of text"},
-    {"quiet", NULL, "print nothing if the lock is held; rely on the exit code", LQ_CLI_LIMIT_QUIET,
+    {"quiet", NULL, "print nothing if the lock is held; rely on the exit code", LQ_CLI_QUIET,
      SWITCH(quiet)},
     {"no-json", NULL, "print text even if the configuration enables JSON", LQ_CLI_CONFIG,
      OWN(parse_no_json)},

@@ -24,7 +24,7 @@ struct lq_cli_option {
     const char *name;  /* without the leading dashes */
     const char *value; /* placeholder shown in the help; NULL for a flag without a value */
     const char *help;
-    unsigned set; /* the option's group (enum lq_cli_option_set) */
+    uint64_t set; /* the option's group, such as LQ_CLI_WAIT */
     enum lq_flag_type type;
     size_t offset;       /* of the field in struct lq_cli */
     uint32_t min, max;   /* of a number, or of the length of a text */

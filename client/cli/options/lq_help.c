@@ -37,7 +37,7 @@ static const char *wording_of(const struct lq_cli_option *option,
     return option->help;
 }
 
-void lq_help_print_options(unsigned set, const struct lq_cli_command *command)
+void lq_help_print_options(uint64_t set, const struct lq_cli_command *command)
 {
     for (const struct lq_cli_option *option = lq_cli_options; option->name != NULL; option++) {
         if ((option->set & set) != 0) {
@@ -48,7 +48,7 @@ void lq_help_print_options(unsigned set, const struct lq_cli_command *command)
 }
 
 /* Prints one line for each of the global options in `set` that new users need. */
-static void print_brief_options(FILE *stream, unsigned set)
+static void print_brief_options(FILE *stream, uint64_t set)
 {
     (void)fprintf(stream, "\nGlobal options:\n");
     for (const struct lq_cli_option *option = lq_cli_options; option->name != NULL; option++) {
@@ -59,7 +59,7 @@ static void print_brief_options(FILE *stream, unsigned set)
 }
 
 /* Prints only the names of the other global options in `set`. */
-static void print_other_options(unsigned set)
+static void print_other_options(uint64_t set)
 {
     char list[LIST_BYTES] = "";
 
@@ -172,8 +172,8 @@ static void print_examples(const struct lq_cli_command *command, const struct lq
 
 void lq_help_print_command(const struct lq_cli_command *command, const struct lq_cli_action *action)
 {
-    unsigned set = command->options & ~(action == NULL ? 0 : action->unused_options);
-    unsigned own = set & ~(unsigned)LQ_CLI_GLOBAL;
+    uint64_t set = command->options & ~(action == NULL ? 0 : action->unused_options);
+    uint64_t own = set & ~LQ_CLI_GLOBAL;
 
     if (action != NULL) {
         print_forms(command, action);

@@ -20,6 +20,6 @@ void lq_help_print_command(const struct lq_cli_command *command,
 
 /* Prints the options in the groups `set` to standard output. Uses the wording that `command` has for
  * them, unless it is NULL. */
-void lq_help_print_options(unsigned set, const struct lq_cli_command *command);
+void lq_help_print_options(uint64_t set, const struct lq_cli_command *command);
 
 #endif

@@ -14,7 +14,7 @@ static void print_options(void)
     (void)printf("Global options:\n");
     lq_help_print_options(LQ_CLI_GLOBAL, NULL);
     (void)printf("\nOptions of particular commands:\n");
-    lq_help_print_options(~(unsigned)LQ_CLI_GLOBAL, NULL);
+    lq_help_print_options(~LQ_CLI_GLOBAL, NULL);
 }
 
 static const char outages[] =
