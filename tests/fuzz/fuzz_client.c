@@ -392,7 +392,7 @@ static void submit(struct input *input)
         call->params.key_len = 0;
     }
     if (kind >= 128) {
-        call->params.redial_until_ms = now_ms + LQ_REQUEST_TIMEOUT_MS;
+        call->params.reconnect_until_ms = now_ms + LQ_REQUEST_TIMEOUT_MS;
     }
     vary(call, kind / 16 % 4);
     n_calls++;

@@ -88,7 +88,7 @@ const char *lq_api_args_read_request(const struct loquet_request *request, uint6
         .key = request->key,
         .key_len = len_of(request->key, request->key_len),
         .wait_ms = request->wait_ms,
-        .redial_until_ms = request->wait_ms == 0 ? 0 : now_ms + request->wait_ms};
+        .reconnect_until_ms = request->wait_ms == 0 ? 0 : now_ms + request->wait_ms};
     problem = lq_api_args_read_lease(request->lease_s, &ret_params->lease_ms);
     if (problem == NULL && request->wait_ms > LOQUET_WAIT_MAX) {
         problem = "the wait must be at most 255 seconds";
@@ -121,7 +121,7 @@ const char *lq_api_args_read_lock(const struct loquet_lock_request *request, uin
         .value = ret_request->value,
         .value_len = ret_request->value_len,
         .max_hold_ms = ret_request->max_hold_ms,
-        .redial_until_ms = ret_request->wait_ms == 0 ? 0 : now_ms + ret_request->wait_ms};
+        .reconnect_until_ms = ret_request->wait_ms == 0 ? 0 : now_ms + ret_request->wait_ms};
     return problem;
 }
 
@@ -249,7 +249,7 @@ struct lq_request_params lq_api_args_who(const char *key, size_t key_len, uint32
                                       .index = index > UINT16_MAX ? UINT16_MAX : (uint16_t)index,
                                       .holder = holder,
                                       .deadline_ms = now_ms + LQ_REQUEST_TIMEOUT_MS,
-                                      .redial_until_ms = now_ms + LQ_REQUEST_TIMEOUT_MS};
+                                      .reconnect_until_ms = now_ms + LQ_REQUEST_TIMEOUT_MS};
 }
 
 enum loquet_result lq_api_args_refuse(const char *problem, struct loquet_why *ret_why)

@@ -39,7 +39,7 @@ static struct lq_operation *defer(struct lq_core *core, const struct lq_request_
                                              .token = lock->token,
                                              .instance = lock->instance,
                                              .deadline_ms = until_ms,
-                                             .redial_until_ms = until_ms};
+                                             .reconnect_until_ms = until_ms};
     struct lq_operation *release = lq_operation_new(core, &params, LQ_OPERATION_CLEANUP, now_ms);
 
     release->step = step;

@@ -5,7 +5,7 @@
 void lq_campaign_prepare(struct lq_request_params *acquire, uint64_t now_ms)
 {
     acquire->wait_ms = LQ_WAIT_MAX_MS;
-    acquire->redial_until_ms = now_ms + acquire->wait_ms;
+    acquire->reconnect_until_ms = now_ms + acquire->wait_ms;
     acquire->is_campaign = acquire->is_unlimited = true;
 }
 

@@ -248,7 +248,7 @@ void lq_client_watch_tick(struct lq_core *core, struct lq_client_watch *watch, u
                                              .key = watch->key,
                                              .key_len = watch->key_len,
                                              .deadline_ms = LQ_NEVER,
-                                             .redial_until_ms = LQ_NEVER};
+                                             .reconnect_until_ms = LQ_NEVER};
 
     LQ_CHECK(watch->phase == LQ_CLIENT_WATCH_PAUSED);
     if (is_early_notice(watch) && !core->supports_watches) {

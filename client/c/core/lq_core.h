@@ -232,9 +232,9 @@ struct lq_request_params {
     struct lq_holder *holder;
     struct loquet_items *items; /* like `holder`, for the names of its slots; may be NULL */
     uint64_t deadline_ms;       /* the request's deadline; unused for ACQUIRE */
-    /* Until this time, the core redials addresses that have failed. If the value is 0, the core
+    /* Until this time, the core reconnects to addresses that have failed. If the value is 0, the core
      * gets one round of dials (lq_server_selection_extend_round). */
-    uint64_t redial_until_ms;
+    uint64_t reconnect_until_ms;
     void *user; /* opaque pointer that is returned with the outcome */
 };
 

@@ -170,7 +170,7 @@ static void renew(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms)
                                        .lease_ms = lease->lease_ms,
                                        .extends_only = true,
                                        .deadline_ms = until_ms,
-                                       .redial_until_ms = kill_ms(lease)};
+                                       .reconnect_until_ms = kill_ms(lease)};
 
     lq_core_set_timer(&core->due_leases, &lease->turn, LQ_NEVER);
     core->n_renewals++;

@@ -188,7 +188,7 @@ void lq_operation_sent(struct lq_core *core, struct lq_operation *request)
     request->phase = LQ_PHASE_SENT;
     if (lq_operation_is_unlimited_attempt(request)) {
         request->deadline_ms = outcome->deadline_ms = request->encoded_ms + request->wait_ms;
-        request->step_by_ms = request->redial_until_ms = request->deadline_ms;
+        request->step_by_ms = request->reconnect_until_ms = request->deadline_ms;
         request->failover_ms = request->encoded_ms + request->wait_ms / 2;
     } else if (request->step == LQ_OP_ACQUIRE || request->is_shortening ||
                request->role == LQ_OPERATION_WATCH) {

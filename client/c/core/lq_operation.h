@@ -108,7 +108,7 @@ struct lq_operation {
     uint64_t retry_ms;
     uint64_t retry_backoff_ms;
     struct lq_client_claim claim; /* of an acquire, or the one that an abandon ends */
-    uint64_t redial_until_ms;
+    uint64_t reconnect_until_ms;
     uint64_t step_by_ms; /* deadline for the response to the current frame, or to CANCEL */
     /* Until this time, `step_by_ms` is postponed while a server may still respond. 0 for never. */
     uint64_t overtime_ms;

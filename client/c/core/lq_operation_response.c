@@ -122,7 +122,7 @@ static void renew_grant(struct lq_core *core, struct lq_operation *request, uint
         lq_earlier(request->requested_ms / 3, left_ms - lq_earlier(left_ms, LQ_DELIVERY_MARGIN_MS));
     uint64_t by_ms = now_ms + lq_later(lq_earlier(min_ms, left_ms), slow_ms);
 
-    request->redial_until_ms = is_long(request) ? by_ms : 0;
+    request->reconnect_until_ms = is_long(request) ? by_ms : 0;
     lq_operation_start(core, request, LQ_OP_RENEW, by_ms);
     lq_router_borrow(core, request);
 }

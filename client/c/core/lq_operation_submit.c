@@ -89,7 +89,7 @@ static void init(struct lq_core *core, struct lq_operation *request,
         .number = ++core->n_begun,
         .began_ms = core->now_ms,
         .deadline_ms = acquire ? core->now_ms + limit_ms : params->deadline_ms,
-        .redial_until_ms = params->redial_until_ms,
+        .reconnect_until_ms = params->reconnect_until_ms,
         .wait_ms = acquire ? params->wait_ms : 0,
         .lease_ms = params->lease_ms,
         .limit = params->limit > 0 ? params->limit : 1,
@@ -197,7 +197,7 @@ void lq_operation_restart(struct lq_core *core, struct lq_operation *request, co
                                              .lock_set = request->lock_set,
                                              .holder = request->holder,
                                              .items = request->items,
-                                             .redial_until_ms =
+                                             .reconnect_until_ms =
                                                  wait_ms == 0 ? 0 : core->now_ms + wait_ms,
                                              .user = request->outcome.user};
 

@@ -261,7 +261,7 @@ static void await_lookup(struct lq_core *core, struct lq_operation *request, uin
 
     if (needs_lookup) {
         request->awaits_lookup = core->wants_lookup = true;
-        request->redial_until_ms = now_ms + LQ_LOOKUP_MS;
+        request->reconnect_until_ms = now_ms + LQ_LOOKUP_MS;
     }
 }
 
@@ -273,7 +273,7 @@ void lq_core_resolved(struct lq_core *core, uint64_t now_ms)
     for (struct lq_list *at = queue->next; at != queue; at = at->next) {
         struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
         if (request->awaits_lookup) {
-            request->redial_until_ms = 0;
+            request->reconnect_until_ms = 0;
         }
     }
 }
@@ -299,10 +299,10 @@ static void not_connected(struct lq_core *core, struct lq_operation *request, ui
     if (!is_acquired && has_no_leader(request)) {
         return; /* retry until the deadline, because elections are short */
     }
-    if (all_tried && now_ms >= request->redial_until_ms) {
+    if (all_tried && now_ms >= request->reconnect_until_ms) {
         await_lookup(core, request, now_ms);
     }
-    bool gives_up = all_tried && (is_hopeless || now_ms >= request->redial_until_ms);
+    bool gives_up = all_tried && (is_hopeless || now_ms >= request->reconnect_until_ms);
     if (gives_up && (is_hopeless || !lq_server_selection_extend_round(&core->selection, now_ms))) {
         lq_router_withdraw(core, request, now_ms);
         lq_operation_fail(core, request, now_ms);

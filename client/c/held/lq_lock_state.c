@@ -62,7 +62,7 @@ struct lq_request_params lq_lock_state_params(const struct lq_lock_state *state,
                                       .lost_ms = lq_renewal_plan_kill_ms(state->lease_ms, ends_ms),
                                       .lease_ms = is_release ? state->longest_ms : state->lease_ms,
                                       .deadline_ms = deadline_ms,
-                                      .redial_until_ms = deadline_ms};
+                                      .reconnect_until_ms = deadline_ms};
 }
 
 /* Records that a server may still execute a renewal for `lease_ms`, at any time. */

@@ -99,7 +99,7 @@ static struct lq_operation_outcome attempt(struct acquisition *acquisition, uint
                                        .lease_ms = cli->keep_ms > cli->lease_ms ? cli->keep_ms
                                                                                 : cli->lease_ms,
                                        .wait_ms = wait_ms,
-                                       .redial_until_ms = wait_ms == 0 ? 0 : now_ms + wait_ms,
+                                       .reconnect_until_ms = wait_ms == 0 ? 0 : now_ms + wait_ms,
                                        .limit = lq_cli_limit(cli),
                                        .pool = cli->pool != NULL ? &acquisition->pool : NULL,
                                        .value = cli->value,

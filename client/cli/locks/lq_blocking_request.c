@@ -157,7 +157,7 @@ struct lq_operation_outcome lq_blocking_release(struct lq_driver *driver,
         lq_blocking_params(LQ_GOAL_RELEASE, held, lq_time_now_ms() + limit_ms);
     struct lq_operation_outcome outcome = {.result = LOQUET_INDETERMINATE, .address = SIZE_MAX};
 
-    params.redial_until_ms = params.deadline_ms;
+    params.reconnect_until_ms = params.deadline_ms;
     (void)lq_blocking_run(driver, &params, &outcome);
     return outcome;
 }
@@ -179,7 +179,7 @@ bool lq_blocking_give_up(struct lq_driver *driver, const struct lq_held_locks *l
         struct lq_request_params params = lq_blocking_params(
             hold_ms > 0 ? LQ_GOAL_RENEW : LQ_GOAL_RELEASE, &locks->items[i], by_ms);
         params.lease_ms = hold_ms > 0 ? hold_ms : params.lease_ms;
-        params.redial_until_ms = hold_ms > 0 ? 0 : by_ms;
+        params.reconnect_until_ms = hold_ms > 0 ? 0 : by_ms;
         params.user = &ret_results[i];
         submit(driver, &params);
     }

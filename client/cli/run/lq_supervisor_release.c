@@ -90,7 +90,7 @@ void lq_supervisor_release(struct lq_supervisor *supervisor)
             break;
         }
         params.lease_ms = hold_ms > 0 ? hold_ms : params.lease_ms;
-        params.deadline_ms = params.redial_until_ms = last_by_ms(supervisor, i, now_ms);
+        params.deadline_ms = params.reconnect_until_ms = last_by_ms(supervisor, i, now_ms);
         params.ends_ms = is_lost(supervisor, i, now_ms) ? 0 : supervisor->locks[i].plan.ends_ms;
         params.user = &supervisor->locks[i];
         supervisor->locks[i].release = lq_driver_submit(run->driver, &params, &unused);

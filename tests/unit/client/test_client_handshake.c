@@ -126,7 +126,7 @@ LQ_LOOP_TEST(probe_fails, 0, 3)
 LQ_TEST(probe_response_does_not_reset_backoff)
 {
     struct lq_request_params params = params_of(LQ_GOAL_RELEASE, 1000);
-    params.redial_until_ms = 0;
+    params.reconnect_until_ms = 0;
     (void)lq_core_submit(core, &params, 1000);
     for (int i = 0; i < 3; i++) {
         struct lq_connection *connection = connect_now(1000);

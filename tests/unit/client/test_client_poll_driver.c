@@ -313,7 +313,7 @@ LQ_TEST(reordered_addresses_keep_the_error_report)
     ck_assert(!lq_endpoints_are_same(&first, &other));
     ck_assert(!lq_endpoints_are_same(&other, &first));
     lq_driver_resolved(&driver, &first);
-    params.redial_until_ms = lq_time_now_ms() + 60000; /* retry until the request's deadline */
+    params.reconnect_until_ms = lq_time_now_ms() + 60000; /* retry until the request's deadline */
     ck_assert_ptr_nonnull(lq_driver_submit(&driver, &params, &why));
     while (lq_driver_step(&driver), !lq_driver_take(&driver, &outcome)) {
         lq_driver_resolved(&driver, &again);

@@ -209,7 +209,7 @@ static void begin_acquire(void)
     call->params.holder = chance(2) ? &call->holder : NULL;
     call->deadline_ms =
         model.now_ms + (call->params.wait_ms == 0 ? LQ_REQUEST_TIMEOUT_MS : call->params.wait_ms);
-    call->params.redial_until_ms = call->params.wait_ms == 0 ? 0 : call->deadline_ms;
+    call->params.reconnect_until_ms = call->params.wait_ms == 0 ? 0 : call->deadline_ms;
     submit(call);
 }
 
@@ -230,7 +230,7 @@ static void begin_other(enum lq_goal goal, struct call *of)
         }
     }
     call->deadline_ms = call->params.deadline_ms = model.now_ms + LQ_REQUEST_TIMEOUT_MS;
-    call->params.redial_until_ms = chance(2) ? 0 : call->deadline_ms;
+    call->params.reconnect_until_ms = chance(2) ? 0 : call->deadline_ms;
     submit(call);
 }
 
@@ -439,7 +439,7 @@ static struct call *begin_holder(uint32_t lease_ms)
     call->params.key_len = strlen(model_keys[0]);
     call->params.lease_ms = lease_ms;
     call->params.wait_ms = 3 * lease_ms;
-    call->deadline_ms = call->params.redial_until_ms = model.now_ms + call->params.wait_ms;
+    call->deadline_ms = call->params.reconnect_until_ms = model.now_ms + call->params.wait_ms;
     submit(call);
     return call;
 }

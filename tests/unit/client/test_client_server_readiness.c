@@ -103,7 +103,7 @@ LQ_LOOP_TEST(releases_and_renewals_wait_for_a_leader, 0, 4)
     static const enum lq_goal goals[] = {LQ_GOAL_RELEASE, LQ_GOAL_RENEW};
     struct lq_request_params params = params_of(goals[_i % 2], 1000);
     struct lq_connection *connection;
-    params.redial_until_ms = 0;
+    params.reconnect_until_ms = 0;
     (void)lq_core_submit(core, &params, 1000);
     for (int i = 0; i < 3; i++) {
         connection = connect_unready_server(1000);

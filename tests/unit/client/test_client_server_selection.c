@@ -189,7 +189,7 @@ LQ_TEST(each_request_tries_every_address)
     lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, 111);
     lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, 111);
     params = params_of(LQ_GOAL_RELEASE, 1000);
-    params.redial_until_ms = 0;
+    params.reconnect_until_ms = 0;
     (void)lq_core_submit(core, &params, 1000);
     lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, 111);
     /* The release does not fail yet: only one of the three addresses has failed since it was

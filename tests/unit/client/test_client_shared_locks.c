@@ -26,7 +26,7 @@ static struct lq_request_params lock_params(uint32_t wait_ms, uint32_t lease_ms,
     params.wait_ms = wait_ms;
     params.lease_ms = lease_ms;
     params.limit = limit;
-    params.redial_until_ms = wait_ms == 0 ? 0 : now_ms + wait_ms;
+    params.reconnect_until_ms = wait_ms == 0 ? 0 : now_ms + wait_ms;
     return params;
 }
 

@@ -47,7 +47,7 @@ struct lq_request_params params_of(enum lq_goal goal, uint64_t now_ms)
                                       .token = TOKEN,
                                       .lease_ms = 30000,
                                       .deadline_ms = now_ms + 3000,
-                                      .redial_until_ms = now_ms + 3000};
+                                      .reconnect_until_ms = now_ms + 3000};
 }
 
 struct lq_operation *acquire(uint32_t wait_ms, uint32_t lease_s, uint64_t now_ms)
@@ -56,7 +56,7 @@ struct lq_operation *acquire(uint32_t wait_ms, uint32_t lease_s, uint64_t now_ms
     last_owner++;
     params.wait_ms = wait_ms;
     params.lease_ms = lease_s * 1000;
-    params.redial_until_ms = wait_ms == 0 ? 0 : now_ms + wait_ms;
+    params.reconnect_until_ms = wait_ms == 0 ? 0 : now_ms + wait_ms;
     return lq_core_submit(core, &params, now_ms);
 }
 
