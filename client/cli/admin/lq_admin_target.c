@@ -10,7 +10,7 @@
 #define PAUSE_MS 200
 
 /* A process runs one command, and so has one target. */
-static struct lq_best_node_query selector;
+static struct lq_sources sources;
 static bool is_unchecked;
 
 static void add(struct lq_endpoints *admins, const char *address)
@@ -38,19 +38,19 @@ static enum lq_admin_fact has_server(const struct lq_endpoints *admins, size_t n
 
 static void list(const struct lq_admin_choice *choice, struct lq_endpoints *admins)
 {
-    const struct lq_cli *cli = selector.cli;
+    const struct lq_cli *cli = sources.cli;
 
     *admins = (struct lq_endpoints){0};
     if (choice->uses_loopback) {
         add(admins, cli->admin.text);
     }
-    for (size_t i = 0; i < selector.n; i++) {
+    for (size_t i = 0; i < sources.n; i++) {
         if (choice->ports[i] >= LQ_USE_YES || choice->outcome == LQ_CHOICE_REFUSE) {
-            add(admins, selector.items[i].address);
+            add(admins, sources.items[i].address);
         } else if (choice->ports[i] == LQ_USE_NO_AND_WARN) {
             lq_out_warn("warning: skipping the admin address %s, whose server is not in the "
                         "cluster at the endpoints %.300s. Remove it from %s",
-                        selector.items[i].address, cli->endpoints.text, cli->admin.origin);
+                        sources.items[i].address, cli->endpoints.text, cli->admin.origin);
         }
     }
 }
@@ -58,8 +58,8 @@ static void list(const struct lq_admin_choice *choice, struct lq_endpoints *admi
 /* Sets `admins` to the addresses to use or, after a refusal, to those that were tried. */
 static enum lq_admin_outcome choose(enum lq_admin_group group, struct lq_endpoints *admins)
 {
-    lq_best_node_query_gather(&selector);
-    for (struct lq_admin_evidence evidence = lq_best_node_query_evidence(&selector);;) {
+    lq_admin_evidence_gather(&sources);
+    for (struct lq_admin_evidence evidence = lq_admin_evidence_of(&sources);;) {
         struct lq_admin_choice choice = lq_admin_choose(group, &evidence);
         list(&choice, admins);
         if (choice.outcome == LQ_CHOICE_NEEDS_LIKELY_SERVER) {
@@ -77,14 +77,14 @@ static void warn_unchecked(const struct lq_endpoints *admins, struct lq_report_f
     char first[LQ_ENDPOINT_TEXT_MAX];
 
     lq_endpoints_text(admins, 0, first, sizeof first);
-    if (selector.evidence.ping == LQ_PING_ANSWERED) {
+    if (sources.evidence.ping == LQ_PING_ANSWERED) {
         lq_format_append(result->message, sizeof result->message,
                          "using %s, which cannot confirm that it belongs to the endpoints", first);
     } else {
         lq_format_append(result->message, sizeof result->message,
                          "no server responds at the endpoints %.300s (%s); using the admin address "
                          "%s%s unchecked",
-                         selector.cli->endpoints.text, selector.probe_error, first,
+                         sources.cli->endpoints.text, sources.probe_error, first,
                          admins->n > 1 ? " and others" : "");
     }
     lq_out_warn("warning: %s", result->message);
@@ -101,13 +101,13 @@ struct lq_report_failure lq_admin_target_find(const struct lq_cli *cli, enum lq_
         result.code = lq_server_addresses_admins(cli, ret_admins) ? LQ_EXIT_OK : LQ_EXIT_USAGE;
         return result;
     }
-    if (!lq_best_node_query_init(&selector, cli)) {
+    if (!lq_sources_init(&sources, cli)) {
         return result;
     }
-    selector.lookup_ms = selector.evidence.is_guessing ? LQ_RESOLVE_SOLE_MS : LQ_RESOLVE_MS;
+    sources.lookup_ms = sources.evidence.is_guessing ? LQ_RESOLVE_SOLE_MS : LQ_RESOLVE_MS;
     do {
         outcome = choose(group, ret_admins);
-        result = outcome == LQ_CHOICE_REFUSE ? lq_report_explain(&selector)
+        result = outcome == LQ_CHOICE_REFUSE ? lq_report_explain(&sources)
                                              : (struct lq_report_failure){.code = LQ_EXIT_OK};
     } while (result.code == LQ_EXIT_UNAVAILABLE && lq_fetch_pause(until_ms, PAUSE_MS));
     if (outcome == LQ_CHOICE_WARN) {
@@ -137,8 +137,8 @@ enum lq_exit lq_admin_target_await_check(uint64_t until_ms, struct lq_endpoints 
     while (is_unchecked && lq_fetch_pause(until_ms, PAUSE_MS)) {
         enum lq_admin_outcome outcome = choose(LQ_FOR_READING, admins);
         if (outcome == LQ_CHOICE_REFUSE &&
-            lq_report_explain(&selector).code != LQ_EXIT_UNAVAILABLE) {
-            return lq_report_fail(&selector);
+            lq_report_explain(&sources).code != LQ_EXIT_UNAVAILABLE) {
+            return lq_report_fail(&sources);
         }
         is_unchecked = outcome != LQ_CHOICE_CHECKED;
     }
@@ -153,18 +153,18 @@ bool lq_admin_target_to_change(const struct lq_cli *cli, struct lq_endpoints *re
         return false;
     }
     lq_host_cache_await_any(ret_admins);
-    selector = (struct lq_best_node_query){.cli = cli, .lookup_ms = LQ_RESOLVE_OPTIONAL_MS};
-    lq_best_node_query_set_admins(&selector, ret_admins);
+    sources = (struct lq_sources){.cli = cli, .lookup_ms = LQ_RESOLVE_OPTIONAL_MS};
+    lq_sources_set_admins(&sources, ret_admins);
     if (cli->endpoints.source != LQ_CLI_DEFAULT &&
-        lq_endpoints_parse(&selector.endpoints, cli->endpoints.text, LQ_ENDPOINTS_PORT, why,
+        lq_endpoints_parse(&sources.endpoints, cli->endpoints.text, LQ_ENDPOINTS_PORT, why,
                            sizeof why) &&
         choose(LQ_FOR_CHANGING, ret_admins) == LQ_CHOICE_WARN) {
-        bool is_silent = selector.probe_error[0] != '\0';
+        bool is_silent = sources.probe_error[0] != '\0';
         lq_out_warn(
             "warning: this command goes to %.300s, which is not among the servers "
             "responding at the endpoints %.300s%s%s%s, and may be another cluster. Its target is "
             "set by --admin or LOQUET_ADMIN",
-            cli->admin.text, cli->endpoints.text, is_silent ? " (" : "", selector.probe_error,
+            cli->admin.text, cli->endpoints.text, is_silent ? " (" : "", sources.probe_error,
             is_silent ? ")" : "");
     }
     return true;

@@ -33,7 +33,7 @@ struct lq_source {
     struct lq_locks_json_as_of as_of; /* valid in the state LQ_SOURCE_ANSWERED */
 };
 
-struct lq_best_node_query {
+struct lq_sources {
     /* The caller may set these four fields after init. */
     bool must_match_endpoints;            /* query only the servers in --endpoints */
     bool waits_for_all;                   /* never abandon a slow node */
@@ -52,17 +52,16 @@ struct lq_best_node_query {
 
 /* Reads the configured addresses. On failure, prints the error and returns false; the caller should
  * exit with LQ_EXIT_USAGE. */
-bool lq_best_node_query_init(struct lq_best_node_query *selector, const struct lq_cli *cli);
-void lq_best_node_query_done(struct lq_best_node_query *selector);
+bool lq_sources_init(struct lq_sources *sources, const struct lq_cli *cli);
+void lq_sources_done(struct lq_sources *sources);
 
-/* Sets the addresses of a selector that has made no query yet. */
-void lq_best_node_query_set_admins(struct lq_best_node_query *selector,
-                                   const struct lq_endpoints *admins);
+/* Sets the addresses before the first query. */
+void lq_sources_set_admins(struct lq_sources *sources, const struct lq_endpoints *admins);
 
 /* Pings the endpoints, and asks the admin ports about it. Queries do this by themselves if
  * `must_match_endpoints` is set. */
-void lq_best_node_query_gather(struct lq_best_node_query *selector);
-struct lq_admin_evidence lq_best_node_query_evidence(const struct lq_best_node_query *selector);
+void lq_admin_evidence_gather(struct lq_sources *sources);
+struct lq_admin_evidence lq_admin_evidence_of(const struct lq_sources *sources);
 
 enum lq_best_node_query_mode {
     LQ_BEST_NODE_QUERY_BEST, /* query all nodes, but stop once the leader responds */
@@ -74,27 +73,25 @@ enum lq_best_node_query_mode {
 /* Queries the nodes concurrently and returns the node with the best response, or NULL if no node
  * responded. Ready nodes come first, then those that saw the ping, then the leader. Among equals,
  * the first ready node wins, or else the highest applied index. */
-struct lq_source *lq_best_node_query_query(struct lq_best_node_query *selector,
-                                           const struct lq_query *query,
-                                           enum lq_best_node_query_mode mode);
+struct lq_source *lq_best_node_query_run(struct lq_sources *sources, const struct lq_query *query,
+                                         enum lq_best_node_query_mode mode);
 
 /* Queries one node. Returns true if it sent a valid response. */
-bool lq_best_node_query_query_one(const struct lq_best_node_query *selector,
-                                  struct lq_source *source, const struct lq_query *query,
-                                  uint32_t timeout_ms);
+bool lq_best_node_query_one(const struct lq_sources *sources, struct lq_source *source,
+                            const struct lq_query *query, uint32_t timeout_ms);
 
 /* Asks the node of `source` for the reservations under `prefix`, and leaves `source` as it is. Returns
  * a validated list, which the caller frees, or NULL if the query failed. */
-json_t *lq_best_node_query_reservations(const struct lq_best_node_query *selector,
+json_t *lq_best_node_query_reservations(const struct lq_sources *sources,
                                         const struct lq_source *source, const char *prefix);
 
 /* Posts a forced release or a reservation to one node, and frees `fields`, its body. The response is in `call`. */
-enum lq_reply_force lq_best_node_query_post(const struct lq_best_node_query *selector,
+enum lq_reply_force lq_best_node_query_post(const struct lq_sources *sources,
                                             struct lq_source *source, const char *path,
                                             json_t *fields);
 
 /* Sets `state` and `call.reason` for a node whose call did not yield a usable response. */
-void lq_best_node_query_record_failure(struct lq_source *source);
+void lq_source_record_failure(struct lq_source *source);
 
 /* Returns true if both servers responded but cannot be in the same cluster, because one is a
  * standalone server. */

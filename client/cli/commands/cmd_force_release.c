@@ -31,7 +31,7 @@ struct job {
     const struct lq_cli *cli;
     const char *key;
     uint64_t token; /* 0 until a grant is chosen */
-    struct lq_best_node_query selector;
+    struct lq_sources sources;
     struct lq_source *source;
     struct lq_locks_json_lock lock; /* valid until the next request */
     struct lq_format who;           /* the holder of the grant */
@@ -48,9 +48,9 @@ static enum lq_exit fetch_lock(struct job *job, uint64_t until_ms)
     lq_query_number(&query, "token", job->token);
     lq_query_number(&query, "limit", HOLDERS_SHOWN);
     do {
-        job->source = lq_best_node_query_query(&job->selector, &query, LQ_BEST_NODE_QUERY_BEST);
+        job->source = lq_best_node_query_run(&job->sources, &query, LQ_BEST_NODE_QUERY_BEST);
         if (job->source == NULL) {
-            struct lq_report_failure failure = lq_report_explain(&job->selector);
+            struct lq_report_failure failure = lq_report_explain(&job->sources);
             return lq_out_fail(job->cli, failure.result, failure.code, "nothing was released: %s",
                                failure.message);
         }
@@ -186,7 +186,7 @@ static enum lq_exit choose(struct job *job)
     const json_t *holding = json_object_get(job->source->call.json, "holding");
     const struct lq_locks_json_holder *holder;
 
-    lq_report_warnings(&job->selector, job->source);
+    lq_report_warnings(&job->sources, job->source);
     if (job->token == 0 && lock->holders > 1) {
         return report_multiple_holders(job);
     }
@@ -216,9 +216,9 @@ static enum lq_reply_force post(struct job *job)
     enum lq_reply_force reply;
 
     lq_query_text(&query, "key", job->key);
-    reply = lq_best_node_query_post(&job->selector, job->source, query.path, fields);
+    reply = lq_best_node_query_post(&job->sources, job->source, query.path, fields);
     if (reply != LQ_REPLY_FORCE_RELEASED) {
-        lq_best_node_query_record_failure(job->source);
+        lq_source_record_failure(job->source);
     }
     return reply;
 }
@@ -299,14 +299,13 @@ enum lq_exit lq_cmd_force_release(const struct lq_cli *cli)
     if (lq_cli_is_bulk(cli)) {
         return lq_cmd_force_release_bulk(cli);
     }
-    if (!lq_single_request_parse_token(cli, &job.token) ||
-        !lq_best_node_query_init(&job.selector, cli)) {
+    if (!lq_single_request_parse_token(cli, &job.token) || !lq_sources_init(&job.sources, cli)) {
         return LQ_EXIT_USAGE;
     }
     job.cli = cli;
     job.key = cli->arguments[0];
     job.grant_fields = json_object();
-    job.selector.must_match_endpoints = true;
+    job.sources.must_match_endpoints = true;
     code = fetch_lock(&job, lq_time_now_ms() + ELECTION_MS);
     if (code == LQ_EXIT_OK) {
         code = choose(&job);
@@ -315,6 +314,6 @@ enum lq_exit lq_cmd_force_release(const struct lq_cli *cli)
         code = cli->is_dry_run ? report_dry_run(&job) : release(&job);
     }
     json_decref(job.grant_fields);
-    lq_best_node_query_done(&job.selector);
+    lq_sources_done(&job.sources);
     return code;
 }

@@ -30,7 +30,7 @@
 
 struct job {
     const struct lq_cli *cli;
-    struct lq_best_node_query selector;
+    struct lq_sources sources;
     struct lq_source *source; /* NULL if a node must be selected */
     char scope[900];          /* the filter in words: " under 'a/' held by 'b'" */
     /* These two fields come from the first page of the preview. */
@@ -78,7 +78,7 @@ static struct lq_query with_filter(const struct job *job, struct lq_query query,
 static enum attempt explain_query(struct job *job)
 {
     job->source = NULL;
-    job->failure = lq_report_explain(&job->selector);
+    job->failure = lq_report_explain(&job->sources);
     return job->failure.code == LQ_EXIT_UNAVAILABLE && job->table_id[0] != '\0' ? RETRY : FAILED;
 }
 
@@ -88,7 +88,7 @@ static enum attempt select_node(struct job *job)
     struct lq_query query = with_filter(job, lq_query_of(LQ_LOCKS_JSON_GRANTS, NULL), END_CURSOR);
     char reason[200];
 
-    job->source = lq_best_node_query_query(&job->selector, &query, LQ_BEST_NODE_QUERY_BEST);
+    job->source = lq_best_node_query_run(&job->sources, &query, LQ_BEST_NODE_QUERY_BEST);
     if (job->source == NULL) {
         return explain_query(job);
     }
@@ -117,7 +117,7 @@ static bool handle_signals(void *context)
 {
     struct job *job = context;
     int number;
-    while (job->selector.interrupt != NULL && (number = lq_signals_read(&job->signals)) != 0) {
+    while (job->sources.interrupt != NULL && (number = lq_signals_read(&job->signals)) != 0) {
         job->signal = job->n_signals++ == 0 ? number : job->signal;
     }
     return job->n_signals < 2;
@@ -152,7 +152,7 @@ static enum attempt fetch_page(struct job *job)
     const struct lq_source *source = job->source;
     enum attempt attempt;
 
-    if (!lq_best_node_query_query_one(&job->selector, job->source, &query, LQ_FETCH_SLOW_MS)) {
+    if (!lq_best_node_query_one(&job->sources, job->source, &query, LQ_FETCH_SLOW_MS)) {
         return explain_query(job);
     }
     LQ_CHECK(lq_locks_json_grants(source->call.json, &page));
@@ -160,7 +160,7 @@ static enum attempt fetch_page(struct job *job)
         (void)snprintf(job->table_id, sizeof job->table_id, "%s", page.table_id);
         job->up_to = page.up_to;
         job->as_of = lq_format_as_of(&page.sample.as_of, source->address);
-        lq_report_warnings(&job->selector, source);
+        lq_report_warnings(&job->sources, source);
     }
     attempt = advance(job, page.sample.next);
     if (attempt != RETRY) {
@@ -251,7 +251,7 @@ static enum lq_reply_force post(struct job *job)
     json_t *fields = json_pack("{ss ss*}", "by", lq_client_name_user(), "reason", job->cli->reason);
 
     lq_query_text(&query, "all", job->cli->is_all_keys ? "true" : NULL);
-    return lq_best_node_query_post(&job->selector, job->source, query.path, fields);
+    return lq_best_node_query_post(&job->sources, job->source, query.path, fields);
 }
 
 /* Handles a request that returned no counts. */
@@ -259,7 +259,7 @@ static enum attempt explain_post(struct job *job, enum lq_reply_force reply)
 {
     const struct lq_fetch_call *call = &job->source->call;
 
-    lq_best_node_query_record_failure(job->source);
+    lq_source_record_failure(job->source);
     if (call->is_denied) {
         return fail(job, FAILED, "denied", LQ_EXIT_DENIED, call->reason);
     }
@@ -362,7 +362,7 @@ static enum lq_exit release(struct job *job)
     }
     job->interrupt = (struct lq_interrupt){
         .fds = {job->signals.fd, -1}, .handle_events = handle_signals, .context = job};
-    job->selector.interrupt = &job->interrupt;
+    job->sources.interrupt = &job->interrupt;
     return send_all(job, release_some) ? report_released(job) : report_stopped(job);
 }
 
@@ -371,7 +371,7 @@ static enum lq_exit release(struct job *job)
 /* An operator who releases everything expects the keys to be usable afterward. */
 static void note_reservations(struct job *job)
 {
-    json_t *list = lq_best_node_query_reservations(&job->selector, job->source, job->cli->prefix);
+    json_t *list = lq_best_node_query_reservations(&job->sources, job->source, job->cli->prefix);
 
     job->n_reserved = json_array_size(list);
     json_decref(list);
@@ -410,12 +410,12 @@ enum lq_exit lq_cmd_force_release_bulk(const struct lq_cli *cli)
     static struct job job;
     enum lq_exit code;
 
-    if (!lq_best_node_query_init(&job.selector, cli)) {
+    if (!lq_sources_init(&job.sources, cli)) {
         return LQ_EXIT_USAGE;
     }
     job.cli = cli;
     job.up_to = cli->up_to;
-    job.selector.must_match_endpoints = true;
+    job.sources.must_match_endpoints = true;
     if (cli->prefix != NULL) {
         lq_format_append(job.scope, sizeof job.scope, " under %s", lq_format_key(cli->prefix).text);
     }
@@ -425,6 +425,6 @@ enum lq_exit lq_cmd_force_release_bulk(const struct lq_cli *cli)
     lq_release_preview_init(&job.preview);
     code = run(&job);
     lq_release_preview_done(&job.preview);
-    lq_best_node_query_done(&job.selector);
+    lq_sources_done(&job.sources);
     return code;
 }

@@ -17,7 +17,7 @@
 struct listing {
     const struct lq_cli *cli;
     const char *prefix;
-    struct lq_best_node_query selector;
+    struct lq_sources sources;
     struct lq_source *source;
     struct lq_locks_json_page page;
     char after[LQ_LOCKS_JSON_CURSOR_MAX + 1];
@@ -52,13 +52,12 @@ static bool fetch(struct listing *listing)
     for (int tries = 0; tries < 2; tries++) {
         if (listing->source == NULL) {
             listing->source =
-                lq_best_node_query_query(&listing->selector, &cheap, LQ_BEST_NODE_QUERY_BEST);
+                lq_best_node_query_run(&listing->sources, &cheap, LQ_BEST_NODE_QUERY_BEST);
         }
         if (listing->source == NULL) {
             return false;
         }
-        if (lq_best_node_query_query_one(&listing->selector, listing->source, &query,
-                                         LQ_FETCH_SLOW_MS)) {
+        if (lq_best_node_query_one(&listing->sources, listing->source, &query, LQ_FETCH_SLOW_MS)) {
             LQ_CHECK(lq_locks_json_page(listing->source->call.json, &listing->page));
             return true;
         }
@@ -105,7 +104,7 @@ static json_t *fetch_reservations(const struct listing *listing)
     return cli->after != NULL || cli->holder != NULL ||
                    json_integer_value(json_object_get(listing->source->call.json, "reserved")) == 0
                ? json_array()
-               : lq_best_node_query_reservations(&listing->selector, listing->source,
+               : lq_best_node_query_reservations(&listing->sources, listing->source,
                                                  listing->prefix);
 }
 
@@ -208,7 +207,7 @@ static enum lq_exit end_text(const struct listing *listing, const json_t *reserv
                                       : "there are more: use --all, or",
                     after);
     }
-    lq_report_warnings(&listing->selector, listing->source);
+    lq_report_warnings(&listing->sources, listing->source);
     if (reservations == NULL) {
         lq_out_warn("the reservations could not be read from %s", listing->source->address);
     }
@@ -221,7 +220,7 @@ static enum lq_exit end_text(const struct listing *listing, const json_t *reserv
 /* Finishes a partly printed listing after all nodes have stopped responding. */
 static enum lq_exit report_incomplete(const struct listing *listing)
 {
-    struct lq_report_failure failure = lq_report_explain(&listing->selector);
+    struct lq_report_failure failure = lq_report_explain(&listing->sources);
     char after[LQ_TEXT_QUOTED_MAX];
 
     if (listing->cli->json) {
@@ -246,7 +245,7 @@ static enum lq_exit list(struct listing *listing)
 
     for (bool has_next = true; has_next;) {
         if (!fetch(listing)) {
-            return listing->n_pages == 0 ? lq_report_fail(&listing->selector)
+            return listing->n_pages == 0 ? lq_report_fail(&listing->sources)
                                          : report_incomplete(listing);
         }
         has_next = print_page(listing);
@@ -282,7 +281,7 @@ enum lq_exit lq_cmd_locks(const struct lq_cli *cli)
     if (warning != NULL) {
         lq_out_note(cli, "loquet: the prefix '%s' %s", prefix, warning);
     }
-    if (!lq_best_node_query_init(&listing.selector, cli)) {
+    if (!lq_sources_init(&listing.sources, cli)) {
         return LQ_EXIT_USAGE;
     }
     listing.cli = cli;
@@ -291,6 +290,6 @@ enum lq_exit lq_cmd_locks(const struct lq_cli *cli)
     listing.unheld = json_array();
     code = list(&listing);
     json_decref(listing.unheld);
-    lq_best_node_query_done(&listing.selector);
+    lq_sources_done(&listing.sources);
     return code;
 }

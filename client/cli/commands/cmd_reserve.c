@@ -27,7 +27,7 @@ struct job {
     const char *key;
     const char *result; /* "reserved" or "unreserved" */
     char subject[1000]; /* the key or its item, in words */
-    struct lq_best_node_query selector;
+    struct lq_sources sources;
     struct lq_source *source;
     struct lq_locks_json_reserved response;
     json_t *former; /* an array with the reservation that the request replaces, or NULL */
@@ -64,7 +64,7 @@ static json_t *find_former(const struct job *job, struct lq_locks_json_reservati
     const char *item = job->cli->item != NULL ? job->cli->item : "";
     json_t *former = NULL,
            *all = shown.total > json_array_size(shown.list)
-                      ? lq_best_node_query_reservations(&job->selector, job->source, job->key)
+                      ? lq_best_node_query_reservations(&job->sources, job->source, job->key)
                       : NULL;
     const json_t *list = all != NULL ? all : shown.list;
 
@@ -93,7 +93,7 @@ static void inspect(struct job *job)
     static struct lq_locks_json_lock lock;
     const struct lq_pool_option *pool = job->cli->pool;
 
-    LQ_CHECK(lq_locks_json_lock(job->source->call.json, &lock)); /* the selector validated it */
+    LQ_CHECK(lq_locks_json_lock(job->source->call.json, &lock)); /* the sources validated it */
     json_decref(job->former);
     job->former = find_former(job, lock.reservations);
     job->other_list = lq_format_items(pool == NULL || agrees(pool, lock.items) ? NULL : lock.items);
@@ -296,7 +296,7 @@ static enum lq_reply_force post(struct job *job)
 
     lq_format_append(query.path, sizeof query.path, "%s", cli->command->name);
     lq_query_text(&query, "key", job->key);
-    return lq_best_node_query_post(&job->selector, job->source, query.path,
+    return lq_best_node_query_post(&job->sources, job->source, query.path,
                                    json_pack("{ss ss* ss* so*}", "by", lq_client_name_user(),
                                              "reason", cli->reason, "item", cli->item, "pool",
                                              pool_field(cli->pool)));
@@ -310,9 +310,9 @@ static enum lq_exit change(struct job *job)
 
     lq_query_number(&query, "limit", 1);
     do {
-        job->source = lq_best_node_query_query(&job->selector, &query, LQ_BEST_NODE_QUERY_BEST);
+        job->source = lq_best_node_query_run(&job->sources, &query, LQ_BEST_NODE_QUERY_BEST);
         if (job->source == NULL) {
-            struct lq_report_failure failure = lq_report_explain(&job->selector);
+            struct lq_report_failure failure = lq_report_explain(&job->sources);
             return fail(job, failure.result, failure.code, failure.message);
         }
         if (is_reserving(job->cli)) {
@@ -338,7 +338,7 @@ static enum lq_exit change(struct job *job)
             }
             return report_done(job);
         }
-        lq_best_node_query_record_failure(job->source);
+        lq_source_record_failure(job->source);
     } while (reply == LQ_REPLY_FORCE_UNAVAILABLE && lq_fetch_pause(until_ms, PAUSE_MS));
     return report_failure(job, reply);
 }
@@ -348,18 +348,18 @@ static enum lq_exit run(const struct lq_cli *cli, const char *result)
     static struct job job;
     enum lq_exit code;
 
-    if (!lq_best_node_query_init(&job.selector, cli)) {
+    if (!lq_sources_init(&job.sources, cli)) {
         return LQ_EXIT_USAGE;
     }
     job.cli = cli;
     job.key = cli->arguments[0];
     job.result = result;
-    job.selector.must_match_endpoints = true;
+    job.sources.must_match_endpoints = true;
     lq_reservation_format_subject(job.subject, sizeof job.subject, job.key,
                                   cli->item != NULL ? cli->item : "");
     code = change(&job);
     json_decref(job.former);
-    lq_best_node_query_done(&job.selector);
+    lq_sources_done(&job.sources);
     return code;
 }
 

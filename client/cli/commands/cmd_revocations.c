@@ -20,15 +20,15 @@ static void print_revocation(const json_t *revocation, uint64_t wall_ms)
     lq_columns_print_wrapped(stdout, 4, text);
 }
 
-static enum lq_exit list(const struct lq_cli *cli, struct lq_best_node_query *selector)
+static enum lq_exit list(const struct lq_cli *cli, struct lq_sources *sources)
 {
     struct lq_query query = lq_query_of(LQ_LOCKS_JSON_REVOCATIONS, NULL);
     const struct lq_source *source =
-        lq_best_node_query_query(selector, &query, LQ_BEST_NODE_QUERY_BEST);
+        lq_best_node_query_run(sources, &query, LQ_BEST_NODE_QUERY_BEST);
     const json_t *revocations;
     uint64_t wall_ms;
     if (source == NULL) {
-        return lq_report_fail(selector);
+        return lq_report_fail(sources);
     }
     revocations = json_object_get(source->call.json, "revocations");
     wall_ms = lq_json_number(json_object_get(source->call.json, "as_of"), "wall_ms");
@@ -42,18 +42,18 @@ static enum lq_exit list(const struct lq_cli *cli, struct lq_best_node_query *se
     }
     lq_out_line("%s, %s", lq_format_count(json_array_size(revocations), "revocation").text,
                 lq_format_as_of(&source->as_of, source->address).text);
-    lq_report_warnings(selector, source);
+    lq_report_warnings(sources, source);
     return lq_out_end();
 }
 
 enum lq_exit lq_cmd_revocations(const struct lq_cli *cli)
 {
-    static struct lq_best_node_query selector;
+    static struct lq_sources sources;
     enum lq_exit code;
-    if (!lq_best_node_query_init(&selector, cli)) {
+    if (!lq_sources_init(&sources, cli)) {
         return LQ_EXIT_USAGE;
     }
-    code = list(cli, &selector);
-    lq_best_node_query_done(&selector);
+    code = list(cli, &sources);
+    lq_sources_done(&sources);
     return code;
 }

@@ -131,7 +131,7 @@ static enum lq_exit print_json(const struct view *view)
     return lq_report_end_json(object);
 }
 
-static enum lq_exit show(struct lq_best_node_query *selector, struct view *view)
+static enum lq_exit show(struct lq_sources *sources, struct view *view)
 {
     const struct lq_cli *cli = view->cli;
     struct lq_query lock = lq_query_of(LQ_LOCKS_JSON_LOCK, cli->arguments[0]);
@@ -141,36 +141,36 @@ static enum lq_exit show(struct lq_best_node_query *selector, struct view *view)
     lq_query_number(&lock, "limit", rows);
     lq_query_number(&lock, "offset", cli->offset);
     lq_query_number(&history, "limit", rows);
-    view->source = lq_best_node_query_query(selector, &lock, LQ_BEST_NODE_QUERY_BEST);
+    view->source = lq_best_node_query_run(sources, &lock, LQ_BEST_NODE_QUERY_BEST);
     if (view->source == NULL) {
-        return lq_report_fail(selector);
+        return lq_report_fail(sources);
     }
     LQ_CHECK(lq_locks_json_lock(view->source->call.json, &view->lock));
     (void)snprintf(view->history_source.address, sizeof view->history_source.address, "%s",
                    view->source->address);
-    if (lq_best_node_query_query_one(selector, &view->history_source, &history, LQ_FETCH_MS)) {
+    if (lq_best_node_query_one(sources, &view->history_source, &history, LQ_FETCH_MS)) {
         LQ_CHECK(lq_locks_json_history(view->history_source.call.json, &view->history));
     }
     if (cli->json) {
         return print_json(view);
     }
     print_text(view);
-    lq_report_warnings(selector, view->source);
+    lq_report_warnings(sources, view->source);
     return lq_out_end();
 }
 
 enum lq_exit lq_cmd_show(const struct lq_cli *cli)
 {
-    static struct lq_best_node_query selector;
+    static struct lq_sources sources;
     static struct view view;
     enum lq_exit code;
 
-    if (!lq_best_node_query_init(&selector, cli)) {
+    if (!lq_sources_init(&sources, cli)) {
         return LQ_EXIT_USAGE;
     }
     view.cli = cli;
-    code = show(&selector, &view);
+    code = show(&sources, &view);
     lq_fetch_done(&view.history_source.call);
-    lq_best_node_query_done(&selector);
+    lq_sources_done(&sources);
     return code;
 }

@@ -27,7 +27,7 @@
 
 struct top {
     const struct lq_cli *cli;
-    struct lq_best_node_query selector;
+    struct lq_sources sources;
     const struct lq_source *source; /* the node that `view` came from */
     struct lq_top_view view;
     json_t *activity, *queues, *oldest, *status; /* the responses that `view` points into */
@@ -48,7 +48,7 @@ static json_t *fetch_list(const struct top *top, struct lq_source *source, const
     rows = top->cli->rows != 0 ? top->cli->rows : rows;
     lq_query_text(&query, "sort", sort);
     lq_query_number(&query, "limit", rows < LQ_LOCKS_JSON_ROWS_MAX ? rows : LQ_LOCKS_JSON_ROWS_MAX);
-    return lq_best_node_query_query_one(&top->selector, source, &query, LIST_MS)
+    return lq_best_node_query_one(&top->sources, source, &query, LIST_MS)
                ? json_incref(source->call.json)
                : NULL;
 }
@@ -65,7 +65,7 @@ static json_t *fetch_status(const struct top *top, const struct lq_source *sourc
         source->state == LQ_SOURCE_ABANDONED) {
         return NULL;
     }
-    http = lq_fetch_new(top->selector.interrupt);
+    http = lq_fetch_new(top->sources.interrupt);
     lq_fetch_begin(http, source->address, "/v1/status", &call);
     status =
         lq_fetch_next(http, LQ_NEVER) != NULL && call.status == 200 ? json_incref(call.json) : NULL;
@@ -123,7 +123,7 @@ static void refresh(struct top *top, size_t rows)
     struct lq_source *source;
 
     top->queried_ms = lq_time_now_ms();
-    source = lq_best_node_query_query(&top->selector, &query, LQ_BEST_NODE_QUERY_BEST);
+    source = lq_best_node_query_run(&top->sources, &query, LQ_BEST_NODE_QUERY_BEST);
     if (source != NULL) {
         json_t *activity = json_incref(source->call.json);
         json_t *queues = fetch_list(top, source, "waiters", rows);
@@ -194,7 +194,7 @@ static enum lq_exit run_on_screen(struct top *top)
                            lq_kernel_explain(LQ_KERNEL_SIGNALFD, errno));
     }
     top->interrupt = (struct lq_interrupt){.handle_events = handle_events, .context = top};
-    top->selector.interrupt = &top->interrupt;
+    top->sources.interrupt = &top->interrupt;
     draw(top);
     while (handle_events(top)) {
         struct pollfd fds[] = {{.fd = top->interrupt.fds[0], .events = POLLIN},
@@ -259,7 +259,7 @@ static enum lq_exit print_json(const struct top *top)
 static enum lq_exit print(const struct top *top)
 {
     if (top->is_lost) {
-        return lq_report_fail(&top->selector);
+        return lq_report_fail(&top->sources);
     }
     if (top->cli->json) {
         return print_json(top);
@@ -292,19 +292,19 @@ enum lq_exit lq_cmd_top(const struct lq_cli *cli)
     static struct top top;
     enum lq_exit code;
 
-    if (!lq_best_node_query_init(&top.selector, cli)) {
+    if (!lq_sources_init(&top.sources, cli)) {
         return LQ_EXIT_USAGE;
     }
     top.cli = cli;
     refresh(&top, ROWS);
     if (top.is_lost) {
-        code = lq_report_fail(&top.selector);
+        code = lq_report_fail(&top.sources);
     } else if (!cli->json && cli->count == 0 && lq_screen_is_possible()) {
         code = run_on_screen(&top);
     } else {
         code = run_in_lines(&top);
     }
     free_responses(&top);
-    lq_best_node_query_done(&top.selector);
+    lq_sources_done(&top.sources);
     return code;
 }

@@ -19,8 +19,8 @@
 #define HISTORIES_MAX (3 * LQ_ENDPOINTS_MAX)
 
 struct inquiry {
-    struct lq_best_node_query selector;
-    /* The node that reported the lock state in `lock`. It is copied out of `selector`, so that
+    struct lq_sources sources;
+    /* The node that reported the lock state in `lock`. It is copied out of `sources`, so that
      * later queries do not change it. */
     struct lq_source best;
     json_t *responses; /* keeps alive the JSON that the other fields point into */
@@ -34,20 +34,20 @@ struct inquiry {
 
 static bool fetch_lock(struct inquiry *inquiry)
 {
-    struct lq_best_node_query *selector = &inquiry->selector;
+    struct lq_sources *sources = &inquiry->sources;
     struct lq_query query = lq_query_of(LQ_LOCKS_JSON_LOCK, inquiry->facts.key);
     const struct lq_source *best;
 
     lq_query_number(&query, "token", inquiry->facts.token);
-    best = lq_best_node_query_query(selector, &query, LQ_BEST_NODE_QUERY_ALL);
+    best = lq_best_node_query_run(sources, &query, LQ_BEST_NODE_QUERY_ALL);
     if (best == NULL) {
         return false;
     }
     inquiry->best = *best;
     LQ_CHECK(json_array_append(inquiry->responses, best->call.json) == 0);
     LQ_CHECK(lq_locks_json_lock(best->call.json, &inquiry->lock));
-    for (size_t i = 0; i < selector->n; i++) {
-        struct lq_source *source = &selector->items[i];
+    for (size_t i = 0; i < sources->n; i++) {
+        struct lq_source *source = &sources->items[i];
         if (lq_best_node_query_are_unrelated(best, source)) {
             source->state = LQ_SOURCE_FOREIGN;
             (void)snprintf(source->call.reason, sizeof source->call.reason,
@@ -66,10 +66,10 @@ static void fetch_histories(struct inquiry *inquiry, uint64_t token, const char 
     lq_query_number(&query, "limit", LQ_LOCKS_JSON_ROWS_MAX);
     lq_query_number(&query, "token", token);
     lq_query_text(&query, "lost", lost);
-    (void)lq_best_node_query_query(&inquiry->selector, &query, LQ_BEST_NODE_QUERY_AGAIN);
+    (void)lq_best_node_query_run(&inquiry->sources, &query, LQ_BEST_NODE_QUERY_AGAIN);
     facts->n_unreached = 0;
-    for (size_t i = 0; i < inquiry->selector.n; i++) {
-        const struct lq_source *source = &inquiry->selector.items[i];
+    for (size_t i = 0; i < inquiry->sources.n; i++) {
+        const struct lq_source *source = &inquiry->sources.items[i];
         if (source->state != LQ_SOURCE_ANSWERED) {
             facts->n_unreached += source->state != LQ_SOURCE_FOREIGN;
             continue;
@@ -110,10 +110,10 @@ static bool inquire(struct inquiry *inquiry)
     return true;
 }
 
-static bool has_late_node(const struct lq_best_node_query *selector)
+static bool has_late_node(const struct lq_sources *sources)
 {
-    for (size_t i = 0; i < selector->n; i++) {
-        if (selector->items[i].state == LQ_SOURCE_ABANDONED) {
+    for (size_t i = 0; i < sources->n; i++) {
+        if (sources->items[i].state == LQ_SOURCE_ABANDONED) {
             return true;
         }
     }
@@ -124,7 +124,7 @@ static bool has_late_node(const struct lq_best_node_query *selector)
 
 static enum lq_exit print_text(const struct inquiry *inquiry)
 {
-    const struct lq_best_node_query *selector = &inquiry->selector;
+    const struct lq_sources *sources = &inquiry->sources;
     enum lq_exit written;
 
     (void)puts(inquiry->loss.sentence);
@@ -133,23 +133,23 @@ static enum lq_exit print_text(const struct inquiry *inquiry)
     if (!inquiry->best.as_of.is_ready) {
         lq_out_warn("%s", lq_format_outdated(&inquiry->best.as_of).text);
     }
-    for (size_t i = 0; i < selector->n; i++) {
-        if (selector->items[i].state != LQ_SOURCE_ANSWERED) {
-            lq_out_note(selector->cli, "loquet: ignoring %s: %s", selector->items[i].address,
-                        selector->items[i].call.reason);
+    for (size_t i = 0; i < sources->n; i++) {
+        if (sources->items[i].state != LQ_SOURCE_ANSWERED) {
+            lq_out_note(sources->cli, "loquet: ignoring %s: %s", sources->items[i].address,
+                        sources->items[i].call.reason);
         }
     }
     return written;
 }
 
-static json_t *left_out(const struct lq_best_node_query *selector)
+static json_t *left_out(const struct lq_sources *sources)
 {
     json_t *list = json_array();
-    for (size_t i = 0; i < selector->n; i++) {
-        if (selector->items[i].state != LQ_SOURCE_ANSWERED) {
+    for (size_t i = 0; i < sources->n; i++) {
+        if (sources->items[i].state != LQ_SOURCE_ANSWERED) {
             json_t *node = json_object();
-            lq_json_set_text(node, "admin", selector->items[i].address);
-            lq_json_set_text(node, "reason", selector->items[i].call.reason);
+            lq_json_set_text(node, "admin", sources->items[i].address);
+            lq_json_set_text(node, "reason", sources->items[i].call.reason);
             (void)json_array_append_new(list, node);
         }
     }
@@ -168,7 +168,7 @@ static enum lq_exit print_json(const struct inquiry *inquiry)
     const struct lq_loss_reason *loss = &inquiry->loss;
     const json_t *holding = json_object_get(inquiry->best.call.json, "holding");
     json_t *object =
-        lq_report_object(inquiry->selector.cli, lq_loss_reason_code(loss->end), &inquiry->best);
+        lq_report_object(inquiry->sources.cli, lq_loss_reason_code(loss->end), &inquiry->best);
 
     lq_json_set_text(object, "key", inquiry->facts.key);
     if (loss->token != 0) {
@@ -185,7 +185,7 @@ static enum lq_exit print_json(const struct inquiry *inquiry)
     set_event(object, "other_loss", loss->other_loss);
     set_event(object, "next", loss->next);
     lq_report_set_reservations(object, inquiry->lock.reservations);
-    lq_json_set(object, "left_out", left_out(&inquiry->selector));
+    lq_json_set(object, "left_out", left_out(&inquiry->sources));
     if (loss->end == LQ_LOSS_REASON_UNKNOWN) {
         lq_json_set_number(object, "exit", LQ_EXIT_UNKNOWN);
     }
@@ -200,14 +200,14 @@ static enum lq_exit explain(struct inquiry *inquiry)
     enum lq_exit written;
 
     if (has_response && inquiry->loss.end == LQ_LOSS_REASON_UNKNOWN &&
-        has_late_node(&inquiry->selector)) {
-        inquiry->selector.waits_for_all = true;
+        has_late_node(&inquiry->sources)) {
+        inquiry->sources.waits_for_all = true;
         has_response = inquire(inquiry);
     }
     if (!has_response) {
-        return lq_report_fail(&inquiry->selector);
+        return lq_report_fail(&inquiry->sources);
     }
-    written = inquiry->selector.cli->json ? print_json(inquiry) : print_text(inquiry);
+    written = inquiry->sources.cli->json ? print_json(inquiry) : print_text(inquiry);
     return inquiry->loss.end == LQ_LOSS_REASON_UNKNOWN ? LQ_EXIT_UNKNOWN : written;
 }
 
@@ -219,12 +219,12 @@ enum lq_exit lq_cmd_why(const struct lq_cli *cli)
     inquiry.facts = (struct lq_loss_reason_facts){
         .key = cli->arguments[0], .lock = &inquiry.lock, .histories = inquiry.histories};
     if (!lq_single_request_parse_token(cli, &inquiry.facts.token) ||
-        !lq_best_node_query_init(&inquiry.selector, cli)) {
+        !lq_sources_init(&inquiry.sources, cli)) {
         return LQ_EXIT_USAGE;
     }
     inquiry.responses = json_array();
     code = explain(&inquiry);
     json_decref(inquiry.responses);
-    lq_best_node_query_done(&inquiry.selector);
+    lq_sources_done(&inquiry.sources);
     return code;
 }

@@ -14,14 +14,13 @@
 
 /* ---- Failed queries. */
 
-static void explain_no_response(const struct lq_best_node_query *selector,
-                                struct lq_report_failure *failure)
+static void explain_no_response(const struct lq_sources *sources, struct lq_report_failure *failure)
 {
     size_t n_named = 0;
 
     APPEND(failure, "no admin port returned a result (");
-    for (size_t i = 0; i < selector->n && n_named < NAMED_MAX; i++) {
-        const struct lq_source *source = &selector->items[i];
+    for (size_t i = 0; i < sources->n && n_named < NAMED_MAX; i++) {
+        const struct lq_source *source = &sources->items[i];
         if (source->state > LQ_SOURCE_ANSWERED) {
             APPEND(failure, "%s%s: %s", n_named++ == 0 ? "" : "; ", source->address,
                    source->call.reason);
@@ -29,38 +28,38 @@ static void explain_no_response(const struct lq_best_node_query *selector,
     }
     APPEND(
         failure, "). %s",
-        selector->evidence.is_guessing && selector->must_match_endpoints
+        sources->evidence.is_guessing && sources->must_match_endpoints
             ? "The endpoints respond, so set --admin or LOQUET_ADMIN to the nodes' admin addresses"
             : "Check --admin or LOQUET_ADMIN, and that loquetd is running; its admin port is 7313 "
               "by default");
 }
 
-struct lq_report_failure lq_report_explain(const struct lq_best_node_query *selector)
+struct lq_report_failure lq_report_explain(const struct lq_sources *sources)
 {
     struct lq_report_failure failure = {"unreachable", LQ_EXIT_UNAVAILABLE, ""};
-    const struct lq_source *worst = &selector->items[0];
-    const char *endpoints = selector->cli->endpoints.text;
+    const struct lq_source *worst = &sources->items[0];
+    const char *endpoints = sources->cli->endpoints.text;
 
-    for (size_t i = 1; i < selector->n; i++) {
-        worst = selector->items[i].state > worst->state ? &selector->items[i] : worst;
+    for (size_t i = 1; i < sources->n; i++) {
+        worst = sources->items[i].state > worst->state ? &sources->items[i] : worst;
     }
-    if (selector->evidence.ping == LQ_PING_TLS_REJECTED) {
+    if (sources->evidence.ping == LQ_PING_TLS_REJECTED) {
         failure = (struct lq_report_failure){"denied", LQ_EXIT_DENIED, ""};
-        APPEND(&failure, "%.300s: %s%s%s", endpoints, selector->probe_error,
-               lq_cli_tls_advice(selector->cli),
-               selector->cli->command->group == LQ_CLI_CLUSTER
+        APPEND(&failure, "%.300s: %s%s%s", endpoints, sources->probe_error,
+               lq_cli_tls_advice(sources->cli),
+               sources->cli->command->group == LQ_CLI_CLUSTER
                    ? ". To use an admin address directly, pass --admin without --endpoints"
                    : "");
     } else if (worst->state == LQ_SOURCE_DENIED) {
         failure = (struct lq_report_failure){"denied", LQ_EXIT_DENIED, ""};
         APPEND(&failure, "%.300s: %s%s", worst->address, worst->call.reason,
-               lq_cli_tls_advice(selector->cli));
-    } else if (selector->probe_error[0] != '\0') {
+               lq_cli_tls_advice(sources->cli));
+    } else if (sources->probe_error[0] != '\0') {
         APPEND(&failure,
                "no server responds at the endpoints %.300s (%s), so it is unknown whether the "
                "admin address %s belongs to them. Check --endpoints or LOQUET_ENDPOINTS%s",
-               endpoints, selector->probe_error, worst->address,
-               selector->cli->command->group == LQ_CLI_CLUSTER ? ", or pass --admin" : "");
+               endpoints, sources->probe_error, worst->address,
+               sources->cli->command->group == LQ_CLI_CLUSTER ? ", or pass --admin" : "");
     } else if (worst->state == LQ_SOURCE_FOREIGN) {
         failure = (struct lq_report_failure){"other_server", LQ_EXIT_REFUSED, ""};
         APPEND(&failure,
@@ -75,32 +74,32 @@ struct lq_report_failure lq_report_explain(const struct lq_best_node_query *sele
         failure = (struct lq_report_failure){"invalid", LQ_EXIT_USAGE, ""};
         APPEND(&failure, "%s rejected the query: %s", worst->address, worst->call.reason);
     } else {
-        explain_no_response(selector, &failure);
+        explain_no_response(sources, &failure);
     }
     return failure;
 }
 
-enum lq_exit lq_report_fail(const struct lq_best_node_query *selector)
+enum lq_exit lq_report_fail(const struct lq_sources *sources)
 {
-    struct lq_report_failure failure = lq_report_explain(selector);
-    return lq_out_fail(selector->cli, failure.result, failure.code, "%s", failure.message);
+    struct lq_report_failure failure = lq_report_explain(sources);
+    return lq_out_fail(sources->cli, failure.result, failure.code, "%s", failure.message);
 }
 
 /* ---- Successful queries. */
 
-void lq_report_warnings(const struct lq_best_node_query *selector, const struct lq_source *source)
+void lq_report_warnings(const struct lq_sources *sources, const struct lq_source *source)
 {
-    if (selector->cli->json) {
+    if (sources->cli->json) {
         return;
     }
     (void)fflush(stdout);
     if (!source->as_of.is_ready) {
         lq_out_warn("%s", lq_format_outdated(&source->as_of).text);
     }
-    for (size_t i = 0; i < selector->n; i++) {
-        if (lq_best_node_query_are_unrelated(source, &selector->items[i])) {
+    for (size_t i = 0; i < sources->n; i++) {
+        if (lq_best_node_query_are_unrelated(source, &sources->items[i])) {
             lq_out_warn("ignoring %s: it is not in the same cluster as %s",
-                        selector->items[i].address, source->address);
+                        sources->items[i].address, source->address);
         }
     }
 }

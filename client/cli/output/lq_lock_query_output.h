@@ -11,14 +11,14 @@ struct lq_report_failure {
 };
 
 /* Describes why the last query got no response, and what the user can do about it. */
-struct lq_report_failure lq_report_explain(const struct lq_best_node_query *selector);
+struct lq_report_failure lq_report_explain(const struct lq_sources *sources);
 
 /* Prints the failure from lq_report_explain and returns its exit code. */
-enum lq_exit lq_report_fail(const struct lq_best_node_query *selector);
+enum lq_exit lq_report_fail(const struct lq_sources *sources);
 
 /* Warns if the response from `source` may be stale, or if servers of another cluster also
  * responded. Prints nothing in JSON mode. */
-void lq_report_warnings(const struct lq_best_node_query *selector, const struct lq_source *source);
+void lq_report_warnings(const struct lq_sources *sources, const struct lq_source *source);
 
 /* Creates a result object (lq_out_object) with the fields "admin", "as_of" and "outdated" for the
  * response from `source`. The caller owns the object. */
