@@ -14,7 +14,7 @@ target_link_libraries(lq_cli_core PUBLIC lq_common loquet_client
 add_executable(loquet
     lq_exit.c lq_signals.c main.c admin/lq_admin_port_match.c admin/lq_best_node_query.c admin/lq_change_failure.c
     admin/lq_cluster_join.c admin/lq_fetch.c admin/lq_member_change.c admin/lq_member_rejoin.c admin/lq_status_poll.c
-    admin/lq_admin_target.c admin/lq_host_cache.c admin/lq_transfer.c
+    admin/lq_admin_evidence.c admin/lq_admin_target.c admin/lq_host_cache.c admin/lq_sources.c admin/lq_transfer.c
     commands/cmd_acquire.c commands/cmd_bench.c commands/cmd_check.c commands/cmd_cluster.c commands/cmd_cluster_init.c
     commands/cmd_completion.c
     commands/cmd_fence.c commands/cmd_force_release.c commands/cmd_force_release_bulk.c commands/cmd_help.c

@@ -1,4 +1,4 @@
-/* Decides which admin addresses a command may use, from the evidence that lq_best_node_query.h has
+/* Decides which admin addresses a command may use, from the evidence that lq_admin_evidence.h has
  * gathered. `loquet help configuration` has the same table for users. No I/O. */
 #ifndef LQ_ADMIN_CHOICE_H
 #define LQ_ADMIN_CHOICE_H

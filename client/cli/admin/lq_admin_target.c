@@ -1,6 +1,7 @@
 /* Carries out the decisions of lq_admin_choice.h, and words their warnings. */
 #include "lq_admin_target.h"
 
+#include "lq_admin_evidence.h"
 #include "lq_format.h"
 #include "lq_host_cache.h"
 #include "lq_output.h"
