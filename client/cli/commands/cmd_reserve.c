@@ -93,7 +93,7 @@ static void inspect(struct job *job)
     static struct lq_locks_json_lock lock;
     const struct lq_pool_option *pool = job->cli->pool;
 
-    LQ_CHECK(lq_locks_json_lock(job->source->call.json, &lock)); /* the sources validated it */
+    LQ_CHECK(lq_locks_json_lock(job->source->call.json, &lock)); /* the query validated it */
     json_decref(job->former);
     job->former = find_former(job, lock.reservations);
     job->other_list = lq_format_items(pool == NULL || agrees(pool, lock.items) ? NULL : lock.items);

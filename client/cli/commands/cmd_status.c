@@ -7,17 +7,41 @@
 
 #include <inttypes.h>
 
-static const struct lq_column columns[] = {
-    {"ADMIN", false},      {"NODE", true},    {"NAME", false},  {"ROLE", false},
-    {"TERM", true},        {"LEADER", true},  {"READY", false}, {"COMMIT", true},
-    {"APPLIED", true},     {"MEMBERS", true}, {"KEYS", true},   {"WAITERS", true},
-    {"CONNECTIONS", true},
+enum column {
+    ADMIN,
+    NODE,
+    NAME,
+    ROLE,
+    TERM,
+    LEADER,
+    READY,
+    COMMIT,
+    APPLIED,
+    MEMBERS,
+    KEYS,
+    WAITERS,
+    CONNECTIONS,
+    N_COLUMNS,
 };
 
-#define N_COLUMNS (sizeof columns / sizeof *columns)
+static const struct lq_column columns[N_COLUMNS] = {
+    [ADMIN] = {"ADMIN", false},
+    [NODE] = {"NODE", true},
+    [NAME] = {"NAME", false},
+    [ROLE] = {"ROLE", false},
+    [TERM] = {"TERM", true},
+    [LEADER] = {"LEADER", true},
+    [READY] = {"READY", false},
+    [COMMIT] = {"COMMIT", true},
+    [APPLIED] = {"APPLIED", true},
+    [MEMBERS] = {"MEMBERS", true},
+    [KEYS] = {"KEYS", true},
+    [WAITERS] = {"WAITERS", true},
+    [CONNECTIONS] = {"CONNECTIONS", true},
+};
 
-/* Indexes of the columns that do not apply to a standalone server. */
-static const size_t cluster_only_columns[] = {1, 4, 5, 7, 8, 9};
+/* The columns that do not apply to a standalone server. */
+static const enum column cluster_only_columns[] = {NODE, TERM, LEADER, COMMIT, APPLIED, MEMBERS};
 
 static enum lq_exit code_of(const struct lq_status_poll *view)
 {
@@ -33,25 +57,26 @@ static enum lq_exit code_of(const struct lq_status_poll *view)
 static void fill_row(const struct lq_health_node *node, struct lq_row *row)
 {
     const struct lq_reply_status *status = &node->status;
-    const uint64_t counts[] = {status->commit_index, status->applied_index, status->n_members,
-                               status->keys,         status->waiters,       status->connections};
-    lq_columns_set(row->cells[0], "%s", node->admin);
+    lq_columns_set(row->cells[ADMIN], "%s", node->admin);
     if (node->json == NULL) {
         lq_columns_set(row->note, "%s", node->reason);
         return;
     }
-    lq_columns_set(row->cells[1], "%" PRIu32, status->node);
-    lq_columns_set(row->cells[2], "%s", status->name);
-    lq_columns_set(row->cells[3], "%s", status->role);
-    lq_columns_set(row->cells[4], "%" PRIu64, status->term);
-    lq_columns_set(row->cells[5], "-");
+    lq_columns_set(row->cells[NODE], "%" PRIu32, status->node);
+    lq_columns_set(row->cells[NAME], "%s", status->name);
+    lq_columns_set(row->cells[ROLE], "%s", status->role);
+    lq_columns_set(row->cells[TERM], "%" PRIu64, status->term);
+    lq_columns_set(row->cells[LEADER], "-");
     if (status->leader != 0) {
-        lq_columns_set(row->cells[5], "%" PRIu32, status->leader);
+        lq_columns_set(row->cells[LEADER], "%" PRIu32, status->leader);
     }
-    lq_columns_set(row->cells[6], "%s", status->is_ready ? "yes" : "no");
-    for (size_t i = 0; i < sizeof counts / sizeof *counts; i++) {
-        lq_columns_set(row->cells[7 + i], "%" PRIu64, counts[i]);
-    }
+    lq_columns_set(row->cells[READY], "%s", status->is_ready ? "yes" : "no");
+    lq_columns_set(row->cells[COMMIT], "%" PRIu64, status->commit_index);
+    lq_columns_set(row->cells[APPLIED], "%" PRIu64, status->applied_index);
+    lq_columns_set(row->cells[MEMBERS], "%zu", status->n_members);
+    lq_columns_set(row->cells[KEYS], "%" PRIu64, status->keys);
+    lq_columns_set(row->cells[WAITERS], "%" PRIu64, status->waiters);
+    lq_columns_set(row->cells[CONNECTIONS], "%" PRIu64, status->connections);
     for (size_t i = 0;
          status->is_standalone && i < sizeof cluster_only_columns / sizeof *cluster_only_columns;
          i++) {
