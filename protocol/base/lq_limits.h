@@ -120,15 +120,6 @@
  * thousand queries. So a response omits the names if its connection has this many bytes unsent. */
 #define LQ_UNSENT_FOR_ITEMS_MAX (128 << 10)
 
-/* The server stops reading from a connection when the client has this many bytes of unread
- * responses. */
-#define LQ_UNREAD_BYTES_DEFAULT (UINT64_C(64) << 20)
-
-/* When the unread responses of all connections exceed this size, the server stops reading from
- * every client that is not reading its responses. Otherwise many stalled clients could exhaust
- * memory while each stays under the per-connection limit. */
-#define LQ_UNREAD_TOTAL_DEFAULT (UINT64_C(1) << 30)
-
 /* The server stops reading from a client that has too many unread responses. If that pause lasts
  * this many seconds, the server closes the connection. */
 #define LQ_UNREAD_TIMEOUT_S_DEFAULT 30

@@ -74,6 +74,7 @@ static const struct lq_option options[] = {
     BYTES("max-unread-bytes", LQ_GROUP_LIMITS, "64M", 4096, BYTES_MAX, max_unread_bytes,
           "stop reading a client's requests while this many bytes of responses are waiting for it "
           "to read them"),
+    /* Otherwise many stalled clients could exhaust memory while each stays under its own limit. */
     BYTES("max-unread-total-bytes", LQ_GROUP_LIMITS, "1G", 4096, BYTES_MAX, max_unread_total_bytes,
           "limit on the unread responses of all clients together; above it, every client with "
           "unread responses is paused"),
