@@ -3,7 +3,7 @@
  * To add a counter, count the event in its component: lq_hub_counters, lq_monitor_counts,
  * lq_disk_counters, lq_replica_status or lq_link_status. Report it here and in openapi.yaml, and
  * update the expected status in test_admin.c. lq_server.c also logs the hub's counters. A metric
- * goes into lq_admin_metrics.c. */
+ * goes into lq_admin_metrics.c. Then regenerate docs/reference with deploy/site/reference.py. */
 #include "lq_admin_reports.h"
 #include "lq_admin_warnings.h"
 #include "lq_limits.h"

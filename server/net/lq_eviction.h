@@ -1,4 +1,5 @@
-/* The eviction policy for unauthenticated connections (no I/O, no clock).
+/* The eviction policy for unauthenticated connections (no I/O, no clock). Because a set groups its
+ * members by source, it also serves as a fair queue: see the end of this file.
  *
  * A port keeps the connections that it may close in an eviction set. When the port is full and a
  * new connection is waiting, it closes the victim: the oldest member from the source address that

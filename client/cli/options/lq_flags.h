@@ -3,7 +3,8 @@
  *
  * A new option needs a row in lq_flags.c, a field in lq_cli.h, a place in the sets of the commands
  * that take it, and a test in tests/clients/cli. A new command needs a row in lq_command_table.c
- * and a file in client/cli/commands. */
+ * and a file in client/cli/commands. After either, regenerate docs/reference with
+ * deploy/site/reference.py. */
 #ifndef LQ_FLAGS_H
 #define LQ_FLAGS_H
 
