@@ -17,7 +17,10 @@ public final class Campaign extends Operation<Lease> {
 
     /** Returns the terms of a campaign. Its wait is unlimited, because a new acquire joins the end of the queue. */
     public static Terms terms(long leaseMs, long maxHoldMs, byte[] value) {
-        return new Terms(Terms.UNLIMITED, leaseMs, 1, true, value, false, maxHoldMs, Pool.NONE, MinHold.NONE);
+        int limit = 1;
+        boolean renews = true;
+        boolean namesHolder = false;
+        return new Terms(Terms.UNLIMITED, leaseMs, limit, renews, value, namesHolder, maxHoldMs, Pool.NONE, MinHold.NONE);
     }
 
     @Override
