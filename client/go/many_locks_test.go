@@ -114,7 +114,8 @@ func TestALockTakesAWatchThatBecomesFree(t *testing.T) {
 func TestObserversTakeTheWatchesOfLocks(t *testing.T) {
 	const limit = 10
 	c, _ := setUp(t, "--max-watches-per-connection", fmt.Sprint(limit))
-	locks := acquireMany(t, c, limit+2)
+	locks := acquireMany(t, c, limit+1) // A further lock would be refused too, or wait, depending on when it asks.
+	inspect(t, c, "the server has refused a watch", func(rt *router) bool { return rt.notice.limit == limit })
 	inspect(t, c, "the locks use all watches", hasWatches(limit, 0))
 	var observers []*Observer
 	for i := 0; i < limit; i++ {
