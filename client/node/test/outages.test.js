@@ -3,6 +3,7 @@
 
 const assert = require('node:assert/strict');
 const { once } = require('node:events');
+const net = require('node:net');
 const test = require('node:test');
 const { Entry, Heap } = require('../lib/heap');
 const { RENEWALS_MAX } = require('../lib/limits');
@@ -66,6 +67,25 @@ test('releases during and after close outlast an outage, but that of a bare toke
   await assert.rejects(client.release('b', after.token), { code: 'LOQUET_CLOSED' });
   server.setAvailable(true);
   await until(() => server.holders().length === 0);
+});
+
+test('a hedge uses an idle connection that responds to a ping, if new ones fail', async (t) => {
+  const { port } = await serve(t);
+  let carrier; // the connection that carried the release, and will carry the renewal
+  const proxy = net.createServer((near) => {
+    const far = net.connect(port, '127.0.0.1');
+    for (const socket of [near, far]) t.after(() => socket.destroy());
+    near.on('error', () => {}).pipe(far.on('error', () => {})).pipe(near);
+    near.on('data', (bytes) => bytes.includes('other') && (carrier = near));
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => proxy.close());
+  const client = open(t, `127.0.0.1:${proxy.address().port}`);
+  const lock = await client.acquire('k', { lease: 200_000, renew: false });
+  await client.using('other', { wait: 30_000 }, () => {}); // A wait has a connection of its own, which then stays idle.
+  proxy.removeAllListeners('connection').on('connection', (near) => near.destroy());
+  carrier.unpipe();
+  await lock.renew();
 });
 
 test('a background release does not keep the process alive', async (t) => {

@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import loquet
+from loquet._client import _recent_pins
 from loquet._limits import IDLE_COPIES_MAX
 from support import Case, until
 
@@ -117,6 +118,28 @@ class Pickling(Case):
 
         kept = []
         asyncio.run(main())
+
+    def test_the_traceback_of_an_interrupted_acquire_keeps_no_copy_connected(self):
+        def interrupt(client):
+            driver = client._running("held")[0]
+            try:
+                with mock.patch.object(type(driver), "call", side_effect=KeyboardInterrupt):
+                    client.lock("held")
+            except KeyboardInterrupt as error:
+                return driver, error
+
+        async def cancel(client):
+            driver = client._running()[0]
+            asyncio.get_running_loop().call_soon(asyncio.current_task().cancel)
+            try:
+                await client.lock("held", wait=30)
+            except asyncio.CancelledError as error:
+                return driver, error
+
+        with self.other.lock("held"):
+            kept = [interrupt(copy.copy(self.other)), asyncio.run(cancel(copy.copy(loquet.AsyncClient(self.endpoint))))]
+        _recent_pins.clear()  # as when newer copies have taken their places
+        self.assertEqual([driver.pin() for driver, _ in kept], [None, None])
 
     def test_copies_in_lasting_use_stop_reconnecting(self):
         copies = [copy.copy(self.other) for _ in range(IDLE_COPIES_MAX + 1)]

@@ -106,6 +106,17 @@ async def slow_server(s):
     await until("the end of the redials", lambda: all(conn.closed for conn in redials), SLACK)
 
 
+@case("With TLS, redials are at most 2 s apart, and bounded too")
+async def slow_handshakes(s):
+    client, node = await behind_balancers(s, "b" * 99, tls=1)
+    node.reads_after = 60
+    client.acquire(wait=60)
+    await until("two redials", lambda: len(s.connections) > 2)  # The first also waits while a runtime loads its TLS code.
+    between("the second redial came", s.connections[2].opened - s.connections[1].opened, 2, 2)
+    await client.acquire("urgent", wait=3).gives("unavailable")  # It has time for a dozen more.
+    need(len(s.connections) == 1 + REDIALS, f"the client made {len(s.connections) - 1} redials", Late)
+
+
 @case("After losing a TLS connection, each dial gets half of the time left, so that a reconnect storm does not multiply", stops=(0, 1))
 async def storm(s, stops):
     client, node = await behind_balancers(s, "b" * 99, tls=1)

@@ -14,6 +14,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.Properties;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
@@ -51,6 +52,30 @@ class ClientIT {
         awaitCounts(other, "job", 0, 0);
         assertTrue(System.nanoTime() - start >= 300_000_000);
         assertFalse(lock.awaitLoss(Duration.ZERO));
+    }
+
+    /** Java 17 cannot replace its resolver, so the exception comes from a property that every lookup reads. */
+    @Test
+    void aResolverThatThrowsFailsOnlyTheCallsOfThatTime() throws Exception {
+        Properties real = System.getProperties();
+        System.setProperties(new Properties(real) {
+            private static final long serialVersionUID = 1;
+
+            @Override
+            public String getProperty(String name) {
+                if ("jdk.net.hosts.file".equals(name)) {
+                    throw new IllegalStateException("no network");
+                }
+                return super.getProperty(name);
+            }
+        });
+        try (LoquetClient byName = Support.builder().endpoints(server.endpoint().replace("127.0.0.1", "localhost")).build()) {
+            assertContains("no network", assertThrows(UnavailableException.class, () -> byName.lock("job")).getMessage());
+            System.setProperties(real);
+            byName.lock("job", PATIENT).release();
+        } finally {
+            System.setProperties(real);
+        }
     }
 
     @Test
