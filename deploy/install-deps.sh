@@ -44,9 +44,24 @@ die() {
     exit 1
 }
 
-# logged COMMAND...: shows the command's output only if it fails. It gets no input, which may be the user's next commands.
+# Reports the log's last line every 10 s, until the input ends.
+show_progress() {
+    local last
+    while read -r -t 10 || [ $? -gt 128 ]; do
+        last=$(tail -c 1000 "$scratch/log" | tr '\r' '\n' | grep -a '[[:alnum:]]' | tail -1) || true
+        log "still working after $SECONDS s${last:+: ${last:0:100}}"
+    done
+}
+
+# with_progress COMMAND...: sends the command's output to $scratch/log. It gets no input, which may be the user's next commands.
+with_progress() {
+    # Only the subshell holds the pipe, so a daemon that the command leaves behind cannot keep it open.
+    { "$@" </dev/null >"$scratch/log" 2>&1 || exit; } | show_progress
+}
+
+# logged COMMAND...: like with_progress, and shows the end of the output if the command fails.
 logged() {
-    "$@" </dev/null >"$scratch/log" 2>&1 || { tail -20 "$scratch/log" >&2 && false; }
+    with_progress "$@" || { tail -20 "$scratch/log" >&2 && false; }
 }
 
 # become_root PACKAGE...: sets $root to the prefix that runs a command as root, or fails. A user who may not use sudo is

@@ -40,7 +40,7 @@ missing_of() {
 }
 
 update_lists() {
-    if ! "${root[@]}" apt-get update -o APT::Update::Error-Mode=any </dev/null >"$scratch/log" 2>&1; then
+    if ! with_progress "${root[@]}" apt-get update -o APT::Update::Error-Mode=any; then
         grep -E '^(E|Err|W):' "$scratch/log" | head -5 >&2 || true
         log "apt-get update failed (no network, or a broken package source); continuing with the existing package lists"
     fi

@@ -125,6 +125,11 @@ class Machine(unittest.TestCase):
             self.assertRegex(call, f" create .* {self.top}/build/deps/tools --override-channels --channel conda-forge cmake$")
         self.assertEqual(set(self.calls("sudo")), {"sudo -n -v"})
 
+    def test_a_slow_installation_shows_its_progress(self):
+        (self.bin / "cmake").unlink()
+        self.program("micromamba", f"printf '10%%\\rLinking cmake\\n\\n'; sleep 11; {CONDA}")
+        self.assertRegex(self.install("build"), r"\ninstall-deps: still working after \d+ s: Linking cmake\n")
+
     def test_conda_failures(self):
         (self.bin / "cmake").unlink()
         self.program("micromamba", 'mkdir -p "$5/bin"; echo no route to host; exit 1')

@@ -60,6 +60,12 @@ class Job:
         self.n_progress_lines += len(lines)
         return lines
 
+    def status(self) -> str:
+        """Returns how long the part has run, and how far ctest has come if the part uses it."""
+        counts = re.findall(r"^ *(\d+)/(\d+) +Test +#", self.log.read_text(errors="replace"), re.M)
+        done = f"{counts[-1][0]} of {counts[-1][1]} programs done" if counts else "still running"
+        return f"{done} after {time.monotonic() - self.started:.0f} s"
+
     def marked_pids(self) -> list[int]:
         """Returns the PIDs of this test part's processes, even those that moved to another process group or session."""
         pids = []

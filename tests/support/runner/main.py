@@ -36,6 +36,7 @@ class Settings:
     required: Container[str] = ()  # the parts that may not be skipped as a whole
     allowed_skips: str | None = None  # the text of skips.txt, or None to allow every skip
     soak_until: float = 0  # in time.monotonic()
+    silence_s: float = 30  # how long the run may print nothing
 
 
 def report(job: Job, result: Result) -> None:
@@ -48,6 +49,10 @@ def report(job: Job, result: Result) -> None:
     if result.problem:
         lines += [*results.excerpt(result, job.log.read_text(errors="replace")), f"{result.problem}; the whole log is {job.log}"]
     print("\n    | ".join(lines), flush=True)
+
+
+def show_progress(job: Job, text: str) -> None:
+    print(f"{'':6} {job.part.name:18} {text}", flush=True)
 
 
 def blocked(part: Part, done: dict[Part, Result]) -> Result | None:
@@ -82,6 +87,7 @@ def run(parts: list[Part], settings: Settings) -> dict[Part, Result]:
     waiting = list(parts)
     jobs: list[Job] = []
     done: dict[Part, Result] = {}
+    printed = time.monotonic()
     try:
         while waiting or jobs:
             while not (jobs and settings.is_serial) and (part := plan.next_part(waiting, [job.part for job in jobs])):
@@ -95,11 +101,17 @@ def run(parts: list[Part], settings: Settings) -> dict[Part, Result]:
             for job in list(jobs):
                 job.charged_s += (time.monotonic() - before) * plan.cpu_share(job.part, [other.part for other in jobs])
                 for line in job.new_progress():
-                    print(f"{'':6} {job.part.name:18} {line}", flush=True)
+                    show_progress(job, line)
+                    printed = time.monotonic()
                 if result := job.poll():
                     jobs.remove(job)
                     done[job.part] = check_skips(job.part, result, settings)
                     report(job, result)
+                    printed = time.monotonic()
+            if time.monotonic() - printed >= settings.silence_s:
+                for job in jobs:
+                    show_progress(job, job.status())
+                printed = time.monotonic()
     finally:
         for job in jobs:
             job.kill()

@@ -61,6 +61,20 @@ def test_ctest_failures_are_named_and_shown(run, capsys):
     assert "| waiting" in output and "| last words" in output and "fine" not in output
 
 
+def test_a_silent_part_shows_its_progress(run, monkeypatch):
+    lines = []
+
+    def show(job, text):
+        lines.append(re.sub(r"\d+ s$", "N s", text))
+        pathlib.Path(text.split()[0]).touch()
+
+    monkeypatch.setattr(main, "show_progress", show)
+    pathlib.Path("CTestTestfile.cmake").write_text(
+        'add_test(fast /bin/true)\nadd_test(slow /bin/sh -c "until [ -e 1 ]; do sleep 0.05; done")\n')
+    (result,) = run(part("p", "until [ -e still ]; do sleep 0.05; done; ctest", counts="-"), silence_s=0.1)
+    assert not result.problem and lines[0] == "still running after N s" and "1 of 2 programs done after N s" in lines
+
+
 def test_the_report_of_a_python_program(run):
     pathlib.Path("program.py").write_text(
         "from tests.support import junit\nreport = junit.Report('x')\nreport.add('a')\nreport.add('b', ['<bad> \\0', 'more'])\n"
