@@ -112,7 +112,7 @@ struct lq_cli {
     const char *state;       /* --state of `fence`, or NULL if not given */
     const char *certificate; /* --certificate of `revoke`, or NULL if not given */
     uint64_t used;           /* the option groups that were given */
-    bool has_flock_wait;     /* flock's -n or -w was given, which `used` omits */
+    bool has_flock_wait;     /* flock's -n or -w was given */
     int n_arguments;
     char **arguments; /* positional arguments, NULL-terminated */
     char *title;      /* the original argv memory, which ps(1) shows as the process title */

@@ -266,11 +266,8 @@ static bool parse_option(struct lq_cli *cli, char **argv, int *at)
     if (option == NULL) {
         return reject_option(cli, given);
     }
-    if (option->set == LQ_CLI_WAIT && (given[1] != '-' || given[2] == 'n')) {
-        cli->has_flock_wait = true;
-    } else {
-        cli->used |= option->set;
-    }
+    cli->used |= option->set;
+    cli->has_flock_wait |= option->set == LQ_CLI_WAIT && (given[1] != '-' || given[2] == 'n');
     if (cli->command != NULL && !are_options_supported(cli)) {
         return reject(cli, "option", given, "not supported by this command");
     }

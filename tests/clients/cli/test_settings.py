@@ -76,7 +76,7 @@ class Settings(CliCase):
             peer.grant(peer.request())
             peer.idle()
 
-        for words, wait, lease in (((), 3, 60), (("--wait", "0", "--lease", "7"), 0, 7)):
+        for words, wait, lease in (((), 3, 60), (("--wait", "0", "--lease", "7"), 0, 7), (("-n",), 0, 60), (("-w", "1"), 1, 60)):
             with self.subTest(words), FakeServer(script) as server:
                 self.write_user('endpoints = "%s"; wait = 2.5; lease = 60;\n' % server.endpoint)
                 self.assertEqual(self.loquet("acquire", "k", *words)[0], 0)
