@@ -55,6 +55,7 @@ PURE_EXCEPTIONS = {
     "protocol/base/lq_libc.c": {"locale.h", "signal.h"},  # constant texts alone
     "protocol/base/lq_libc.h": {"sys/syscall.h"},  # numbers alone
     "protocol/base/lq_duration.c": {"stdarg.h", "stdio.h", "strings.h"},  # snprintf alone, see the symbols
+    "protocol/base/lq_conf_preprocess.c": {"strings.h"},  # strncasecmp alone
     "consensus/table/lq_table_pools.c": {"stdio.h"},  # likewise
     "consensus/session/lq_request_query.c": {"stdio.h"},  # likewise
 }
@@ -77,6 +78,7 @@ PURE_SYMBOLS = re.compile(
 )
 SYMBOL_EXCEPTIONS = {
     "lq_duration.c.o": {"snprintf", "__snprintf_chk", "vsnprintf", "__vsnprintf_chk", "strncasecmp"},
+    "lq_conf_preprocess.c.o": {"strncasecmp"},
     "lq_table_pools.c.o": {"snprintf", "__snprintf_chk"},
     "lq_request_query.c.o": {"snprintf", "__snprintf_chk"},
     "lq_check.c.o": {"stderr", "fprintf", "__fprintf_chk"},
