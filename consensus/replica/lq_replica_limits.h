@@ -19,10 +19,10 @@
  * the longest commit timeout.
  *
  * The pause is the usual commit time divided by LQ_INFLIGHT_PAUSES_PER_COMMIT, from 1 ms to
- * LQ_INFLIGHT_PAUSE_MS. If the queuing delay on a member's link is longer than a commit, it counts
- * instead, because fewer entries need less bandwidth for their headers. The pause is the longest one
- * whenever another entry would only queue: if more are in flight than the usual commit time explains,
- * or if they could exceed the size of LQ_INFLIGHT_MAX full entries. */
+ * LQ_INFLIGHT_PAUSE_MS. It is the longest one whenever another entry would only queue: if more are
+ * in flight than the usual commit time explains, if they could exceed the size of LQ_INFLIGHT_MAX full
+ * entries, or if the queuing delay on a member's link exceeds both a commit and that pause. Fewer
+ * entries need less bandwidth for their headers. */
 #define LQ_INFLIGHT_MAX               4
 #define LQ_INFLIGHT_PAUSE_MS          20
 #define LQ_INFLIGHT_PAUSES_PER_COMMIT 10

@@ -443,14 +443,14 @@ static uint64_t inflight_pause_ms(const struct lq_replica *replica, uint64_t n_i
     const struct lq_raftlog *log = &replica->log;
     /* An entry may have to wait for the write in progress, and then for its own. */
     uint64_t commit_ms = lq_peer_rtt_usual_commit_ms(replica) + 2 * replica->timeouts.usual_sync_ms;
-    uint64_t delay_ms = lq_later(commit_ms, replica->lead.queuing_ms);
-    uint64_t pause_ms = lq_later(delay_ms / LQ_INFLIGHT_PAUSES_PER_COMMIT, 1);
+    uint64_t pause_ms = lq_later(commit_ms / LQ_INFLIGHT_PAUSES_PER_COMMIT, 1);
     uint64_t bytes =
         lq_raftlog_end(log, lq_raftlog_last(log).index) - lq_raftlog_end(log, replica->applied);
     bool is_late = n_in_flight >= LQ_INFLIGHT_MAX + commit_ms / pause_ms;
     bool is_flooded = bytes > (uint64_t)(LQ_INFLIGHT_MAX - 1) * replica->options.entry_bytes;
-    return is_late || is_flooded ? LQ_INFLIGHT_PAUSE_MS
-                                 : lq_earlier(pause_ms, LQ_INFLIGHT_PAUSE_MS);
+    bool is_link_full = replica->lead.queuing_ms > lq_later(commit_ms, LQ_INFLIGHT_PAUSE_MS);
+    return is_late || is_flooded || is_link_full ? LQ_INFLIGHT_PAUSE_MS
+                                                 : lq_earlier(pause_ms, LQ_INFLIGHT_PAUSE_MS);
 }
 
 uint64_t lq_lead_next_proposal_ms(const struct lq_replica *replica)

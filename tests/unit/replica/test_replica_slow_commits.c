@@ -246,7 +246,7 @@ LQ_TEST(only_a_live_voter_on_a_full_link_lengthens_the_pause)
 
     nodes.links[1][3].kbit_per_s = 750;
     (void)send_steadily(1, 4000);
-    ck_assert_uint_le(ms_until_granted(3, 1), 150 + 30 + 150);
+    ck_assert_uint_le(ms_until_granted(3, 1), 150 + 30 + 80);
 
     nodes.nodes[3].is_paused = true;
     (void)send_steadily(1, 1000);
