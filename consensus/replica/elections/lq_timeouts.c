@@ -72,9 +72,18 @@ static const struct lq_report *report_of(struct lq_replica *replica, uint32_t no
     return peer->report.received_ms != 0 ? &peer->report : own;
 }
 
+/* A node whose own messages get lost still hears the leader, and so asks for no pre-votes. */
+static bool is_cut_off(struct lq_replica *replica)
+{
+    bool is_following = replica->leader != 0 && replica->leader != replica->options.node;
+    return lq_engine_is_pre_voting(replica->engine) ||
+           (is_following &&
+            !lq_health_is_responsive(replica, lq_peer_find(replica, replica->leader)));
+}
+
 /* Hung and full disks do not count. Waiting longer for them would only delay the report of an
- * outage. Nor does the disk of a node that asks for pre-votes. It writes nothing, so one slow write
- * would otherwise keep it ready for a minute while it is cut off from the leader. */
+ * outage. Nor does this node's disk while it is cut off from the leader. It then writes nothing, so
+ * one slow write would otherwise keep it ready for a minute. */
 static void measure_quorum(struct lq_replica *replica)
 {
     const struct lq_members *members = lq_replica_members(replica);
@@ -85,8 +94,7 @@ static void measure_quorum(struct lq_replica *replica)
     for (size_t i = 0; i < members->n; i++) {
         const struct lq_report *report = report_of(replica, members->items[i].node, &own);
         if (members->items[i].role == LQ_ROLE_VOTER && lq_report_can_write(report)) {
-            bool is_idle = members->items[i].node == replica->options.node &&
-                           lq_engine_is_pre_voting(replica->engine);
+            bool is_idle = members->items[i].node == replica->options.node && is_cut_off(replica);
             insert(&expected, is_idle ? 0 : report->expected_sync_ms);
             insert(&usual, report->usual_sync_ms);
         }

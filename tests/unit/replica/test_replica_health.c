@@ -163,13 +163,15 @@ LQ_TEST(a_grant_that_is_only_as_old_as_the_disks_are_slow_needs_no_confirmation)
     ck_assert_uint_eq(lq_rig_recv_count(other, LQ_OP_ACQUIRE), 1);
 }
 
-/* The node writes nothing while it is cut off, so its slow write remains the latest one. */
-LQ_TEST(a_slow_write_does_not_keep_a_node_ready_that_cannot_reach_the_leader)
+/* The node writes nothing while it is cut off, so its slow write remains the latest one. In the
+ * second case it hears the leader again, and so asks for no pre-votes, but has missed an entry. */
+LQ_LOOP_TEST(a_slow_write_does_not_keep_a_node_ready_that_cannot_reach_the_leader, 0, 2)
 {
     sync_ms[3] = HUNG;
     work(1800);
     nodes.is_cut[1][3] = nodes.is_cut[3][1] = true;
-    advance(10);
+    work(100);
+    nodes.is_cut[1][3] = _i == 0;
     sync_ms[3] = 1;
     work(10 * (uint64_t)nodes.options.election_ms);
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 1);
