@@ -25,7 +25,7 @@ void fault(uint64_t ms)
 struct call *call_of_owner(uint64_t owner)
 {
     uint64_t index = owner - MODEL_OWNERS;
-    MUST(index < MODEL_ATTEMPTS && model.by_owner[index] != NULL, "an owner that no acquire had");
+    MUST(index < MODEL_ATTEMPTS && model.by_owner[index] != NULL, "an owner that no call had");
     return model.by_owner[index];
 }
 

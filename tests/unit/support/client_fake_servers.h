@@ -315,6 +315,10 @@ bool has_other_pool(const struct call *call);
 
 void serve_check(struct conn *conn, const struct lq_frame *frame);
 
+/* Records which call writes this token check. A hedge gives the call another owner, but the response
+ * to this one still counts. */
+void note_token_check(const struct lq_frame *frame);
+
 /* Checks the pool of an acquire as it is written. */
 void check_pool(struct call *call, const struct lq_frame *frame);
 

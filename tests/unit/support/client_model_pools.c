@@ -49,6 +49,7 @@ bool has_other_pool(const struct call *call)
 void serve_check(struct conn *conn, const struct lq_frame *frame)
 {
     const struct call *holder = call_of_token(frame->token);
+    struct call *call = call_of_owner(frame->owner);
     struct lq_frame response = *frame;
 
     response.slot = LQ_NO_SLOT;
@@ -56,17 +57,25 @@ void serve_check(struct conn *conn, const struct lq_frame *frame)
         response.is_held = 1;
         response.slot = lowest(holder->slots);
         response.lease_ms = (uint32_t)(holder->ends_ms - model.now_ms);
-    }
-    for (size_t i = 0; response.is_held == 1 && i < model.n_calls; i++) {
-        struct call *call = &model.calls[i];
-        if (!call->done && call->request->outcome.owner == frame->owner) {
-            call->checked_ends_ms = holder->ends_ms;
-        }
+        call->checked_ends_ms = lq_later(call->checked_ends_ms, holder->ends_ms);
     }
     send_frame(conn, response, NULL);
 }
 
 /* ---- The client. */
+
+void note_token_check(const struct lq_frame *frame)
+{
+    uint64_t index = frame->owner - MODEL_OWNERS;
+
+    MUST(index < MODEL_ATTEMPTS && model.by_owner[index] == NULL, "a check's owner is not new");
+    for (size_t i = 0; i < model.n_calls; i++) {
+        struct call *call = &model.calls[i];
+        if (!call->done && call->request->outcome.owner == frame->owner) {
+            model.by_owner[index] = call;
+        }
+    }
+}
 
 void check_pool(struct call *call, const struct lq_frame *frame)
 {

@@ -34,6 +34,8 @@ static void check_frames(struct conn *conn, int index, const uint8_t *bytes, siz
             check_acquire(conn, index, &frame);
         } else if (frame.op == LQ_OP_ABANDON) {
             check_abandon(&frame);
+        } else if (frame.op == LQ_OP_CHECK) {
+            note_token_check(&frame);
         } else if (frame.op == LQ_OP_INFO) {
             MUST(!conn->named, "the name was sent twice");
             conn->named = true;
