@@ -85,8 +85,9 @@ class PowerCase(LayeredCase):
             found, case, story = self.round("nothing", skips, MIX + ",hoarder=1", least_s=0.3)
         except (lqserver.ServerTrouble, lqwire.Ended, ConnectionError):
             # The nodes noticed the loss themselves: one lacks a start or entries that another kept. It may stop after it was ready.
-            nodes = self.cluster.nodes.values()
-            wait_until("a node reports an old copy", lambda: any("an old copy" in node.story() for node in nodes), 5)
+            # If the others forgot its term and use it again, their next entry may contradict its log instead.
+            nodes, signs = self.cluster.nodes.values(), ("an old copy", "is committed but makes no sense")
+            wait_until("a node reports the loss", lambda: any(sign in node.story() for node in nodes for sign in signs), 5)
             return
         self.assertTrue(any("and is free" in text for text in found), story)
         self.assertTrue(case.violations, story)
