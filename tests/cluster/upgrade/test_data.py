@@ -2,7 +2,7 @@
 
 import os
 
-from tests.cluster.upgrade.upgradecase import RELEASES, SINCE_0_2_0, TODAY, V0_5_0, V0_6_0, V0_7_0, V0_8_0, Held, for_releases
+from tests.cluster.upgrade.upgradecase import RELEASES, SINCE_0_2_0, TODAY, V0_5_0, Held, for_releases
 from tests.support import lqserver, lqwire
 from tests.support.lqwait import wait_until
 
@@ -33,7 +33,7 @@ class DataOfTheRelease:
                     self.become(node, self.release)
 
 
-@for_releases([V0_5_0, V0_6_0, V0_7_0, V0_8_0])
+@for_releases(RELEASES[RELEASES.index(V0_5_0) :])
 class DurableData:
     n_nodes = 1
 
