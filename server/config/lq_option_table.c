@@ -142,7 +142,7 @@ static const struct lq_option options[] = {
     TEXT("tls-min", "VERSION", LQ_OPTION_TEXT, LQ_GROUP_SECURITY, "1.3", tls_min,
          "minimum TLS version: 1.3 or 1.2"),
 
-    TIME("quarantine", LQ_GROUP_GENERAL, "0", 0, SECONDS_MAX, quarantine_s,
+    TIME("quarantine", LQ_GROUP_GENERAL, "0", 0, LQ_QUARANTINE_MAX_MS / 1000, quarantine_s,
          "grant no locks for this long after a standalone server starts, because a restart loses "
          "locks that clients may still be using; set it to your clients' longest lease plus 1%. "
          "A cluster or durable server waits at least this long after it is created, restored or "

@@ -99,6 +99,8 @@ LQ_TEST(durations_accept_units)
     ck_assert(read_flags(FLAGS("--max-lease=24h", "--quarantine=1.5m")));
     ck_assert_uint_eq(config.max_lease_s, 86400);
     ck_assert_uint_eq(config.quarantine_s, 90);
+    ck_assert(read_flags(FLAGS("--quarantine=87264"))); /* the longest lease plus 1% */
+    refuses(FLAGS("--quarantine=49h"), "0 to 172800");
     refuses(FLAGS("--max-lease=0"),
             "--max-lease: '0' is not a duration in whole seconds, 1 to 86400");
     refuses(FLAGS("--max-lease=24.5h"), "--max-lease");
