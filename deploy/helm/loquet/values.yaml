@@ -104,7 +104,8 @@ quotas:
 # Other options of loquetd, such as {max_lease: 2h}.
 settings: {}
 
-# Each node's volume. Kubernetes cannot change these after the installation.
+# Each node's volume. Kubernetes cannot change these after the installation. It must honor fsync, and share flock between pods,
+# which NFS with nolock and gVisor do not: see "Choose a volume" in docs/data-directory.md.
 storage:
   size: 2Gi
   storageClass: ""
