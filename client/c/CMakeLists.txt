@@ -9,7 +9,7 @@ add_subdirectory(core)
 add_library(lq_client_driver OBJECT
     api/lq_api_args.c api/lq_error_class.c api/lq_error_text.c api/lq_holder_description.c
     api/lq_pool_cache.c api/lq_pool_items.c api/lq_printable.c
-    os/lq_claim_batch.c os/lq_fork.c os/lq_kernel.c os/lq_time.c
+    os/lq_fork.c os/lq_kernel.c os/lq_time.c
     net/lq_endpoints.c net/lq_name_lookup.c net/lq_poll_driver.c net/lq_server_set.c net/lq_socket.c
     held/lq_client_base.c held/lq_reporter.c held/lq_held_acquire.c held/lq_held_set.c held/lq_lock_state.c)
 # Only include/ is public. The other headers are for the CLI and the tests, and are not installed.

@@ -3,7 +3,9 @@
 package loquet
 
 import (
+	"bytes"
 	"context"
+	"crypto/rand"
 	"net"
 	"strings"
 	"sync"
@@ -22,6 +24,7 @@ type route struct {
 	sockets []net.Conn
 	down    bool
 	written []byte // the opcode at the start of each write
+	sent    []byte
 }
 
 type routedConn struct {
@@ -40,6 +43,7 @@ func (c routedConn) Read(b []byte) (int, error) {
 func (c routedConn) Write(b []byte) (int, error) {
 	c.route.mu.Lock()
 	c.route.written = append(c.route.written, b[:min(len(b), 1)]...)
+	c.route.sent = append(c.route.sent, b...)
 	c.route.mu.Unlock()
 	if c.route.frozen.Load() {
 		return len(b), nil
@@ -104,6 +108,26 @@ func loseGrant(ctx context.Context, t *testing.T, direct, c *Client, through *ro
 	through.deaf.Store(true)
 	ok(t, lock.Release())
 	return waits
+}
+
+// Bits that were drawn earlier would be equal in all copies of a process that are restored from one snapshot. The test
+// replaces the system's generator, so it is not parallel.
+func TestACallDrawsItsOwnClaim(t *testing.T) {
+	endpoint, _ := serve(t)
+	through := &route{target: endpoint}
+	c := open(t, Config{Endpoints: endpoint})
+	c.router.dialSocket = func(ctx context.Context, _ string) (net.Conn, error) { return through.dial(ctx) }
+	ok(t, acquire(t, c, "warm-up").Release())
+
+	system, drawn := rand.Reader, []byte("after a restore!")
+	defer func() { rand.Reader = system }()
+	rand.Reader = bytes.NewReader(drawn)
+	ok(t, acquire(t, c, "k").Release())
+	through.mu.Lock()
+	defer through.mu.Unlock()
+	if !bytes.Contains(through.sent, drawn) {
+		t.Fatal("the claim was not drawn during the call")
+	}
 }
 
 func TestAWaitSupersedesItsLostGrant(t *testing.T) {

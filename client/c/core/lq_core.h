@@ -300,8 +300,8 @@ struct lq_operation_outcome {
     struct lq_interruption interruption;
 };
 
-/* Supplies claims. `draw` must store fresh bits from the operating system's generator, which no
- * forked process repeats. It runs inside the core, and so must not call the core. */
+/* Supplies claims. `draw` must read the operating system's generator each time, so that no copy of
+ * the process repeats a claim. It runs inside the core, and so must not call the core. */
 struct lq_claim_source {
     void (*draw)(void *context, uint8_t ret_id[LQ_CLAIM_ID_LEN]);
     void *context;

@@ -18,6 +18,12 @@ static uint64_t random_u64(void)
     return value;
 }
 
+static void draw_claim(void *context, uint8_t ret_id[LQ_CLAIM_ID_LEN])
+{
+    (void)context;
+    LQ_CHECK(getrandom(ret_id, LQ_CLAIM_ID_LEN, 0) == LQ_CLAIM_ID_LEN);
+}
+
 void lq_server_set_init(struct lq_server_set *cluster)
 {
     memset(cluster, 0, sizeof *cluster);
@@ -44,9 +50,8 @@ static void replace_endpoints(struct lq_server_set *cluster, const struct lq_end
     }
     cluster->endpoints = *endpoints;
     if (cluster->core == NULL) {
-        cluster->core =
-            lq_core_new(endpoints->n_addresses, random_u64(),
-                        (struct lq_claim_source){lq_claim_batch_draw, &cluster->claims});
+        cluster->core = lq_core_new(endpoints->n_addresses, random_u64(),
+                                    (struct lq_claim_source){.draw = draw_claim});
     } else {
         lq_core_set_addresses(cluster->core, endpoints->n_addresses, moved);
     }

@@ -3,7 +3,6 @@
 #ifndef LQ_SERVER_SET_H
 #define LQ_SERVER_SET_H
 
-#include "lq_claim_batch.h"
 #include "lq_client_tls.h"
 #include "lq_core.h"
 #include "lq_endpoints.h"
@@ -12,7 +11,6 @@ struct lq_server_set {
     struct lq_core *core;      /* NULL until endpoints are set */
     struct lq_client_tls *tls; /* NULL for plaintext connections */
     struct lq_endpoints endpoints;
-    struct lq_claim_batch claims; /* the core points here, so the struct must not move */
 };
 
 /* Initializes the struct without endpoints or a core. */

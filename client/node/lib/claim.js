@@ -2,10 +2,9 @@
 // docs/protocol.md). A connection creates it with the first attempt at feature level 4.
 'use strict';
 
-const { randomBytes } = require('./builtins').builtins().crypto;
+const { drawClaim } = require('./entropy');
 const { InvalidError } = require('./errors');
 const { otherInstance } = require('./failures');
-const { CLAIMS_PER_DRAW, CLAIM_BYTES } = require('./limits');
 const { LEVEL_CLAIMS } = require('./wire');
 
 /**
@@ -18,11 +17,10 @@ class Claim {
   attempt = 0;
   /** @type {Failure | undefined} why the outcome of an attempt is unknown, if there is such an attempt */ unknown;
   /** A secret, and private so that no inspection shows it. */
-  #bits;
+  #bits = drawClaim();
 
-  /** @param {Uint8Array} bits @param {Connection} connection */
-  constructor(bits, connection) {
-    this.#bits = bits;
+  /** @param {Connection} connection */
+  constructor(connection) {
     /** The connection of the last attempt. */
     this.connection = connection;
   }
@@ -46,18 +44,4 @@ class Claim {
   }
 }
 
-/** Random bits for claims. Each connection has its own, because no copy of this process can use that connection. */
-class ClaimBatch {
-  /** @type {Uint8Array} */ #random = new Uint8Array(0);
-  #used = 0;
-
-  draw() {
-    if (this.#used === this.#random.length) {
-      this.#random = randomBytes(CLAIMS_PER_DRAW * CLAIM_BYTES);
-      this.#used = 0;
-    }
-    return this.#random.subarray(this.#used, this.#used += CLAIM_BYTES);
-  }
-}
-
-module.exports = { Claim, ClaimBatch };
+module.exports = { Claim };

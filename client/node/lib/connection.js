@@ -18,7 +18,7 @@
 'use strict';
 
 const { buffer: { Buffer }, net } = require('./builtins').builtins();
-const { Claim, ClaimBatch } = require('./claim');
+const { Claim } = require('./claim');
 const { Alarm, now, runningTime } = require('./clock');
 const { withoutContext } = require('./context');
 const failures = require('./failures');
@@ -83,7 +83,6 @@ class Connection {
   /** @type {Buffer | undefined} */ #unread;
   /** @type {Buffer[]} */ #unwritten = [];
   #alarm = new Alarm(() => (this.established ? this.#watch() : this.#watchOpening()));
-  #claims = new ClaimBatch();
   /** On a slow link, a ping may be unanswered for this long before the server is in doubt. */
   #pongAllowance = 0;
   /** How long the latest ping took. It shows that a link has become slow since the handshake. */
@@ -268,7 +267,7 @@ class Connection {
    * @param {number} time
    */
   #startAttempt(request, time) {
-    request.claim ??= new Claim(this.#claims.draw(), this);
+    request.claim ??= new Claim(this);
     request.claim.attempt++;
     request.claim.connection = this;
     if (request.kind === 'wait') this.#router.monitor.checkBy(time + limits.WAIT_PING_AFTER_MS);

@@ -130,8 +130,6 @@ module.exports = {
   SHORTAGE_PAUSE_MS: 1000,
   /** Beyond this many pending abandons, the oldest is dropped, and its key may stay blocked for a lease. */
   ABANDONS_MAX: 4096,
-  /** A draw from the random generator takes microseconds, whatever its size. */
-  CLAIMS_PER_DRAW: 256,
   /** Maximum concurrent dials; far below a server's listen backlog. */
   DIALS_MAX: 16,
   /** Maximum number of endpoints, and of addresses per endpoint. A cluster has at most nine members. */

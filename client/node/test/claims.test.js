@@ -44,6 +44,38 @@ async function relay(t, port, onResponse = () => {}) {
   return link;
 }
 
+/** Prints the claims of two calls in a process whose own generator repeats, as in copies that are restored from one snapshot. */
+const RESTORED_COPY = `
+  require('crypto').randomBytes = (size) => Buffer.alloc(size, 7);
+  const { Claim } = require('../lib/claim');
+  const { fillIn } = Claim.prototype;
+  Claim.prototype.fillIn = function (frame) {
+    fillIn.call(this, frame);
+    console.log(Buffer.from(frame.claim).toString('hex'));
+  };
+  const client = new (require('../testing').FakeServer)().client();
+  client.using('k', () => restore()).then(() => client.using('k', () => {}));`;
+
+for (const [where, source] of Object.entries({
+  'if their clocks and all earlier draws are equal': `
+    const fs = require('fs'), { readSync } = fs;
+    let isRestored = false;
+    const restore = () => (isRestored = true);
+    fs.readSync = (fd, bytes, ...rest) => (isRestored ? readSync(fd, bytes, ...rest) : bytes.fill(7).length);
+    performance.now = Date.now = () => 1;`,
+  'if /dev/urandom cannot be opened': "const restore = () => {}; require('fs').openSync = () => { throw new Error('denied'); };",
+  'if /dev/urandom is an ordinary file, as it can be on Windows': `
+    const fs = require('fs'), { openSync } = fs, restore = () => {};
+    fs.openSync = (path, ...rest) => openSync(path === '/dev/urandom' ? process.execPath : path, ...rest);`,
+})) {
+  test(`restored copies of a process have different claims, ${where}`, async (t) => {
+    const copies = [1, 2].map(() => start(t, process.execPath, ['-e', source + RESTORED_COPY], { cwd: __dirname }).succeeds());
+    const [first, second] = (await Promise.all(copies)).map((output) => output.match(/^[0-9a-f]{32}$/gm));
+    assert.deepEqual([first.length, second.length], [2, 2]);
+    assert.notEqual(first[1], second[1]);
+  });
+}
+
 test('a waiting call replaces a grant whose response was lost', async (t) => {
   const { server, client } = setUp(t);
   const hold = server.hold('k');
@@ -93,7 +125,7 @@ for (const isReachable of [true, false]) {
 
 test('abandons take turns in an outage, the oldest are dropped, and a claim cannot be inspected', async () => {
   const router = new Router([{ host: '127.0.0.1', port: 1, label: 'unused' }], { name: '', events: {} });
-  const claim = new Claim(Buffer.alloc(16, 0xab), {});
+  const claim = new Claim({});
   const inBackground = [];
   router.submit = (request) => (request.purpose === 'hint' ? inBackground.push(request)
     : request.settle({ failure: noLeader('unused') }));
@@ -111,7 +143,7 @@ test('abandons take turns in an outage, the oldest are dropped, and a claim cann
     }
   }
   assert.deepEqual([owners.length, Math.min(...owners)], [ABANDONS_MAX, 1000]);
-  assert.doesNotMatch(inspect(claim, { showHidden: true }), /ab ab/);
+  assert.doesNotMatch(inspect(claim, { showHidden: true }), /Array|Buffer/);
 });
 
 test('the fake table follows the rules of claims', () => {

@@ -62,11 +62,15 @@ class Claims(Watching):
 
 
 class Superseding(Claims):
-    def test_each_call_has_a_claim_of_its_own_from_level_4(self):
+    def test_each_call_draws_its_own_claim_from_level_4(self):
+        """Bits that were drawn earlier would be equal in all copies of a process that are restored from one snapshot."""
+        self.enter(mock.patch("os.urandom", lambda size: bytes([self.entropy]) * size))
+        self.entropy = 0
         self.start()
-        for _ in range(3 * limits.CLAIMS_PER_DRAW):
+        for call in b"abc":
+            self.entropy = call
             self.iterate(Release(self.hold()).start)
-        self.assertEqual((len({numbers[4] for _, numbers, _ in self.of("Q")}), set(self.attempts())), (3 * limits.CLAIMS_PER_DRAW, {1}))
+        self.assertEqual([numbers[4:6] for _, numbers, _ in self.of("Q")], [(bytes([call]) * 16, 1) for call in b"abc"])
         self.assertEqual(self.of("Z"), [])
 
     def test_below_level_4_an_unknown_attempt_ends_the_call(self):

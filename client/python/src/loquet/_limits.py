@@ -66,7 +66,6 @@ EARLY_NOTICES_LOWERED = 60.0  # how long fewer locks are watched after a server 
 RELEASES_MAX = 256  # background releases in flight, and as many abandons, and thus ahead of a renewal
 RELEASE_GRACE = 3600.0  # how long a release or abandon continues after the lease, which stands still while there is no leader
 FIRST_CONTACT_TIMEOUT = 3.0  # A client that has reached no ready server by then says why. It exceeds DIAL_TIMEOUT, to name a timeout.
-CLAIMS_PER_DRAW = 64  # Each draw from the system's generator costs a system call, and releases the GIL.
 
 ENDPOINTS_MAX, ADDRESSES_MAX = 16, 32
 KEYS_MAX = 64  # in one lock set

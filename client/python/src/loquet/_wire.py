@@ -141,10 +141,6 @@ def encode_release(key: bytes, token: int) -> bytes:
     return _RELEASE_PREFIX + _pack_release(token) + key + b"\n"
 
 
-def split_claims(data: bytes) -> list[bytes]:
-    return list(unpack(f"{CLAIM_BYTES}s" * (len(data) // CLAIM_BYTES), data))
-
-
 def decode(data: bytes, at: int) -> tuple[Response, int] | None:
     """Decodes the frame at offset `at`. Returns the frame and the offset of the next, or None if it is incomplete."""
     size = len(data)

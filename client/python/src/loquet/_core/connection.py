@@ -73,8 +73,6 @@ class Connection:
         # Live watches, by ID. They are not part of `load`, because they never complete and can move to another connection.
         self.watches: dict[int, WatchRequest] = {}
         self._identity: str | None = None
-        # Unused random bits for claims. They belong to the connection, because no copy of this process can use that.
-        self._random: list[bytes] = []
         self.received_at: float = -inf
         self.written_at: float = -inf
         self.round_trip = 0.0  # the duration of the last ping or probe
@@ -319,9 +317,7 @@ class Connection:
         """Turns an acquire into the next attempt of its claim (the "claim each acquisition" rule)."""
         claim = request.claim
         if not claim:
-            if not self._random:
-                self._random = wire.split_claims(self._router.config.urandom(limits.CLAIMS_PER_DRAW * wire.CLAIM_BYTES))
-            claim = request.claim = Claim(self._random.pop(), self)
+            claim = request.claim = Claim(self._router.config.urandom(wire.CLAIM_BYTES), self)
         claim.attempt += 1
         claim.connection, request.op = self, OP_POOL if request.pool and self.level >= LEVEL_LISTS else OP_CLAIM
         if request.waits:

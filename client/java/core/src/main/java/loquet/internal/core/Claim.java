@@ -1,5 +1,7 @@
 package loquet.internal.core;
 
+import java.nio.ByteBuffer;
+import java.util.function.IntFunction;
 import loquet.internal.core.Failure.Kind;
 import loquet.internal.wire.Protocol;
 import loquet.internal.wire.Text;
@@ -24,11 +26,12 @@ final class Claim {
     /** Why the latest unknown attempt was given up, or null if there was none. */
     private Failure unknown;
 
-    /** Numbers an attempt that is about to be sent. */
-    void advance(ClaimBatch claims) {
+    /** Numbers an attempt that is about to be sent. The first one draws the claim. */
+    void advance(IntFunction<byte[]> entropy) {
         while (high == 0 && low == 0) {
-            high = claims.next();
-            low = claims.next();
+            ByteBuffer bits = ByteBuffer.wrap(entropy.apply(2 * Long.BYTES));
+            high = bits.getLong();
+            low = bits.getLong();
         }
         attempt++;
     }

@@ -105,7 +105,6 @@ public final class Connection {
     /** Reports that the transport can carry frames. {@code certificateName} is the name in the client's certificate, or null. */
     public void opened(String certificateName) {
         identity = Objects.requireNonNullElse(certificateName, "this client");
-        core.claims.discard(); // Copies of a process that is restored from a snapshot must connect anew, and must not share claims.
         liveness.probed();
         server.redialFrom = scheduler.running;
         write(Frame.of(Op.PING, "", Protocol.PROBE_3));
@@ -274,7 +273,7 @@ public final class Connection {
             return;
         }
         if (request.isAttempt()) {
-            request.claim.advance(core.claims);
+            request.claim.advance(core.entropy);
         }
         if (load == 0) {
             liveness.silentSince = scheduler.running;

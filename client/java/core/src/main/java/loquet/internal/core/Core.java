@@ -33,7 +33,7 @@ public final class Core {
 
     final Config config;
     final SplittableRandom random;
-    final ClaimBatch claims;
+    final IntFunction<byte[]> entropy;
     final Scheduler scheduler = new Scheduler();
     final Router router;
     final BackgroundReleases releases = new BackgroundReleases(this);
@@ -55,7 +55,7 @@ public final class Core {
     public Core(Config config, long seed, IntFunction<byte[]> entropy) {
         this.config = config;
         random = new SplittableRandom(seed);
-        claims = new ClaimBatch(entropy);
+        this.entropy = entropy;
         nextId = random.nextLong(1, 1L << 62);
         router = new Router(this);
     }

@@ -94,8 +94,6 @@ public final class Limits {
     static final double EARLY_DOUBT_AFTER = 0.5;
     /** The most pending abandons, which pile up in an outage. Beyond it, the oldest is dropped, and its grant ends with its lease. */
     static final int ABANDONS_MAX = 4096;
-    /** How many claims one read of the random generator supplies. */
-    static final int CLAIMS_PER_DRAW = 64;
     /** If servers report different cluster instances, each has this long to respond to a ping. */
     static final double INSTANCE_CHECK_TIMEOUT = 2;
     /** The interval between checks for silent servers and idle connections. */

@@ -7,9 +7,9 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import java.util.HashSet;
+import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.Set;
+import java.util.Random;
 import loquet.internal.core.Failure.Kind;
 import loquet.internal.core.Scene.Sent;
 import loquet.internal.wire.Frame;
@@ -53,12 +53,15 @@ class ClaimTest {
         return next;
     }
 
+    /** Bits that were drawn earlier would be equal in all copies of a process that are restored from one snapshot. */
     @Test
-    void everyCallHasItsOwnClaim() {
-        Set<List<Long>> claims = new HashSet<>();
-        for (int i = 0; i < 200; i++) {
+    void everyCallDrawsItsOwnClaim() {
+        for (int seed = 0; seed < 3; seed++) {
+            byte[] drawn = new byte[16];
+            new Random(seed).nextBytes(drawn);
+            scene.entropy.setSeed(seed);
             acquire(0);
-            assertTrue(claims.add(attemptOf(scene.take('Q'))));
+            assertEquals(List.of(ByteBuffer.wrap(drawn).getLong(0), ByteBuffer.wrap(drawn).getLong(8), 1L), attemptOf(scene.take('Q')));
         }
     }
 

@@ -37,12 +37,12 @@ final class Scene {
     final Set<Endpoint> frozen = new HashSet<>();
     /** When the servers received pings. */
     final List<Double> pings = new ArrayList<>();
+    final Random entropy = new Random(1);
     int level = 3;
     long instance;
     double now = 100;
 
     private final Set<Connection> opened = new HashSet<>();
-    private final Random entropy = new Random(1);
     private long lastToken;
 
     Scene() {
