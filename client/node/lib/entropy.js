@@ -5,31 +5,36 @@
 const { crypto: { randomBytes }, fs: { closeSync, fstatSync, openSync, readSync } } = require('./builtins').builtins();
 const { now } = require('./clock');
 const { CLAIM_BYTES } = require('./limits');
+const { after } = require('./real-timers');
 
-const NO_DEVICE = -1;
+/** How long the device stays open, and how long a failure to open it is remembered. Opening costs more than several reads. */
+const KEEP_MS = 1000;
 
-/** @type {number | undefined} the descriptor of /dev/urandom, which stays open from its first use */
+/** @type {{descriptor?: number, isUsable: boolean} | undefined} */
 let device;
 /** Reading into a new array would cost more than copying this one. */
 const bits = new Uint8Array(CLAIM_BYTES);
 
-/** Returns a descriptor, NO_DEVICE, or undefined if a later attempt may succeed. */
-function openDevice() {
+function closeDevice() {
+  const descriptor = device?.descriptor;
+  device = undefined;
   try {
-    const descriptor = openSync('/dev/urandom', 'r');
-    if (fstatSync(descriptor).isCharacterDevice()) return descriptor;
-    closeSync(descriptor); // On Windows, anyone can create a file with this path.
-  } catch (error) {
-    if (['EMFILE', 'ENFILE'].includes(/** @type {NodeJS.ErrnoException} */ (error).code ?? '')) return undefined;
+    if (descriptor !== undefined) closeSync(descriptor);
+  } catch {
+    // A test has replaced the file system meanwhile.
   }
-  return NO_DEVICE;
 }
 
 /** Returns whether the system's generator filled `bits`. */
 function readDevice() {
-  device ??= openDevice();
   try {
-    return device !== undefined && device !== NO_DEVICE && readSync(device, bits, 0, bits.length, null) === bits.length;
+    if (!device) {
+      device = { isUsable: false };
+      after(closeDevice, KEEP_MS, false);
+      device.descriptor = openSync('/dev/urandom', 'r');
+      device.isUsable = fstatSync(device.descriptor).isCharacterDevice(); // On Windows, anyone can create a file with this path.
+    }
+    return device.isUsable && readSync(device.descriptor ?? -1, bits, 0, bits.length, null) === bits.length;
   } catch {
     return false;
   }
