@@ -6,6 +6,7 @@ import functools
 import gc
 import pickle
 import queue
+import runpy
 import socket
 import threading
 import time
@@ -85,6 +86,12 @@ class Threads(Case):
             with mock.patch("time.clock_gettime", lambda clock: real(clock) + 60 * (clock == time.CLOCK_BOOTTIME)):
                 until(lambda: not lock.held)
                 self.client.close()
+
+    def test_time_goes_on_if_a_restore_sets_the_clocks_back(self):
+        clock, real = runpy.run_path(loquet._clock.__file__)["now"], time.clock_gettime
+        before = clock()
+        with mock.patch("time.clock_gettime", lambda which: real(which) - 3600):
+            until(lambda: before + 0.01 < clock() < before + 3600)
 
     def test_decorator(self):
         @self.client.locked("k")

@@ -10,12 +10,17 @@ import time
 if sys.platform == "linux":
     TRUSTED_FRACTION = 0.98  # the fraction of a lease that can be relied on, given this clock's error
     _slept = _checked_at = float("-inf")
+    _rewound = 0.0  # how far the clock went back when this process was restored from a snapshot, as on another machine
 
     def now() -> float:
         """Returns seconds from the raw hardware clock, which NTP cannot slow, plus the time that the machine was suspended."""
-        global _slept, _checked_at
-        raw = time.clock_gettime(time.CLOCK_MONOTONIC_RAW)
-        if raw - _checked_at > 0.001:
+        global _slept, _checked_at, _rewound
+        earlier = _checked_at  # Read first, so that another thread cannot make it later than `hardware`.
+        hardware = time.clock_gettime(time.CLOCK_MONOTONIC_RAW)
+        if hardware + _rewound < earlier:
+            _rewound = earlier - hardware
+        raw = hardware + _rewound
+        if raw - earlier > 0.001:
             # Read the clocks in this order, so that a delay between the reads can only underestimate the time
             # suspended.
             slept = time.clock_gettime(time.CLOCK_BOOTTIME) - time.clock_gettime(time.CLOCK_MONOTONIC)

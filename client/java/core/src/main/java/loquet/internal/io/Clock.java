@@ -13,6 +13,8 @@ import java.util.function.DoubleSupplier;
  *
  * <p>A suspend shows as a jump of the wall clock. So does setting that clock, and therefore a jump only prompts a look at the kernel's
  * uptime, which includes suspends. Java cannot read that on macOS, so every forward jump counts there. At worst, a lease ends early.
+ *
+ * <p>nanoTime can go back if the process is restored from a snapshot, as on another machine. This clock then continues where it was.
  */
 public final class Clock {
     private static final long ORIGIN = System.nanoTime();
@@ -28,6 +30,9 @@ public final class Clock {
     private final double uptimeOffset;
     private volatile double wallOffset;
     private volatile double suspended;
+    private volatile double rewound;
+    /** A recent monotonic time, including {@code rewound}. It lags by at most JUMP, so that threads rarely write it. */
+    private volatile double recent;
 
     /** {@code uptime} returns NaN if it is unknown. */
     Clock(String osName, DoubleSupplier monotonic, DoubleSupplier wall, DoubleSupplier uptime) {
@@ -46,11 +51,17 @@ public final class Clock {
     }
 
     double read() {
+        double earlier = recent; // Read first, so that another thread cannot make it later than the time.
         double time = monotonic.getAsDouble();
+        if (time + rewound < earlier) {
+            rewound = earlier + JUMP - time;
+        } else if (time + rewound > earlier + JUMP) {
+            recent = time + rewound;
+        }
         if (Math.abs(wall.getAsDouble() - time - wallOffset) > JUMP) {
             recordJump();
         }
-        return time + suspended;
+        return time + rewound + suspended;
     }
 
     /** Reads the clocks again, so that a jump counts once however many threads saw it. */

@@ -9,13 +9,13 @@ final class Entropy {
     private Entropy() {
     }
 
-    /** Returns a source of any number of random bytes. It never blocks, and needs no further file descriptor. */
+    /** Returns a source of any number of random bytes. It needs no further file descriptor. */
     static IntFunction<byte[]> open() {
         // Seeds come straight from the operating system, whereas nextBytes also runs a generator inside the JVM.
         try {
             return SecureRandom.getInstance("NativePRNGNonBlocking")::generateSeed;
         } catch (NoSuchAlgorithmException e) {
-            return new SecureRandom()::generateSeed; // This system has no /dev/urandom.
+            return new SecureRandom()::generateSeed; // As on Windows. On Linux without /dev, each call takes seconds.
         }
     }
 }

@@ -21,6 +21,17 @@ class ClockTest {
     }
 
     @Test
+    void timeGoesOnIfARestoreSetsTheClocksBack() {
+        double before = clock.read();
+        monotonic -= 400;
+        uptime -= 400;
+        double restored = clock.read();
+        assertTrue(restored >= before && restored < before + 1);
+        monotonic += 2;
+        assertEquals(restored + 2, clock.read(), 1e-6);
+    }
+
+    @Test
     void settingTheWallClockDoesNotCount() {
         for (double step : new double[] {3600, -7200}) {
             wall += step;
