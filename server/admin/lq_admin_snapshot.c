@@ -25,7 +25,8 @@
 
 struct lq_admin_download {
     uint64_t index; /* the snapshot must include at least this log index */
-    char client[LQ_STREAM_ADDRESS];
+    /* who downloads it; `names` is empty without a certificate */
+    char client[LQ_STREAM_ADDRESS], by[LQ_NAME_MAX + 1], names[LQ_CERTIFICATE_NAMES_SIZE];
     bool is_open;
     bool awaits_result; /* the client reports whether it has stored the file */
     uint64_t offset;    /* of the next block */
@@ -66,7 +67,9 @@ static struct lq_admin_response await(struct lq_admin_job *job, const struct lq_
     download->is_open = true;
     job->admin->n_downloads++;
     lq_log(LQ_LOG_INFO, "hands out a snapshot", LQ_NUMBER("index", download->file.index),
-           LQ_NUMBER("bytes", download->file.len), LQ_TEXT("client", download->client));
+           LQ_NUMBER("bytes", download->file.len), LQ_TEXT("client", download->client),
+           LQ_TEXT("by", download->by),
+           LQ_TEXT(download->names[0] == '\0' ? NULL : "name", download->names));
     return (struct lq_admin_response){.status = LQ_STATUS_OK};
 }
 
@@ -86,6 +89,9 @@ struct lq_admin_response lq_admin_snapshot(const struct lq_admin_request *reques
     job.download->awaits_result = awaits_result;
     job.download->index = index != 0 ? index : request->view->replica.commit_index;
     (void)snprintf(job.download->client, sizeof job.download->client, "%s", request->address);
+    (void)snprintf(job.download->by, sizeof job.download->by, "%s", request->by);
+    (void)snprintf(job.download->names, sizeof job.download->names, "%s",
+                   request->names == NULL ? "" : request->names);
     return lq_admin_defer(&job);
 }
 
@@ -154,7 +160,8 @@ struct lq_admin_response lq_admin_backup_saved(const struct lq_admin_request *re
 struct lq_admin_response lq_admin_backup_failed(const struct lq_admin_request *request)
 {
     lq_log(LQ_LOG_WARN, "a backup failed", LQ_TEXT("client", request->address),
-           LQ_TEXT("by", request->by));
+           LQ_TEXT("by", request->by),
+           LQ_TEXT(request->names == NULL ? NULL : "name", request->names));
     return record(request, LQ_BACKUP_FAILED);
 }
 
