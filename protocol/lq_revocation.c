@@ -6,8 +6,9 @@
 
 #include <string.h>
 
-#define HEX_DIGITS "0123456789abcdef"
-#define PREFIX_LEN (sizeof LQ_SUBJECT_DIGEST_PREFIX - 1)
+#define HEX_DIGITS   "0123456789abcdef"
+#define TOKEN_DIGITS 64
+#define PREFIX_LEN   (sizeof LQ_SUBJECT_DIGEST_PREFIX - 1)
 
 /* ---- Subjects. */
 
@@ -18,11 +19,11 @@ static bool is_prefixed_hex(const char *text, const char *prefix)
            text[len + n_digits] == '\0';
 }
 
-static bool has_digest_prefix_in_any_case(const char *text)
+static bool has_prefix_in_any_case(const char *text, const char *prefix)
 {
-    for (size_t i = 0; i < PREFIX_LEN; i++) {
+    for (size_t i = 0; prefix[i] != '\0'; i++) {
         int lower = text[i] >= 'A' && text[i] <= 'Z' ? text[i] - 'A' + 'a' : text[i];
-        if (lower != LQ_SUBJECT_DIGEST_PREFIX[i]) {
+        if (lower != prefix[i]) {
             return false;
         }
     }
@@ -32,6 +33,17 @@ static bool has_digest_prefix_in_any_case(const char *text)
 bool lq_is_bearer_token(const char *text)
 {
     return is_prefixed_hex(text, LQ_BEARER_PREFIX);
+}
+
+bool lq_has_most_of_bearer_token(const char *text)
+{
+    for (; *text != '\0'; text++) {
+        if (has_prefix_in_any_case(text, LQ_BEARER_PREFIX) &&
+            strspn(text + strlen(LQ_BEARER_PREFIX), HEX_DIGITS "ABCDEF") >= TOKEN_DIGITS / 2) {
+            return true;
+        }
+    }
+    return false;
 }
 
 const char *lq_subject_error(const char *subject)
@@ -48,7 +60,7 @@ const char *lq_subject_error(const char *subject)
     if (subject[len - 1] == '*') {
         return "a revocation needs an exact name, not a prefix";
     }
-    if (has_digest_prefix_in_any_case(subject) &&
+    if (has_prefix_in_any_case(subject, LQ_SUBJECT_DIGEST_PREFIX) &&
         !is_prefixed_hex(subject, LQ_SUBJECT_DIGEST_PREFIX)) {
         return "expected sha256: and 64 hexadecimal digits, all in lowercase";
     }

@@ -57,6 +57,9 @@ const char *lq_subject_error(const char *subject);
  * logged. Its digest is one. */
 bool lq_is_bearer_token(const char *text);
 
+/* Returns true if `text` contains at least half of such a token, in either case. */
+bool lq_has_most_of_bearer_token(const char *text);
+
 void lq_subject_of_digest(const uint8_t digest[LQ_SUBJECT_DIGEST_BYTES],
                           char ret_subject[LQ_SUBJECT_DIGEST_SIZE]);
 

@@ -4,6 +4,7 @@
 #include "lq_log.h"
 #include "lq_mem.h"
 #include "lq_revocation_log.h"
+#include "lq_secret.h"
 #include "lq_server_impl.h"
 #include "lq_standalone_datadir.h"
 #include "lq_thread.h"
@@ -34,15 +35,19 @@ static const struct lq_revocation *find_in(const struct lq_revocations *set,
     return lq_revocations_find(set, revocation->subject, strlen(revocation->subject));
 }
 
-/* Logs the revocations of `set` that `other` lacks, and returns their number. */
-static size_t log_missing(const char *msg, const struct lq_revocations *set,
-                          const struct lq_revocations *other)
+/* Logs the revocations of `set` that `other` lacks, and returns their number. A node that did not
+ * recognize a bearer token may have stored it as a name. */
+static size_t log_missing(const struct lq_trust_store *trust, const char *msg,
+                          const struct lq_revocations *set, const struct lq_revocations *other)
 {
     size_t n = 0;
     for (size_t i = 0; set != NULL && i < set->n; i++) {
         const struct lq_revocation *revocation = &set->items[i];
         if (find_in(other, revocation) == NULL) {
-            lq_log(LQ_LOG_WARN, msg, LQ_TEXT("subject", revocation->subject),
+            char digest[LQ_SUBJECT_DIGEST_SIZE];
+            bool is_token = lq_subject_is_token(trust, other, revocation->subject, digest);
+            lq_log(LQ_LOG_WARN, msg,
+                   LQ_TEXT("subject", is_token ? LQ_REDACTED : revocation->subject),
                    LQ_TEXT("revoked_by", revocation->by), LQ_TEXT("reason", revocation->reason));
             n++;
         }
@@ -64,8 +69,8 @@ void lq_server_sync_revocations(struct lq_server *server)
     }
     before = lq_revoked_subjects_set(server->security->revoked);
     after = lq_server_revocations(server);
-    (void)log_missing("a revocation was lifted", before, after);
-    if (log_missing("a revocation came into force", after, before) > 0) {
+    (void)log_missing(server->security->trust, "a revocation was lifted", before, after);
+    if (log_missing(server->security->trust, "a revocation came into force", after, before) > 0) {
         lq_hub_revoke_disconnected(server->hub);
     }
     enforce(server);

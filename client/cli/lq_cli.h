@@ -108,11 +108,11 @@ struct lq_cli {
     const char *after, *reason;   /* NULL if not given */
     uint32_t rows, offset, count; /* numeric options; each is 0 if its option was not given */
     uint32_t interval_ms;
-    uint32_t keep;           /* --keep of `snapshot`, or 0 if not given */
-    const char *state;       /* --state of `fence`, or NULL if not given */
-    const char *certificate; /* --certificate of `revoke`, or NULL if not given */
-    uint64_t used;           /* the option groups that were given */
-    bool has_flock_wait;     /* flock's -n or -w was given */
+    uint32_t keep;                          /* --keep of `snapshot`, or 0 if not given */
+    const char *state;                      /* --state of `fence`, or NULL if not given */
+    const char *certificate, *bearer_token; /* options of `revoke`; NULL if not given */
+    uint64_t used;                          /* the option groups that were given */
+    bool has_flock_wait;                    /* flock's -n or -w was given */
     int n_arguments;
     char **arguments; /* positional arguments, NULL-terminated */
     char *title;      /* the original argv memory, which ps(1) shows as the process title */
@@ -177,7 +177,7 @@ static inline size_t lq_cli_count(const struct lq_cli *cli)
 #define LQ_CLI_ITEM           (UINT64_C(1) << 27)
 #define LQ_CLI_YES            (UINT64_C(1) << 28)
 #define LQ_CLI_REASON         (UINT64_C(1) << 29)
-#define LQ_CLI_CERTIFICATE    (UINT64_C(1) << 30)
+#define LQ_CLI_CREDENTIAL     (UINT64_C(1) << 30)
 
 /* The groups that most commands accept. The help of a command does not explain them again. */
 #define LQ_CLI_GLOBAL (LQ_CLI_COMMON | LQ_CLI_CONFIG | LQ_CLI_SERVER | LQ_CLI_ADMIN)

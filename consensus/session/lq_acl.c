@@ -324,6 +324,16 @@ static bool matches_any(struct pattern pattern, const char *names)
     return false;
 }
 
+bool lq_acl_has_name(const struct lq_acl *acl, const char *name)
+{
+    for (size_t i = 0; i < acl->n; i++) {
+        if (acl->rules[i].name.text.len > 0 && matches_any(acl->rules[i].name, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 size_t lq_acl_permissions(const struct lq_acl *acl, const char *names,
                           struct lq_acl_permission *ret_permissions, size_t max)
 {

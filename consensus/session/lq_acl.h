@@ -57,6 +57,9 @@ uint64_t lq_acl_digest(const struct lq_acl *acl);
  * all wildcard-name rules. */
 bool lq_acl_allow(const struct lq_acl *acl, const char *names, const struct lq_need *need);
 
+/* Returns true if a rule matches `name`, not counting the rules for every name. */
+bool lq_acl_has_name(const struct lq_acl *acl, const char *name);
+
 /* What one rule allows. */
 struct lq_acl_permission {
     const uint8_t *key; /* UTF-8, without the `*`; owned by the ACL */

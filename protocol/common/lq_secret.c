@@ -2,11 +2,9 @@
 
 #include <string.h>
 
-#define REDACTED "[redacted]"
-
 /* Anything shorter reveals too little to matter, and may be an ordinary name. */
 #define SECRET_MIN_BYTES 16
-_Static_assert(sizeof REDACTED <= SECRET_MIN_BYTES, "redaction does not lengthen a text");
+_Static_assert(sizeof LQ_REDACTED <= SECRET_MIN_BYTES, "redaction does not lengthen a text");
 
 #define HEX "0123456789abcdef"
 /* Line breaks may have become blanks or escapes. */
@@ -77,8 +75,8 @@ size_t lq_secret_redact(char *text, size_t len)
         if (n == 0) {
             text[kept++] = text[at++];
         } else {
-            memcpy(text + kept, REDACTED, sizeof REDACTED - 1);
-            kept += sizeof REDACTED - 1;
+            memcpy(text + kept, LQ_REDACTED, sizeof LQ_REDACTED - 1);
+            kept += sizeof LQ_REDACTED - 1;
             at += n;
         }
     }

@@ -7,10 +7,12 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#define LQ_REDACTED "[redacted]"
+
 /* Returns true if the NUL-terminated `text` contains a secret, or the beginning of one. */
 bool lq_secret_is_in(const char *text);
 
-/* Replaces each secret in the `len` bytes at `text` with "[redacted]". Returns the new length,
+/* Replaces each secret in the `len` bytes at `text` with LQ_REDACTED. Returns the new length,
  * which is at most `len`, and writes no NUL. Quotes and their escapes are preserved. */
 size_t lq_secret_redact(char *text, size_t len);
 

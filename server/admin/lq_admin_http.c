@@ -4,6 +4,7 @@
 #include "lq_clock.h"
 #include "lq_log.h"
 #include "lq_mem.h"
+#include "lq_secret.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -103,7 +104,8 @@ static void decode_target(const struct lq_http_target *target, char *memory,
 
 /* ---- Requests. */
 
-static void log_change(struct lq_admin *admin, const struct lq_admin_request *request)
+static void log_change(struct lq_admin *admin, const struct lq_admin_request *request,
+                       bool has_secret)
 {
     char key[LQ_LIMITER_KEY];
     if (snprintf(key, sizeof key, "%s %.*s", request->path, (int)request->body_len, request->body) >
@@ -111,7 +113,8 @@ static void log_change(struct lq_admin *admin, const struct lq_admin_request *re
         lq_limiter_allows(&admin->changes, key, lq_clock_ms(), CHANGE_LOG_MS)) {
         lq_log(LQ_LOG_INFO, "a change of the cluster was asked for",
                LQ_TEXT("method", request->method), LQ_TEXT("path", request->path),
-               lq_log_bytes("body", (const uint8_t *)request->body, request->body_len),
+               has_secret ? LQ_TEXT("body", LQ_REDACTED)
+                          : lq_log_bytes("body", (const uint8_t *)request->body, request->body_len),
                LQ_TEXT("client", request->address), LQ_TEXT("by", request->by),
                LQ_TEXT(request->names == NULL ? NULL : "name", request->names));
     }
@@ -146,7 +149,7 @@ static struct lq_admin_response dispatch(struct lq_admin *admin, const char *hos
         response.text = "not ready"; /* the reason may contain addresses and the cluster id */
     }
     if (response.is_change) {
-        log_change(admin, request);
+        log_change(admin, request, response.has_secret);
     }
     return response;
 }

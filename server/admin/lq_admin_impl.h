@@ -212,6 +212,7 @@ struct lq_admin_response {
     const char *policy;       /* Content-Security-Policy header; NULL means "default-src 'none'" */
     void *memory;             /* allocation that holds `text`, if the response owns it */
     bool is_change;           /* the request was a cluster change and was accepted */
+    bool has_secret;          /* the request's body must not be logged */
     struct lq_admin_job *job; /* owned job that will produce the response later, or NULL */
 };
 

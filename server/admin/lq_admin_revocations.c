@@ -1,6 +1,7 @@
 /* Handlers that list, add and lift revocations (lq_revocation.h). */
 #include "lq_admin_impl.h"
 #include "lq_holder_name.h"
+#include "lq_secret.h"
 
 #include <string.h>
 
@@ -45,7 +46,8 @@ static void parse_field(struct lq_admin_query *query, const char *name, const ch
         lq_admin_query_fail(query, LQ_ADMIN_INVALID("%s: expected a string", name));
     } else if (is_reason) {
         uint8_t *reason = (uint8_t *)revocation->reason;
-        reason[lq_name_sanitize((const uint8_t *)text, strlen(text), reason)] = '\0';
+        size_t len = lq_name_sanitize((const uint8_t *)text, strlen(text), reason);
+        reason[lq_secret_redact(revocation->reason, len)] = '\0';
     } else if (lq_subject_error(text) != NULL) {
         lq_admin_query_fail(query, LQ_ADMIN_INVALID("subject: %s", lq_subject_error(text)));
     } else {
@@ -76,28 +78,52 @@ static bool parse(struct lq_admin_query *query, struct lq_revocation *revocation
     return lq_admin_query_end(query);
 }
 
-/* Any name can be revoked, so the lack of an ACL rule is the only sign of a misspelled one. */
-static void set_has_permissions(json_t *response, const struct lq_security *security,
-                                const char *subject)
+/* Any subject can be revoked, so these fields are the only signs of a misspelled one. */
+static void set_matches(json_t *response, const struct lq_security *security, const char *subject)
 {
     const struct lq_need any = {
         .right = LQ_RIGHT_SEE, .kind = LQ_NEED_ANY_KEY, .key = (const uint8_t *)""};
     if (strncmp(subject, LQ_SUBJECT_DIGEST_PREFIX, strlen(LQ_SUBJECT_DIGEST_PREFIX)) != 0) {
         lq_json_set_bool(response, "has_permissions", lq_admin_allows(security, subject, &any));
     }
+    lq_json_set_bool(response, "is_known", lq_subject_is_known(security->trust, subject));
 }
 
+/* Returns a refusal, or an empty response. `digest` is NULL unless `subject` is a bearer token. */
+static struct lq_admin_response check_addition(const struct lq_admin_request *request,
+                                               const char *subject, const char *digest)
+{
+    /* It may also be a name that was once mistaken for a token, and then nothing would be revoked. */
+    if (digest != NULL && !lq_subject_is_known(request->user->security->trust, digest)) {
+        return LQ_ADMIN_INVALID("this is already revoked as a bearer token. If it is a name, first "
+                                "lift %s",
+                                digest);
+    }
+    if (digest == NULL && lq_has_most_of_bearer_token(subject)) {
+        return LQ_ADMIN_INVALID("subject: this is a miscopied bearer token: give its sha256:HEX");
+    }
+    if (lq_identity_has_subject(request->identity, subject)) {
+        return LQ_ADMIN_INVALID("this would lock out the certificate that makes the request: use "
+                                "that of another administrator");
+    }
+    return (struct lq_admin_response){0};
+}
+
+/* Subjects are listed and logged, so a bearer token is revoked by its digest. Lifting takes the subject
+ * literally: a client repeats its request until it is done, and would otherwise lift first an entry
+ * that is stored under the token itself, and then its digest. */
 static struct lq_admin_response change(const struct lq_admin_request *request,
                                        enum lq_revocation_action action)
 {
     const struct lq_security *security = request->user->security;
     struct lq_admin_query query = {.request = request};
     struct lq_revocation_change wanted = {.action = action};
-    const char *subject = wanted.revocation.subject;
+    char *subject = wanted.revocation.subject;
     const struct lq_revocation *found;
     struct lq_admin_response response;
     enum lq_change_result result;
-    char why[LQ_ADMIN_WHY_SIZE] = "";
+    char why[LQ_ADMIN_WHY_SIZE] = "", digest[LQ_SUBJECT_DIGEST_SIZE];
+    bool is_token;
     if (!parse(&query, &wanted.revocation)) {
         return query.fault;
     }
@@ -105,19 +131,27 @@ static struct lq_admin_response change(const struct lq_admin_request *request,
         return LQ_ADMIN_INVALID("this server has no ca, so it does not know who its clients are: "
                                 "see docs/security.md");
     }
-    if (action == LQ_REVOCATION_ADD && lq_identity_has_subject(request->identity, subject)) {
-        return LQ_ADMIN_INVALID("this would lock out the certificate that makes the request: use "
-                                "that of another administrator");
+    is_token = lq_subject_is_token(security->trust, request->view->revocations, subject, digest);
+    if (action == LQ_REVOCATION_ADD) {
+        response = check_addition(request, subject, is_token ? digest : NULL);
+        if (response.status != 0) {
+            return response;
+        }
+        if (is_token) {
+            memcpy(subject, digest, sizeof digest);
+        }
     }
     result = request->user->change_revocation(request->user->context, &wanted, why);
     if (result == LQ_CHANGE_INVALID) {
         return LQ_ADMIN_INVALID("%s", why);
     }
     response = lq_admin_result(request, result);
+    response.has_secret = is_token;
+    subject = is_token ? digest : subject;
     found = lq_revocations_find(request->view->revocations, subject, strlen(subject));
     if (result == LQ_CHANGE_DONE && found != NULL) {
         lq_json_set(response.json, "revocation", json_of(found));
-        set_has_permissions(response.json, security, subject);
+        set_matches(response.json, security, subject);
     }
     return response;
 }

@@ -351,7 +351,7 @@ paths:
               type: object
               required: [subject]
               properties:
-                subject: {type: string, description: "A name, or `sha256:HEX`."}
+                subject: {type: string, description: "A name, or `sha256:HEX`. A bearer token that the node knows is revoked by its digest."}
                 reason: *reason
       responses: &revoked
         '200':
@@ -362,8 +362,9 @@ paths:
                 type: object
                 properties:
                   result: {type: string, enum: [done]}
-                  revocation: {$ref: '#/components/schemas/Revocation', description: Only after revoking.}
+                  revocation: {$ref: '#/components/schemas/Revocation', description: "After revoking, or if a token given for lifting stays revoked by its digest."}
                   has_permissions: {type: boolean, description: Only after revoking a name. An ACL rule applies to that name.}
+                  is_known: {type: boolean, description: "Only with `revocation`. A bearer token, or an ACL rule that is not for every name, matches the subject."}
         '202': &started {$ref: '#/components/responses/Started'}
         '409': &conflict {$ref: '#/components/responses/Conflict'}
         default: *refused
@@ -376,7 +377,7 @@ paths:
       summary: Download a backup
       description: >-
         If necessary, the node first writes a new snapshot to its data directory, up to 1,000 holders or waiters per event loop
-        iteration. It logs `hands out a snapshot`.
+        iteration. It logs `hands out a snapshot`, with the caller's name.
       x-permission: &backup '`backup`, or `admin` on `*`'
       parameters:
         - name: index

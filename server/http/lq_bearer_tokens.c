@@ -84,13 +84,12 @@ static bool is_name(struct word name)
     return name.len <= LQ_BEARER_NAME_MAX && lq_key_is_utf8((const uint8_t *)name.text, name.len);
 }
 
-static bool parse_digest(struct word hash, struct lq_bearer_digest *ret_digest)
+bool lq_bearer_digest_parse(const char *text, size_t len, struct lq_bearer_digest *ret_digest)
 {
     size_t skip = strlen(PREFIX);
-    return hash.len == skip + 2 * sizeof ret_digest->bytes &&
-           strncasecmp(hash.text, PREFIX, skip) == 0 &&
-           sodium_hex2bin(ret_digest->bytes, sizeof ret_digest->bytes, hash.text + skip,
-                          hash.len - skip, NULL, NULL, NULL) == 0;
+    return len == skip + 2 * sizeof ret_digest->bytes && strncasecmp(text, PREFIX, skip) == 0 &&
+           sodium_hex2bin(ret_digest->bytes, sizeof ret_digest->bytes, text + skip, len - skip,
+                          NULL, NULL, NULL) == 0;
 }
 
 /* A script with an unset variable produces these digests. */
@@ -122,7 +121,7 @@ static const char *add_line(struct lq_bearer_tokens *tokens, struct word line, s
     if (rest.len == 1 && rest.text[0] == '-') { /* sha256sum ends its output with it */
         rest = take_word(&line);
     }
-    if (!parse_digest(hash, &digest) || rest.len > 0) {
+    if (!lq_bearer_digest_parse(hash.text, hash.len, &digest) || rest.len > 0) {
         return "expected a name and sha256: with 64 hexadecimal digits; `loquet token NAME` "
                "creates a line";
     }
@@ -210,6 +209,17 @@ size_t lq_bearer_tokens_count(const struct lq_bearer_tokens *tokens)
 uint64_t lq_bearer_tokens_digest(const struct lq_bearer_tokens *tokens)
 {
     return tokens == NULL ? 0 : tokens->digest;
+}
+
+bool lq_bearer_tokens_have_name(const struct lq_bearer_tokens *tokens, const char *name)
+{
+    const struct entry *entries = (const void *)tokens->entries.bytes;
+    for (size_t i = 0; i < lq_bearer_tokens_count(tokens); i++) {
+        if (strcmp(entries[i].name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 const char *lq_bearer_tokens_find(const struct lq_bearer_tokens *tokens,

@@ -26,7 +26,12 @@ size_t lq_bearer_tokens_count(const struct lq_bearer_tokens *tokens);
 /* Returns a digest of the names and tokens, in any order. It is 0 for NULL and for an empty set. */
 uint64_t lq_bearer_tokens_digest(const struct lq_bearer_tokens *tokens);
 
+bool lq_bearer_tokens_have_name(const struct lq_bearer_tokens *tokens, const char *name);
+
 struct lq_bearer_digest lq_bearer_digest_of(const char *token, size_t len);
+
+/* Parses `sha256:HEX`. Returns false for any other text, and leaves `ret_digest` undefined. */
+bool lq_bearer_digest_parse(const char *text, size_t len, struct lq_bearer_digest *ret_digest);
 
 /* Returns the name of a token, which lives as long as the set, or NULL if the token is unknown. The
  * time that this takes reveals nothing about the stored digests. */

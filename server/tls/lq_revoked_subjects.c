@@ -69,3 +69,70 @@ bool lq_identity_has_subject(const struct lq_identity *identity, const char *sub
     return lq_revoked_subjects_check(&(struct lq_revocations){.items = &revocation, .n = 1},
                                      LQ_PORT_CLIENT, identity) != NULL;
 }
+
+/* ---- Bearer tokens. */
+
+/* How much may have been copied along with a token, such as "sha256:", quotes or a full stop. */
+#define STRAY_BEFORE_MAX 8
+#define STRAY_AFTER_MAX  4
+/* A shorter part of a name could equal a weak token by chance. */
+#define PART_MIN 16
+
+static bool has_token(const struct lq_trust_store *trust, const struct lq_bearer_digest *digest)
+{
+    return trust->http_tokens != NULL && lq_bearer_tokens_find(trust->http_tokens, digest) != NULL;
+}
+
+static bool has_token_name(const struct lq_trust_store *trust, const char *name)
+{
+    return trust->http_tokens != NULL && lq_bearer_tokens_have_name(trust->http_tokens, name);
+}
+
+/* Tries `text` as it is, and as a token of ours that has lost its prefix. */
+static bool is_token(const struct lq_trust_store *trust, const struct lq_revocations *set,
+                     const char *text, size_t len, char ret_digest[LQ_SUBJECT_DIGEST_SIZE])
+{
+    static const char *const prefixes[] = {"", LQ_BEARER_PREFIX};
+    for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++) {
+        char token[sizeof LQ_BEARER_PREFIX + LQ_SUBJECT_MAX], subject[LQ_SUBJECT_DIGEST_SIZE];
+        struct lq_bearer_digest digest;
+        (void)snprintf(token, sizeof token, "%s%.*s", prefixes[i], (int)len, text);
+        digest = lq_bearer_digest_of(token, strlen(token));
+        lq_subject_of_digest(digest.bytes, subject);
+        if (has_token(trust, &digest) ||
+            lq_revocations_find(set, subject, strlen(subject)) != NULL) {
+            memcpy(ret_digest, subject, sizeof subject);
+            return true;
+        }
+    }
+    return false;
+}
+
+bool lq_subject_is_token(const struct lq_trust_store *trust, const struct lq_revocations *set,
+                         const char *subject, char ret_digest[LQ_SUBJECT_DIGEST_SIZE])
+{
+    size_t len = strlen(subject);
+    if (has_token_name(trust, subject)) {
+        return false;
+    }
+    for (size_t before = 0; before <= STRAY_BEFORE_MAX; before++) {
+        for (size_t after = 0; after <= STRAY_AFTER_MAX; after++) {
+            size_t n_stray = before + after;
+            if ((n_stray == 0 || len >= n_stray + PART_MIN) &&
+                is_token(trust, set, subject + before, len - n_stray, ret_digest)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+bool lq_subject_is_known(const struct lq_trust_store *trust, const char *subject)
+{
+    struct lq_bearer_digest digest;
+    if (lq_bearer_digest_parse(subject, strlen(subject), &digest)) {
+        return has_token(trust, &digest);
+    }
+    return has_token_name(trust, subject) ||
+           (trust->rights != NULL && lq_acl_has_name(trust->rights, subject));
+}

@@ -1,4 +1,4 @@
-/* Matches certificates against the revocations that an administrator has made (lq_revocation.h). */
+/* Matches credentials against the revocations that an administrator has made (lq_revocation.h). */
 #ifndef LQ_REVOKED_SUBJECTS_H
 #define LQ_REVOKED_SUBJECTS_H
 
@@ -25,6 +25,16 @@ const char *lq_revoked_subjects_check(const struct lq_revocations *set, enum lq_
 
 /* Returns whether revoking `subject` would refuse `identity`, which may be NULL. */
 bool lq_identity_has_subject(const struct lq_identity *identity, const char *subject);
+
+/* Returns whether `subject` is not a name but a bearer token, perhaps copied with a few stray bytes.
+ * If so, stores the token's digest as a subject. Only a token that is in `trust`, or is revoked in
+ * `set`, can be recognized. `set` may be NULL. */
+bool lq_subject_is_token(const struct lq_trust_store *trust, const struct lq_revocations *set,
+                         const char *subject, char ret_digest[LQ_SUBJECT_DIGEST_SIZE]);
+
+/* Returns whether `subject` is a name that a bearer token or an ACL rule of `trust` has, or the digest
+ * of such a token. A rule for every name does not count. */
+bool lq_subject_is_known(const struct lq_trust_store *trust, const char *subject);
 
 static inline const struct lq_revocations *
 lq_revoked_subjects_set(const struct lq_revoked_subjects *revoked)

@@ -644,8 +644,10 @@ const struct lq_cli_command lq_cli_commands[] = {
      .usage = "[SUBJECT]",
      .summary = "Refuse a client's name, certificate or bearer token",
      .details = "SUBJECT is a name, which covers all present and future certificates and bearer\n"
-                "tokens that carry it. It can also be one token from loquet token, or its\n"
-                "sha256:HEX from http_tokens. --certificate selects a certificate's key instead.\n"
+                "tokens that carry it, or one token's sha256:HEX from http_tokens. Subjects are\n"
+                "logged and listed, so give a token itself with --token. As a SUBJECT, it is\n"
+                "recognized only if loquet token made it, or the leader has it in http_tokens.\n"
+                "--certificate selects a certificate's key.\n"
                 "\n"
                 "Open connections close, and a node that is down learns of the revocation before\n"
                 "it serves again. Locks stay until their leases end: see force-release --holder.\n"
@@ -655,11 +657,12 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "every node enforces the change, and fails as in loquet help member.\n",
      .notes = {"JSON:\n"
                "On success, the object has the fields subject and covers_peers. For a name\n"
-               "without an ACL rule, has_permissions is false.\n"},
+               "without an ACL rule, has_permissions is false. is_known is false for a name or\n"
+               "token that matches no bearer token, and no rule but those for every name.\n"},
      .examples = {"loquet revoke --reason 'laptop stolen' alice"},
      .wordings = {WAIT_FOR_CHANGE},
      .group = LQ_CLI_OPERATION,
-     .options = ADMIN | LQ_CLI_WAIT | LQ_CLI_REASON | LQ_CLI_CERTIFICATE,
+     .options = ADMIN | LQ_CLI_WAIT | LQ_CLI_REASON | LQ_CLI_CREDENTIAL,
      .n_optional = 1,
      .run = lq_cmd_revoke},
     {.name = "unrevoke",
@@ -670,7 +673,7 @@ const struct lq_cli_command lq_cli_commands[] = {
      .examples = {"loquet unrevoke alice"},
      .wordings = {WAIT_FOR_CHANGE},
      .group = LQ_CLI_OPERATION,
-     .options = ADMIN | LQ_CLI_WAIT | LQ_CLI_REASON | LQ_CLI_CERTIFICATE,
+     .options = ADMIN | LQ_CLI_WAIT | LQ_CLI_REASON | LQ_CLI_CREDENTIAL,
      .n_optional = 1,
      .run = lq_cmd_unrevoke},
     {.name = "revocations",

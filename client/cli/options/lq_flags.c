@@ -375,7 +375,9 @@ const struct lq_cli_option lq_cli_options[] = {
      "200 bytes",
      LQ_CLI_REASON, UTF8(reason, LQ_CLI_REASON_BYTES, "expected at most 200 bytes of UTF-8")},
     {"certificate", "FILE", "select the key of the first certificate in this PEM file",
-     LQ_CLI_CERTIFICATE, PATH(certificate)},
+     LQ_CLI_CREDENTIAL, PATH(certificate)},
+    {"token", "SECRET", "select this bearer token, of any form; only its digest is sent",
+     LQ_CLI_CREDENTIAL, BYTES(bearer_token, 1, UINT32_MAX, "expected a bearer token")},
     {"yes", NULL, "do not prompt for confirmation", LQ_CLI_YES, SWITCH(yes)},
     {"quarantine", "TIME",
      "init: grant no locks for this long, because clients may still hold locks of an earlier "

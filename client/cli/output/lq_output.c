@@ -245,7 +245,7 @@ static void print_failure(const struct lq_cli *cli, const char *result, enum lq_
     bool has_subject = cli->n_arguments > 0 && (command->has_key || command->actions != NULL);
     if (has_subject) {
         lq_json_set_text(object, command->has_key ? "key" : "action",
-                         lq_secret_is_in(cli->arguments[0]) ? "[redacted]" : cli->arguments[0]);
+                         lq_secret_is_in(cli->arguments[0]) ? LQ_REDACTED : cli->arguments[0]);
     }
     lq_json_set_text(object, "message", message);
     lq_json_set_number(object, "exit", (uint64_t)code);

@@ -125,6 +125,64 @@ class Standalone(RevocationCase):
         for words in (("revoke", "viewer"), ("revoke", "--certificate", self.worker.cert), ("unrevoke", "biling")):
             self.assertEqual(self.loquet(*words).stderr, "")
 
+    def test_a_name_that_only_a_rule_for_everyone_matches_is_noticed(self):
+        self.write(rights="admin ops *\nsee * *\nlock team-* team/*\n")
+        self.start()
+        self.assertIn("no ACL rule or bearer token names 'biling'", self.loquet("revoke", "biling").stderr)
+        self.assertFalse(self.done("revoke", "spiffe://example.org/new")["is_known"])
+        for name in ("team-a", "billing"):
+            self.assertEqual(self.loquet("revoke", name).stderr, "")
+        self.assertEqual(self.subjects(), ["biling", "billing", "spiffe://example.org/new", "team-a"])
+
+    def assertUnpublished(self, secret, *results):
+        listing = json.dumps(self.done("revocations"))
+        for text in (listing, "\n".join(self.server.lines), *(result.stdout + result.stderr for result in results)):
+            self.assertNotIn(secret, text.lower())
+
+    def test_a_token_is_revoked_or_refused_but_never_published(self):
+        secret = "5a" * 32
+        ours, home_made = "lqt_" + secret, f"-{secret}/="
+        self.write(tokens=token_line("worker", ours) + token_line("billing", home_made))
+        self.start()
+        file = self.folder / secret
+        file.write_text(ours)
+        revoking = [(home_made, ("--", text % home_made)) for text in ("%s", "%s.", "\u201c%s\u201d,", "sha256=%s")]
+        revoking += [(home_made, (f"--token={home_made}\r",)), (ours, (secret,)), (ours, (ours[1:],)), (ours, ("--token", ours))]
+        for token, words in revoking:
+            with self.subTest(words=words):
+                result = self.loquet("revoke", "--reason", "pasted " + ours, *words)
+                self.assertEqual((result.returncode, result.stderr), (0, ""))
+                self.assertEqual(self.http(tls=self.anonymous, Authorization="Bearer " + token).acquire("k").status, 401)
+                refused = self.loquet("unrevoke", "--", token + ".")
+                self.assertIn("stays revoked", refused.stderr)
+                self.assertNotEqual(refused.returncode, 0)
+                self.assertUnpublished(secret, result, refused)
+                self.done("unrevoke", "--token=" + token)
+                self.assertEqual(self.subjects(), [])
+        for text in (ours + ".", ours[:-1], ours.upper(), f"Bearer {ours}", file):
+            result = self.loquet("revoke", text)
+            self.assertEqual(result.returncode, USAGE_EXIT, text)
+            self.assertUnpublished(secret[:32], result)
+        self.assertEqual(self.ask(self.server, self.ops, "POST", "/v1/revocations", {"subject": ours[:-1]})[0], 400)
+        result = self.loquet("revoke", "--token", "unknown-" + secret)
+        self.assertIn("has no such bearer token", result.stderr)
+        self.assertRefused("already revoked as a bearer token", "revoke", "unknown-" + secret)
+        self.assertEqual(self.subjects(), [token_line("x", "unknown-" + secret).split()[1]])
+        self.assertUnpublished(secret, result)
+
+    def test_a_token_that_was_stored_as_a_name_is_lifted_without_its_digest(self):
+        token = "5a" * 32
+        self.start()
+        self.done("revoke", token)  # This server does not know the token yet, so it stores it as releases up to 0.9.0 did.
+        self.done("revoke", "--token", token)
+        self.server.logged("a revocation came into force", subject=token)
+        before = "\n".join(self.server.lines)
+        result = self.loquet("unrevoke", token)
+        self.assertEqual(result.returncode, 0, result)
+        self.server.logged("a revocation was lifted")
+        self.assertEqual(self.subjects(), [token_line("x", token).split()[1]])
+        self.assertNotIn(token, "\n".join(self.server.lines)[len(before):] + result.stdout + result.stderr)
+
     def test_what_is_refused(self):
         self.start()
         for words in (("ops",), ("--certificate", self.ops.cert), ("--certificate", self.ca.path)):
@@ -214,6 +272,7 @@ class Replicated(RevocationCase):
     def test_a_restore_keeps_the_revocations_of_the_backup(self):
         self.done("revoke", "billing")
         self.done("snapshot", "save", self.folder / "backup")
+        self.assertRegex("\n".join(line for node in self.servers for line in node.lines), r'msg="hands out a snapshot".* name=ops\b')
         self.done("revoke", "later")
         self.nodes.stop()
         node = self.nodes.add_node(4).configure()
