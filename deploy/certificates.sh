@@ -9,7 +9,7 @@
 #   --browser NAME[=KEY]        a viewer, with a PKCS#12 file to import into a browser
 #   --admin NAME[=KEY]          an administrator who may also force-release locks and, without KEY, manage the cluster
 #   --backup NAME               a viewer of all keys who may also save backups
-#   --revoke NAME               revoke every certificate issued to NAME so far
+#   --revoke NAME               revoke every certificate that DIR has recorded for NAME
 #   --renew                     reissue the named certificates even if they exist
 #   --new-ca                    create a new CA that signs from now on; ca.pem keeps the old CA as well
 #   --signer DIR                sign with the ca.pem and ca.key in DIR, such as a copy from before --new-ca
@@ -18,6 +18,9 @@
 #   --days N                    the same as --lifetime Nd
 #   --check                     validate the arguments and the ACL file, and write nothing
 #   --dir DIR                   directory for all files (default ./certificates)
+#
+# Without =KEY, only a new name gets all keys: one that has had no certificate, has no rule except those for every name, and
+# gets no KEY from another option. Any other name keeps its permissions.
 #
 # These are the arguments for common tasks. After each one, copy the changed files to the nodes and clients.
 #   create     --node n1=10.0.0.1 --node n2=10.0.0.2 --node n3=10.0.0.3 --client 'worker=jobs/*' --viewer prometheus --admin ops
@@ -90,6 +93,11 @@ key_fault() {
     fi
 }
 
+# Prints a file with Unix line ends, and without a byte order mark.
+unix_text() {
+    sed -e $'1s/^\xef\xbb\xbf//' -e 's/\r$//' -e 's/\r/\n/g' "$1"
+}
+
 # Fails if loquetd would reject the ACL file, which the operator may have edited.
 check_rights() {
     local number=0 right name key fault
@@ -103,7 +111,7 @@ check_rights() {
         [[ $name != [\"\']* && ${name%\*} != *\** ]] || fault="a name cannot start with a quote, and may only end in *"
         [[ ${right,,} =~ ^(see|lock|admin|backup)$ && -n $key ]] || fault="expected see, lock, admin or backup, a name and a key"
         [ -z "$fault" ] || die 1 "$1, line $number: $fault"
-    done < <(sed -e $'1s/^\xef\xbb\xbf//' -e 's/\r$//' -e 's/\r/\n/g' "$1")
+    done < <(unix_text "$1")
 }
 
 # add_request KIND NAME[=DETAIL]: validates one requested certificate and adds it to the list.
@@ -120,6 +128,7 @@ add_request() {
         [[ $detail =~ ^[^[:cntrl:]\ ][^[:cntrl:]]*$ ]] || die 64 "--$1 $name= needs a key, or a prefix ending in *, after the ="
         fault=$(key_fault "$detail")
         [ -z "$fault" ] || die 64 "invalid rule '$2': $fault. Use a shorter prefix that ends in *"
+        keyed+=("$name")
     fi
     kinds+=("$1") names+=("$name") details+=("$detail")
 }
@@ -135,7 +144,7 @@ seconds_of() {
 }
 
 ca_lifetime_s=$((3650 * 86400))
-dir=certificates signer='' lifetime=365d renews='' only_checks='' ca_step='' kinds=() names=() details=() revokes=()
+dir=certificates signer='' lifetime=365d renews='' only_checks='' ca_step='' kinds=() names=() details=() keyed=() revokes=()
 # Messages quote the arguments. The second pattern is PEM text in base64.
 [[ ! $* =~ PRIVATE\ KEY-----|LS0tLS1CRUdJTi|lqt_[0-9a-f]{12} ]] || die 64 "an argument contains a private key or a bearer token: see --help"
 while [ $# -gt 0 ]; do
@@ -263,23 +272,40 @@ make_bundle() (
         -keypbe PBE-SHA1-3DES -certpbe PBE-SHA1-3DES -macalg sha1 -out browser.p12
 )
 
-# allow KIND NAME KEY: adds an ACL rule. An empty KEY allows all keys, but only if NAME is new: an operator may have
-# narrowed the rules of an existing name.
+# Prints "PERMISSION NAME" for each rule that matches a name.
+rules_for() {
+    unix_text "$dir/rights" | awk -v name="$1" 'NF && $1 !~ /^#/ {
+        if ($2 == name "" || $2 ~ /\*$/ && substr(name, 1, length($2) - 1) == substr($2, 1, length($2) - 1)) print tolower($1), $2 }'
+}
+
+# An operator may have chosen the permissions of any other name, even by deleting all its rules.
+is_new() {
+    [[ ! -e $dir/.issued/$1.for && " ${keyed[*]} " != *" $1 "* && -z $(rules_for "$1" | awk '$2 != "*"') ]]
+}
+
+# allow KIND NAME KEY: adds an ACL rule. An empty KEY allows all keys, but only if NAME is new.
 allow() {
-    local -A rights=([client]=lock [viewer]=see [browser]=see [admin]=admin [backup]=backup)
     local rule="${rights[$1]} $2 ${3:-*}"
-    if [ -z "$3" ] && [ -e "$dir/.issued/$2.for" ]; then
-        echo "permissions of $2 are unchanged; to add a rule, use NAME=KEY"
+    if [ -z "$3" ] && ! is_new "$2"; then
+        unchanged+=("$1 $2")
+        [[ " ${keyed[*]} " == *" $2 "* ]] || echo "permissions of $2 are unchanged; to add a rule, use NAME=KEY"
     elif ! grep -qxF "$rule" "$dir/rights"; then
         [ -z "$(tail -c 1 "$dir/rights")" ] || echo >>"$dir/rights"
         printf '%s\n' "$rule" | tee -a "$dir/rights" | sed 's/^/new rule: /'
     fi
 }
 
+# check_permission KIND NAME: warns if no rule gives NAME what that kind of client is for.
+check_permission() {
+    local -A implied_by=([see]='see|lock|admin|backup' [lock]='lock|admin' [admin]=admin)
+    [ -n "$(rules_for "$2" | grep -E "^(${implied_by[${rights[$1]}]}) " || true)" ] ||
+        echo "certificates: warning: $2 lacks the permission ${rights[$1]}, because only a new name gets all keys: give $2=KEY" >&2
+}
+
 revoke() {
     cat "$dir/.issued/$1.pem" >>"$dir/revoked.pem"
     rm -f "$dir/$1/"{cert.pem,key.pem,browser.p12,browser.password}
-    echo "revoked $1"
+    echo "revoked $1: the certificates that $dir has recorded for it"
 }
 
 # Copies the shared files into each certificate's directory, so that the directory is self-contained.
@@ -316,6 +342,8 @@ EOF
     done
 }
 
+declare -A rights=([client]=lock [viewer]=see [browser]=see [admin]=admin [backup]=backup)
+unchanged=()
 mkdir -p "$dir/.issued"
 exec 9<"$dir" && flock 9
 work=$(mktemp -d "$dir/.work.XXXXXX")
@@ -337,6 +365,9 @@ for i in "${!names[@]}"; do
     fi
     [ "${kinds[i]}" != browser ] || [ -e "$dir/$name/browser.p12" ] || make_bundle "$name"
     echo "$verb $dir/$name/, valid until $(openssl x509 -noout -enddate -dateopt iso_8601 -in "$dir/$name/cert.pem" | cut -c10-)"
+done
+for request in "${unchanged[@]}"; do
+    check_permission "${request% *}" "${request#* }"
 done
 [ "$ca_step" != --drop-old-ca ] || drop_old_ca
 fill_folders

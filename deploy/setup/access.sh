@@ -5,6 +5,8 @@
 # hashes of revoked tokens. That list and revoked.pem are sent to the cluster whenever they or the cluster have changed,
 # so they also bind a node that has missed a bundle, and a cluster that was restored from an older backup.
 #
+# DIR/certificates/.token-revoked lists the names whose tokens were revoked, so that the command can be repeated.
+#
 # The cluster's list is limited. DIR/certificates/.confirmed has the tokens and keys that every node is known to refuse
 # by its own bundle. The oldest of them are lifted when the list grows long.
 
@@ -15,6 +17,12 @@ readonly revocations_kept=100  # the newest tokens and keys stay in the list eve
 uncommitted='' # why the cluster does not have all revocations
 earlier=''     # the output of list_revoked before this run's changes
 subjects=''    # and after them
+unstored=()    # names that the cluster does not revoke, because a member has them too
+
+# Copies standard input with Unix line ends, and without a byte order mark.
+unix_text() {
+    sed -e $'1s/^\xef\xbb\xbf//' -e 's/\r$//' -e 's/\r/\n/g'
+}
 
 # Prints the lines of an http_tokens file as `loquet token` writes them. An invalid line is not quoted, because it may be a token.
 read_tokens() {
@@ -30,17 +38,17 @@ read_tokens() {
         [[ $name != *[^[:ascii:]]* ]] || iconv -f UTF-8 -t UTF-16 <<<"$name" &>/dev/null ||
             die 1 "$1, line $number: the name is not UTF-8. Convert the file to that encoding"
         echo "$name sha256:$hash"
-    done < <(sed -e $'1s/^\xef\xbb\xbf//' -e 's/\r$//' -e 's/\r/\n/g' <"$1" | sed -E 's/(^|[[:blank:]])#.*//')
+    done < <(unix_text <"$1" | sed -E 's/(^|[[:blank:]])#.*//')
 }
 
 # lines_of NAME FILE FIELD: prints the lines that have NAME in that field. With a further !, prints all the others.
 lines_of() {
-    [ ! -e "$pki/$2" ] || name=$1 awk "${4:-}(\$1 !~ /^#/ && \$$3 == ENVIRON[\"name\"] \"\")" "$pki/$2"
+    [ ! -e "$pki/$2" ] || unix_text <"$pki/$2" | name=$1 awk "${4:-}(\$1 !~ /^#/ && \$$3 == ENVIRON[\"name\"] \"\")"
 }
 
 # drop_lines NAME FILE FIELD
 drop_lines() {
-    [ ! -e "$pki/$2" ] || lines_of "$@" ! | put "$pki/$2"
+    [ -z "$(lines_of "$@")" ] || lines_of "$@" ! | put "$pki/$2"
 }
 
 # Succeeds for an offboarded name, and for the hash of a revoked token.
@@ -50,6 +58,19 @@ is_revoked() {
 
 has_token() {
     [[ $1 != *[[:space:]]* && $'\n'$all_tokens == *$'\n'"$1 "* ]]
+}
+
+has_certificate_or_rule() {
+    [[ -e $pki/.issued/$1.pem || -n $(lines_of "$1" rights 2) ]]
+}
+
+# Releases up to 0.9.0 did not record the names, so any known one may finish a revocation that they left pending.
+had_token() {
+    if [ -e "$pki/.token-revoked" ]; then
+        grep -qxF -- "$1" "$pki/.token-revoked"
+    else
+        grep -qs ^sha256: "$pki/.revoked" && has_certificate_or_rule "$1" && [ "$(revocations_digest)" != "${settings[committed]:-}" ]
+    fi
 }
 
 # Also sets $all_tokens to the directory's tokens and the imported ones.
@@ -63,11 +84,13 @@ check_access_changes() {
         ! is_revoked "$name" || [[ " ${reinstated[*]} " == *" $name "* ]] || die 1 "'$name' was offboarded: add --reinstate $name"
     done
     for name in "${offboarded[@]}"; do
-        is_revoked "$name" || [[ -e $pki/.issued/$name.pem || -n $(lines_of "$name" rights 2) ]] || has_token "$name" ||
+        is_revoked "$name" || has_certificate_or_rule "$name" || has_token "$name" ||
             die 1 "'$name' has no certificate and no ACL rule in $dir. For a name from elsewhere, use loquet revoke"
     done
     for name in "${revoked_tokens[@]}"; do
-        has_token "$name" || die 1 "'$name' has no bearer token in $dir. For one from elsewhere, use loquet revoke"
+        has_token "$name" || had_token "$name" || # The argument is not quoted, because it may be a token.
+            die 1 "--revoke-token: that name has no bearer token in $dir. To finish an earlier revocation, leave out the option." \
+                "For a token from elsewhere, use loquet revoke --token"
     done
 }
 
@@ -98,12 +121,21 @@ revoke_token() {
     rm -f "$pki/$1/token"
 }
 
-update_tokens() {
-    local name pair
+# A name's .for file tells certificates.sh that it is not new, so that its next credential does not get all keys.
+revoke_tokens() {
+    local name
     for name in "${revoked_tokens[@]}"; do
+        [[ $name == */* || $name == .* || -e $pki/.issued/$name.for ]] || is_revoked "$name" ||
+            { mkdir -p "$pki/.issued" && echo client >"$pki/.issued/$name.for"; }
+        has_token "$name" || { echo "$name has no bearer token left in $dir" && continue; }
+        printf '%s\n' "$name" >>"$pki/.token-revoked"
         revoke_token "$name"
         echo "revoked the bearer token of $name"
     done
+}
+
+issue_tokens() {
+    local name pair
     for name in "${tokens[@]}"; do
         [ -z "$(lines_of "$name" .tokens 1)" ] || continue
         pair=$(loquet token --json "$name")
@@ -130,13 +162,21 @@ is_refused() {
     [[ -n $members && $(as_operator revocations --json 2>&1 | jq -r '.revocations[]?.subject' | grep -cxF "$1") != 0 ]]
 }
 
+# Only its revoked name keeps out the certificates that are not on record.
+check_reinstatements() {
+    local name
+    for name in "${reinstated[@]}"; do
+        if { is_revoked "$name" || is_refused "$name"; } && lacks_records; then die_of_records "$name was not reinstated"; fi
+    done
+}
+
 reinstate_names() {
     local name output result
     for name in "${reinstated[@]}"; do
         [ -z "${settings[cluster]:-}" ] || require_leader reinstate
         result="the name $name is not revoked"
         ! is_refused "$name" || result="reinstated $name; it was not offboarded here, so its earlier certificates and tokens can work again"
-        ! is_revoked "$name" || result="reinstated $name; its earlier certificates and tokens from $dir stay revoked"
+        ! is_revoked "$name" || result="reinstated $name; the certificates and tokens that $dir has recorded for it stay revoked"
         [[ -z $members || $level -lt 4 ]] || output=$(as_operator unrevoke "$name" 2>&1) || die 1 "$output"
         drop_lines "$name" .revoked 1
         echo "$result"
@@ -221,10 +261,12 @@ needed() {
     done
 }
 
-# send revoke|unrevoke SUBJECT
+# send revoke|unrevoke SUBJECT. A name that a member's certificate has too must not hold up the other revocations.
 send() {
     local output
-    output=$(as_operator "$1" --reason loquet-setup "$2" 2>&1) || { uncommitted=$output && return 1; }
+    ! output=$(as_operator "$1" --reason loquet-setup "$2" 2>&1) || return 0
+    [[ $2 != sha256:* && $output == *'would lock out node'* ]] || { uncommitted=$output && return 1; }
+    unstored+=("$2")
 }
 
 # The last resort for a new revocation if the list is full and nothing in it is confirmed. A node that lacks bundles has
@@ -310,6 +352,7 @@ report_access() {
     for name in "${revoked[@]}"; do
         [[ " ${offboarded[*]} " != *" $name "* ]] || continue
         if [ -e "$pki/$name/cert.pem" ]; then
+            [ "$name" != prometheus ] || echo "give Prometheus its new files, which are in $dir/prometheus"
             [ ! -e "$pki/$name/token" ] || echo "$name keeps its bearer token; to replace it, use --revoke-token $name --token $name"
             continue
         fi
@@ -317,10 +360,24 @@ report_access() {
         echo "$name keeps its ACL rules (${rules:-none}) and any bearer token; to end all access, use --offboard $name"
     done
     for name in "${offboarded[@]}"; do
-        echo "offboarded $name: its certificates and token are revoked, and its ACL rules are removed"
+        echo "offboarded $name: the certificates and token that $dir has recorded for it are revoked, and its ACL rules are removed"
+        [[ " ${unstored[*]} " != *" $name "* ]] ||
+            warn "a node has the name $name too, so the cluster does not revoke the name itself, nor credentials from elsewhere that have it"
         echo "its locks remain until their leases end, or until you run: loquet force-release --holder $name"
     done
     for name in "${added[@]}"; do
         ! is_refused "$name" || warn "the cluster refuses the name $name: to lift that, use --reinstate $name"
     done
+}
+
+# Fails if a revocation of this run may have missed a credential. A revoked name covers certificates that are not on record.
+check_completeness() {
+    local name by_record=()
+    [[ -z $uncommitted || ${#offboarded[@]} -eq 0 ]] || die 1 "the offboarding is not complete: fix the cause, then run this command again"
+    for name in "${revoked[@]}" "${offboarded[@]}"; do
+        is_revoked "$name" && [[ $level -ge 4 && " ${unstored[*]} " != *" $name "* ]] || by_record+=("$name")
+    done
+    if [[ ${#by_record[@]} -gt 0 || " ${changes[*]} " =~ \ (replace|remove)\  ]] && lacks_records; then
+        die_of_records "the revocation is incomplete"
+    fi
 }

@@ -14,7 +14,8 @@
 #   --token NAME[=KEY]       add a client that also has a bearer token, and turn on the HTTP API
 #   --import-tokens FILE     add the bearer tokens of an http_tokens file, except revoked ones, and turn on the HTTP API
 #   --http on|off            serve the HTTP lock API, on the port after the admin port (default off)
-#   --revoke NAME            revoke all certificates issued to NAME so far; its ACL rules and bearer token remain
+#   --revoke NAME            revoke the certificates that DIR has recorded for NAME; its ACL rules and bearer token remain.
+#                            Add --client NAME for a new one; operator, prometheus and nodes get one anyway
 #   --revoke-token NAME      revoke the bearer token of NAME; add --token NAME to replace it
 #   --offboard NAME          end all access of NAME at once, also through nodes that are down
 #   --reinstate NAME         allow an offboarded name to be added again
@@ -34,6 +35,9 @@
 #   --overwrite              let the bundles replace what another copy of DIR has installed, as after restoring DIR
 #   --dir DIR                directory for all files (default ./loquet-cluster); keep it private and back it up
 #
+# Without =KEY, only a new name gets all keys: one that has had no certificate and no revoked token, has no rule except those
+# for every name, and gets no KEY from another option. Any other name keeps its permissions.
+#
 # DIR/bundles has the bundles. DIR/certificates has the CA, the ACL (rights), which you can edit, and a directory for
 # each client, with a loquet.conf. DIR/prometheus has the scrape configuration and the alert rules. The configuration of
 # the administrator "operator" becomes your default for loquet, unless you already have one. The lifetime, the quotas
@@ -46,7 +50,8 @@
 # every node's bundle revokes are lifted, but never a name or a revocation from loquet revoke. If there are none and the
 # list is full, a new revocation displaces an earlier one, which a node with an older bundle then accepts again.
 #
-# A restored copy of DIR cannot --revoke certificates that were issued after it was made. Use --offboard, or loquet revoke.
+# A restored copy of DIR cannot revoke certificates that were issued after it was made, until you rotate the CA. If a node
+# shows that there are some, --revoke, --replace and --remove do their work and then fail, and --reinstate is refused.
 #
 # Exit status: 0 on success, 64 for a usage error, 1 for any other failure.
 set -euo pipefail
@@ -64,6 +69,8 @@ here=$(dirname "$(realpath "$0")")
 . "$here/nodes.sh"
 # shellcheck source=output.sh
 . "$here/output.sh"
+# shellcheck source=records.sh
+. "$here/records.sh"
 # shellcheck source=settings.sh
 . "$here/settings.sh"
 
@@ -126,9 +133,12 @@ check_connection_quota() {
     done
 }
 
+is_reserved() {
+    [[ $1 =~ ^(operator|prometheus|node[0-9]+(-maintenance)?)$ ]]
+}
+
 check_unreserved() {
-    [[ ! ${1%%=*} =~ ^(operator|prometheus|node[0-9]+(-maintenance)?)$ ]] ||
-        die 64 "the name '${1%%=*}' is reserved for a certificate that is created automatically: choose another"
+    ! is_reserved "${1%%=*}" || die 64 "the name '${1%%=*}' is reserved for a certificate that is created automatically: choose another"
 }
 
 take_option() {
@@ -165,6 +175,9 @@ take_option() {
         if [ "$1" = --offboard ]; then offboarded+=("$2"); else reinstated+=("$2"); fi
         ;;
     *)
+        if is_reserved "$2" && [[ $1 == --client || "$1 $2" =~ ^(--admin\ operator|--viewer\ prometheus)$ ]]; then
+            reissued+=("$2") && return
+        fi
         check_unreserved "$2"
         [ "$1" != --token ] || tokens+=("${2%%=*}") given[http]=${given[http]:-on}
         requests+=("${1/--token/--client}" "$2") added+=("${2%%=*}")
@@ -172,10 +185,25 @@ take_option() {
     esac
 }
 
+# Refuses an argument that is one of the directory's bearer tokens, whatever its form.
+refuse_known_tokens() {
+    local word previous='' folder=$dir
+    for word; do
+        [[ $previous != --dir && $word != --dir=* ]] || folder=${word#--dir=}
+        previous=$word
+    done
+    for word in "${@#--*=}"; do
+        [[ ${#word} -lt 16 ]] || ! grep -qsF "sha256:$(printf %s "$word" | sha256sum | cut -c1-64)" "$folder/certificates/"{.tokens,.revoked} ||
+            die 64 "an argument is a bearer token: give the name of its client instead"
+    done
+}
+
 parse_arguments() {
+    local name
     # Messages quote the arguments. The second pattern is PEM text in base64.
     [[ ! $* =~ PRIVATE\ KEY-----|LS0tLS1CRUdJTi|lqt_[0-9a-f]{12} ]] ||
         die 64 "an argument contains a private key or a bearer token: give the name of its client instead"
+    refuse_known_tokens "$@"
     while [ $# -gt 0 ]; do
         case $1 in
         -h | --help) usage && exit 0 ;;
@@ -194,6 +222,9 @@ parse_arguments() {
         *) add_given_hosts "$1" ;;
         esac
         shift
+    done
+    for name in "${reissued[@]}"; do
+        [[ " ${revoked[*]} " == *" $name "* ]] || check_unreserved "$name"
     done
     dir=$(realpath -m -- "$dir")
     [[ $dir != *[\"\\[:cntrl:]]* ]] || die 64 "the path of --dir must not contain quotes, backslashes or control characters"
@@ -214,12 +245,13 @@ apply_settings() {
 
 # ---- Certificates.
 
-# Runs certificates.sh, and prints only what it reports about the ACL and the revocations.
+# Runs certificates.sh, and prints only what it reports about the ACL and the revocations. Sets $warnings.
 certificates() {
     local output status=0
     output=$("$here/../certificates.sh" --dir "$pki" --signer "$(signer)" --lifetime "${settings[lifetime]}" "$@" 2>&1) || status=$?
     [ "$status" -eq 0 ] || die "$status" "${output##*certificates: }"
     sed -n '/^new rule: /p; /^permissions of /p; /^revoked /p' <<<"$output"
+    warnings=$(sed -n 's/^certificates: warning: /loquet-setup: /p' <<<"$output")
 }
 
 # Succeeds if a name's certificate is missing, has used half of its lifetime, or is to be renewed anyway.
@@ -265,8 +297,11 @@ issue_own() {
             [ ! -e "$pki/node$id/cert.pem" ] || renewed+=("node$id")
             due+=(--node "node$id=$(certified_hosts "$id")")
         fi
-        [ -e "$pki/node$id-maintenance/cert.pem" ] ||
+        if [ ! -e "$pki/.issued/node$id-maintenance.for" ]; then
             due+=(--client "node$id-maintenance=loquet/restart" --backup "node$id-maintenance")
+        elif [ ! -e "$pki/node$id-maintenance/cert.pem" ]; then
+            due+=(--client "node$id-maintenance")
+        fi
     done
     [ -e "$pki/operator/cert.pem" ] || due+=(--admin operator)
     [ -e "$pki/prometheus/cert.pem" ] || due+=(--viewer prometheus)
@@ -278,17 +313,23 @@ retire_nodes() {
     local id
     for id in "${retired[@]}"; do
         certificates --revoke "node$id" --revoke "node$id-maintenance"
-        sed -i "/^[a-z]* node$id-maintenance /d" "$pki/rights"
-        rm -rf "$pki/node$id" "$pki/node$id-maintenance"
+        drop_lines "node$id-maintenance" rights 2
+        rm -rf "$pki/node$id" "$pki/node$id-maintenance" "$pki/.issued/node$id-maintenance.for"
     done
 }
 
 update_certificates() {
+    local name
     retire_nodes
     issue_own due
     prepare_ca_step
+    for name in "${revoked[@]}"; do # A node's two keys are in one bundle, and are stolen together.
+        [[ ! $name =~ ^node[0-9]+$ || ! -e $pki/.issued/$name-maintenance.pem || " ${revoked[*]} " == *" $name-maintenance "* ]] ||
+            requests+=(--revoke "$name-maintenance")
+    done
     if [ ${#requests[@]} -gt 0 ]; then
         certificates "${requests[@]}"
+        [ -z "$warnings" ] || echo "$warnings" >&2
         issue_own missing # after --revoke
         finish_ca_step
     fi
@@ -314,7 +355,7 @@ install_bundles() {
 
 declare -A given=() settings=([lifetime]=365d [lock_quota]=100000 [connection_quota]=2000 [port]=7311 [http]=off [serial]=0)
 dir=loquet-cluster ssh_user='' renews='' given_hosts=() changes=() requests=() renewed=()
-switches_ca='' overwrites='' imported='' added=() revoked=() tokens=() revoked_tokens=() offboarded=() reinstated=()
+switches_ca='' overwrites='' imported='' added=() revoked=() tokens=() revoked_tokens=() offboarded=() reinstated=() reissued=()
 parse_arguments "$@"
 pki=$dir/certificates
 for program in loquet jq; do
@@ -342,13 +383,16 @@ fi
 check_ca
 renew_clients
 query_cluster
+check_records
 confirm_by_receipts
 change_nodes
+check_reinstatements
 import_tokens
 reinstate_names
 offboard_names
+revoke_tokens
 update_certificates
-update_tokens
+issue_tokens
 subjects=$(list_revoked)
 save_state
 write_files
@@ -358,4 +402,4 @@ report_access
 check_connection_quota
 [ -z "$ssh_user" ] || install_bundles
 print_next_steps
-[[ -z $uncommitted || ${#offboarded[@]} -eq 0 ]] || die 1 "the offboarding is not complete: fix the cause, then run this command again"
+check_completeness

@@ -78,8 +78,24 @@ class Access(test_setup.SetupCase):
         self.assertNotIn("has stored the revocations", output)
         self.reload()
         self.shell.until("loquet-setup | grep 'has stored the revocations'")
-        self.shell.type("loquet revocations --json | jq -e '[.revocations[].covers_peers] == [true]'")
+        key = self.shell.type("openssl pkey -in node1/key.pem -pubout -outform der | sha256sum")[:64]
+        self.shell.type(f"loquet revocations --json | jq -e '.revocations[] | select(.subject == \"sha256:{key}\").covers_peers'")
         self.shell.until("loquet status")
+
+    @isolated
+    def test_only_an_unrecorded_certificate_of_our_ca_shows_a_restore(self):
+        self.create("--client billing --client search")
+        self.shell.type(f"deploy/certificates.sh --dir elsewhere --node node1={HOSTS[0]} && cat elsewhere/ca.pem >>{PKI}/ca.pem")
+        self.shell.type("loquet-setup --client third --ssh root")
+        self.shell.type(f"cp elsewhere/node1/{{cert,key}}.pem hosts/{HOSTS[0]}/etc/loquet/bundle/tls/")
+        self.reload()
+        self.shell.until("loquet status")
+        self.assertNotIn("rotate the CA", self.shell.type("loquet-setup --revoke billing"))
+        self.assertIn("--overwrite was used", self.shell.type("loquet-setup --revoke search --overwrite"))
+        self.shell.type(f"cp -r loquet-cluster other && loquet-setup --dir other --renew && {INSTALL.replace('loquet-cluster', 'other')}")
+        self.reload()
+        self.assertIn("the revocation is incomplete", self.shell.type("loquet-setup --remove 10.0.0.4", 1))
+        self.assertNotIn("refused a connection", self.shell.type("grep port=admin *.log || true"))
 
     @isolated
     def test_a_connection_quota_must_fit_the_memory_limit(self):
