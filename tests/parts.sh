@@ -618,6 +618,11 @@ bench() {
     suite bench 2
 }
 
+# setup_rounds NUMBER: runs that many rounds of random loquet-setup commands.
+setup_rounds() {
+    LQ_SETUP_ROUNDS=$1 suite deploy/site 0 test_setup_random.py
+}
+
 quickstart() {
     test_case quickstart deploy/quickstart.sh
 }
