@@ -288,7 +288,11 @@ allow() {
     local rule="${rights[$1]} $2 ${3:-*}"
     if [ -z "$3" ] && ! is_new "$2"; then
         unchanged+=("$1 $2")
-        [[ " ${keyed[*]} " == *" $2 "* ]] || echo "permissions of $2 are unchanged; to add a rule, use NAME=KEY"
+        if [[ " ${keyed[*]} " == *" $2 "* ]]; then
+            echo "permissions of $2 come only from its options with =KEY"
+        else
+            echo "permissions of $2 are unchanged; to add a rule, use NAME=KEY"
+        fi
     elif ! grep -qxF "$rule" "$dir/rights"; then
         [ -z "$(tail -c 1 "$dir/rights")" ] || echo >>"$dir/rights"
         printf '%s\n' "$rule" | tee -a "$dir/rights" | sed 's/^/new rule: /'

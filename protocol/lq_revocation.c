@@ -6,9 +6,8 @@
 
 #include <string.h>
 
-#define HEX_DIGITS   "0123456789abcdef"
-#define TOKEN_DIGITS 64
-#define PREFIX_LEN   (sizeof LQ_SUBJECT_DIGEST_PREFIX - 1)
+#define HEX_DIGITS "0123456789abcdef"
+#define PREFIX_LEN (sizeof LQ_SUBJECT_DIGEST_PREFIX - 1)
 
 /* ---- Subjects. */
 
@@ -37,13 +36,14 @@ bool lq_is_bearer_token(const char *text)
 
 bool lq_has_most_of_bearer_token(const char *text)
 {
-    for (; *text != '\0'; text++) {
-        if (has_prefix_in_any_case(text, LQ_BEARER_PREFIX) &&
-            strspn(text + strlen(LQ_BEARER_PREFIX), HEX_DIGITS "ABCDEF") >= TOKEN_DIGITS / 2) {
-            return true;
-        }
+    size_t n_digits = 0;
+    while (*text != '\0' && !has_prefix_in_any_case(text, LQ_BEARER_PREFIX)) {
+        text++;
     }
-    return false;
+    for (; *text != '\0'; text++) {
+        n_digits += strchr(HEX_DIGITS "ABCDEF", *text) != NULL;
+    }
+    return n_digits >= LQ_BEARER_DIGITS / 2;
 }
 
 const char *lq_subject_error(const char *subject)

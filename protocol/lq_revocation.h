@@ -28,6 +28,7 @@
 
 /* `loquet token` puts this before 64 hexadecimal digits, so that secret scanners recognize a token. */
 #define LQ_BEARER_PREFIX "lqt_"
+#define LQ_BEARER_DIGITS 64
 
 struct lq_revocation {
     uint64_t at_ms; /* Unix time; only for display */
@@ -57,7 +58,7 @@ const char *lq_subject_error(const char *subject);
  * logged. Its digest is one. */
 bool lq_is_bearer_token(const char *text);
 
-/* Returns true if `text` contains at least half of such a token, in either case. */
+/* Returns true if `text` has the prefix of such a token, and at least half as many digits after it. */
 bool lq_has_most_of_bearer_token(const char *text);
 
 void lq_subject_of_digest(const uint8_t digest[LQ_SUBJECT_DIGEST_BYTES],

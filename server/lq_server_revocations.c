@@ -35,8 +35,8 @@ static const struct lq_revocation *find_in(const struct lq_revocations *set,
     return lq_revocations_find(set, revocation->subject, strlen(revocation->subject));
 }
 
-/* Logs the revocations of `set` that `other` lacks, and returns their number. A node that did not
- * recognize a bearer token may have stored it as a name. */
+/* Logs the revocations of `set` that `other` lacks, and returns their number. Unless `trust` is
+ * NULL, it hides a bearer token that was stored as a name. */
 static size_t log_missing(const struct lq_trust_store *trust, const char *msg,
                           const struct lq_revocations *set, const struct lq_revocations *other)
 {
@@ -45,7 +45,8 @@ static size_t log_missing(const struct lq_trust_store *trust, const char *msg,
         const struct lq_revocation *revocation = &set->items[i];
         if (find_in(other, revocation) == NULL) {
             char digest[LQ_SUBJECT_DIGEST_SIZE];
-            bool is_token = lq_subject_is_token(trust, other, revocation->subject, digest);
+            bool is_token =
+                trust != NULL && lq_subject_is_token(trust, other, revocation->subject, digest);
             lq_log(LQ_LOG_WARN, msg,
                    LQ_TEXT("subject", is_token ? LQ_REDACTED : revocation->subject),
                    LQ_TEXT("revoked_by", revocation->by), LQ_TEXT("reason", revocation->reason));
@@ -70,7 +71,7 @@ void lq_server_sync_revocations(struct lq_server *server)
     before = lq_revoked_subjects_set(server->security->revoked);
     after = lq_server_revocations(server);
     (void)log_missing(server->security->trust, "a revocation was lifted", before, after);
-    if (log_missing(server->security->trust, "a revocation came into force", after, before) > 0) {
+    if (log_missing(NULL, "a revocation came into force", after, before) > 0) {
         lq_hub_revoke_disconnected(server->hub);
     }
     enforce(server);

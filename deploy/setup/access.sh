@@ -166,7 +166,7 @@ is_refused() {
 check_reinstatements() {
     local name
     for name in "${reinstated[@]}"; do
-        if { is_revoked "$name" || is_refused "$name"; } && lacks_records; then die_of_records "$name was not reinstated"; fi
+        if { is_revoked "$name" || is_refused "$name"; } && lacks_records; then die_of_records "$name cannot be reinstated, so the command changed no access"; fi
     done
 }
 

@@ -36,7 +36,7 @@
 #   --dir DIR                directory for all files (default ./loquet-cluster); keep it private and back it up
 #
 # Without =KEY, only a new name gets all keys: one that has had no certificate and no revoked token, has no rule except those
-# for every name, and gets no KEY from another option. Any other name keeps its permissions.
+# for every name, and gets no KEY from another option. Any other name keeps its permissions. An offboarded name is new again.
 #
 # DIR/bundles has the bundles. DIR/certificates has the CA, the ACL (rights), which you can edit, and a directory for
 # each client, with a loquet.conf. DIR/prometheus has the scrape configuration and the alert rules. The configuration of
@@ -50,8 +50,8 @@
 # every node's bundle revokes are lifted, but never a name or a revocation from loquet revoke. If there are none and the
 # list is full, a new revocation displaces an earlier one, which a node with an older bundle then accepts again.
 #
-# A restored copy of DIR cannot revoke certificates that were issued after it was made, until you rotate the CA. If a node
-# shows that there are some, --revoke, --replace and --remove do their work and then fail, and --reinstate is refused.
+# A restored copy of DIR cannot revoke certificates that were issued after it was made, until you rotate the CA. If the
+# cluster shows such a restore, --revoke, --replace and --remove do their work and then fail, and --reinstate is refused.
 #
 # Exit status: 0 on success, 64 for a usage error, 1 for any other failure.
 set -euo pipefail
@@ -193,6 +193,7 @@ refuse_known_tokens() {
         previous=$word
     done
     for word in "${@#--*=}"; do
+        word=${word#[\"\']} && word=${word%[\"\'.,]}
         [[ ${#word} -lt 16 ]] || ! grep -qsF "sha256:$(printf %s "$word" | sha256sum | cut -c1-64)" "$folder/certificates/"{.tokens,.revoked} ||
             die 64 "an argument is a bearer token: give the name of its client instead"
     done
@@ -383,8 +384,8 @@ fi
 check_ca
 renew_clients
 query_cluster
-check_records
 confirm_by_receipts
+check_records
 change_nodes
 check_reinstatements
 import_tokens

@@ -89,26 +89,6 @@ static void set_matches(json_t *response, const struct lq_security *security, co
     lq_json_set_bool(response, "is_known", lq_subject_is_known(security->trust, subject));
 }
 
-/* Returns a refusal, or an empty response. `digest` is NULL unless `subject` is a bearer token. */
-static struct lq_admin_response check_addition(const struct lq_admin_request *request,
-                                               const char *subject, const char *digest)
-{
-    /* It may also be a name that was once mistaken for a token, and then nothing would be revoked. */
-    if (digest != NULL && !lq_subject_is_known(request->user->security->trust, digest)) {
-        return LQ_ADMIN_INVALID("this is already revoked as a bearer token. If it is a name, first "
-                                "lift %s",
-                                digest);
-    }
-    if (digest == NULL && lq_has_most_of_bearer_token(subject)) {
-        return LQ_ADMIN_INVALID("subject: this is a miscopied bearer token: give its sha256:HEX");
-    }
-    if (lq_identity_has_subject(request->identity, subject)) {
-        return LQ_ADMIN_INVALID("this would lock out the certificate that makes the request: use "
-                                "that of another administrator");
-    }
-    return (struct lq_admin_response){0};
-}
-
 /* Subjects are listed and logged, so a bearer token is revoked by its digest. Lifting takes the subject
  * literally: a client repeats its request until it is done, and would otherwise lift first an entry
  * that is stored under the token itself, and then its digest. */
@@ -132,14 +112,14 @@ static struct lq_admin_response change(const struct lq_admin_request *request,
                                 "see docs/security.md");
     }
     is_token = lq_subject_is_token(security->trust, request->view->revocations, subject, digest);
-    if (action == LQ_REVOCATION_ADD) {
-        response = check_addition(request, subject, is_token ? digest : NULL);
-        if (response.status != 0) {
-            return response;
-        }
-        if (is_token) {
-            memcpy(subject, digest, sizeof digest);
-        }
+    if (action == LQ_REVOCATION_ADD && is_token) {
+        memcpy(subject, digest, sizeof digest);
+    } else if (action == LQ_REVOCATION_ADD && lq_has_most_of_bearer_token(subject)) {
+        return LQ_ADMIN_INVALID("subject: this is a miscopied bearer token: give its sha256:HEX");
+    }
+    if (action == LQ_REVOCATION_ADD && lq_identity_has_subject(request->identity, subject)) {
+        return LQ_ADMIN_INVALID("this would lock out the certificate that makes the request: use "
+                                "that of another administrator");
     }
     result = request->user->change_revocation(request->user->context, &wanted, why);
     if (result == LQ_CHANGE_INVALID) {

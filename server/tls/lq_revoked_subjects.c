@@ -72,11 +72,11 @@ bool lq_identity_has_subject(const struct lq_identity *identity, const char *sub
 
 /* ---- Bearer tokens. */
 
-/* How much may have been copied along with a token, such as "sha256:", quotes or a full stop. */
-#define STRAY_BEFORE_MAX 8
+/* How much may have been copied along with a token, such as "LOQUET_TOKEN=", quotes or a full stop. */
+#define STRAY_BEFORE_MAX 24
 #define STRAY_AFTER_MAX  4
-/* A shorter part of a name could equal a weak token by chance. */
-#define PART_MIN 16
+/* No shorter text has 128 random bits. It is more likely a name, or a part of one. */
+#define TOKEN_LEN_MIN 20
 
 static bool has_token(const struct lq_trust_store *trust, const struct lq_bearer_digest *digest)
 {
@@ -115,10 +115,13 @@ bool lq_subject_is_token(const struct lq_trust_store *trust, const struct lq_rev
     if (has_token_name(trust, subject)) {
         return false;
     }
+    if (len < TOKEN_LEN_MIN || lq_subject_is_known(trust, subject)) {
+        set = NULL; /* someone may have mistaken this name for a token, and revoked its digest */
+    }
     for (size_t before = 0; before <= STRAY_BEFORE_MAX; before++) {
         for (size_t after = 0; after <= STRAY_AFTER_MAX; after++) {
             size_t n_stray = before + after;
-            if ((n_stray == 0 || len >= n_stray + PART_MIN) &&
+            if ((n_stray == 0 || len >= n_stray + TOKEN_LEN_MIN) &&
                 is_token(trust, set, subject + before, len - n_stray, ret_digest)) {
                 return true;
             }

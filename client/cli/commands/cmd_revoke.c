@@ -14,6 +14,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#define MISCOPIED                                                                                  \
+    "this is a miscopied bearer token: give exactly " LQ_BEARER_PREFIX                             \
+    " and 64 hexadecimal digits in lowercase"
 #define BLANKS " \t\r\n"
 
 struct action {
@@ -105,9 +108,8 @@ static void on_committed(void *context, const json_t *response)
 static void print_caveats(const struct request *request)
 {
     if (request->is_unknown && request->is_token) {
-        lq_out_warn(
-            "the leader has no such bearer token. Check that you copied it exactly, because "
-            "nothing else is revoked");
+        lq_out_warn("the leader has no such bearer token, and nothing else is revoked. Check that "
+                    "you gave the exact token, and not the name of its client");
     } else if (request->has_no_rule || request->is_unknown) {
         lq_out_warn("no ACL rule %s '%s'. Check the spelling, because only this exact name is "
                     "revoked. If it is a bearer token, it is still valid: use --token",
@@ -226,6 +228,11 @@ static enum lq_exit send_token(const struct lq_cli *cli, const struct action *ac
             cli, "invalid", LQ_EXIT_USAGE,
             "--token takes one bearer token, not its file, its digest or other words");
     }
+    if (lq_has_most_of_bearer_token(token) &&
+        (len != strlen(LQ_BEARER_PREFIX) + LQ_BEARER_DIGITS ||
+         strncmp(token, LQ_BEARER_PREFIX, strlen(LQ_BEARER_PREFIX)) != 0)) {
+        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "--token: " MISCOPIED);
+    }
     digest_subject(token, len, digest);
     return send_change(cli,
                        &(struct request){.action = action, .subject = digest, .is_token = true});
@@ -240,8 +247,7 @@ static const char *check_subject(const struct action *action, const char *subjec
         return "this is a certificate file: use --certificate";
     }
     if (action == &revoking && lq_has_most_of_bearer_token(subject)) {
-        return "this is a miscopied bearer token: give exactly " LQ_BEARER_PREFIX
-               " and 64 hexadecimal digits in lowercase";
+        return MISCOPIED;
     }
     if (action == &revoking && is_path_of_file(subject)) {
         return "this is a file: if it has a bearer token, use --token \"$(cat FILE)\"";

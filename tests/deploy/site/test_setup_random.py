@@ -267,11 +267,15 @@ class Sequences(test_setup.SetupCase):
             self.setup()
 
     def restore(self):
-        """Goes back to a backup of the directory that lacks a renewal."""
+        """Goes back to a backup of the directory that lacks a renewal, or the replacement of a certificate, which is then repeated."""
         self.all_nodes_up()
+        name = self.random.choice((None, self.one_of(self.certified, "--client")))
+        words, ends = ("--revoke", name, "--client", name), lambda each: each.name == name and each.file
         self.shell.type("cp -r loquet-cluster backup")
-        self.setup("--renew")
+        self.setup(*words, ends=ends, is_incomplete=self.is_restored) if name else self.setup("--renew")
         serial = int(self.shell.type("sed -n 's/^serial //p' loquet-cluster/cluster && rm -r loquet-cluster && mv backup loquet-cluster"))
         until("a later serial number", lambda: time.time() > serial + 1)
         print("restored")
         self.is_restored = True
+        if name:
+            self.setup(*words, "--overwrite", ends=ends, is_incomplete=True)

@@ -146,7 +146,7 @@ class Standalone(RevocationCase):
         self.start()
         file = self.folder / secret
         file.write_text(ours)
-        revoking = [(home_made, ("--", text % home_made)) for text in ("%s", "%s.", "\u201c%s\u201d,", "sha256=%s")]
+        revoking = [(home_made, ("--", text % home_made)) for text in ("%s", "%s.", "\u201c%s\u201d,", "LOQUET_TOKEN=%s")]
         revoking += [(home_made, (f"--token={home_made}\r",)), (ours, (secret,)), (ours, (ours[1:],)), (ours, ("--token", ours))]
         for token, words in revoking:
             with self.subTest(words=words):
@@ -159,16 +159,22 @@ class Standalone(RevocationCase):
                 self.assertUnpublished(secret, result, refused)
                 self.done("unrevoke", "--token=" + token)
                 self.assertEqual(self.subjects(), [])
-        for text in (ours + ".", ours[:-1], ours.upper(), f"Bearer {ours}", file):
-            result = self.loquet("revoke", text)
-            self.assertEqual(result.returncode, USAGE_EXIT, text)
+        miscopied = (ours + ".", ours[:-1], ours.upper(), f"{ours[:20]}-{ours[20:]}", f"Bearer {ours}", file)
+        for words in ((*option, text) for text in miscopied for option in ((), ("--token",))):
+            result = self.loquet("revoke", *words)
+            self.assertEqual(result.returncode, USAGE_EXIT, words)
             self.assertUnpublished(secret[:32], result)
         self.assertEqual(self.ask(self.server, self.ops, "POST", "/v1/revocations", {"subject": ours[:-1]})[0], 400)
         result = self.loquet("revoke", "--token", "unknown-" + secret)
         self.assertIn("has no such bearer token", result.stderr)
-        self.assertRefused("already revoked as a bearer token", "revoke", "unknown-" + secret)
+        self.done("revoke", "unknown-" + secret)
         self.assertEqual(self.subjects(), [token_line("x", "unknown-" + secret).split()[1]])
         self.assertUnpublished(secret, result)
+
+    def test_a_name_that_was_mistaken_for_a_token_can_still_be_revoked(self):
+        self.start()
+        self.assertIn("not the name of its client", self.loquet("revoke", "--token", "viewer").stderr)
+        self.assertEqual(self.done("revoke", "viewer")["subject"], "viewer")
 
     def test_a_token_that_was_stored_as_a_name_is_lifted_without_its_digest(self):
         token = "5a" * 32
