@@ -213,6 +213,12 @@ public class LoquetClient implements AutoCloseable { // Not final, so that frame
         return OperationFuture.start(driver, new MaxLease(driver.core(), Arguments.key(key)));
     }
 
+    /** Completes once a server that reports itself ready has responded. It needs no permission, and fails like a read. */
+    public CompletableFuture<Void> pingAsync() {
+        Driver driver = supervisor.driver();
+        return OperationFuture.start(driver, Query.ping(driver.core()));
+    }
+
     /** Returns the election on a key, with a lease of 30 s. Contacts no server. */
     public Election election(String key) {
         return election(key, DEFAULT_LEASE);

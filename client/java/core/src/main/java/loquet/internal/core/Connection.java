@@ -343,7 +343,13 @@ public final class Connection {
 
     private void handle(Frame frame) throws ProtocolException {
         switch (frame.op()) {
-            case Op.PING -> handlePong(frame.number());
+            case Op.PING -> {
+                if (established && pending.match(frame) != null) {
+                    handleResponse(frame);
+                } else {
+                    handlePong(frame.number());
+                }
+            }
             case Op.INFO -> handleInfo(frame.level(), frame.readiness());
             case Op.ERROR -> handleError(frame.errorCode(), frame.key());
             case Op.INSTANCE -> {
@@ -379,10 +385,11 @@ public final class Connection {
         if (nonce != Protocol.PROBE) {
             throw new ProtocolException("an unexpected pong");
         }
-        if (!ready && level >= Protocol.LEVEL_QUARANTINE && !router.queue.isEmpty()) {
+        String key = ready ? null : router.queue.oldestKey();
+        if (key != null && level >= Protocol.LEVEL_QUARANTINE) {
             // Ask why the server is not ready. Renewing token 0 changes nothing, and the response has the reason.
             queryingReason = true;
-            write(Frame.of(Op.EXTEND_ONLY, router.queue.oldest().key, 0, 0));
+            write(Frame.of(Op.EXTEND_ONLY, key, 0, 0));
         } else {
             finishHandshake();
             reportState(Refusals.NOT_READY);

@@ -1,7 +1,17 @@
 package loquet.internal.core;
 
-/** Starts a release in the background at a given time, or shortens the lease if the client is closed before. */
+import loquet.internal.wire.Op;
+
+/**
+ * Starts a release in the background at a given time, or shortens the lease if the client is closed before.
+ *
+ * <p>Servers count a release after the end of its lease as a lost lock. A lease that may end at about that time is therefore checked first,
+ * and left to expire if it is over or nearly so. It may also have more time left, because leases stand still in an outage.
+ */
 final class DelayedRelease extends Operation<Void> {
+    /** A release may not arrive in time for a lease that ends so soon. */
+    private static final double NEARLY_OVER = 0.25;
+
     private final Lease lease;
     private final double time;
 
@@ -13,14 +23,34 @@ final class DelayedRelease extends Operation<Void> {
 
     @Override
     void begin() {
-        if (scheduler.now >= time) {
-            core.releases.add(lease.grant());
-            succeed(null);
+        if (scheduler.now >= time && !lease.mayExpireUnusedBy(scheduler.now + NEARLY_OVER)) {
+            release();
         } else if (core.closing) {
             fail(core.closure);
+        } else if (scheduler.now >= time) {
+            releaseIfHeld();
         } else {
             await(time, this::begin);
         }
+    }
+
+    /** A check that fails, as it does below feature level 4, proves nothing. */
+    private void releaseIfHeld() {
+        IdempotentRequest check = new IdempotentRequest(core, Op.CHECK, 0, key, Limits.REQUEST_TIMEOUT);
+        check.token = lease.token;
+        check.instance = lease.instance;
+        call(check, () -> {
+            if (check.failure() != null || check.result().response.isHeld() && check.result().response.leftMs() > NEARLY_OVER * 1000) {
+                release();
+            } else {
+                succeed(null);
+            }
+        });
+    }
+
+    private void release() {
+        core.releases.add(lease.grant());
+        succeed(null);
     }
 
     @Override

@@ -87,7 +87,7 @@ final class IdempotentRequest extends Operation<Request> {
     }
 
     private void attempt() {
-        boolean needsFreshId = op == Op.WATCH || op == Op.ABANDON || op == Op.CHECK;
+        boolean needsFreshId = op == Op.WATCH || op == Op.ABANDON || op == Op.CHECK || op == Op.PING;
         request = new Request(this, op, needsFreshId ? core.nextId() : number, realDeadline());
         request.wantedBy = Math.min(Math.max(request.deadline, overtime), wantedBy);
         request.retry = retry;

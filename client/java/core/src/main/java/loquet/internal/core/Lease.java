@@ -209,8 +209,17 @@ public final class Lease implements Holding {
     }
 
     private double lostAt() {
+        return defersLoss ? earliestExpiry() : until;
+    }
+
+    private double earliestExpiry() {
         long ms = Math.min(leaseMs, unansweredMs);
-        return defersLoss ? until + ms / 1000.0 - validSeconds(ms) : until;
+        return until + ms / 1000.0 - validSeconds(ms);
+    }
+
+    /** Returns whether the lease may have expired by this time, although it was still held when its work ended. */
+    boolean mayExpireUnusedBy(double time) {
+        return detached && earliestExpiry() <= time;
     }
 
     private String cause() {

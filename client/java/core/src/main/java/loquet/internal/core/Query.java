@@ -51,6 +51,11 @@ public final class Query<T> extends Operation<T> {
         return new Query<>(core, Op.WATCH, 0, key, request -> parseState(request.response, false));
     }
 
+    /** Like every request, a ping goes only to a server that is ready. */
+    public static Query<Void> ping(Core core) {
+        return new Query<>(core, Op.PING, 0, "", request -> null);
+    }
+
     /** Follows the "never guess a check" rule. */
     public static Query<TokenCheck> check(Core core, String key, long token) {
         Query<TokenCheck> query = new Query<>(core, Op.CHECK, 0, key, each -> parseCheck(each.response, core.scheduler.now - each.sentAt));

@@ -57,8 +57,9 @@ final class RequestQueue {
         return deadlines.size() == waits.size();
     }
 
-    Request oldest() {
-        return deadlines.keySet().iterator().next();
+    /** Returns the key of the oldest request that has one, or null. */
+    String oldestKey() {
+        return deadlines.keySet().stream().map(request -> request.key).filter(key -> !key.isEmpty()).findFirst().orElse(null);
     }
 
     List<Request> snapshot() {

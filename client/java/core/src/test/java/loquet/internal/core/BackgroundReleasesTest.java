@@ -8,8 +8,11 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.util.ArrayList;
 import java.util.List;
 import loquet.internal.core.Failure.Kind;
+import loquet.internal.wire.Frame;
 import loquet.internal.wire.Reason;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests the releases that continue in the background. */
 class BackgroundReleasesTest {
@@ -154,6 +157,39 @@ class BackgroundReleasesTest {
         scene.respond(shortening, 'K');
         scene.pass(0.01);
         assertTrue(close.isDone());
+    }
+
+    /** Returns the requests at the time of a delayed release, which is as long after the grant as a lease of 20 s, or {@code later}. */
+    private String releaseAfterLease(int level, double later) {
+        scene.level = level;
+        Lease lease = scene.hold(20_000, false);
+        scene.run(() -> lease.releaseAt(scene.now + 20 + later));
+        scene.pass(20 + later);
+        return scene.ops();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"0,0,0,''", "-0.2,1,200,''", "5,0,0,''", "0,1,6000,R"})
+    void aDelayedReleaseLeavesALeaseThatIsOverButNotOneThatAnOutageHasProlonged(double later, int held, int leftMs, String next) {
+        assertEquals("H", releaseAfterLease(4, later));
+        Scene.Sent check = scene.take('H');
+        scene.send(check.connection(), Frame.of('H', "job", check.frame().lastField(), held, leftMs, 0));
+        assertEquals(next, scene.ops());
+    }
+
+    @ParameterizedTest
+    @CsvSource({"4,-0.3", "3,0"})
+    void aDelayedReleaseNeedsNoCheckIfItIsEarlyOrTheServersHaveNone(int level, double later) {
+        assertEquals("R", releaseAfterLease(level, later));
+    }
+
+    @Test
+    void aDelayedReleaseOfALostLockIsSentSoThatTheLossCounts() {
+        scene.level = 4;
+        Lease lease = scene.hold(20_000, false);
+        scene.pass(21);
+        scene.run(() -> lease.releaseAt(scene.now));
+        assertEquals("R", scene.ops());
     }
 
     @Test

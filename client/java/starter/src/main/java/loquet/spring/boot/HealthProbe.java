@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.LongSupplier;
 import loquet.DeniedException;
 import loquet.InvalidRequestException;
 import loquet.LoquetClient;
@@ -16,22 +17,35 @@ import loquet.TlsException;
  *
  * <p>The client retries a read for 5 s, and only then says why it failed. That is longer than a health check should take. So a read
  * continues after the timeout, later checks share it, and they report the cause of the last read that failed.
+ *
+ * <p>Servers log and count each denied request. After a denial, the probe therefore only pings for an hour, which proves as much.
  */
 final class HealthProbe {
     record Result(String status, Map<String, String> details) {
     }
 
     private static final Result UP = new Result("UP", Map.of());
+    private static final Duration DENIAL_PAUSE = Duration.ofHours(1);
+
+    private record Denial(Result result, long nanos) {
+    }
 
     private final LoquetClient client;
     private final String key;
     private final Duration timeout;
+    private final LongSupplier nanoTime;
     private CompletableFuture<Result> read = CompletableFuture.completedFuture(UP);
     /** The result of a check that times out. */
     private Result late;
+    private volatile Denial denial;
 
     HealthProbe(LoquetClient client, LoquetProperties.Health settings) {
+        this(client, settings, System::nanoTime);
+    }
+
+    HealthProbe(LoquetClient client, LoquetProperties.Health settings, LongSupplier nanoTime) {
         this.client = client;
+        this.nanoTime = nanoTime;
         key = Settings.key("loquet.health.key", settings.key());
         timeout = Settings.duration("loquet.health.timeout", settings.timeout(), Duration.ofMillis(1));
     }
@@ -53,7 +67,10 @@ final class HealthProbe {
         if (read.isDone()) {
             Result last = read.join();
             late = last.status.equals(UP.status) ? down("no server was ready within " + timeout.toMillis() + " ms") : last;
-            read = client.statusAsync(key, 0).handle((status, error) -> error == null ? UP : judge(error));
+            Denial latest = denial;
+            read = latest != null && nanoTime.getAsLong() - latest.nanos < DENIAL_PAUSE.toNanos()
+                    ? client.pingAsync().handle((unused, error) -> error == null ? latest.result : judge(error))
+                    : client.statusAsync(key, 0).handle((status, error) -> error == null ? UP : judge(error));
         }
         return read;
     }
@@ -63,12 +80,16 @@ final class HealthProbe {
     }
 
     /** A server that refuses the key, or is too old for reads, has still accepted this client. */
-    private static Result judge(Throwable error) {
+    private Result judge(Throwable error) {
         boolean isDeniedByAcl = error instanceof DeniedException && !(error instanceof TlsException);
-        if (error instanceof InvalidRequestException || isDeniedByAcl) {
-            return new Result(UP.status, Map.of("warning", "cannot read loquet.health.key: " + error.getMessage()));
+        if (!(error instanceof InvalidRequestException) && !isDeniedByAcl) {
+            return down(String.valueOf(error.getMessage()));
         }
-        return down(String.valueOf(error.getMessage()));
+        Result result = new Result(UP.status, Map.of("warning", "cannot read loquet.health.key: " + error.getMessage()));
+        if (isDeniedByAcl) {
+            denial = new Denial(result, nanoTime.getAsLong());
+        }
+        return result;
     }
 
     private static Result down(String why) {

@@ -5,7 +5,10 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
 import loquet.LoquetClient;
 import loquet.RealServer;
 import loquet.Support;
@@ -34,6 +37,22 @@ class BundleIT {
         }
     }
 
+    private void checkDeniedHealth(LoquetClient client, RealServer server) throws Exception {
+        AtomicLong nanos = new AtomicLong();
+        HealthProbe probe = new HealthProbe(client, new LoquetProperties.Health("other", Duration.ofSeconds(1)), nanos::get);
+        eventually("UP", () -> probe.check().status().equals("UP"));
+        HealthProbe.Result denied = probe.check();
+        assertEquals(Set.of("warning"), denied.details().keySet());
+        server.kill();
+        assertEquals("DOWN", probe.check().status());
+        Files.writeString(folder.resolve("rights"), "lock * job*\nsee * other\n");
+        server.start();
+        eventually("UP", () -> probe.check().status().equals("UP"));
+        assertEquals(denied, probe.check());
+        nanos.set(Duration.ofHours(1).toNanos());
+        eventually("the new permission", () -> probe.check().details().isEmpty());
+    }
+
     @Test
     void newConnectionsUseTheLatestUsableCertificate() throws Exception {
         String leaf = " -CA ca.pem -CAkey ca.key -addext basicConstraints=CA:FALSE -addext extendedKeyUsage=serverAuth,clientAuth";
@@ -49,8 +68,7 @@ class BundleIT {
                     PEM + "keystore.private-key=" + folder + "/app.key").run(context -> {
                         LoquetClient client = context.getBean(LoquetClient.class);
                         assertEquals("old", identity(client));
-                        HealthProbe denied = new HealthProbe(client, new LoquetProperties.Health("other", Support.TIMEOUT));
-                        assertEquals("UP", denied.check().status());
+                        checkDeniedHealth(client, server);
                         PemSslStoreDetails unusable = PemSslStoreDetails.forCertificate(folder + "/rights");
                         context.getBean(SslBundleRegistry.class).updateBundle("locks",
                                 SslBundle.of(new PemSslStoreBundle(null, unusable)));
