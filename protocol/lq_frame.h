@@ -157,7 +157,8 @@ struct lq_frame {
     uint8_t wait_s;  /* ACQUIRE request: how long to wait for the lock */
     uint8_t lease_s; /* ACQUIRE and RENEW requests: the requested lease */
     /* In ERROR, an enum lq_wire_error. In FAILED, an enum lq_wire_reason. If decoding returned
-     * LQ_DECODED_BAD, the error code to respond with. */
+     * LQ_DECODED_BAD, the error code to respond with. A server also notes the cause of BUSY here, which
+     * is not sent. */
     uint8_t code;
     uint8_t level;     /* INFO response: the feature level that clients may use */
     uint8_t ready;     /* INFO response: 0 to try another server, 1 if ready, or LQ_READY_EXPIRED */

@@ -295,6 +295,11 @@ enum lq_note {
     /* The disk has become slow, hung or fast again. `a` is the enum lq_member_health, and `b` the time
      * that a sync takes, or has taken so far, in ms. */
     LQ_NOTE_DISK_SPEED = 20,
+    /* This leader hands over to node `a` unasked: because a sync takes, or has taken so far, `b` ms;
+     * because it cannot write; or because the voters that it reaches cannot. */
+    LQ_NOTE_HANDOVER_SLOW_DISK = 21,
+    LQ_NOTE_HANDOVER_NO_DISK = 22,
+    LQ_NOTE_HANDOVER_NO_QUORUM = 23,
 };
 
 struct lq_effect {

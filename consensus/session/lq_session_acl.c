@@ -49,7 +49,7 @@ bool lq_session_deny(struct lq_session *session, const struct lq_frame *frame)
     if (session->supports_failed) {
         lq_session_refuse_frame(session, frame, LQ_REASON_NO_RIGHT);
     } else if (frame->op == LQ_OP_ACQUIRE) {
-        lq_session_put_busy(session, frame, LQ_REASON_NONE);
+        lq_session_put_busy(session, frame, LQ_REASON_NO_RIGHT);
     } else {
         lq_session_end(session, LQ_WIRE_NO_RIGHT);
     }

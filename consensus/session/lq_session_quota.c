@@ -105,6 +105,7 @@ void lq_session_put_busy(struct lq_session *session, const struct lq_frame *acqu
         lq_session_refuse_frame(session, acquire, (enum lq_wire_reason)cause);
     } else {
         lq_session_put(session, &(struct lq_frame){.op = LQ_OP_BUSY,
+                                                   .code = (uint8_t)cause,
                                                    .owner = acquire->owner,
                                                    .key = acquire->key,
                                                    .key_len = acquire->key_len});

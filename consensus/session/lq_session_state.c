@@ -91,9 +91,13 @@ void lq_session_update_stall_timer(struct lq_session *session)
 
 /* ---- Output. */
 
-/* The reasons that are only for claims say nothing about the server's capacity or health. */
+/* A denial, and the reasons that are only for claims, say nothing about the server's capacity or
+ * health. BUSY stands for a denial if the client does not support FAILED. */
 static bool is_busy(const struct lq_frame *answer)
 {
+    if (answer->code == LQ_REASON_NO_RIGHT) {
+        return false;
+    }
     return answer->op == LQ_OP_BUSY ||
            (lq_op_is_acquire(answer->failed_op) && answer->code != LQ_REASON_SUPERSEDED &&
             answer->code != LQ_REASON_SILENT && answer->code != LQ_REASON_OTHER_POOL &&

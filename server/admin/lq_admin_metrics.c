@@ -131,7 +131,8 @@ static void expose_clients(struct lq_prometheus_text *out, const struct lq_hub_c
     lq_expose_counter(
         out, "loquet_busy_total", hub->busy,
         "Acquire requests at this server that were refused at a limit, without a leader or during "
-        "shutdown. Pool mismatches and the superseded or silent attempts of claims do not count.");
+        "shutdown. Denials, pool mismatches and the superseded or silent attempts of claims do not "
+        "count.");
     lq_expose_counter(out, "loquet_overload_requests_total", hub->overloaded,
                       "Requests that were admitted while more were queued than could be executed.");
     lq_expose(out, "counter", "loquet_quota_refusals_total",
@@ -188,7 +189,8 @@ static void expose_security(struct lq_prometheus_text *out, const struct lq_node
     lq_expose_gauge(out, "loquet_plain_connections", view->plain_connections,
                     "Open client connections without TLS.");
     lq_expose(out, "counter", "loquet_refused_connections_total",
-              "Connections refused or closed because of a TLS or certificate error.");
+              "Connections refused or closed because of a TLS or certificate error. One that "
+              "outlasts its certificate does not count.");
     for (enum lq_port_kind port = LQ_PORT_CLIENT; port <= last_port(view); port++) {
         lq_expose_sample(out, security->n_refused[port], "port=\"%s\"", lq_port_name(port));
     }

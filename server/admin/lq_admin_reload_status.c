@@ -120,7 +120,8 @@ static void expose_tls_files(struct lq_prometheus_text *out, const struct lq_sec
     lq_expose(out, "gauge", "loquet_certificate_end_time_seconds",
               "Expiry in seconds since the Unix epoch. The label is cert for this server's "
               "certificate, ca for the CA in use that expires first, and peer, admin, client or "
-              "client_connection for the first such certificate that is about to expire.");
+              "client_connection for the first such certificate that is about to expire, or has "
+              "expired while in use.");
     for (size_t i = 0; i < n; i++) {
         lq_expose_sample(out, (uint64_t)items[i].expiry.ends_s, "which=\"%s\"", items[i].which);
     }

@@ -622,7 +622,7 @@ components:
           description: Only for a client with a certificate.
           properties:
             name: *string
-            left_s: &left-s {type: integer, description: The time until the certificate expires.}
+            left_s: &left-s {type: integer, description: "The time until the certificate expires, which is negative afterward."}
             expiring: {type: boolean, description: Its warning period has begun.}
             permissions:
               type: array
@@ -833,7 +833,7 @@ components:
             `client_connection`.
         expiring_clients:
           type: array
-          description: The first ten client certificates that are about to expire.
+          description: The first ten client certificates that are about to expire, or have recently expired while in use.
           items:
             type: object
             properties:

@@ -228,6 +228,22 @@ static void log_fast_election(struct lq_node *node, uint64_t leader)
     }
 }
 
+static void log_handover(const struct lq_effect *effect)
+{
+    static const char msg[] = "hands over the leadership";
+    if (effect->note == LQ_NOTE_HANDOVER_SLOW_DISK) {
+        lq_log(LQ_LOG_WARN, msg, LQ_NUMBER("member", effect->a),
+               LQ_TEXT("reason", "a sync of its disk is slow"), LQ_NUMBER("sync_ms", effect->b),
+               LQ_TEXT("advice", "if the disks of all nodes stall now and then, set election_ms "
+                                 "above half of the longest stall"));
+    } else {
+        lq_log(LQ_LOG_WARN, msg, LQ_NUMBER("member", effect->a),
+               LQ_TEXT("reason", effect->note == LQ_NOTE_HANDOVER_NO_DISK
+                                     ? "its disk is full or hung"
+                                     : "it reaches no quorum of healthy voters"));
+    }
+}
+
 static void note(struct lq_node *node, const struct lq_effect *effect)
 {
     switch (effect->note) {
@@ -265,6 +281,11 @@ static void note(struct lq_node *node, const struct lq_effect *effect)
         break;
     case LQ_NOTE_DISK_SPEED:
         log_disk_speed(node, (enum lq_member_health)effect->a, effect->b);
+        break;
+    case LQ_NOTE_HANDOVER_SLOW_DISK:
+    case LQ_NOTE_HANDOVER_NO_DISK:
+    case LQ_NOTE_HANDOVER_NO_QUORUM:
+        log_handover(effect);
         break;
     case LQ_NOTE_FAST_ELECTION:
         log_fast_election(node, effect->a);

@@ -10,6 +10,9 @@
  * the renewed client no longer uses. */
 #define PRESENTED_S (INT64_C(25) * 3600)
 
+/* A certificate with a shorter warning period is renewed by a program, and replaced many times a day. */
+#define LONG_LIVED_WARNING_S (INT64_C(24) * 3600)
+
 static struct lq_client_expiry record_of(enum lq_port_kind port, const struct lq_identity *identity)
 {
     struct lq_client_expiry record = {.port = port, .expiry = identity->expiry};
@@ -29,7 +32,9 @@ static struct lq_client_expiry *find_or_add(struct lq_client_expiries *expiries,
         if (at->expiry.ends_s == seen->expiry.ends_s && strcmp(at->name, seen->name) == 0) {
             return at;
         }
-        unused = at->expiry.ends_s < now_s ? at : unused;
+        unused = at->expiry.ends_s < now_s && lq_client_expiry_use(at, now_s) == LQ_CLIENT_USE_NONE
+                     ? at
+                     : unused;
         furthest = at->expiry.warn_s > furthest->expiry.warn_s ? at : furthest;
     }
     if (unused == NULL && furthest->expiry.warn_s > seen->expiry.warn_s) {
@@ -83,10 +88,21 @@ void lq_client_expiry_forget_open(struct lq_client_expiries *expiries)
     }
 }
 
+/* Returns whether a client has connected with a long-lived certificate up to its recent end, and never
+ * with a successor. That client now fails, perhaps too rarely to show as refused connections. */
+static bool has_lapsed(const struct lq_client_expiry *record, int64_t now_s)
+{
+    struct lq_expiry expiry = record->expiry;
+    return now_s - expiry.ends_s <= PRESENTED_S &&
+           expiry.ends_s - expiry.warn_s >= LONG_LIVED_WARNING_S &&
+           record->presented_s >= expiry.warn_s &&
+           expiry.ends_s - record->presented_s <= PRESENTED_S;
+}
+
 enum lq_client_use lq_client_expiry_use(const struct lq_client_expiry *record, int64_t now_s)
 {
     if (now_s > record->expiry.ends_s) {
-        return LQ_CLIENT_USE_NONE;
+        return has_lapsed(record, now_s) ? LQ_CLIENT_USE_PRESENTED : LQ_CLIENT_USE_NONE;
     }
     bool is_recent = record->is_open || now_s - record->presented_s <= PRESENTED_S;
     if (record->presented_s >= record->expiry.warn_s && is_recent) {

@@ -1,4 +1,5 @@
-/* Finds the certificates on the client and HTTP ports that are about to expire and still in use.
+/* Finds the certificates on the client and HTTP ports that are about to expire and still in use,
+ * or have recently expired while they were.
  *
  * A client that connects with such a certificate has no newer one. An older connection proves less,
  * because clients load their renewed files only when they reconnect. Processes that share a name may

@@ -26,15 +26,21 @@ int64_t lq_security_days(int64_t ends_s)
 
 /* ---- Logging and counting refused connections and denied requests. */
 
-void lq_security_refused(struct lq_security *security, enum lq_port_kind port, const char *address,
-                         const char *names, const char *why)
+static void log_refusal(struct lq_security *security, enum lq_port_kind port, const char *address,
+                        const char *names, const char *why)
 {
     const char *msg = lq_log_rate_limit_admit(security->notices, LQ_NOTICE_REFUSED);
-    security->n_refused[port]++;
     if (msg != NULL) {
         lq_log(LQ_LOG_WARN, msg, LQ_TEXT("port", lq_port_name(port)), LQ_TEXT("address", address),
                LQ_TEXT("why", why), LQ_TEXT(names[0] == '\0' ? NULL : "claims", names));
     }
+}
+
+void lq_security_refused(struct lq_security *security, enum lq_port_kind port, const char *address,
+                         const char *names, const char *why)
+{
+    security->n_refused[port]++;
+    log_refusal(security, port, address, names, why);
 }
 
 void lq_security_denied(struct lq_security *security, const char *address, const char *names,
@@ -104,9 +110,12 @@ static const char *recheck(struct lq_security *security, enum lq_port_kind port,
         *ret_has_expired = true;
         return NULL;
     }
+    /* Connections routinely outlast a certificate that was renewed in time. A client without a
+     * successor is counted when it connects again. */
+    security->n_refused[port] += why != NULL;
     why = why == NULL ? "the certificate has expired" : why;
     lq_stream_address(stream->fd, address);
-    lq_security_refused(security, port, address, identity->names, why);
+    log_refusal(security, port, address, identity->names, why);
     return why;
 }
 

@@ -7,6 +7,7 @@
  * during which the process was stopped (Ctrl-Z) is not counted. */
 #include "lq_blocking_request.h"
 #include "lq_cli_tls.h"
+#include "lq_error_exit.h"
 #include "lq_error_text.h"
 #include "lq_kernel.h"
 #include "lq_latency_histogram.h"
@@ -118,7 +119,7 @@ static void *work(void *context)
 /* ---- Running the benchmark. */
 
 /* Reports a failed connection. The public library describes a TLS rejection only in text, so this
- * function connects again through the internal API to find out whether TLS was the cause. */
+ * function connects again through the internal API to find out the cause. */
 static enum lq_exit report_unconnected(const struct bench *bench, const char *why)
 {
     static struct lq_driver driver;
@@ -126,8 +127,11 @@ static enum lq_exit report_unconnected(const struct bench *bench, const char *wh
         lq_blocking_params(LQ_GOAL_PING, NULL, lq_time_now_ms() + END_US / 1000);
     struct lq_single_request_response response;
     enum lq_exit code = lq_blocking_open(bench->cli, &driver);
-    bool is_denied = code == LQ_EXIT_OK && lq_single_request_send(&driver, &params, &response) &&
-                     lq_error_text_is_tls(&response.outcome);
+    bool is_sent = code == LQ_EXIT_OK && lq_single_request_send(&driver, &params, &response);
+    bool is_denied = is_sent && lq_error_text_is_tls(&response.outcome);
+    const char *advice = is_sent && !lq_error_text_is_success(response.outcome.result)
+                             ? lq_error_exit_advice(&driver, &response.outcome)
+                             : "Check the server's max_connections and connection_quota";
 
     lq_driver_done(&driver);
     if (code != LQ_EXIT_OK) {
@@ -136,11 +140,8 @@ static enum lq_exit report_unconnected(const struct bench *bench, const char *wh
     if (is_denied) {
         return lq_cli_tls_deny(bench->cli, "nothing was measured", response.why.text);
     }
-    return lq_out_fail(
-        bench->cli, "closed", LQ_EXIT_UNAVAILABLE,
-        "connection %" PRIu32
-        " failed: %s. Check that loquetd is running there, or set --endpoints or LOQUET_ENDPOINTS",
-        bench->n + 1, why);
+    return lq_out_fail(bench->cli, "closed", LQ_EXIT_UNAVAILABLE,
+                       "connection %" PRIu32 " failed: %s. %s", bench->n + 1, why, advice);
 }
 
 /* Opens and connects all clients. */

@@ -25,6 +25,10 @@
  * After a timeout, the screen is drawn without the lists. */
 #define LIST_MS 2000
 
+/* Servers log and count each denied request, so a denied list is requested only this often, unless
+ * the status shows that it is allowed now. */
+#define DENIAL_PAUSE_MS (UINT64_C(3600) * 1000)
+
 struct top {
     const struct lq_cli *cli;
     struct lq_sources sources;
@@ -32,6 +36,7 @@ struct top {
     struct lq_top_view view;
     json_t *activity, *queues, *oldest, *status; /* the responses that `view` points into */
     uint64_t queried_ms, answered_ms;
+    uint64_t denied_until_ms;
     bool is_lost; /* the last refresh got no response */
     struct lq_screen screen;
     struct lq_interrupt interrupt;
@@ -53,18 +58,14 @@ static json_t *fetch_list(const struct top *top, struct lq_source *source, const
                : NULL;
 }
 
-/* Fetches a cluster node's status, which the caller owns, or returns NULL. It shows which members do
- * not respond, even if their admin addresses are unknown, and without waiting for a frozen one. */
+/* Fetches a server's status, which the caller owns, or returns NULL. It shows the caller's permissions,
+ * and which members do not respond, even if their admin addresses are unknown or they are frozen. */
 static json_t *fetch_status(const struct top *top, const struct lq_source *source)
 {
     struct lq_fetch_call call = {.timeout_ms = LIST_MS};
     struct lq_fetch *http;
     json_t *status;
 
-    if (source->as_of.node == LQ_LOCKS_JSON_NONE || source->state == LQ_SOURCE_FAILED ||
-        source->state == LQ_SOURCE_ABANDONED) {
-        return NULL;
-    }
     http = lq_fetch_new(top->sources.interrupt);
     lq_fetch_begin(http, source->address, "/v1/status", &call);
     status =
@@ -72,6 +73,21 @@ static json_t *fetch_status(const struct top *top, const struct lq_source *sourc
     lq_fetch_free(http);
     lq_fetch_done(&call);
     return status;
+}
+
+/* The status omits the permissions before release 0.4.0, and lists at most 100. */
+static bool may_list(const struct top *top, const json_t *status)
+{
+    const json_t *caller = json_object_get(status, "caller");
+    const json_t *permissions = json_object_get(caller, "permissions");
+
+    for (size_t i = 0; i < json_array_size(permissions); i++) {
+        if (lq_json_is_text(json_array_get(permissions, i), "prefix", "")) {
+            return true;
+        }
+    }
+    return !json_is_false(json_object_get(caller, "more")) &&
+           lq_time_now_ms() >= top->denied_until_ms;
 }
 
 static void find_unreachable(struct lq_top_view *view, const json_t *status)
@@ -109,8 +125,7 @@ static void fill_view(struct top *top, const struct lq_source *source)
     view->growth = lq_top_view_growth(&before, &view->activity.totals);
     view->has_lists = lq_locks_json_page(top->queues, &view->queues) &&
                       lq_locks_json_page(top->oldest, &view->oldest);
-    view->are_lists_denied = source->state == LQ_SOURCE_DENIED;
-    find_unreachable(view, top->status);
+    find_unreachable(view, source->as_of.node == LQ_LOCKS_JSON_NONE ? NULL : top->status);
     top->source = source;
     top->answered_ms = lq_time_now_ms();
 }
@@ -126,9 +141,14 @@ static void refresh(struct top *top, size_t rows)
     source = lq_best_node_query_run(&top->sources, &query, LQ_BEST_NODE_QUERY_BEST);
     if (source != NULL) {
         json_t *activity = json_incref(source->call.json);
-        json_t *queues = fetch_list(top, source, "waiters", rows);
-        json_t *oldest = queues == NULL ? NULL : fetch_list(top, source, "age", rows);
         json_t *status = fetch_status(top, source);
+        bool is_denied = !may_list(top, status);
+        json_t *queues = is_denied ? NULL : fetch_list(top, source, "waiters", rows);
+        json_t *oldest = queues == NULL ? NULL : fetch_list(top, source, "age", rows);
+        if (source->state == LQ_SOURCE_DENIED) {
+            top->denied_until_ms = lq_time_now_ms() + DENIAL_PAUSE_MS;
+        }
+        top->view.are_lists_denied = is_denied || source->state == LQ_SOURCE_DENIED;
         free_responses(top);
         top->activity = activity;
         top->queues = queues;

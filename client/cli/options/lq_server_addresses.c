@@ -124,5 +124,5 @@ enum lq_exit lq_server_addresses_fail(const struct lq_cli *cli, enum loquet_resu
         return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "%s: %s%s", origin, why, hint);
     }
     return lq_out_fail(cli, "closed", LQ_EXIT_UNAVAILABLE,
-                       "%s%s. Check the name in %s, or use an IP address", why, hint, origin);
+                       "%s%s. Check the name in %s, and the name servers", why, hint, origin);
 }

@@ -15,6 +15,7 @@
 #include "lq_reservation_query.h"
 #include "lq_time.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -67,6 +68,30 @@ static bool lacks_leader(const struct lq_cli *cli, const struct lq_driver *drive
            !can_commit(driver, cli->arguments[0], outcome->address);
 }
 
+const char *lq_error_exit_advice(const struct lq_driver *driver,
+                                 const struct lq_operation_outcome *outcome)
+{
+    const struct lq_endpoints *endpoints = &driver->cluster.endpoints;
+    bool has_timed_out =
+        outcome->why == LQ_WHY_NOT_SENT || outcome->why == LQ_WHY_PING_TIMEOUT ||
+        (outcome->why == LQ_WHY_DIAL && (outcome->code == 0 || outcome->code == ETIMEDOUT));
+
+    if (lq_error_text_is_wrong_port(outcome)) {
+        return "Check --endpoints or LOQUET_ENDPOINTS";
+    }
+    if (outcome->address < endpoints->n_addresses &&
+        endpoints->addresses[outcome->address].len == 0) {
+        return "Check the name servers, and the name in --endpoints or LOQUET_ENDPOINTS";
+    }
+    if (has_timed_out) {
+        return "The host may be down or behind a firewall, or the server frozen or at its "
+               "max_connections";
+    }
+    return outcome->why == LQ_WHY_DIAL && outcome->code != ECONNREFUSED
+               ? "Check the network and firewalls, and --endpoints or LOQUET_ENDPOINTS"
+               : "Check that loquetd is running there, or set --endpoints or LOQUET_ENDPOINTS";
+}
+
 enum lq_exit lq_error_exit_outage(const struct lq_cli *cli, const struct lq_driver *driver,
                                   const struct lq_operation_outcome *outcome, const char *what)
 {
@@ -86,11 +111,8 @@ enum lq_exit lq_error_exit_outage(const struct lq_cli *cli, const struct lq_driv
     if (is_reachable) {
         return lq_out_fail(cli, "closed", LQ_EXIT_UNAVAILABLE, "%s: %s", what, why.text);
     }
-    return lq_out_fail(cli, "closed", LQ_EXIT_UNAVAILABLE,
-                       "%s: %s. %s --endpoints or LOQUET_ENDPOINTS", what, why.text,
-                       lq_error_text_is_wrong_port(outcome)
-                           ? "Check"
-                           : "Check that loquetd is running there, or set");
+    return lq_out_fail(cli, "closed", LQ_EXIT_UNAVAILABLE, "%s: %s. %s", what, why.text,
+                       lq_error_exit_advice(driver, outcome));
 }
 
 bool lq_error_exit_needs_upgrade(const struct lq_operation_outcome *outcome)

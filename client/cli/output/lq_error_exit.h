@@ -30,6 +30,10 @@ enum lq_exit lq_error_exit_unsupported(const struct lq_cli *cli, const struct lq
                                        const struct lq_operation_outcome *outcome,
                                        const char *what);
 
+/* Returns a sentence, without its full stop, on what to check if no server was reached. */
+const char *lq_error_exit_advice(const struct lq_driver *driver,
+                                 const struct lq_operation_outcome *outcome);
+
 /* Reports that the request failed because no server was available to execute it. `what` starts the
  * message, as in "release was not performed". */
 enum lq_exit lq_error_exit_outage(const struct lq_cli *cli, const struct lq_driver *driver,

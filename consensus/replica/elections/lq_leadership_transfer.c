@@ -105,6 +105,16 @@ static uint32_t find_successor(const struct lq_replica *replica, uint64_t own_sy
     return best;
 }
 
+/* Logs the reason for a handover to `successor`, unless that is 0, and returns it. */
+static uint32_t explain(struct lq_replica *replica, uint32_t successor, enum lq_note reason,
+                        uint64_t sync_ms)
+{
+    if (successor != 0) {
+        lq_effects_log_event(&replica->effects, reason, successor, sync_ms);
+    }
+    return successor;
+}
+
 /* Returns the voter to which this leader should hand over unasked, or 0. */
 static uint32_t find_due_successor(struct lq_replica *replica)
 {
@@ -112,18 +122,22 @@ static uint32_t find_due_successor(struct lq_replica *replica)
     uint64_t pending_ms = lq_sync_times_pending_ms(&replica->sync_times, replica->loop_ms);
     uint64_t n_syncs = replica->store.state == LQ_STORE_WRITING ? 1 : SEGMENT_SYNCS;
     uint64_t sync_ms = lq_later(own.usual_sync_ms, (pending_ms + n_syncs - 1) / n_syncs);
-    bool must_hand_over = !lq_report_can_write(&own) ||
-                          (replica->is_leaving && !replica->proposer.is_open) ||
-                          has_useless_quorum(replica);
-    if (must_hand_over) {
+    if (replica->is_leaving && !replica->proposer.is_open) {
         return find_successor(replica, 0);
+    }
+    if (!lq_report_can_write(&own)) {
+        return explain(replica, find_successor(replica, 0), LQ_NOTE_HANDOVER_NO_DISK, 0);
+    }
+    if (has_useless_quorum(replica)) {
+        return explain(replica, find_successor(replica, 0), LQ_NOTE_HANDOVER_NO_QUORUM, 0);
     }
     if (lq_later(sync_ms, pending_ms) <
             HANDOVER_TIMEOUTS * (uint64_t)replica->options.election_ms ||
         !may_be_outpaced(replica, sync_ms)) {
         return 0; /* commits would be no faster after the election */
     }
-    return find_successor(replica, sync_ms);
+    return explain(replica, find_successor(replica, sync_ms), LQ_NOTE_HANDOVER_SLOW_DISK,
+                   lq_later(sync_ms, pending_ms));
 }
 
 /* ---- The transfer. */

@@ -52,17 +52,17 @@ class Outage(CliCase):
 
     def test_refused(self):
         self.check(COMMANDS, self.dead(), 69, "closed", "Connection refused", "LOQUET_ENDPOINTS")
-        self.check(COMMANDS, ",".join(self.dead() for _ in range(3)), 69, "closed", "Connection refused")
+        self.check(COMMANDS, ",".join(self.dead() for _ in range(3)), 69, "closed", "Connection refused", "loquetd is running")
 
     def test_no_such_name(self):
-        self.check(COMMANDS, "no-such-host.invalid", 69, "closed", "no-such-host.invalid", "LOQUET_ENDPOINTS")
+        self.check(COMMANDS, "no-such-host.invalid", 69, "closed", "no-such-host.invalid", "LOQUET_ENDPOINTS", "name servers")
 
     def test_all_frozen(self):
         """Where there are several servers, each has to answer the greeting before it gets a request: so nothing was
         sent."""
         with FakeServer(frozen) as one, FakeServer(frozen) as two:
             both = one.endpoint + "," + two.endpoint
-            self.check(COMMANDS, both, 69, "closed", "was not", "Check that loquetd is running there")
+            self.check(COMMANDS, both, 69, "closed", "was not", "firewall", "frozen", "max_connections")
 
     def test_released_server_without_leader(self):
         with FakeServer(without_leader) as server:

@@ -61,6 +61,7 @@ class Frames(SecureCase):
         server.logged(DENIED, name="see-all", right="lock", key="jobs/a", address="127.0.0.1")
         samples = server.samples()
         self.assertEqual({right: samples[f'loquet_denied_requests_total{{right="{right}"}}'] for right in RANKS}, denied)
+        self.assertEqual(samples["loquet_busy_total"], 0)
 
     def test_on_a_standalone_server(self):
         self.write(rights=RULES)

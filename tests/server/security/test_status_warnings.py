@@ -1,5 +1,6 @@
 """Tests the warnings of the status, on every node and in `loquet status`. None of them changes the exit status."""
 import hashlib
+import json
 import subprocess
 
 from tests.server.security.securecase import SecureCase, lqpki, text_of
@@ -128,6 +129,26 @@ class Warnings(SecureCase):
         self.assertEqual(self.expiring(server), [("worker", False)])
         replica.close()
         wait_until("the warning has ended", lambda: self.expiring(server) == [])
+
+    def test_top_asks_for_no_list_until_it_may_see_all_keys(self):
+        self.write(rights="admin ops *\nlock worker jobs/*\n")
+        server = self.single()
+        command = [lqprograms.find("LOQUET"), "top", "--config=/dev/null", "--json", "--interval=0.1", "--count=600",
+                   "--admin=%s:%d" % server.admin, *self.worker.flags()]
+        top = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE))
+        self.addCleanup(top.kill)
+        lists = (json.loads(line)["longest_held"] for line in top.stdout)
+        self.assertEqual([next(lists), next(lists)], [None, None])
+        self.write(rights="admin ops *\nsee worker *\n")
+        self.assertTrue(self.reload(server))
+        self.assertIn([], lists)
+        self.assertEqual(server.samples()['loquet_denied_requests_total{right="see"}'], 0)
+
+    def test_a_client_certificate_that_has_expired_in_use(self):
+        server = self.single()
+        self.probed(server, self.ca.client("worker", valid=(-90 * lqpki.DAY, 3))).close()
+        wait_until("it says so", lambda: "the certificate of the client worker has expired" in self.loquet([server], "status"), every=0.2)
+        self.assertIn('loquet_certificate_end_time_seconds{which="client"}', server.samples())
 
     def test_a_connection_that_lasts_into_the_warning_period(self):
         server = self.single()

@@ -228,6 +228,8 @@ LQ_TEST(a_stalled_leader_hands_over_although_it_is_cut_off_from_a_voter)
     sync_ms[1] = HUNG;
     work(1000);
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 2);
+    ck_assert_uint_eq(nodes.nodes[1].notes[LQ_NOTE_HANDOVER_SLOW_DISK], 1);
+    ck_assert_uint_eq(nodes.nodes[1].last_note[LQ_NOTE_HANDOVER_SLOW_DISK].a, 2);
 }
 
 /* Node 3 still responds to heartbeats, so the leader would never step down. */
@@ -242,6 +244,7 @@ LQ_TEST(a_leader_hands_over_if_its_only_quorum_needs_a_hung_disk)
     nodes.is_cut[1][4] = nodes.is_cut[1][5] = true;
     work(6000);
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 2);
+    ck_assert_uint_eq(nodes.nodes[1].notes[LQ_NOTE_HANDOVER_NO_QUORUM], 1);
 }
 
 LQ_TEST(a_leader_whose_disk_fills_at_its_election_hands_over)
@@ -255,6 +258,7 @@ LQ_TEST(a_leader_whose_disk_fills_at_its_election_hands_over)
     lq_replica_waiting_for_space(replica_of(2), true);
     advance(500);
     ck_assert_uint_gt(nodes.nodes[2].notes[LQ_NOTE_LEADER], n_terms_led);
+    ck_assert_uint_eq(nodes.nodes[2].notes[LQ_NOTE_HANDOVER_NO_DISK], 1);
     ck_assert_uint_ne(lq_nodes_leader(&nodes), 2);
 }
 
