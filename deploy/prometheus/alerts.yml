@@ -99,6 +99,17 @@ groups:
             the leader, is still catching up, has a full disk, or has lost its disk and must be replaced. Neither a
             restart nor `loquet cluster init` fixes any of these.
 
+      - alert: LoquetNodeFlapping
+        # A rolling restart changes a node's readiness twice.
+        expr: changes(loquet_ready[15m]) > 6
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} keeps changing between ready and not ready'
+          description: >-
+            Its clients keep moving to other nodes, and it cannot be relied on for a quorum. Its `/readyz` gives the reason
+            while it is not ready. Check its links to the other nodes for packet loss, its disk for stalls, and its CPU.
+
       - alert: LoquetNodeRestarting
         expr: changes(process_start_time_seconds{job="loquet"}[30m]) > 3
         labels: {severity: warning}
@@ -129,8 +140,9 @@ groups:
           summary: '{{ $labels.cluster }} changed its leader more than 7 times in 15 minutes'
           description: >-
             That is more than a rolling restart causes, and clients wait during each election. Correlate the times in
-            the web UI with slow disk writes, a lack of CPU, packet loss and paused virtual machines. If the nodes are
-            far apart, set `election_ms` to five times the round-trip time on all of them.
+            the web UI with slow disk writes, a lack of CPU, packet loss and paused virtual machines. A leader that
+            steps aside logs why, under `hands over the leadership`. If all disks stall now and then, set `election_ms` above
+            half of the longest stall on all nodes. If they are far apart, set it to five times the round-trip time.
 
       - alert: LoquetPeerBehind
         expr: max by (cluster, peer) ((loquet_peer_lag_entries > 5000 or loquet_peer_healthy == 0) and loquet_peer_up == 1)
@@ -245,8 +257,8 @@ groups:
           description: >-
             Every grant waits for disk writes on a quorum of nodes. Their time includes any wait for a CPU, so check
             whether the node is throttled, paused or on a busy machine. Otherwise check for other writers on the device
-            and for an exhausted IOPS quota, or move the data directory to a dedicated disk. If the node is the leader,
-            move leadership with `loquet member transfer`.
+            and for an exhausted IOPS quota, or move the data directory to a dedicated disk. If the node is the leader and
+            other nodes have faster disks, move leadership with `loquet member transfer`.
 
       - alert: LoquetCommitsSlow
         expr: max by (cluster) (histogram_quantile(0.99, rate(loquet_commit_seconds_bucket[5m]))) > 0.5
@@ -408,6 +420,18 @@ groups:
             restarts and `a lock expired`. Check those clients for pauses, give them longer leases, and make sure that
             the storage they write to checks fencing tokens.
 
+      - alert: LoquetLocksLostHourly
+        # Unlike increase(), a difference leaves no gap between the hours. The median ignores a node that catches up.
+        expr: >-
+          count_over_time(
+          (quantile by (cluster) (0.5, loquet_lost_locks_total - loquet_lost_locks_total offset 1h) > 0)[6h:1h]) >= 5
+        labels: {severity: warning}
+        annotations:
+          summary: 'Clients of {{ $labels.cluster }} have lost locks in five of the last six hours'
+          description: >-
+            Usually a scheduled job has outgrown its lease, and works without its lock in every run. The log names the key
+            and the client under `a lock was lost`, and `loquet why KEY` explains the loss. See docs/leases.md.
+
       - alert: LoquetBadFrames
         expr: rate(loquet_bad_frames_total[5m]) > 0
         for: 30m
@@ -429,9 +453,9 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: 'A certificate ({{ $labels.which }}) at {{ $labels.instance }} expires soon and has no successor'
+          summary: 'A certificate ({{ $labels.which }}) at {{ $labels.instance }} {{ if lt $value 0.0 }}has expired{{ else }}expires soon{{ end }} and has no successor'
           description: >-
-            After it expires, the connections that depend on it fail. The node's log names the certificate, and
+            Once it has expired, the connections that depend on it fail. The node's log names the certificate, and
             `loquet status` names the clients. See "Expiry warnings" in docs/certificates.md.
 
       - alert: LoquetReloadFailed
@@ -479,6 +503,16 @@ groups:
           summary: '{{ $labels.instance }} keeps refusing connections to its {{ $labels.port }} port'
           description: >-
             The log shows the address and the reason. See "TLS or permission errors" in docs/troubleshooting.md.
+
+      - alert: LoquetLocksDenied
+        expr: sum by (cluster) (increase(loquet_denied_requests_total{right="lock"}[15m])) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A client of {{ $labels.cluster }} keeps failing to lock keys that the ACL denies it'
+          description: >-
+            Its work does not run. The log shows the client name and the key. Correct the key, or add a rule. See "Control
+            access with an ACL" in docs/access.md.
 
       - alert: LoquetRightsLacking
         expr: rate(loquet_denied_requests_total[5m]) > 0

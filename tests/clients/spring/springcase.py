@@ -29,8 +29,8 @@ class Instance:
         command = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", f"-Djava.io.tmpdir={self.log.parent}",
                    "-jar", lqprograms.require(JARS / f"boot{backend.boot}.jar", "tests/clients/spring/build.sh"), *options]
         with self.log.open("w") as log:
-            self.process = backend.enter_context(subprocess.Popen(command, env={"PATH": os.environ["PATH"]}, text=True,
-                                                                  stdin=subprocess.PIPE, stdout=log, stderr=log))
+            self.process = backend.enter_context(subprocess.Popen(command, env={"PATH": os.environ["PATH"], **backend.environment},
+                                                                  text=True, stdin=subprocess.PIPE, stdout=log, stderr=log))
         backend.callback(self.process.kill)
 
     def said(self, text):
@@ -68,7 +68,7 @@ class Instance:
 
 
 class Backend(contextlib.ExitStack):
-    profiles = ()
+    profiles, environment = (), {}
 
     def __init__(self, boot):
         super().__init__()

@@ -87,6 +87,15 @@ LoquetNodeNotReady:
   silent:
     1 loquet_ready: 1 0+0x4 1x34
 
+LoquetNodeFlapping:
+  fires_at: 22
+  fires:
+    1 loquet_ready: 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 1x15
+  silent:
+    # Two rolling restarts within a quarter of an hour.
+    1 loquet_ready: 1 0 1x5 0 1x31
+    2 loquet_ready: 1x2 0 1x5 0 1x29
+
 LoquetNodeRestarting:
   fires_at: 4
   fires:
@@ -293,6 +302,17 @@ LoquetLocksLost:
     1 loquet_lost_locks_total: 0+100x5 500x34
     1 loquet_expiries_total: 0+100x40
 
+LoquetLocksLostHourly:
+  fires_at: 30
+  step_s: 600
+  fires:
+    1 loquet_lost_locks_total: &hourly 0x2 1x5 2x5 3x5 4x5 5x5 6x5 7x1
+    2 loquet_lost_locks_total: *hourly
+  silent:
+    # One outage, whose holders return over four hours, and a restart of each node.
+    1 loquet_lost_locks_total: 0x2 50x5 53x5 54x5 55x5 0x13
+    2 loquet_lost_locks_total: 0x2 50x5 53x5 54x5 55x11 0x7
+
 LoquetBadFrames:
   fires_at: 31
   fires:
@@ -379,9 +399,20 @@ LoquetConnectionsRefused:
   silent:
     1 loquet_refused_connections_total{port="client"}: 0+100x5 500x34
 
+LoquetLocksDenied:
+  fires_at: 31
+  fires:
+    # A job that runs every ten minutes, on any node.
+    1 loquet_denied_requests_total{right="lock"}: 0 1x19 2x19
+    2 loquet_denied_requests_total{right="lock"}: 0x10 1x19 2x9
+  silent:
+    # One mistyped key, and its correction five minutes later, which is wrong too.
+    1 loquet_denied_requests_total{right="lock"}: 0 1x4 2x34
+    1 loquet_denied_requests_total{right="see"}: 0 1x9 2x9 3x9 4x9
+
 LoquetRightsLacking:
   fires_at: 16
   fires:
-    1 loquet_denied_requests_total{right="lock"}: 0+1x40
+    1 loquet_denied_requests_total{right="lock"}: 0+1x14 15x25
   silent:
     1 loquet_denied_requests_total{right="lock"}: 0+100x5 500x34

@@ -44,4 +44,4 @@ def served(text):
 def used_by(expression):
     """The names in PromQL that are no function, keyword or label."""
     bare = re.sub(r"\{.*?\}|\[.*?\]|\b(by|on) \(.*?\)", "", expression)
-    return set(re.findall(r"\b[a-z_]\w*\b(?! *\()", bare)) - {"and", "or", "unless"}
+    return set(re.findall(r"\b[a-z_]\w*\b(?! *\()", bare)) - {"and", "offset", "or", "unless"}

@@ -50,6 +50,20 @@ class Rules(unittest.TestCase):
                 replay(case, "fires", [name])
                 replay(case, "silent", [])
 
+    def check_with_scrapes(self, step_s, metric, nodes, expected, among):
+        """`nodes` has a list of values for each node."""
+        series = {promtool.scraped(metric, node): " ".join(map(str, values)) for node, values in enumerate(nodes)}
+        promtool.replay(series, step_s, len(nodes[0]), [promtool.alerts(expected, among=among)])
+
+    def test_only_lasting_flapping_alerts_at_the_usual_scrape_interval(self):
+        for minutes, expected in ((2, []), (20, ["LoquetNodeFlapping"])):
+            self.check_with_scrapes(15, "loquet_ready", [[1, 0] * 2 * minutes + [1] * 80], expected, "LoquetNodeFlapping")
+
+    def test_unrelated_losses_and_a_node_that_catches_up_are_not_hourly(self):
+        three_a_day = [sum(step >= 6 * hour for hour in (1, 3, 5, 25, 27, 29)) for step in range(6 * 32)]
+        catching_up = [min(step // 6, 6) for step in range(6 * 32)]
+        self.check_with_scrapes(600, "loquet_lost_locks_total", [three_a_day, three_a_day, catching_up], [], "LoquetLocksLostHourly")
+
     def test_each_stays_silent(self):
         for name in promtool.RULES:
             with self.subTest(name):

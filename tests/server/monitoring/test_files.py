@@ -48,6 +48,11 @@ class Files(unittest.TestCase):
         panels = [panel for panel in promtool.DASHBOARD["panels"] if panel["type"] != "row"]
         self.assertEqual([panel["title"] for panel in panels if not panel.get("description")], [])
 
+    def test_a_node_that_catches_up_shows_no_burst(self):
+        series = {promtool.scraped("loquet_grants_total", node): "0+150x8" if node < 3 else "0x7 1200" for node in (1, 2, 3)}
+        expression = line("Throughput", "grants").replace("$__rate_interval", "2m")
+        promtool.replay(series, 30, 9, [{"expr": expression, "exp_samples": [{"labels": "{}", "value": 5}]}])
+
     def test_the_lag_omits_a_node_that_the_new_leader_has_not_heard_from(self):
         values = {'loquet_log_index{kind="first"}': 1, 'loquet_log_index{kind="last"}': 9000, 'loquet_peer_lag_entries{peer="2"}': 9000,
                   'loquet_peer_lag_entries{peer="3"}': 0, 'loquet_peer_lag_entries{peer="4"}': 8999}  # fmt: skip

@@ -116,11 +116,13 @@ class Nodes(RecordedCase):
 class ClientCase(RecordedCase):
     """A cluster with mTLS. The identity `leaky` has small quotas."""
 
+    rights = "admin ops *\nlock leaky *\n"
+
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.ca = lqpki.Authority(self.folder)
         self.ops = self.ca.client("ops")
-        (self.folder / "rights").write_text("admin ops *\nlock leaky *\n")
+        (self.folder / "rights").write_text(self.rights)
         self.options += (*self.ca.node().flags(), f"--rights={self.folder}/rights")
         self.options += ("--lock-quota=1000,leaky=10", "--connection-quota=1000,leaky=10")
         super().setUp()

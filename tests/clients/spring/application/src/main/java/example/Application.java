@@ -10,6 +10,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Lock;
 import javax.sql.DataSource;
+import net.javacrumbs.shedlock.core.DefaultLockingTaskExecutor;
 import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.provider.jdbctemplate.JdbcTemplateLockProvider;
@@ -133,6 +134,15 @@ public class Application {
         public void stubborn(Runnable work) {
             work.run();
             new Semaphore(0).acquireUninterruptibly();
+        }
+
+        /** Runs ten jobs with the manual's durations, and ten whose lockAtLeastFor equals their lockAtMostFor. */
+        public void reports(Runnable work) {
+            var executor = new DefaultLockingTaskExecutor(context.getBean(ExtensibleLockProvider.class));
+            for (int i = 0; i < 20; i++) {
+                executor.executeWithLock(work, new LockConfiguration(Instant.now(), "report-" + System.nanoTime(),
+                        Duration.ofMinutes(i < 10 ? 10 : 1), Duration.ofMinutes(i < 10 ? 5 : 1)));
+            }
         }
 
         public void aggregated(Runnable work) {
