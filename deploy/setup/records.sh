@@ -42,6 +42,7 @@ check_node_certificates() {
 }
 
 # Looks for a key that another copy has revoked while this CA existed, and may have replaced.
+# shellcheck disable=SC2034 # stored reads $listing
 check_stored_revocations() {
     local listing created_s
     [ "$level" -ge 4 ] && listing=$(as_operator revocations --json 2>/dev/null) || return 0
