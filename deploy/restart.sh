@@ -13,9 +13,9 @@
 # The script uses loquet(1), which must be configured with the endpoints and admin addresses of all members, and with a
 # certificate that may acquire that lock; see loquet.conf(5). It skips a standalone server, which would lose its locks,
 # and, except for a sole voter, nodes whose cluster has fewer than three voters or is in quarantine. It also skips a node
-# whose configuration is invalid or has neither node_id nor durable, or that does not get the lock within four minutes. A
-# node that is waiting for loquet cluster init is restarted immediately. For the nodes of a second cluster on this host,
-# name their units and set LOQUET_CONFIG.
+# whose configuration is invalid or has neither node_id nor durable, or that does not get a connection within 30 s and the
+# lock within four minutes. A node that is waiting for loquet cluster init is restarted immediately. For the nodes of a
+# second cluster on this host, name their units and set LOQUET_CONFIG.
 #
 # A package upgrade runs this command with --outdated --no-downtime unless policy-rc.d forbids it, and leaves a stopped
 # server stopped. The packages exclude Loquet from needrestart.
@@ -25,6 +25,7 @@ set -euo pipefail
 
 key=loquet/restart
 lock_wait_s=240
+connect_wait_s=30
 reported=100 # exit status for a failure whose reason has already been printed
 
 usage() {
@@ -90,6 +91,16 @@ await() {
     local until=$((SECONDS + $2))
     while status=$(loquet status --json 2>/dev/null || true) && [ "$(query "$1")" != true ]; do
         [ "$SECONDS" -lt "$until" ] || return 1
+        sleep 0.5
+    done
+}
+
+# The lock needs a client connection, which a node at max_connections does not accept.
+await_connection() {
+    local until=$((SECONDS + connect_wait_s)) output
+    until output=$(loquet ping --no-json 2>&1); do
+        [ "$SECONDS" -lt "$until" ] || skip "cannot connect to acquire the lock $key: ${output//$'\n'/; }." \
+            "If no other node is restarting, restart this one by hand: systemctl restart $unit"
         sleep 0.5
     done
 }
@@ -164,6 +175,7 @@ restart() (
     [ "$(query "$is_quarantined")" != true ] ||
         skip "its cluster is in quarantine, and cannot grant the lock $key. Try again when loquet status exits with 0"
     await "$is_ready" "$patience" || skip "not all members are ready: $(problems)"
+    await_connection
     log "$unit is waiting for the lock $key"
     loquet run --no-json --wait "$lock_wait_s" --lease 60 "$key" -- "$0" --with-the-lock "$unit" "$cluster" "$node" "$patience" "$(last_token)" &&
         exit 0
