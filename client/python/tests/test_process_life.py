@@ -5,6 +5,7 @@ import copy
 import gc
 import os
 import pickle
+import signal
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
@@ -15,6 +16,23 @@ from support import Case, until
 
 ROWS = "def rows(key='k'):\n    with client.lock(key, lease=200):\n        yield from range(9)\n"
 JOB = "class Job:\n    def __del__(self):\n        %s\njob = Job()\njob.client = client\n"
+WORKERS = """
+import multiprocessing, os, signal, sys, time, loquet
+client = loquet.Client()
+def interrupt(*_):
+    print("interrupted", flush=True)
+    time.sleep(0.3)  # The grant arrives meanwhile.
+    sys.exit()
+def work(key):
+    multiprocessing.set_start_method("spawn", force=True)  # It says nothing about this process.
+    signal.signal(signal.SIGUSR1, interrupt)
+    print(os.getpid(), flush=True)
+    client.lock(key, wait=60, lease=200)
+if __name__ == "__main__":
+    worker = multiprocessing.get_context(sys.argv[1]).Process(target=work, args=sys.argv[1:])
+    worker.start()
+    worker.join()
+"""
 
 
 def descriptors():
@@ -42,6 +60,22 @@ class Exit(Case):
             with self.subTest(key):
                 self.finish(program)
                 self.assertIsNone(self.other.who(key))
+
+    def test_an_interrupted_worker_returns_a_grant_that_it_has_not_seen(self):
+        path = os.path.join(self.folder, "workers.py")
+        with open(path, "w") as file:
+            file.write(WORKERS)
+        for method in ("fork", "spawn", "forkserver"):
+            with self.subTest(method):
+                held = self.other.lock(method)
+                program = self.start(f"import os, sys; os.execv(sys.executable, [sys.executable, '-u', {path!r}, {method!r}])")
+                worker = int(self.line(program))
+                until(lambda: self.other.status(method).waiters == 1)
+                os.kill(worker, signal.SIGUSR1)
+                self.assertEqual(self.line(program), "interrupted")
+                held.release()
+                self.finish(program)
+                self.assertIsNone(self.other.who(method))
 
 
 class Garbage(Case):

@@ -66,7 +66,7 @@ class BlockingDriver(Driver):
         self._relays: dict[int, green.Relay] = {}
         self._notices: deque[Callable[[], object]] = deque()  # loss notifications for which no thread could be started
         self._damaged = False  # An exception has interrupted an iteration.
-        self._polled_at = self._other_thread_at = self._sleeps_until = -inf
+        self._polled_at = self._other_thread_at = self._sleeps_until = self._drain_failed_at = -inf
         self._is_watching = False  # Whether the background thread is polling the sockets.
         self._main_thread = threading.main_thread().ident
         self._thread: int | None = None  # the ID of the background thread; 0 until it runs, None if there is none
@@ -513,10 +513,14 @@ class BlockingDriver(Driver):
             wakeup.close()
 
     def drain(self) -> None:
-        if self.is_disowned() or self.is_interrupted():
+        """A spawned worker runs both exit hooks, and must not wait for an unreachable cluster twice."""
+        deadline = now() + limits.CLOSE_TIMEOUT
+        if self.is_disowned() or self.is_interrupted() or now() < self._drain_failed_at + limits.CLOSE_TIMEOUT:
             return
         if self._inbox or self._runner or self.core.scheduler.operations:
             self.call(Drain(self.core))
+            if now() >= deadline:
+                self._drain_failed_at = now()
 
 
 def _wake_first(callers: dict[Caller, None]) -> bool:
@@ -537,3 +541,15 @@ def _drain() -> None:
         if isinstance(driver, BlockingDriver):
             with contextlib.suppress(Closed):
                 driver.drain()
+
+
+def _drain_in_worker() -> None:
+    """Forked workers of multiprocessing skip atexit hooks. They run this one before their other threads have ended."""
+    multiprocessing = sys.modules.get("multiprocessing")
+    if multiprocessing and multiprocessing.parent_process():
+        _drain()
+
+
+# concurrent.futures relies on the same hook. Unlike multiprocessing's finalizers, it survives the start of a worker.
+with contextlib.suppress(AttributeError, RuntimeError):  # The hook is private, and fails once the interpreter is exiting.
+    threading._register_atexit(_drain_in_worker)  # type: ignore[attr-defined]
