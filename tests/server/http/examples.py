@@ -26,7 +26,7 @@ def run(example, nodes, work, wait=None, timeout=None):
     if example == SHELL:
         text = change(text, ADDRESS, " ".join(nodes))
         text = change(text, r"(?<=timeout=)\d+", timeout)
-        text = change(text, r"\d+(?=; then)", wait)
+        text = change(text, r"\d+(?= && \[\[ \$lq_response)", wait)
         text = change(text, r'echo "working with token ', 'sh -c "$WORK" sh "')
         command, text = ["bash", "-euo", "pipefail", "-c", text], ""
     else:

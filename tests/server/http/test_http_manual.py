@@ -47,7 +47,7 @@ class Manual(HttpCase):
 
     def shell(self, script, nodes, shell=SHELLS[1]):
         # The script's clock advances by a second whenever it pauses.
-        script = "sleep() { ((++SECONDS)); }\n" + script.replace("127.0.0.1:7314", nodes).replace('" 60; then', '" 0; then')
+        script = "sleep() { ((++SECONDS)); }\n" + script.replace("127.0.0.1:7314", nodes).replace('" 60 &&', '" 0 &&')
         return subprocess.run([*shell, script], env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, timeout=60, check=False)
 
     def runs(self, nodes, examples=EXAMPLES):
@@ -110,6 +110,17 @@ class Manual(HttpCase):
         work = "sh -c 'echo began >&2; kill -KILL $$'"
         examples = {name: re.sub(r'echo "working.*"', work, script) for name, script in {**EXAMPLES, "pool": POOL}.items()}
         self.assertStopped(self.runs(self.node, examples), "began")
+
+    def test_the_work_may_use_common_variable_names(self):
+        script = re.sub(r'echo "working.*"', "node=a.example timeout=x failed=1 grant= && echo working", CLAIMS)
+        self.assertEqual([(run.returncode, run.stderr) for run in self.runs(self.node, {"claims": script})], [(0, "")] * len(SHELLS))
+        self.assertEqual(self.http().get("holders", "job").body["holders"], 0)
+
+    def test_a_page_of_a_proxy_is_no_grant(self):
+        for page in ('<html>Please sign in: <input name="token"></html>', "{}"):
+            proxy = f"curl() {{ printf %s '{page}'; [[ $* != *http_code* ]] || printf 'HTTP 200'; }}\n"
+            examples = {name: proxy + script for name, script in {**EXAMPLES, "pool": POOL}.items()}
+            self.assertStopped(self.runs(self.node, examples), "not acquired")
 
     def begin(self, script):
         """Starts an example whose work lasts until its standard input ends."""
