@@ -1,5 +1,6 @@
 # The one definition of the admin API's routes and fields, and the source of docs/reference/admin-api.md.
 # tests/server/integration/test_admin_openapi.py compares it with lq_admin_route.c and with real responses.
+# OpenAPI Generator accepts at most 50 aliases of lists and maps, and its clients send Content-Type only with a declared body.
 openapi: 3.1.0
 info:
   title: Loquet admin API
@@ -33,7 +34,7 @@ paths:
           content:
             application/json:
               schema: {anyOf: [{$ref: '#/components/schemas/ServerStatus'}, {$ref: '#/components/schemas/NodeStatus'}]}
-        default: &refused {$ref: '#/components/responses/Refused'}
+        default: {$ref: '#/components/responses/Refused'}
   /v1/activity:
     get:
       tags: [Server]
@@ -41,31 +42,31 @@ paths:
       x-permission: *see-any
       responses:
         '200': {description: The activity., content: {application/json: {schema: {$ref: '#/components/schemas/Activity'}}}}
-        '503': &busy {$ref: '#/components/responses/Busy'}
-        default: *refused
+        '503': {$ref: '#/components/responses/Busy'}
+        default: {$ref: '#/components/responses/Refused'}
   /livez:
     get:
       tags: [Server]
       summary: Check liveness
       x-permission: none
       responses:
-        '200': {description: "The server runs. The body is `ok`.", content: &text {text/plain: {}}}
+        '200': {description: "The server runs. The body is `ok`.", content: {text/plain: {}}}
   /readyz:
     get:
       tags: [Server]
       summary: Check readiness
       x-permission: none
       responses:
-        '200': {description: "The server is [ready](../../docs/guarantees.md#readiness). The body is `ready`.", content: *text}
-        '503': {description: The body is one line with the reason. A request with an unknown `Host` gets none., content: *text}
+        '200': {description: "The server is [ready](../../docs/guarantees.md#readiness). The body is `ready`.", content: {text/plain: {}}}
+        '503': {description: The body is one line with the reason. A request with an unknown `Host` gets none., content: {text/plain: {}}}
   /metrics:
     get:
       tags: [Server]
       summary: Get the metrics
       x-permission: *see-any
       responses:
-        '200': {description: "The [metrics](../../docs/metrics.md), in the Prometheus text format.", content: *text}
-        default: *refused
+        '200': {description: "The [metrics](../../docs/metrics.md), in the Prometheus text format.", content: {text/plain: {}}}
+        default: {$ref: '#/components/responses/Refused'}
   /:
     get:
       tags: [Server]
@@ -73,7 +74,7 @@ paths:
       x-permission: *see-any
       responses:
         '200': {description: "The [web UI](../../docs/inspecting-locks.md).", content: {text/html: {}}}
-        default: *refused
+        default: {$ref: '#/components/responses/Refused'}
   /v1/ping:
     get:
       tags: [Server]
@@ -93,7 +94,7 @@ paths:
                 type: object
                 properties:
                   seen: {type: boolean, description: "The nonce was the last ping on one of the 4,096 newest connections."}
-        default: *refused
+        default: {$ref: '#/components/responses/Refused'}
 
   /v1/locks:
     get:
@@ -105,7 +106,7 @@ paths:
         requests. A page ends early at 32 KiB of keys, values and items.
       x-permission: &see-prefix '`see` on the prefix'
       parameters:
-        - &prefix {name: prefix, in: query, schema: {type: string}, description: Selects the keys with this prefix.}
+        - {name: prefix, in: query, schema: {type: string}, description: &prefix Selects the keys with this prefix.}
         - &holder
           name: holder
           in: query
@@ -120,12 +121,12 @@ paths:
           description: >-
             `age` puts the longest held first. `waiters` puts the longest queue first, implies `waiting`, and cannot be combined
             with `holder`.
-        - &limit {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 250, default: 50}, description: Page size.}
-        - &after {name: after, in: query, schema: {type: string}, description: The `next` of the previous response to this query.}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 250, default: 50}, description: &limit Page size.}
+        - {name: after, in: query, schema: {type: string}, description: &after The `next` of the previous response to this query.}
       responses:
         '200': {description: A page of locks., content: {application/json: {schema: {$ref: '#/components/schemas/Listing'}}}}
-        '503': *busy
-        default: *refused
+        '503': {$ref: '#/components/responses/Busy'}
+        default: {$ref: '#/components/responses/Refused'}
   /v1/lock:
     get:
       tags: [Locks]
@@ -133,46 +134,46 @@ paths:
       description: "`limit` and `offset` apply to both `holding` and `queue`, and each ends early at 32 KiB of values and slots."
       x-permission: &see-key '`see` on the key'
       parameters:
-        - &key {name: key, in: query, required: true, schema: {type: string, minLength: 1}}
-        - &token {name: token, in: query, schema: {type: string}, description: Selects the grant with this fencing token.}
-        - *limit
-        - &offset {name: offset, in: query, schema: {type: integer, minimum: 0, maximum: 20000}, description: Entries to skip.}
+        - {name: key, in: query, required: true, schema: {type: string, minLength: 1}}
+        - {name: token, in: query, schema: {type: string}, description: &token Selects the grant with this fencing token.}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 250, default: 50}, description: *limit}
+        - {name: offset, in: query, schema: {type: integer, minimum: 0, maximum: 20000}, description: &offset Entries to skip.}
       responses:
         '200':
           description: The holders and waiters. A key without any also gets this response.
           content: {application/json: {schema: {$ref: '#/components/schemas/Lock'}}}
-        '503': *busy
-        default: *refused
+        '503': {$ref: '#/components/responses/Busy'}
+        default: {$ref: '#/components/responses/Refused'}
   /v1/pool:
     get:
       tags: [Locks]
       summary: List the slots of a pool
       x-permission: *see-key
       parameters:
-        - *key
-        - *limit
+        - {name: key, in: query, required: true, schema: {type: string, minLength: 1}}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 250, default: 50}, description: *limit}
         - {name: offset, in: query, schema: {type: integer, minimum: 0, maximum: 65534}, description: The first slot.}
       responses:
         '200': {description: A page of slots., content: {application/json: {schema: {$ref: '#/components/schemas/Pool'}}}}
-        '503': *busy
-        default: *refused
+        '503': {$ref: '#/components/responses/Busy'}
+        default: {$ref: '#/components/responses/Refused'}
   /v1/history:
     get:
       tags: [Locks]
       summary: Get the history of a key
       x-permission: *see-key
       parameters:
-        - *key
-        - *token
-        - *limit
+        - {name: key, in: query, required: true, schema: {type: string, minLength: 1}}
+        - {name: token, in: query, schema: {type: string}, description: *token}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 250, default: 50}, description: *limit}
         - name: lost
           in: query
           schema: {type: boolean, default: false}
           description: Selects only `expired`, `forced`, `late_renewal`, `late_release`, and `released` by another identity.
       responses:
         '200': {description: The recent events., content: {application/json: {schema: {$ref: '#/components/schemas/History'}}}}
-        '503': *busy
-        default: *refused
+        '503': {$ref: '#/components/responses/Busy'}
+        default: {$ref: '#/components/responses/Refused'}
   /v1/lock/release:
     post:
       tags: [Locks]
@@ -181,7 +182,7 @@ paths:
         Ends the grant with this fencing token and no other, so the request is idempotent. Any node accepts it, and responds
         after the commit.
       x-permission: &admin-key '`admin` on the key'
-      parameters: [*key]
+      parameters: [{name: key, in: query, required: true, schema: {type: string, minLength: 1}}]
       requestBody:
         content:
           application/json:
@@ -190,7 +191,7 @@ paths:
               required: [token]
               properties:
                 token: {type: string, description: The holder's fencing token.}
-                reason: &reason {type: string, description: The server truncates it to 200 bytes.}
+                reason: {type: string, description: &reason The server truncates it to 200 bytes.}
                 by: &by
                   type: string
                   description: >-
@@ -206,10 +207,10 @@ paths:
                   - {type: object, properties: {result: {type: string, enum: [released]}}}
         '409':
           description: "`not_held`: the token does not hold the key. `level`: the feature level is below 2."
-          content: &error {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
-        '503': &unavailable {$ref: '#/components/responses/Unavailable'}
-        '504': &unknown {$ref: '#/components/responses/Unknown'}
-        default: *refused
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/Unknown'}
+        default: {$ref: '#/components/responses/Refused'}
   /v1/grants:
     get:
       tags: [Locks]
@@ -219,18 +220,20 @@ paths:
         counts. Any node can continue, and every request is idempotent.
       x-permission: *see-prefix
       parameters:
-        - *prefix
+        - {name: prefix, in: query, schema: {type: string}, description: *prefix}
         - *holder
-        - *after
+        - {name: after, in: query, schema: {type: string}, description: *after}
         - {name: up_to, in: query, schema: {type: string}, description: "The highest token to include, from the first response."}
-        - &table {name: table_id, in: query, schema: {type: string}, description: From the first response of the preview.}
+        - {name: table_id, in: query, schema: {type: string}, description: &table From the first response of the preview.}
       responses:
         '200': {description: What matches., content: {application/json: {schema: {$ref: '#/components/schemas/Preview'}}}}
         '409':
           description: "`other_table`: `table_id` is from another cluster, or from before a standalone server's restart."
-          content: *error
-        '503': {description: "`unavailable`: the node has not seen the token `up_to`. `busy`: try again.", content: *error}
-        default: *refused
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        '503':
+          description: "`unavailable`: the node has not seen the token `up_to`. `busy`: try again."
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        default: {$ref: '#/components/responses/Refused'}
   /v1/grants/release:
     post:
       tags: [Locks]
@@ -238,27 +241,36 @@ paths:
       description: *repeat
       x-permission: '`admin` on the prefix'
       parameters:
-        - *prefix
+        - {name: prefix, in: query, schema: {type: string}, description: *prefix}
         - *holder
         - {name: all, in: query, schema: {type: boolean}, description: Must be true if there is neither `prefix` nor `holder`.}
-        - *after
+        - {name: after, in: query, schema: {type: string}, description: *after}
         - {name: up_to, in: query, required: true, schema: {type: string}, description: From the first response of the preview.}
-        - *table
-      requestBody: {content: {application/json: {schema: {type: object, required: [], properties: {reason: *reason, by: *by}}}}}
+        - {name: table_id, in: query, schema: {type: string}, description: *table}
+      requestBody:
+        content:
+          application/json: {schema: {type: object, required: [], properties: {reason: {type: string, description: *reason}, by: *by}}}
       responses:
         '200':
           description: The request has started. It keeps at most 512 releases in flight.
           content: {application/json: {schema: {$ref: '#/components/schemas/BulkRelease'}}}
-        '409': {description: "`other_table`: as for the preview. `level`: the feature level is below 2.", content: *error}
-        '503': {description: "`unavailable`: the node is not ready, or has not seen the token `up_to`.", content: *error}
-        default: *refused
+        '409':
+          description: "`other_table`: as for the preview. `level`: the feature level is below 2."
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        '503':
+          description: "`unavailable`: the node is not ready, or has not seen the token `up_to`."
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        default: {$ref: '#/components/responses/Refused'}
   /v1/reservations:
     get:
       tags: [Locks]
       summary: List reservations
       description: A page ends early at 32 KiB, so advance `offset` by the number of reservations that you received.
       x-permission: *see-prefix
-      parameters: [*prefix, *limit, *offset]
+      parameters:
+        - {name: prefix, in: query, schema: {type: string}, description: *prefix}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 250, default: 50}, description: *limit}
+        - {name: offset, in: query, schema: {type: integer, minimum: 0, maximum: 20000}, description: *offset}
       responses:
         '200':
           description: The reservations of all keys under `prefix`, oldest first.
@@ -267,13 +279,13 @@ paths:
               schema:
                 type: object
                 properties:
-                  as_of: &as-of {$ref: '#/components/schemas/AsOf'}
+                  as_of: {$ref: '#/components/schemas/AsOf'}
                   total: {type: integer, description: The number of reservations on all pages.}
                   reservations:
                     type: array
-                    items: {allOf: [&state {$ref: '#/components/schemas/KeyState'}, {$ref: '#/components/schemas/Reservation'}]}
-        '503': *busy
-        default: *refused
+                    items: {allOf: [{$ref: '#/components/schemas/KeyState'}, {$ref: '#/components/schemas/Reservation'}]}
+        '503': {$ref: '#/components/responses/Busy'}
+        default: {$ref: '#/components/responses/Refused'}
   /v1/lock/reserve:
     post:
       tags: [Locks]
@@ -282,7 +294,7 @@ paths:
         Takes a key, or one item of its [pool](../../docs/pools.md), out of use. Reserving again replaces `reason`, `by` and any
         `pool`, and keeps the time. Any node accepts the request, also in quarantine, and responds after the commit.
       x-permission: *admin-key
-      parameters: [*key]
+      parameters: [{name: key, in: query, required: true, schema: {type: string, minLength: 1}}]
       requestBody:
         content:
           application/json:
@@ -293,10 +305,10 @@ paths:
                 item: &item
                   type: string
                   description: The item, or in a pool that is only a size, the slot in decimal. Omit it for the whole key.
-                reason: *reason
+                reason: {type: string, description: *reason}
                 by: *by
                 pool:
-                  anyOf: [&strings {type: array, items: &string {type: string}}, &integer {type: integer}]
+                  anyOf: [{type: array, items: {type: string}}, {type: integer}]
                   description: The items or the size of the pool. An `item` needs it if the server does not know the pool.
       responses:
         '200': &reserved
@@ -307,24 +319,26 @@ paths:
             `no_list`: the server does not know the key's pool, so send `pool`. `no_item`: the pool has no such item.
             `pool_mismatch`: `pool` does not agree with the key's, and `message` says where. `too_many`: there are 1,000
             reservations already. `level`: the feature level is below 5.
-          content: *error
-        '503': *unavailable
-        '504': *unknown
-        default: *refused
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/Unknown'}
+        default: {$ref: '#/components/responses/Refused'}
   /v1/lock/unreserve:
     post:
       tags: [Locks]
       summary: Lift a reservation
       description: Lifts that one reservation. The request is idempotent, and any node accepts it, also in quarantine.
       x-permission: *admin-key
-      parameters: [*key]
+      parameters: [{name: key, in: query, required: true, schema: {type: string, minLength: 1}}]
       requestBody: {content: {application/json: {schema: {type: object, required: [], properties: {item: *item, by: *by}}}}}
       responses:
         '200': *reserved
-        '409': {description: "`level`: the feature level is below 5.", content: *error}
-        '503': *unavailable
-        '504': *unknown
-        default: *refused
+        '409':
+          description: "`level`: the feature level is below 5."
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/Unknown'}
+        default: {$ref: '#/components/responses/Refused'}
 
   /v1/revocations:
     get:
@@ -338,8 +352,10 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {as_of: *as-of, revocations: {type: array, items: {$ref: '#/components/schemas/Revocation'}}}
-        default: *refused
+                properties:
+                  as_of: {$ref: '#/components/schemas/AsOf'}
+                  revocations: {type: array, items: {$ref: '#/components/schemas/Revocation'}}
+        default: {$ref: '#/components/responses/Refused'}
     post:
       tags: [Revocations]
       summary: Revoke access
@@ -351,8 +367,10 @@ paths:
               type: object
               required: [subject]
               properties:
-                subject: {type: string, description: "A name, or `sha256:HEX`. A bearer token that the node knows is revoked by its digest."}
-                reason: *reason
+                subject:
+                  type: string
+                  description: "A name, or `sha256:HEX`. A bearer token that the node knows is revoked by its digest."
+                reason: {type: string, description: *reason}
       responses: &revoked
         '200':
           description: The change is committed and enforced.
@@ -362,12 +380,16 @@ paths:
                 type: object
                 properties:
                   result: {type: string, enum: [done]}
-                  revocation: {$ref: '#/components/schemas/Revocation', description: "After revoking, or if a token given for lifting stays revoked by its digest."}
+                  revocation:
+                    $ref: '#/components/schemas/Revocation'
+                    description: "Only after revoking, or if a token given for lifting stays revoked by its digest."
                   has_permissions: {type: boolean, description: Only after revoking a name. An ACL rule applies to that name.}
-                  is_known: {type: boolean, description: "Only with `revocation`. A bearer token, or an ACL rule that is not for every name, matches the subject."}
-        '202': &started {$ref: '#/components/responses/Started'}
-        '409': &conflict {$ref: '#/components/responses/Conflict'}
-        default: *refused
+                  is_known:
+                    type: boolean
+                    description: "Only with `revocation`. A bearer token, or an ACL rule that is not for every name, matches the subject."
+        '202': {$ref: '#/components/responses/Started'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        default: {$ref: '#/components/responses/Refused'}
   /v1/revocations/lift:
     post: {tags: [Revocations], summary: Lift a revocation, x-permission: *admin-all, requestBody: *subject, responses: *revoked}
 
@@ -390,25 +412,33 @@ paths:
           description: When the download counts as a backup. With `when_saved`, the client reports the result afterward.
       responses:
         '200': {description: The file. A client that stalls for 10 s is disconnected., content: {application/octet-stream: {}}}
-        '500': {description: "`disk`: the node cannot open its snapshot.", content: *error}
+        '500':
+          description: "`disk`: the node cannot open its snapshot."
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         '503':
           description: >-
             `unavailable`: the node is not ready. `busy`: there was no snapshot within 8 s, because the state is large, the disk
             is full, or four clients or a follower are receiving one. Retry with the same `index`.
-          content: *error
-        default: *refused
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        default: {$ref: '#/components/responses/Refused'}
   /v1/snapshot/saved:
     post:
       tags: [Backups]
       summary: Report a saved backup
       x-permission: *backup
+      requestBody: &empty {required: true, content: {application/json: {schema: {type: object, properties: {}}}}}
       responses: &recorded
         '200':
           description: The node has recorded the result.
-          content: &result {application/json: {schema: {$ref: '#/components/schemas/Result'}}}
-        default: *refused
+          content: {application/json: {schema: {$ref: '#/components/schemas/Result'}}}
+        default: {$ref: '#/components/responses/Refused'}
   /v1/snapshot/failed:
-    post: {tags: [Backups], summary: Report a failed backup, x-permission: *backup, responses: *recorded}
+    post:
+      tags: [Backups]
+      summary: Report a failed backup
+      x-permission: *backup
+      requestBody: *empty
+      responses: *recorded
 
   /v1/members:
     get:
@@ -417,7 +447,7 @@ paths:
       x-permission: *see-any
       responses:
         '200': {description: This node's view., content: {application/json: {schema: {$ref: '#/components/schemas/Membership'}}}}
-        default: *refused
+        default: {$ref: '#/components/responses/Refused'}
     post:
       tags: [Cluster]
       summary: Add a standby
@@ -429,29 +459,36 @@ paths:
               type: object
               required: [node, address]
               properties:
-                node: &new-id {type: integer, minimum: 1, description: A node ID that the cluster has never used.}
-                address: &address {type: string, description: "The peer address, as `HOST:PORT`."}
+                node: {type: integer, minimum: 1, description: &new-id A node ID that the cluster has never used.}
+                address: {type: string, description: &address "The peer address, as `HOST:PORT`."}
       responses: &changed
         '200': {$ref: '#/components/responses/Done'}
-        '202': *started
-        '409': *conflict
-        default: *refused
+        '202': {$ref: '#/components/responses/Started'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        default: {$ref: '#/components/responses/Refused'}
   /v1/members/{node}/promote:
     post:
       tags: [Cluster]
       summary: Promote a standby
       description: Makes the standby a voter once it has caught up.
       x-permission: *admin-all
-      parameters: &member [{name: node, in: path, required: true, schema: {type: integer, minimum: 1}}]
+      parameters: [{name: node, in: path, required: true, schema: {type: integer, minimum: 1}}]
+      requestBody: *empty
       responses: *changed
   /v1/members/{node}/demote:
-    post: {tags: [Cluster], summary: Make a voter a standby, x-permission: *admin-all, parameters: *member, responses: *changed}
+    post:
+      tags: [Cluster]
+      summary: Make a voter a standby
+      x-permission: *admin-all
+      parameters: [{name: node, in: path, required: true, schema: {type: integer, minimum: 1}}]
+      requestBody: *empty
+      responses: *changed
   /v1/members/{node}/replace:
     post:
       tags: [Cluster]
       summary: Replace a member
       x-permission: *admin-all
-      parameters: *member
+      parameters: [{name: node, in: path, required: true, schema: {type: integer, minimum: 1}}]
       requestBody: *new-member
       responses: *changed
   /v1/members/{node}/update:
@@ -460,13 +497,26 @@ paths:
       summary: Change a member's address
       description: Repeat the request until it is done or refused.
       x-permission: *admin-all
-      parameters: *member
-      requestBody: {content: {application/json: {schema: {type: object, required: [address], properties: {address: *address}}}}}
+      parameters: [{name: node, in: path, required: true, schema: {type: integer, minimum: 1}}]
+      requestBody:
+        content:
+          application/json: {schema: {type: object, required: [address], properties: {address: {type: string, description: *address}}}}
       responses: *changed
   /v1/members/{node}/remove:
-    post: {tags: [Cluster], summary: Remove a member, x-permission: *admin-all, parameters: *member, responses: *changed}
+    post:
+      tags: [Cluster]
+      summary: Remove a member
+      x-permission: *admin-all
+      parameters: [{name: node, in: path, required: true, schema: {type: integer, minimum: 1}}]
+      requestBody: *empty
+      responses: *changed
   /v1/members/{node}:
-    delete: {tags: [Cluster], summary: Remove a member by DELETE, x-permission: *admin-all, parameters: *member, responses: *changed}
+    delete:
+      tags: [Cluster]
+      summary: Remove a member by DELETE
+      x-permission: *admin-all
+      parameters: [{name: node, in: path, required: true, schema: {type: integer, minimum: 1}}]
+      responses: *changed
   /v1/leader/transfer:
     post:
       tags: [Cluster]
@@ -497,17 +547,21 @@ paths:
               type: object
               required: [cluster_id]
               properties:
-                cluster_id: &cluster-id {type: string, description: 16 hexadecimal digits.}
+                cluster_id: {type: string, description: &cluster-id 16 hexadecimal digits.}
                 quarantine_ms: {type: integer, minimum: 0, default: 0, description: How long the new cluster grants no locks.}
       responses:
-        '200': &stored {description: The node has stored the change., content: *result}
+        '200': &stored
+          description: The node has stored the change.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Result'}}}
         '409':
           description: >-
             `exists`: the node belongs to a cluster or is contacted by one, or it has seen a holder and `quarantine_ms` is 0.
             `busy`: the node is still listening for an existing cluster, so try again.
-          content: *error
-        '500': &unwritable {description: "`disk`: the node cannot write to its data directory.", content: *error}
-        default: *refused
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        '500': &unwritable
+          description: "`disk`: the node cannot write to its data directory."
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        default: {$ref: '#/components/responses/Refused'}
   /v1/cluster/join:
     post:
       tags: [Cluster]
@@ -515,8 +569,10 @@ paths:
       description: Restarts this empty node as if it had that `cluster_id` option. Its ID must never have voted in that cluster.
       x-permission: *admin-all
       requestBody:
-        content: {application/json: {schema: {type: object, required: [cluster_id], properties: {cluster_id: *cluster-id}}}}
-      responses: &joined {'200': *stored, '500': *unwritable, default: *refused}
+        content:
+          application/json:
+            schema: {type: object, required: [cluster_id], properties: {cluster_id: {type: string, description: *cluster-id}}}
+      responses: &joined {'200': *stored, '500': *unwritable, default: {$ref: '#/components/responses/Refused'}}
   /v1/cluster/rejoin:
     post:
       tags: [Cluster]
@@ -529,7 +585,10 @@ paths:
             schema:
               type: object
               required: [cluster_id, node]
-              properties: {cluster_id: *cluster-id, node: *new-id, replaces: {type: integer, description: The old member's ID.}}
+              properties:
+                cluster_id: {type: string, description: *cluster-id}
+                node: {type: integer, minimum: 1, description: *new-id}
+                replaces: {type: integer, description: The old member's ID.}
       responses: *joined
   /v1/cluster/end-quarantine:
     post:
@@ -552,6 +611,7 @@ paths:
       summary: Raise the feature level
       description: Raises the feature level to the leader's highest, if all members support it.
       x-permission: *admin-all
+      requestBody: *empty
       responses: *changed
 
 components:
@@ -560,24 +620,28 @@ components:
       description: >-
         The change is in the leader's log. It is committed once `log.commit_index` in the status reaches the current
         `log.last_index`, with the same leader and `term`.
-      content: *result
+      content: {application/json: {schema: {$ref: '#/components/schemas/Result'}}}
     Started:
       description: >-
         The change is in progress. Repeat the request until it is done, because the leader gives a change up if a node that it
         needs fails.
-      content: *result
+      content: {application/json: {schema: {$ref: '#/components/schemas/Result'}}}
     Conflict:
       description: >-
         The change has not started. `not_leader`: ask the `leader`. `busy`: another change is running, the node has not caught
         up, or too few of the remaining voters are healthy, so try again.
-      content: *error
-    Busy: {description: "`busy`: too many requests are running, or this one took more than 8 s. Try again.", content: *error}
-    Unavailable: {description: "`unavailable`: the node is not ready, and nothing has changed. Try another.", content: *error}
+      content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+    Busy:
+      description: "`busy`: too many requests are running, or this one took more than 8 s. Try again."
+      content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+    Unavailable:
+      description: "`unavailable`: the node is not ready, and nothing has changed. Try another."
+      content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
     Unknown:
       description: >-
         `unknown`: the change was not committed within 8 s. As after a broken connection, it may still take effect. Check the
         key, or retry.
-      content: *error
+      content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
     Refused:
       description: |-
         The request had no effect.
@@ -589,20 +653,20 @@ components:
         - 404 `not_found`, 405 `method`, 415 `content_type`: the path, method or content type is wrong.
         - 413, 414, 431 `too_large`: the body exceeds 4,096 bytes (1 MiB to reserve), the URL and headers exceed 16 KiB, or there
           are more than 200 query parameters, or more than 200 headers and cookies.
-      content: *error
+      content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
 
   schemas:
     ServerStatus:
       type: object
       properties:
         version: {type: string, description: The server's release.}
-        name: *string
-        uptime_ms: *integer
+        name: {type: string}
+        uptime_ms: {type: integer}
         role: &role
           type: string
           enum: [leader, follower, candidate, waiting, single]
           description: A `waiting` node is not yet in a cluster, and `single` means standalone.
-        ready: &ready {type: boolean, description: The result of `/readyz`.}
+        ready: {type: boolean, description: &ready The result of `/readyz`.}
         not_ready: &not-ready {type: string, description: "The reason, or an empty string."}
         stopping: {type: boolean, description: Shutdown has begun.}
         connections: &connections {type: integer, description: Open client connections.}
@@ -615,13 +679,13 @@ components:
             not_ready:
               type: array
               description: The members that are not known to support `highest`.
-              items: {type: object, properties: {node: *integer, reason: *string}}
-        security: {anyOf: [{$ref: '#/components/schemas/Security'}, &null {type: 'null'}], description: Null without TLS.}
+              items: {type: object, properties: {node: {type: integer}, reason: {type: string}}}
+        security: {anyOf: [{$ref: '#/components/schemas/Security'}, {type: 'null'}], description: Null without TLS.}
         caller:
           type: object
           description: Only for a client with a certificate.
           properties:
-            name: *string
+            name: {type: string}
             left_s: &left-s {type: integer, description: "The time until the certificate expires, which is negative afterward."}
             expiring: {type: boolean, description: Its warning period has begun.}
             permissions:
@@ -629,22 +693,22 @@ components:
               items:
                 type: object
                 properties:
-                  right: *string
+                  right: {type: string}
                   key: {type: string, description: Only for a rule on one key.}
                   prefix: {type: string, description: Only for a rule on a prefix.}
             more: {type: boolean, description: There are more permissions than the 100 that are listed.}
         revocations: {type: integer, description: The number of revoked subjects.}
-        pending_restart: {type: array, items: *string, description: The changed options that the last reload could not apply.}
+        pending_restart: {type: array, items: {type: string}, description: The changed options that the last reload could not apply.}
         config_error: {type: string, description: Only if the last reload found the configuration invalid.}
         warnings:
           type: array
           description: "[Troubleshooting](../../docs/troubleshooting.md) explains each warning."
-          items: {type: object, properties: {code: *string, message: *string}}
+          items: {type: object, properties: {code: {type: string}, message: {type: string}}}
         table:
           type: object
           properties:
-            keys: &keys {type: integer, description: The keys with a holder or a waiter in the whole table.}
-            waiters: &waiters {type: integer, description: The waiters in the whole table.}
+            keys: {type: integer, description: &keys The keys with a holder or a waiter in the whole table.}
+            waiters: {type: integer, description: &waiters The waiters in the whole table.}
             state_bytes: {type: integer, description: The table's memory.}
             last_token: {type: string, description: The latest fencing token.}
             time_ms: {type: integer, description: Cluster time as applied.}
@@ -652,15 +716,15 @@ components:
         limits:
           type: object
           properties:
-            max_keys: &used {$ref: '#/components/schemas/Limit'}
-            max_waiters: *used
-            max_state_bytes: *used
-            max_connections: *used
-            reservations: *used
-            pool_lists: *used
-            pool_list_bytes: *used
+            max_keys: {$ref: '#/components/schemas/Limit'}
+            max_waiters: {$ref: '#/components/schemas/Limit'}
+            max_state_bytes: {$ref: '#/components/schemas/Limit'}
+            max_connections: {$ref: '#/components/schemas/Limit'}
+            reservations: {$ref: '#/components/schemas/Limit'}
+            pool_lists: {$ref: '#/components/schemas/Limit'}
+            pool_list_bytes: {$ref: '#/components/schemas/Limit'}
             lock_quota: &quota
-              anyOf: [&user {$ref: '#/components/schemas/Usage'}, *null]
+              anyOf: [{$ref: '#/components/schemas/Usage'}, {type: 'null'}]
               description: The identity that is closest to its quota, or null if the option is not set.
             connection_quota: *quota
         lock_quota_enforced: {type: boolean, description: Only with a `lock_quota`. The feature level allows the quota.}
@@ -668,14 +732,20 @@ components:
           type: [object, 'null']
           description: Null unless the caller has `see` on `*`.
           properties:
-            locks: {type: array, items: *user, description: The five identities with the most holders plus waiters.}
-            connections: {type: array, items: *user, description: The five identities with the most connections to this node.}
+            locks:
+              type: array
+              items: {$ref: '#/components/schemas/Usage'}
+              description: The five identities with the most holders plus waiters.
+            connections:
+              type: array
+              items: {$ref: '#/components/schemas/Usage'}
+              description: The five identities with the most connections to this node.
         requests:
           type: object
           description: Counts for this node's clients since startup.
           properties:
-            all: *integer
-            granted: *integer
+            all: {type: integer}
+            granted: {type: integer}
             timeouts: {type: integer, description: Acquires that failed because the key was held.}
             busy: {type: integer, description: "Acquires that were refused at a limit, without a leader or during shutdown."}
             errors: {type: integer, description: Invalid frames.}
@@ -690,11 +760,11 @@ components:
           type: object
           description: Only with the [HTTP API](../../docs/http-api.md).
           properties:
-            address: *string
-            connections: *integer
-            watches: *integer
+            address: {type: string}
+            connections: {type: integer}
+            watches: {type: integer}
             tokens: {type: integer, description: The number of bearer tokens.}
-            responses: {type: object, additionalProperties: *integer, description: "Counts since startup by error code, or `ok`."}
+            responses: {type: object, additionalProperties: {type: integer}, description: "Counts since startup by error code, or `ok`."}
     NodeStatus:
       allOf:
         - $ref: '#/components/schemas/ServerStatus'
@@ -703,7 +773,7 @@ components:
           properties:
             instance_id: {type: [string, 'null'], description: "The ID that [clients compare](../../docs/protocol.md#instance-id)."}
             serving: {type: boolean, description: Client requests are accepted into the log.}
-            health: &health {type: string, enum: [ok, slow_disk, behind, hung_disk, full_disk, unreachable]}
+            health: {type: string, enum: [ok, slow_disk, behind, hung_disk, full_disk, unreachable]}
             election_ms: {type: integer, description: The time that an election is currently given.}
             boot: {type: integer, description: A number that increases with every start.}
             incarnation: {type: string, description: Identifies this run of the node in the cluster.}
@@ -726,8 +796,8 @@ components:
               items:
                 type: object
                 properties:
-                  setting: *string
-                  nodes: {type: array, items: *integer, description: The nodes in the minority.}
+                  setting: {type: string}
+                  nodes: {type: array, items: {type: integer}, description: The nodes in the minority.}
                   reference: {type: integer, description: A node of the majority.}
             creation:
               type: [object, 'null']
@@ -739,53 +809,53 @@ components:
                   description: >-
                     A node with `bootstrap` is first `listening` for an existing cluster. Creation is `forbidden` once a peer has
                     reported one.
-                initialized: &boolean {type: boolean}
+                initialized: {type: boolean}
                 members_hash: {type: [string, 'null'], description: A hash of the configured initial members and cluster name.}
-                listen_left_ms: *integer
+                listen_left_ms: {type: integer}
                 existing_cluster: {type: [string, 'null']}
                 holders_left_ms: {type: integer, description: How long locks of an earlier cluster may still be held.}
-                quarantine_ms: *integer
+                quarantine_ms: {type: integer}
             forming:
               type: array
               description: The initial members, until all have connected.
               items:
                 type: object
-                properties: {node: *integer, met: *boolean, reason: {type: string, description: Why the member was not met.}}
+                properties: {node: {type: integer}, met: {type: boolean}, reason: {type: string, description: Why the member was not met.}}
             quarantine:
               type: object
               properties:
-                active: *boolean
-                left_ms: *integer
+                active: {type: boolean}
+                left_ms: {type: integer}
                 former_members: {type: integer, description: The number of former members that are probed.}
                 other_instance:
                   type: [object, 'null']
                   description: Another cluster that responds at one of their addresses.
-                  properties: {address: *string, cluster_id: {type: [string, 'null']}}
+                  properties: {address: {type: string}, cluster_id: {type: [string, 'null']}}
             peers:
               type: array
               items:
                 type: object
                 properties:
-                  node: *integer
-                  up: *boolean
+                  node: {type: integer}
+                  up: {type: boolean}
                   reason: {type: string, description: Why the link is down.}
                   changed_ago_ms: {type: [integer, 'null'], description: The time since the link went up or down.}
                   heard_ago_ms: {type: [integer, 'null'], description: The time since the peer's last message.}
                   match_index: {type: integer, description: The Raft match index; 0 except on the leader.}
-                  health: *health
+                  health: {type: string, enum: [ok, slow_disk, behind, hung_disk, full_disk, unreachable]}
                   full: {type: boolean, description: The peer reads too slowly.}
-                  queued_bytes: *integer
-                  sent_bytes: *integer
-                  received_bytes: *integer
+                  queued_bytes: {type: integer}
+                  sent_bytes: {type: integer}
+                  received_bytes: {type: integer}
             log:
               type: object
               properties:
                 first_index: {type: integer, description: The first entry that is retained.}
-                last_index: *integer
+                last_index: {type: integer}
                 durable_index: {type: integer, description: The last entry that is synced on this node.}
-                commit_index: *integer
-                applied_index: *integer
-                snapshot_index: *integer
+                commit_index: {type: integer}
+                applied_index: {type: integer}
+                snapshot_index: {type: integer}
                 bytes: {type: integer, description: The log's memory.}
             queues:
               type: object
@@ -796,10 +866,10 @@ components:
             disk:
               type: object
               properties:
-                full: *boolean
-                free_bytes: *integer
+                full: {type: boolean}
+                free_bytes: {type: integer}
                 writes: {type: integer, description: Writes to the journal.}
-                written_bytes: *integer
+                written_bytes: {type: integer}
                 last_write_us: {type: integer, description: The time until the last write was durable.}
                 longest_write_us: {type: integer, description: The longest such time.}
                 sync_ms: {type: integer, description: The shortest of the last three such times.}
@@ -815,7 +885,11 @@ components:
           type: array
           items:
             type: object
-            properties: {node: *integer, address: *address, role: {type: string, enum: [voter, standby, spare]}, leader: *boolean}
+            properties:
+              node: {type: integer}
+              address: {type: string, description: *address}
+              role: {type: string, enum: [voter, standby, spare]}
+              leader: {type: boolean}
     Security:
       type: object
       properties:
@@ -827,7 +901,7 @@ components:
         ca_days: {type: [integer, 'null'], description: The days until the first CA in use expires.}
         expiring:
           type: object
-          additionalProperties: *integer
+          additionalProperties: {type: integer}
           description: >-
             The seconds left for each kind of certificate that is about to expire: `cert`, `ca`, `peer`, `admin`, `client` or
             `client_connection`.
@@ -838,61 +912,64 @@ components:
             type: object
             properties:
               identity: &identity {type: [string, 'null'], description: Null unless the caller has `see` on `*`.}
-              port: *string
+              port: {type: string}
               left_s: *left-s
               presented: {type: boolean, description: The client has recently presented it in a handshake.}
-        pending_reload: {type: array, items: *string, description: The files with a change that needs an explicit reload.}
+        pending_reload: {type: array, items: {type: string}, description: The files with a change that needs an explicit reload.}
         reload_error: {type: [string, 'null'], description: Why the last reload of the TLS and ACL files failed.}
-    Limit: {type: object, properties: {used: *integer, limit: {type: integer, description: The limit on this node.}}}
+    Limit: {type: object, properties: {used: {type: integer}, limit: {type: integer, description: The limit on this node.}}}
     Usage:
       type: object
-      properties: {identity: *identity, used: *integer, limit: {type: [integer, 'null'], description: The identity's quota.}}
+      properties: {identity: *identity, used: {type: integer}, limit: {type: [integer, 'null'], description: The identity's quota.}}
     Activity:
       type: object
       properties:
-        as_of: *as-of
-        uptime_ms: *integer
-        keys: *keys
-        waiters: *waiters
+        as_of: {$ref: '#/components/schemas/AsOf'}
+        uptime_ms: {type: integer}
+        keys: {type: integer, description: *keys}
+        waiters: {type: integer, description: *waiters}
         connections: *connections
         counters:
           type: object
           description: Counts for the whole cluster since this process started. Compute rates from two responses and `uptime_ms`.
-          properties: {acquires: *integer, grants: *integer, handovers: *integer, releases: *integer, expiries: *integer,
-                       forced: *integer, renewals: *integer, late_renewals: *integer,
+          properties: {acquires: {type: integer}, grants: {type: integer}, handovers: {type: integer}, releases: {type: integer},
+                       expiries: {type: integer},
+                       forced: {type: integer}, renewals: {type: integer}, late_renewals: {type: integer},
                        lost_locks: {type: integer, description: The same as the metric `loquet_lost_locks_total`.}}
         latency:
           type: object
           properties:
-            bounds_us: {type: array, items: *integer, description: The upper bounds of the buckets.}
+            bounds_us: {type: array, items: {type: integer}, description: The upper bounds of the buckets.}
             wait:
               $ref: '#/components/schemas/Histogram'
               description: The time from acquire to grant for this node's clients, measured in whole milliseconds.
             commit:
-              anyOf: &histogram [{$ref: '#/components/schemas/Histogram'}, *null]
+              anyOf: [{$ref: '#/components/schemas/Histogram'}, {type: 'null'}]
               description: The time to commit an entry. It grows only on the leader, and is null on a standalone server.
-            journal: {anyOf: *histogram, description: The time until a write is durable. Null on a standalone server.}
+            journal:
+              anyOf: [{$ref: '#/components/schemas/Histogram'}, {type: 'null'}]
+              description: The time until a write is durable. Null on a standalone server.
         hot:
           type: object
           description: The 10 most requested keys of the last 5 to 10 s, as far as the caller may see them.
           properties:
-            window_ms: *integer
+            window_ms: {type: integer}
             exact: {type: boolean, description: "If false, the counts are sampled, and keys below about 1% of acquires are omitted."}
-            keys: {type: array, items: {type: object, properties: {key: *string, acquires: *integer}}}
+            keys: {type: array, items: {type: object, properties: {key: {type: string}, acquires: {type: integer}}}}
         leaders:
           type: array
           description: The last 64 leader changes that this node has seen, oldest first.
           items:
             type: object
             properties:
-              ago_ms: *integer
-              term: *integer
+              ago_ms: {type: integer}
+              term: {type: integer}
               leader: {type: [integer, 'null'], description: Null starts a period without a leader.}
     Histogram:
       type: object
       properties:
-        counts: {type: array, items: *integer, description: "The buckets, which are not cumulative. The last one is unbounded."}
-        sum_us: *integer
+        counts: {type: array, items: {type: integer}, description: "The buckets, which are not cumulative. The last one is unbounded."}
+        sum_us: {type: integer}
     AsOf:
       type: object
       description: The moment that a response reflects. Each page has its own.
@@ -906,39 +983,42 @@ components:
         wall_ms: {type: integer, description: This machine's Unix time.}
         node: {type: [integer, 'null'], description: The responding node. Null on a standalone server.}
         role: *role
-        ready: *ready
+        ready: {type: boolean, description: *ready}
         not_ready: *not-ready
     Listing:
       type: object
       properties:
-        as_of: *as-of
-        keys: *keys
-        waiters: *waiters
-        next: &next {type: [string, 'null'], description: "The cursor for `after`, or null at the end."}
-        locks: {type: array, items: &row {$ref: '#/components/schemas/Row'}}
-        unheld: {type: array, items: *row, description: The keys of this page that have waiters but no holder because of a reservation.}
+        as_of: {$ref: '#/components/schemas/AsOf'}
+        keys: {type: integer, description: *keys}
+        waiters: {type: integer, description: *waiters}
+        next: {type: [string, 'null'], description: &next "The cursor for `after`, or null at the end."}
+        locks: {type: array, items: {$ref: '#/components/schemas/Row'}}
+        unheld:
+          type: array
+          items: {$ref: '#/components/schemas/Row'}
+          description: The keys of this page that have waiters but no holder because of a reservation.
         reserved: {type: integer, description: The number of reservations under `prefix`.}
     KeyState:
       type: object
       properties:
-        key: *string
-        holders: *integer
+        key: {type: string}
+        holders: {type: integer}
         limit: {type: [integer, 'null'], description: The maximum number of holders. Null without a holder.}
-        waiters: *integer
+        waiters: {type: integer}
     Row:
       allOf:
-        - *state
+        - {$ref: '#/components/schemas/KeyState'}
         - type: object
           properties:
-            holder: {anyOf: [&grant {$ref: '#/components/schemas/Holder'}, *null], description: The key's oldest holder.}
+            holder: {anyOf: [{$ref: '#/components/schemas/Holder'}, {type: 'null'}], description: The key's oldest holder.}
     Lock:
       allOf:
-        - *state
+        - {$ref: '#/components/schemas/KeyState'}
         - $ref: '#/components/schemas/Reservations'
         - type: object
           properties:
-            as_of: *as-of
-            holding: {type: array, items: *grant}
+            as_of: {$ref: '#/components/schemas/AsOf'}
+            holding: {type: array, items: {$ref: '#/components/schemas/Holder'}}
             queue: {type: array, items: {$ref: '#/components/schemas/Waiter'}}
             pool:
               type: [object, 'null']
@@ -946,8 +1026,8 @@ components:
                 The largest pool among the key's holders, waiters and reserved items, or else the key's last pool if its items are
                 known.
               properties:
-                size: *integer
-                items: {type: [array, 'null'], items: *string}
+                size: {type: integer}
+                items: {type: [array, 'null'], items: {type: string}}
                 held: {type: integer, description: The number of slots that are held.}
     Request:
       type: object
@@ -955,11 +1035,11 @@ components:
         name: &name
           type: [string, 'null']
           description: The client's [identity](../../docs/guarantees.md#identity), then a space and its self-reported name.
-        remote_address: &remote {type: string, description: Only with mTLS. The client's address.}
+        remote_address: {type: string, description: &remote Only with mTLS. The client's address.}
         value: {type: string, description: Only if the request has a value that is UTF-8.}
         value_base64: {type: string, description: Only if it has a value that is not UTF-8.}
         node: &via {type: [integer, 'null'], description: The node that received the request. Null on a standalone server.}
-        lease_ms: *integer
+        lease_ms: {type: integer}
         limit:
           type: integer
           description: >-
@@ -978,11 +1058,11 @@ components:
                 The rest of the lease. A standalone server lists an expired lock with 0 until its next sweep, but grants it on
                 request.
             renewed_ago_ms: {type: [integer, 'null'], description: The time since the last renewal.}
-            slots: &slots {type: [array, 'null'], items: *integer, description: "The slots, ascending. Null without a pool."}
+            slots: &slots {type: [array, 'null'], items: {type: integer}, description: "The slots, ascending. Null without a pool."}
             slot: {type: [integer, 'null'], description: The lowest of them.}
             items:
               type: [array, 'null']
-              items: *string
+              items: {type: string}
               description: The names of those slots. Null if the server does not know them, or if the pool is only a size.
     Waiter:
       allOf:
@@ -997,8 +1077,8 @@ components:
     Pool:
       type: object
       properties:
-        as_of: *as-of
-        key: *string
+        as_of: {$ref: '#/components/schemas/AsOf'}
+        key: {type: string}
         size: {type: integer, description: 0 if the key has no pool.}
         numbered: {type: boolean, description: The pool is only a size.}
         slots:
@@ -1007,17 +1087,19 @@ components:
           items:
             type: object
             properties:
-              slot: *integer
+              slot: {type: integer}
               item: {type: [string, 'null']}
-              holder: {type: [object, 'null'], properties: {token: *fencing, name: *name, remote_address: *remote, held_ms: *held}}
+              holder:
+                type: [object, 'null']
+                properties: {token: *fencing, name: *name, remote_address: {type: string, description: *remote}, held_ms: *held}
               reservation:
-                anyOf: [{$ref: '#/components/schemas/Reservation'}, *null]
+                anyOf: [{$ref: '#/components/schemas/Reservation'}, {type: 'null'}]
                 description: A reservation of the whole key is not repeated here.
     History:
       type: object
       properties:
-        as_of: *as-of
-        key: *string
+        as_of: {$ref: '#/components/schemas/AsOf'}
+        key: {type: string}
         enabled: {type: boolean, description: False if `history_bytes` is 0.}
         more: {type: boolean, description: "Older events were left out because of `limit`, or after 64 KiB of slots and items."}
         reach_ms: {type: integer, description: How far back the node has all events.}
@@ -1028,8 +1110,8 @@ components:
           items:
             type: object
             properties:
-              index: *integer
-              ago_ms: *integer
+              index: {type: integer}
+              ago_ms: {type: integer}
               reason:
                 type: string
                 enum: [start, snapshot]
@@ -1062,17 +1144,17 @@ components:
         `dropped`, `suspended`, `superseded` and `abandoned` follow failed nodes and lost responses. None is a lost lock, because
         no client had started its work.
       properties:
-        event: *string
+        event: {type: string}
         index: {type: integer, description: "The log entry, which is the same on all nodes."}
         time_ms: {type: integer, description: "Cluster time, which is the same on all nodes."}
-        ago_ms: *integer
+        ago_ms: {type: integer}
         token: {type: [string, 'null'], description: The fencing token. Null for a waiter.}
         name: *name
-        remote_address: *remote
+        remote_address: {type: string, description: *remote}
         node: *via
         lease_ms: {type: [integer, 'null']}
         slots: *slots
-        items: {type: [array, 'null'], items: *string, description: The names that those slots had at the time.}
+        items: {type: [array, 'null'], items: {type: string}, description: The names that those slots had at the time.}
         by: {type: [string, 'null'], description: Who caused the event.}
         reason: {type: [string, 'null'], description: "Why the release was forced, or the reservation made."}
         held_ms: {type: [integer, 'null'], description: "For an ended grant or `renewed`, the time since the grant."}
@@ -1082,18 +1164,18 @@ components:
     Preview:
       type: object
       properties:
-        as_of: *as-of
-        table_id: *string
+        as_of: {$ref: '#/components/schemas/AsOf'}
+        table_id: {type: string}
         up_to: {type: string, description: The highest fencing token that is included.}
-        next: *next
+        next: {type: [string, 'null'], description: *next}
         grants: {type: integer, description: The number of matching grants.}
         keys: {type: integer, description: The number of their keys.}
         waiters: {type: integer, description: The number of waiters for those keys.}
-        locks: {type: array, items: *row, description: The first 10 keys.}
+        locks: {type: array, items: {$ref: '#/components/schemas/Row'}, description: The first 10 keys.}
         holders:
           type: array
           description: The 10 largest of the first 2,048 identities.
-          items: {type: object, properties: {identity: {type: [string, 'null']}, grants: *integer}}
+          items: {type: object, properties: {identity: {type: [string, 'null']}, grants: {type: integer}}}
     BulkRelease:
       type: object
       properties:
@@ -1102,10 +1184,10 @@ components:
           enum: [released, more, stopped]
           description: It is `released` at the end, `more` before it, and `stopped` if the node could not continue.
         message: {type: string, description: Why the node stopped.}
-        released: *integer
-        not_held: *integer
+        released: {type: integer}
+        not_held: {type: integer}
         unknown: {type: integer, description: The releases that may still take effect. `next` covers them again.}
-        next: *next
+        next: {type: [string, 'null'], description: *next}
         reservations_left: {type: integer, description: "The reservations under `prefix`, which remain."}
     Reservation:
       type: object
@@ -1114,10 +1196,10 @@ components:
           type: [string, 'null']
           description: What lifts the reservation. In a pool that is only a size, it is the slot in decimal. Null for a whole key.
         slot: {type: [integer, 'null'], description: Null for a whole key.}
-        by: *string
-        reason: *string
+        by: {type: string}
+        reason: {type: string}
         at_ms: &at {type: integer, description: Unix time.}
-        ago_ms: *integer
+        ago_ms: {type: integer}
     Reservations:
       type: object
       properties:
@@ -1135,13 +1217,13 @@ components:
             changed: {type: boolean, description: False if that was so already.}
             standalone: {type: boolean, description: "The server is standalone, so it loses its reservations at a restart."}
             holders: {type: integer, description: Only after reserving. The number of clients that still hold that key or item.}
-            holding: {type: array, items: *grant, description: Only after reserving. The first 50 of them.}
+            holding: {type: array, items: {$ref: '#/components/schemas/Holder'}, description: Only after reserving. The first 50 of them.}
     Revocation:
       type: object
       properties:
-        subject: *string
-        by: *string
-        reason: *string
+        subject: {type: string}
+        by: {type: string}
+        reason: {type: string}
         at_ms: *at
         covers_peers: {type: boolean, description: The revocation also applies on the peer port.}
     Result: {type: object, properties: {result: {type: string, enum: [done, started]}}}

@@ -3,6 +3,8 @@
 import re
 import unittest
 
+import yaml
+
 from tests.server.integration.admin_openapi import API, OPERATIONS, ask, validate
 from tests.server.security.securecase import SecureCase
 from tests.support import lqadmin, lqpki, lqwire
@@ -36,6 +38,12 @@ class Description(unittest.TestCase):
 
     def test_no_unquoted_comma_has_split_a_description(self):
         self.assertNotIn(None, values_in(API))
+
+    def test_a_client_can_be_generated(self):
+        events = list(yaml.parse((ROOT / "server/admin/openapi.yaml").read_text(encoding="utf-8")))
+        collections = {event.anchor for event in events if isinstance(event, yaml.CollectionStartEvent)}
+        self.assertLessEqual(sum(isinstance(event, yaml.AliasEvent) and event.anchor in collections for event in events), 50)
+        self.assertEqual([path for (method, path), each in OPERATIONS.items() if method == "POST" and "requestBody" not in each], [])
 
     def test_a_wrong_field_is_noticed(self):
         for body in ({}, {"seen": 1}, {"seen": True, "new": 1}):
