@@ -18,7 +18,8 @@
 #   wine        for tests/clients/windows
 #   zookeeper   for tests/bench/measure.sh, which compares with it
 #
-# The script may add a repository: Debian 12's backports, from the system's mirror, for libraft and Go, or EPEL for libsodium.
+# The script may add a repository: Debian 12's backports, from the system's mirror, for libraft and Go, or EPEL for libsodium
+# and xxHash.
 set -euo pipefail
 # shellcheck source=deps/environment.sh
 . "$(dirname "$0")/deps/environment.sh"

@@ -12,16 +12,20 @@ dnf_add() {
 
 # dnf_install NAME...
 dnf_install() {
-    local packages
+    local packages name
     mapfile -t packages < <(packages_for dnf "$@")
     become_root "${packages[@]}" || return 0
     log "installing ${packages[*]}"
     dnf_add "${packages[@]}" || return 0
-    # libsodium is in EPEL. The rebuilds have a package that adds that repository, but RHEL itself does not.
-    if [[ " $* " == *" libsodium "* ]] && ! is_present libsodium; then
-        log "installing epel-release, which adds the EPEL repository, for libsodium"
-        if dnf_add epel-release; then
-            dnf_add "${packages[@]}" || true
+    # libsodium is in EPEL, and so is xxHash since RHEL 10. The rebuilds have a package that adds that repository, but RHEL
+    # itself does not.
+    for name in libsodium libxxhash; do
+        if [[ " $* " == *" $name "* ]] && ! is_present "$name"; then
+            log "installing epel-release, which adds the EPEL repository, for $name"
+            if dnf_add epel-release; then
+                dnf_add "${packages[@]}" || true
+            fi
+            return 0
         fi
-    fi
+    done
 }

@@ -76,7 +76,8 @@ bool lq_cli_tls_init(const struct lq_cli *cli)
     if (is_other_library) {
         (void)lq_out_fail(
             cli, "invalid", LQ_EXIT_USAGE,
-            "TLS to admin ports requires libcurl built with OpenSSL %d, but it has %s",
+            "TLS to admin ports requires libcurl built with OpenSSL %d, but it has %s. "
+            "Build loquet again with such a libcurl: on Debian, libcurl4-openssl-dev",
             OPENSSL_VERSION_MAJOR, library == NULL ? "no TLS" : library);
         return false;
     }

@@ -112,6 +112,13 @@ class Machine(unittest.TestCase):
         self.assertEqual([line.split()[5:] for line in self.calls("dnf install")],
                          [["--enablerepo=crb", package] for package in ("libsodium-devel", "epel-release", "libsodium-devel")])
 
+    def test_dnf_adds_epel_for_the_cli_alone(self):
+        self.outdate("libxxhash")
+        self.program("sudo", PASSWORDLESS_SUDO)
+        self.program("dnf", "case $* in *epel-release) touch epel ;; *) [ ! -e epel ] || rm -f bin/libxxhash.pc ;; esac")
+        self.install("cli")
+        self.assertEqual([line.split()[-1] for line in self.calls("dnf install")], ["xxhash-devel", "epel-release", "xxhash-devel"])
+
     def test_conda_forge_supplies_only_what_is_missing_and_only_once(self):
         (self.bin / "cmake").unlink()
         self.program("sudo", FORBIDDEN_SUDO)
