@@ -55,7 +55,9 @@ final class DelayedRelease extends Operation<Void> {
 
     @Override
     void cleanUp() {
-        if (failure() != null) {
+        if (failure() != null && scheduler.now >= time) {
+            core.releases.add(lease.grant());
+        } else if (failure() != null) {
             Shortening.startIfNeeded(lease);
         }
     }
