@@ -81,7 +81,7 @@ static void add_expiring_clients(const struct lq_health *health, const json_t *c
         const json_t *client = json_array_get(clients, i);
         const char *name = lq_json_text(client, "identity");
         json_int_t left_s = json_integer_value(json_object_get(client, "left_s"));
-        const char *advice = left_s < 0 ? "it has not connected with a new one since"
+        const char *advice = left_s < 0 ? "this node has not seen a new one"
                              : lq_json_is_true(client, "presented")
                                  ? "it still connects with it, so give it a new one"
                                  : "an open connection uses it, so check that it has a new one";

@@ -400,19 +400,17 @@ LoquetConnectionsRefused:
     1 loquet_refused_connections_total{port="client"}: 0+100x5 500x34
 
 LoquetLocksDenied:
-  fires_at: 31
+  fires_at: 11
   fires:
-    # A job that runs every ten minutes, on any node.
-    1 loquet_denied_requests_total{right="lock"}: 0 1x19 2x19
-    2 loquet_denied_requests_total{right="lock"}: 0x10 1x19 2x9
+    1 loquet_denied_requests_total{right="lock"}: 0+1x9 9x30
   silent:
-    # One mistyped key, and its correction five minutes later, which is wrong too.
-    1 loquet_denied_requests_total{right="lock"}: 0 1x4 2x34
+    # One mistyped key, and its correction three minutes later, which is wrong too.
+    1 loquet_denied_requests_total{right="lock"}: 0 1x2 2x36
     1 loquet_denied_requests_total{right="see"}: 0 1x9 2x9 3x9 4x9
 
 LoquetRightsLacking:
   fires_at: 16
   fires:
-    1 loquet_denied_requests_total{right="lock"}: 0+1x14 15x25
+    1 loquet_denied_requests_total{right="admin"}: 0+1x40
   silent:
-    1 loquet_denied_requests_total{right="lock"}: 0+100x5 500x34
+    1 loquet_denied_requests_total{right="admin"}: 0+100x5 500x34

@@ -64,6 +64,15 @@ class Rules(unittest.TestCase):
         catching_up = [min(step // 6, 6) for step in range(6 * 32)]
         self.check_with_scrapes(600, "loquet_lost_locks_total", [three_a_day, three_a_day, catching_up], [], "LoquetLocksLostHourly")
 
+    def test_losses_on_both_sides_of_the_full_hour_are_hourly(self):
+        losses = [sum(step >= 6 * hour + hour % 2 for hour in range(1, 12)) for step in range(6 * 12)]
+        self.check_with_scrapes(600, "loquet_lost_locks_total", [losses], ["LoquetLocksLostHourly"], "LoquetLocksLostHourly")
+
+    def test_a_job_that_is_denied_every_ten_minutes_alerts_unless_it_stops(self):
+        for runs, expected in ((3, []), (8, ["LoquetLocksDenied"])):
+            denials = [min((minute + 5) // 10, runs) for minute in range(80)]
+            self.check_with_scrapes(60, 'loquet_denied_requests_total{right="lock"}', [denials], expected, "LoquetLocksDenied")
+
     def test_each_stays_silent(self):
         for name in promtool.RULES:
             with self.subTest(name):

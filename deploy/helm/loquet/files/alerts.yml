@@ -102,7 +102,7 @@ groups:
 
       - alert: LoquetNodeFlapping
         # A rolling restart changes a node's readiness twice.
-        expr: changes(loquet_ready[15m]) > 6
+        expr: changes(loquet_ready[15m]) > 6 and changes(loquet_ready[5m]) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -323,9 +323,9 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} uses more than 80% of its connection limit'
           description: >-
-            At the limit, new clients are not served. `loquet status` shows which clients have the most
-            connections; a process needs only one connection for all its locks. Otherwise raise `max_connections` and the open
-            file limit.
+            At the limit, new clients are not served, and waits can fail. `loquet status` shows which clients have the most
+            connections; a process needs one for all its locks, and a second if it waits. Otherwise raise `max_connections` and
+            the open file limit.
 
       - alert: LoquetLockQuotaNearlyFull
         expr: max by (cluster) (loquet_lock_quota_used_ratio) > 0.8
@@ -423,9 +423,12 @@ groups:
 
       - alert: LoquetLocksLostHourly
         # Unlike increase(), a difference leaves no gap between the hours. The median ignores a node that catches up.
+        # The second branch notices losses that fall on both sides of the full hour.
         expr: >-
           count_over_time(
           (quantile by (cluster) (0.5, loquet_lost_locks_total - loquet_lost_locks_total offset 1h) > 0)[6h:1h]) >= 5
+          or count_over_time(
+          (quantile by (cluster) (0.5, loquet_lost_locks_total offset 30m - loquet_lost_locks_total offset 90m) > 0)[6h:1h]) >= 5
         labels: {severity: warning}
         annotations:
           summary: 'Clients of {{ $labels.cluster }} have lost locks in five of the last six hours'
@@ -506,8 +509,13 @@ groups:
             The log shows the address and the reason. See "TLS or permission errors" in docs/troubleshooting.md.
 
       - alert: LoquetLocksDenied
-        expr: sum by (cluster) (increase(loquet_denied_requests_total{right="lock"}[15m])) > 0
-        for: 30m
+        # The second branch notices a job that runs at least every quarter of an hour.
+        expr: >-
+          sum by (cluster) (increase(loquet_denied_requests_total{right="lock"}[5m])) > 0
+          or sum by (cluster) (increase(loquet_denied_requests_total{right="lock"}[16m])) > 0
+          and sum by (cluster) (increase(loquet_denied_requests_total{right="lock"}[16m] offset 16m)) > 0
+          and sum by (cluster) (increase(loquet_denied_requests_total{right="lock"}[16m] offset 32m)) > 0
+        for: 10m
         labels: {severity: warning}
         annotations:
           summary: 'A client of {{ $labels.cluster }} keeps failing to lock keys that the ACL denies it'
