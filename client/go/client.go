@@ -1,6 +1,6 @@
 // Package loquet is the client for Loquet, a distributed lock service with fair queues, leases and fencing tokens.
 //
-//	lock, err := client.Acquire(ctx, "orders", loquet.Wait(10*time.Second))
+//	lock, err := client.Acquire(ctx, "orders", loquet.Wait(time.Minute))
 //	if err != nil {
 //		return err
 //	}

@@ -1,7 +1,7 @@
 /* loquet.h - the C client of Loquet, a distributed lock service with leases and fencing tokens.
  *
  *     struct loquet_client *client = loquet_open("10.0.0.1,10.0.0.2,10.0.0.3", NULL);
- *     struct loquet_request nightly = {.key = "nightly", .wait_ms = 10000, .lease_s = 30};
+ *     struct loquet_request nightly = {.key = "nightly", .wait_ms = 60000, .lease_s = 30};
  *     struct loquet_ticket *ticket;
  *
  *     if (loquet_acquire(client, &nightly, &ticket, NULL) == LOQUET_ACQUIRED) {

@@ -2,7 +2,7 @@
  *
  *     const char *accounts[] = {"account/7", "account/3"};
  *     struct loquet_keys keys = {.size = sizeof keys, .keys = accounts, .count = 2};
- *     struct loquet_lock_request both = {.size = sizeof both, .wait_ms = 10000, .lease_ms = 30000};
+ *     struct loquet_lock_request both = {.size = sizeof both, .wait_ms = 60000, .lease_ms = 30000};
  *     struct loquet_set *set;
  *
  *     if (loquet_lock_all(client, &both, &keys, &set, &why) == LOQUET_ACQUIRED) {

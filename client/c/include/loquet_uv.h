@@ -10,7 +10,7 @@
  *     }
  *
  *     struct loquet_uv *client = loquet_uv_open(loop, "10.0.0.1,10.0.0.2,10.0.0.3", NULL);
- *     struct loquet_request nightly = {.key = "nightly", .wait_ms = 10000, .lease_s = 30};
+ *     struct loquet_request nightly = {.key = "nightly", .wait_ms = 60000, .lease_s = 30};
  *
  *     loquet_uv_acquire(client, &nightly, on_acquired, context);
  *

@@ -2,5 +2,5 @@
 
 import loquet
 
-with loquet.Client().lock_all(["accounts/b", "accounts/a"], wait=10) as locks:
+with loquet.Client().lock_all(["accounts/b", "accounts/a"], wait=60) as locks:
     print("tokens:", locks.tokens)

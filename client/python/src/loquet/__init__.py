@@ -1,7 +1,7 @@
 """Client for Loquet, a distributed lock service with leases and fencing tokens.
 
     client = loquet.Client("10.0.0.1,10.0.0.2,10.0.0.3")
-    with client.lock("orders", wait=10, lease=30) as lock:
+    with client.lock("orders", wait=60, lease=30) as lock:
         work(lock.token)
 
 Use `Client` with threads and `AsyncClient` with asyncio. `loquet.testing` has a server in memory for unit tests.

@@ -23,7 +23,7 @@ import loquet.internal.io.Supervisor;
  * A client of a Loquet server or cluster. It is thread-safe, so share one in the whole application.
  *
  * <pre>{@code
- * try (LoquetLock lock = client.lock("orders", Duration.ofSeconds(10))) {
+ * try (LoquetLock lock = client.lock("orders", Duration.ofSeconds(60))) {
  *     work(lock.token());
  * }
  * }</pre>
