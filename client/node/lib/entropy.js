@@ -7,7 +7,7 @@ const { now } = require('./clock');
 const { CLAIM_BYTES } = require('./limits');
 const { after } = require('./real-timers');
 
-/** How long the device stays open, and how long a failure to open it is remembered. Opening costs more than several reads. */
+/** How long the device stays open, or a failure to open it is remembered. Opening costs more than several reads. */
 const KEEP_MS = 1000;
 
 /** @type {{descriptor?: number, isUsable: boolean} | undefined} */
@@ -32,7 +32,8 @@ function readDevice() {
       device = { isUsable: false };
       after(closeDevice, KEEP_MS, false);
       device.descriptor = openSync('/dev/urandom', 'r');
-      device.isUsable = fstatSync(device.descriptor).isCharacterDevice(); // On Windows, anyone can create a file with this path.
+      // On Windows, anyone can create a file with this path.
+      device.isUsable = fstatSync(device.descriptor).isCharacterDevice();
     }
     return device.isUsable && readSync(device.descriptor ?? -1, bits, 0, bits.length, null) === bits.length;
   } catch {

@@ -44,7 +44,7 @@ async function relay(t, port, onResponse = () => {}) {
   return link;
 }
 
-/** Prints the claims of two calls in a process whose own generator repeats, as in copies that are restored from one snapshot. */
+/** Prints the claims of two calls in a process whose own generator repeats, as in restored copies of one snapshot. */
 const RESTORED_COPY = `
   require('crypto').randomBytes = (size) => Buffer.alloc(size, 7);
   const { Claim } = require('../lib/claim');
@@ -63,13 +63,16 @@ for (const [where, source] of Object.entries({
     const restore = () => (isRestored = true);
     fs.readSync = (fd, bytes, ...rest) => (isRestored ? readSync(fd, bytes, ...rest) : bytes.fill(7).length);
     performance.now = Date.now = () => 1;`,
-  'if /dev/urandom cannot be opened': "const restore = () => {}; require('fs').openSync = () => { throw new Error('denied'); };",
+  'if /dev/urandom cannot be opened': `
+    const restore = () => {};
+    require('fs').openSync = () => { throw new Error('denied'); };`,
   'if /dev/urandom is an ordinary file, as it can be on Windows': `
     const fs = require('fs'), { openSync } = fs, restore = () => {};
     fs.openSync = (path, ...rest) => openSync(path === '/dev/urandom' ? process.execPath : path, ...rest);`,
 })) {
   test(`restored copies of a process have different claims, ${where}`, async (t) => {
-    const copies = [1, 2].map(() => start(t, process.execPath, ['-e', source + RESTORED_COPY], { cwd: __dirname }).succeeds());
+    const copies = [1, 2].map(() =>
+      start(t, process.execPath, ['-e', source + RESTORED_COPY], { cwd: __dirname }).succeeds());
     const [first, second] = (await Promise.all(copies)).map((output) => output.match(/^[0-9a-f]{32}$/gm));
     assert.deepEqual([first.length, second.length], [2, 2]);
     assert.notEqual(first[1], second[1]);
