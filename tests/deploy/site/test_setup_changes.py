@@ -60,6 +60,22 @@ class Access(test_setup.SetupCase):
         self.assertEqual(self.shell.type(CURL.format(PKI + "/billing", HOSTS[0])), "200")
         self.assertLockedOut("billing")
 
+    @lqmanual.covers("docs/CHANGELOG.md", "Repair credentials")
+    @isolated
+    def test_the_repairs_of_the_upgrade_note(self):
+        self.create("--token 'billing=billing/*' --client wide")
+        rules = self.shell.type(lqmanual.block("docs/CHANGELOG.md", "Repair credentials", "grep").commands[0])
+        self.assertIn("wide", rules)
+        self.assertNotIn("billing", rules)
+        self.shell.type(f"cp -r {PKI}/billing . && name=billing subject=mistaken && loquet revoke $subject")
+        repair = lqmanual.block("docs/CHANGELOG.md", "Repair credentials", "loquet-setup")
+        for command in repair.commands:
+            self.shell.type(command)
+        self.reload()
+        self.assertNotIn("mistaken", self.shell.type("loquet revocations"))
+        self.assertIn(self.shell.type(CURL.format("billing", HOSTS[0])), ("401", "403"))
+        self.assertEqual(self.shell.type(CURL.format(PKI + "/billing", HOSTS[0])), "200")
+
     @isolated
     def test_what_is_reported_is_in_force(self):
         self.create("--client billing --client search")
