@@ -21,17 +21,20 @@ static void add(struct sim_id_list *list, struct sim_id_item item)
     list->items[at] = item;
 }
 
-/* Removes `number` from the list, if it is there. */
-static void take(struct sim_id_list *list, uint64_t number)
+/* Removes `number` from the list and returns its item, or zeros if it is not there. */
+static struct sim_id_item take(struct sim_id_list *list, uint64_t number)
 {
+    struct sim_id_item item = {0};
     size_t at = 0;
     while (at < list->n && list->items[at].number != number) {
         at++;
     }
     if (at < list->n) {
+        item = list->items[at];
         list->n--;
         memmove(&list->items[at], &list->items[at + 1], (list->n - at) * sizeof *list->items);
     }
+    return item;
 }
 
 /* From feature level 5, the size of a pool bounds only its own slots, unless a holder has no pool. */
@@ -54,6 +57,20 @@ static void check_holder_limits(struct sim_checks *checks, const struct sim_fact
                  "holders: key %u has %" PRIu64 " holders after the grant of token %" PRIu64
                  ", but they allow only %" PRIu64,
                  fact->key, n, fact->token, limit);
+    }
+}
+
+/* A replacement is not admitted anew: the holder of a larger pool may have left since the first
+ * grant. It must therefore take exactly what the withdrawn grant had. */
+static void check_replacement(struct sim_checks *checks, const struct sim_fact *fact,
+                              const struct sim_id_item *old)
+{
+    bool keeps_slots = !checks->model.is_level_5 ||
+                       memcmp(old->slots.at, fact->slots.at, old->count * sizeof(uint16_t)) == 0;
+    if (old->limit != fact->limit || old->count != fact->slots.n || !keeps_slots) {
+        sim_fail(checks->sim,
+                 "holders: token %" PRIu64 " of key %u replaces no grant with its limit and slots",
+                 fact->token, fact->key);
     }
 }
 
@@ -104,6 +121,8 @@ static void check_order(struct sim_checks *checks, const struct sim_fact *fact)
 void sim_holders_fact(struct sim_checks *checks, const struct sim_fact *fact)
 {
     struct sim_id_list *queue = &checks->queues[fact->key];
+    const struct sim_id_item withdrawn = checks->withdrawn[fact->key];
+    checks->withdrawn[fact->key] = (struct sim_id_item){0};
     switch (fact->kind) {
     case SIM_FACT_QUEUED:
         add(queue, (struct sim_id_item){fact->owner, fact->limit, fact->arrival, fact->count, {0}});
@@ -116,7 +135,11 @@ void sim_holders_fact(struct sim_checks *checks, const struct sim_fact *fact)
         }
         add(&checks->holders[fact->key],
             (struct sim_id_item){fact->token, fact->limit, 0, fact->slots.n, fact->slots});
-        check_holder_limits(checks, fact);
+        if (fact->arrival == 0) {
+            check_replacement(checks, fact, &withdrawn);
+        } else {
+            check_holder_limits(checks, fact);
+        }
         break;
     case SIM_FACT_CANCELLED:
     case SIM_FACT_DROPPED:
@@ -126,8 +149,10 @@ void sim_holders_fact(struct sim_checks *checks, const struct sim_fact *fact)
     case SIM_FACT_RELEASED:
     case SIM_FACT_FORCED:
     case SIM_FACT_EXPIRED:
-    case SIM_FACT_WITHDRAWN:
         take(&checks->holders[fact->key], fact->token);
+        break;
+    case SIM_FACT_WITHDRAWN:
+        checks->withdrawn[fact->key] = take(&checks->holders[fact->key], fact->token);
         break;
     case SIM_FACT_TIMEOUT:
     case SIM_FACT_BUSY:

@@ -226,7 +226,9 @@ struct sim_checks {
     struct sim_who_query *queries; /* used by sim_check_holder_queries.c */
     size_t n_queries, cap_queries;
 
-    struct sim_id_list queues[SIM_KEYS], holders[SIM_KEYS]; /* used by sim_check_holders.c */
+    /* ---- sim_check_holders.c */
+    struct sim_id_list queues[SIM_KEYS], holders[SIM_KEYS];
+    struct sim_id_item withdrawn[SIM_KEYS]; /* if the key's latest fact withdrew a grant; else 0 */
 
     /* ---- sim_check_watches.c */
     struct sim_key_history observed[SIM_OBSERVED_KEYS];

@@ -558,8 +558,12 @@ LQ_TEST(detects_too_many_holders)
 
 LQ_TEST(detects_two_holders_of_a_slot)
 {
-    struct sim_fact grant = {
-        .kind = SIM_FACT_GRANTED, .slots = {1, {1}}, .limit = 3, .key = 3, .token = 1};
+    struct sim_fact grant = {.kind = SIM_FACT_GRANTED,
+                             .slots = {1, {1}},
+                             .limit = 3,
+                             .key = 3,
+                             .token = 1,
+                             .arrival = 1};
     sim_holders_fact(checks, &grant);
     fact(SIM_FACT_EXPIRED, 1, 3);
     grant.token++;
@@ -568,6 +572,51 @@ LQ_TEST(detects_two_holders_of_a_slot)
     grant.token++;
     sim_holders_fact(checks, &grant);
     fails("slots: tokens 2 and 3");
+}
+
+static void slot_fact(uint64_t token, uint64_t arrival, uint16_t limit, struct sim_slots slots)
+{
+    sim_holders_fact(checks, &(struct sim_fact){.kind = SIM_FACT_GRANTED,
+                                                .slots = slots,
+                                                .limit = limit,
+                                                .key = 3,
+                                                .token = token,
+                                                .arrival = arrival});
+}
+
+/* What follows a grant of slot 0 in a pool of 2, once the larger pool that admitted two more holders
+ * is gone. */
+static const struct {
+    enum sim_fact_kind end;
+    uint64_t arrival;
+    uint16_t limit;
+    struct sim_slots slots;
+    const char *failure;
+} replacements[] = {
+    {SIM_FACT_WITHDRAWN, 0, 2, {1, {0}}, NULL},
+    {SIM_FACT_WITHDRAWN, 5, 2, {1, {0}}, "holders: key 3 has 3"},
+    {SIM_FACT_WITHDRAWN, 0, 3, {1, {0}}, "replaces no grant"},
+    {SIM_FACT_WITHDRAWN, 0, 2, {1, {1}}, "replaces no grant"},
+    {SIM_FACT_WITHDRAWN, 0, 2, {2, {0, 1}}, "replaces no grant"},
+    {SIM_FACT_EXPIRED, 0, 2, {1, {0}}, "replaces no grant"},
+};
+
+LQ_TABLE_TEST(a_replacement_takes_exactly_what_the_withdrawn_grant_had, replacements)
+{
+    sim_model_raise(&checks->model, 5, 0);
+    slot_fact(1, 1, 2, (struct sim_slots){1, {0}});
+    slot_fact(2, 2, 4, (struct sim_slots){1, {1}});
+    fact(SIM_FACT_GRANTED, 3, 4);
+    fact(SIM_FACT_GRANTED, 4, 4);
+    fact(SIM_FACT_RELEASED, 2, 4);
+    fact(replacements[_i].end, 1, 2);
+    passes();
+    slot_fact(5, replacements[_i].arrival, replacements[_i].limit, replacements[_i].slots);
+    if (replacements[_i].failure == NULL) {
+        passes();
+    } else {
+        fails(replacements[_i].failure);
+    }
 }
 
 /* A waiter for `count` of 2 slots is passed onto `slot`. The first slot may be reserved. */
