@@ -12,8 +12,8 @@
  *    needs include/, api/, blocking/, uv/ and the symbol lists in package/. In the other clients,
  *    start with `wire`, `connection` and the test double's `session` (client/README.md).
  * 4. Add golden vectors. Extend frames.py, lqwire.py, the conformance suite's scripted server,
- *    cases and drivers, test_frame.c, lq_frame_properties.c, client_fake_servers.c and
- *    sim_client_link.c. The compiler reports each switch that lacks the opcode. */
+ *    cases and drivers, test_frame.c, test_session_rights.c, lq_frame_properties.c,
+ *    client_fake_servers.c and sim_client_link.c. The compiler reports each switch that lacks the opcode. */
 #ifndef LQ_FRAME_H
 #define LQ_FRAME_H
 
