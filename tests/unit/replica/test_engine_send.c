@@ -128,6 +128,22 @@ LQ_TEST(a_late_rejection_neither_ends_a_stream_nor_affects_a_follower)
     ck_assert_uint_eq(lq_engine_leader(engines.nodes[2].engine), 1);
 }
 
+LQ_TEST(a_peer_gets_at_most_16_mib_that_it_has_not_acknowledged)
+{
+    static char mib[(1 << 20) + 1];
+    uint64_t first = lq_raftlog_last(&one->log).index;
+    memset(mib, 'x', sizeof mib - 1);
+    engines.is_cut[3][1] = true;
+    for (int i = 0; i < 20; i++) {
+        ck_assert(lq_engines_submit(&engines, 1, mib));
+        lq_engines_run_until_idle(&engines);
+    }
+    ck_assert_uint_eq(lq_raftlog_last(&engines.nodes[3].log).index, first + 16);
+    engines.is_cut[3][1] = false;
+    lq_engines_advance(&engines, 200);
+    ck_assert_uint_eq(lq_raftlog_last(&engines.nodes[3].log).index, first + 20);
+}
+
 LQ_TEST(an_idle_leader_sends_one_heartbeat_per_interval)
 {
     uint64_t before = engines.n_sent;

@@ -144,6 +144,30 @@ LQ_LOOP_TEST(an_outage_holds_back_a_limited_number_of_releases, 0, 2)
     ck_assert_uint_eq(lq_nodes_status(&nodes, 1).held_requests, 2 * 65536);
 }
 
+/* Renewals may exceed the limit on bulk requests, so only `outbox_bytes` stops them. */
+LQ_TEST(requests_in_flight_stop_at_the_configured_size)
+{
+    enum { OUTBOX_BYTES = 4096, N = 64, KEY_BYTES = 500 };
+    struct lq_rig_client *clients[4];
+    set_up_stopped();
+    nodes.options.outbox_bytes = OUTBOX_BYTES;
+    form_under_node_1();
+    nodes.latency_ms = 10;
+    for (unsigned i = 0; i < 4; i++) {
+        clients[i] = lq_nodes_connect(&nodes, 2);
+        for (unsigned k = 1; k <= N; k++) {
+            lq_rig_send_text(clients[i], "K 5 %u %0*u", i * N + k, KEY_BYTES, k);
+        }
+    }
+    lq_nodes_advance(&nodes, 10);
+    ck_assert_uint_ge(lq_nodes_status(&nodes, 2).outbox_bytes, OUTBOX_BYTES);
+    ck_assert_uint_le(lq_nodes_status(&nodes, 2).outbox_bytes, OUTBOX_BYTES + 2 * KEY_BYTES);
+    lq_nodes_advance(&nodes, 3000);
+    for (unsigned i = 0; i < 4; i++) {
+        ck_assert_uint_eq(lq_rig_recv_count(clients[i], LQ_OP_NOT_HELD), N);
+    }
+}
+
 LQ_TEST(a_renewal_passes_mass_cancellations)
 {
     struct lq_rig_client *holder;

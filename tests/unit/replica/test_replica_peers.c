@@ -1,5 +1,6 @@
 /* Tests what a node accepts from its peers, and how much it sends them. Node 1 is the leader. */
 #include "lq_engine.h"
+#include "lq_replica_impl.h"
 #include "lq_replica_limits.h"
 #include "lq_test.h"
 #include "replica_fixture.h"
@@ -232,6 +233,24 @@ LQ_TEST(a_follower_with_a_backlogged_disk_ignores_further_entries)
         ck_assert(lq_nodes_offer(&nodes, 1, 2, &append, &entry));
     }
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).last_index, before.last_index + n_fitting);
+}
+
+/* Large entries fill the backlog before the leader notices that its disk lags. */
+LQ_TEST(a_leader_with_a_backlogged_disk_stops_proposing)
+{
+    tear_down();
+    set_up_stopped();
+    nodes.options.entry_bytes = 1 << 16;
+    nodes.options.segment_bytes = 1 << 20;
+    form_under_node_1();
+    nodes.nodes[1].holds_disk = true;
+    for (uint64_t i = 0; i < 2 * LQ_PROPOSE_BYTES_MAX / 16000; i++) {
+        ck_assert(offer_commands(2, 1 + 16 * i, 16, 0));
+        lq_nodes_advance(&nodes, i % 4 == 0);
+    }
+    ck_assert_uint_gt(lq_store_backlog(&replica_of(1)->store), LQ_PROPOSE_BYTES_MAX);
+    ck_assert_uint_le(lq_store_backlog(&replica_of(1)->store),
+                      LQ_PROPOSE_BYTES_MAX + 2 * nodes.options.entry_bytes);
 }
 
 LQ_TEST(only_the_leader_can_advance_the_cluster_time)
