@@ -1,5 +1,6 @@
-/* All limits, each with its rationale. For a limit that is an option of loquetd, the value here is
- * the default. */
+/* The limits of the protocol, the table and the sessions, each with its rationale. For an option of
+ * loquetd, the value here is the default. A cluster's limits are in lq_replica_limits.h, and a limit
+ * that one file uses is in that file. */
 #ifndef LQ_LIMITS_H
 #define LQ_LIMITS_H
 

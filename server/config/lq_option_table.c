@@ -200,7 +200,8 @@ static const struct lq_option options[] = {
            "number of log entries retained after taking a snapshot, so that a slightly lagging "
            "follower can catch up without one"),
     BYTES("outbox-bytes", LQ_GROUP_TUNING, "16M", 4096, BYTES_MAX, outbox_bytes,
-          "maximum size of the requests in flight to the leader; above it, clients wait"),
+          "maximum size of the requests in flight to the leader; above it, all clients wait. "
+          "Pipelined requests wait earlier, at 2 MiB or less"),
 
     FLAG("inspect", "DIR", LQ_GROUP_OFFLINE, inspect,
          "print a summary of a data directory without modifying it"),

@@ -14,10 +14,13 @@
 #include "lq_check.h"
 #include "lq_engine_impl.h"
 #include "lq_mem.h"
+#include "lq_replica_limits.h"
 
 /* Limit on the unacknowledged entry bytes per peer. A 400 Mbit/s link carries this much in a 300 ms
- * round trip. The value is also half of the limit on a follower's pending disk writes. */
+ * round trip. */
 #define WINDOW_BYTES (UINT32_C(16) << 20)
+_Static_assert(WINDOW_BYTES <= LQ_BACKLOG_BYTES_MAX / 2,
+               "a follower's pending disk writes must have room for two windows");
 
 /* Limit on the bytes added to a peer's send queue at once. The limit is needed because the I/O
  * layer reports that the queue is full only after the bytes have been added. */

@@ -22,8 +22,9 @@
 #define LAG_GIVE_UP_MS 4000
 
 /* A voter counts as stalled if it lacks entries and has acknowledged none for this long, plus its
- * RTT. This is less than LAG_MAX_MS, so the leader never slows down for a stalled voter. */
+ * RTT. */
 #define STALL_MS 300
+_Static_assert(STALL_MS < LAG_MAX_MS, "the leader must never slow down for a stalled voter");
 
 /* The longest pause that the leader inserts between two entries to let a voter catch up. */
 #define PAUSE_MS 250
