@@ -274,23 +274,23 @@ LQ_TEST(boot_numbers_must_be_ordered)
     }
 }
 
-LQ_TEST(node_ids_and_boot_must_be_nonzero)
+LQ_LOOP_TEST(node_ids_and_boot_must_be_nonzero, 0, 2)
 {
     static const struct {
         size_t at, len;
     } fields[] = {{16, 4}, {20, 4}, {24, 8}};
-    struct lq_rand rand = lq_rand_of(lq_test_seed(), 5);
     for (size_t i = 0; i < 3; i++) {
-        struct lq_hello hello = draw(&rand, 1);
+        struct lq_hello hello = {
+            .level = (uint8_t)(1 + _i), .from = 1, .to = 2, .boot = 1, .since = 1};
         struct lq_buffer out;
         uint8_t *at;
         lq_buffer_init(&out);
         lq_hello_put(&out, &hello);
         at = out.bytes + LQ_MESSAGE_LEN_BYTES + fields[i].at;
         memset(at, 0, fields[i].len);
-        ck_assert(!accepts(out.bytes + LQ_MESSAGE_LEN_BYTES, HELLO_BODY));
+        ck_assert(!accepts(out.bytes + LQ_MESSAGE_LEN_BYTES, body_of(hello.level)));
         at[fields[i].len - 1] = 1;
-        ck_assert(accepts(out.bytes + LQ_MESSAGE_LEN_BYTES, HELLO_BODY));
+        ck_assert(accepts(out.bytes + LQ_MESSAGE_LEN_BYTES, body_of(hello.level)));
         lq_buffer_done(&out);
     }
 }
@@ -329,6 +329,16 @@ LQ_TEST(a_refusal_is_read_as_written)
         }
         lq_buffer_done(&out);
     }
+}
+
+LQ_TEST(a_refusal_with_an_unknown_reason_is_rejected)
+{
+    struct lq_refusal refusal = {.reason = LQ_REFUSAL_LAST};
+    struct lq_buffer out = {0};
+    lq_refusal_put(&out, &refusal);
+    out.bytes[LQ_MESSAGE_LEN_BYTES + 5]++;
+    ck_assert(!is_refusal(out.bytes + LQ_MESSAGE_LEN_BYTES, REFUSAL_BODY, &refusal));
+    lq_buffer_done(&out);
 }
 
 /* A REFUSAL with any bit flipped in its first eight bytes is rejected, unless the flip produces

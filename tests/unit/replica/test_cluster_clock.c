@@ -367,7 +367,7 @@ LQ_TEST(an_age_needs_an_echoed_ping)
     lq_cluster_clock_sample_leader(&clock, 500, 0);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 0, 1000), LQ_AGE_UNKNOWN);
     /* invalid sample: the echoed ping's send time (9000) is in the future */
-    lq_cluster_clock_sample_leader(&clock, 500, 9000);
+    lq_cluster_clock_sample_leader(&clock, 100, 9000);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 0, 1000), LQ_AGE_UNKNOWN);
     lq_cluster_clock_sample_leader(&clock, 500, 1000); /* a valid sample replaces the bogus one */
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 400, 1000), 100);

@@ -142,6 +142,9 @@ LQ_LOOP_TEST(a_node_that_learns_of_its_cluster_never_creates_it, 0, 2)
     ck_assert_int_eq(state_of(1), LQ_CREATION_FORBIDDEN);
     hello = lq_replica_hello(replica_of(2), 1);
     ck_assert_int_eq(lq_replica_link_up(replica_of(1), &hello), LQ_LINK_LOST_DISK);
+    hello.is_blank = false;
+    hello.is_fresh = true;
+    ck_assert_int_eq(lq_replica_link_up(replica_of(1), &hello), LQ_LINK_LOST_DISK);
 }
 
 LQ_TEST(a_node_that_learns_of_its_cluster_logs_it_and_drops_its_empty_peers)

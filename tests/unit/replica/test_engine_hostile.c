@@ -110,7 +110,13 @@ LQ_TEST(entries_with_invalid_terms)
     entries[1].term = UINT64_MAX;
     check_ignored(2, &message, entries);
     entries[1].term = 4;
+    entries[2].term = 5; /* the same, with no lower term after it */
+    check_ignored(2, &message, entries);
+    entries[2].term = 4;
     entries[0].term = 3; /* below the term of the preceding entry */
+    check_ignored(2, &message, entries);
+    message = append(4, 0, 0, 1);
+    entries[0].term = 0; /* with no preceding entry */
     check_ignored(2, &message, entries);
 }
 
@@ -301,6 +307,15 @@ LQ_TEST(a_leader_ignores_acknowledgements_that_are_older_than_what_it_knows)
     ck_assert(lq_engines_submit(&engines, 1, "goes on"));
     lq_engines_advance(&engines, 100);
     ck_assert_uint_eq(engines.nodes[3].applied, lq_raftlog_last(&one->log).index);
+}
+
+LQ_TEST(a_rejection_from_a_later_term_deposes_the_leader_whatever_its_indexes)
+{
+    struct lq_message message = {.kind = LQ_MESSAGE_APPEND_RESULT, .rejected = 1};
+    lead();
+    message.term = lq_engine_term(one->engine) + 1;
+    lq_engines_feed(&engines, 1, 3, &message, NULL);
+    ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_FOLLOWER);
 }
 
 /* ---- Random messages. */

@@ -183,6 +183,26 @@ LQ_TEST(a_change_is_rolled_back_when_an_earlier_entry_is_replaced)
     ck_assert_uint_eq(lq_engine_members(one->engine)->n, 3);
 }
 
+/* Only a later change that follows it in the leader's log shows that a change is committed. The
+ * message repeats the change (0), or has one that does not follow the node's log (1). */
+LQ_LOOP_TEST(a_repeated_or_rejected_change_does_not_commit_the_pending_one, 0, 2)
+{
+    struct lq_members members = with(4, "node4:1", LQ_ROLE_STANDBY);
+    struct lq_buffer bytes;
+    const struct lq_message append = {.kind = LQ_MESSAGE_APPEND,
+                                      .term = _i == 0 ? 2 : 3,
+                                      .prev_index = _i == 0 ? 3 : 9,
+                                      .prev_term = 2,
+                                      .count = 1};
+    struct lq_message_entry entry =
+        lq_engines_members_entry(append.prev_index + 1, append.term, &members, &bytes);
+    feed_change_in_the_middle(1);
+    lq_engines_feed(&engines, 1, (uint32_t)append.term, &append, &entry);
+    lq_buffer_done(&bytes);
+    replace_from(4);
+    ck_assert_uint_eq(lq_engine_members(one->engine)->n, 3);
+}
+
 LQ_TEST(a_change_that_arrives_committed_is_permanent)
 {
     feed_change_in_the_middle(4);

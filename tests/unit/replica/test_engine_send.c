@@ -110,12 +110,17 @@ LQ_LOOP_TEST(healthy_peers_stay_pipelining, 0, 12)
     ck_assert_uint_le(engines.n_sent - before, 8 * submissions + 4 * 30);
 }
 
-LQ_TEST(a_late_rejection_neither_ends_a_stream_nor_affects_a_follower)
+/* The peer has acknowledged index 2. */
+static const struct {
+    uint64_t rejected, last_index;
+} late_rejections[] = {{2, 1}, {3, 1}, {3, 3}};
+
+LQ_TABLE_TEST(a_late_rejection_neither_ends_a_stream_nor_affects_a_follower, late_rejections)
 {
     struct lq_message late = {.kind = LQ_MESSAGE_APPEND_RESULT,
                               .term = lq_engine_term(one->engine),
-                              .rejected = 2,
-                              .last_index = 1};
+                              .rejected = late_rejections[_i].rejected,
+                              .last_index = late_rejections[_i].last_index};
     struct piece pieces[2];
     uint64_t since = engines.n_sent;
     engines.is_cut[3][1] = true;

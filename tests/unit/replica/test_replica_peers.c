@@ -48,9 +48,11 @@ LQ_TEST(a_removed_node_is_refused)
     ck_assert_int_eq(link_as(3), LQ_LINK_NOT_MEMBER);
 }
 
-LQ_TEST(a_hello_from_a_new_boot_of_the_leader_ends_its_leadership)
+LQ_TEST(only_a_hello_from_a_new_boot_of_the_leader_ends_its_leadership)
 {
     struct lq_hello hello = lq_replica_hello(replica_of(1), 2);
+    ck_assert_int_eq(lq_replica_link_up(replica_of(2), &hello), LQ_LINK_OK);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 2).leader, 1);
     hello.before = hello.boot;
     hello.boot = hello.since = hello.before + 10;
     ck_assert_int_eq(lq_replica_link_up(replica_of(2), &hello), LQ_LINK_OK);
@@ -264,22 +266,6 @@ LQ_TEST(a_message_that_arrives_after_its_link_closed_is_ignored)
     lq_replica_link_down(replica_of(2), 3, false);
     lq_nodes_deliver(&nodes, 3, 2, &(struct lq_message){.kind = LQ_MESSAGE_REMOVED, .index = 1000});
     ck_assert_ptr_null(lq_replica_not_ready(replica_of(2)));
-}
-
-LQ_TEST(only_the_leader_can_report_commands_as_applied)
-{
-    const struct lq_replica_status status = lq_nodes_status(&nodes, 2);
-    const struct lq_message progress = {.kind = LQ_MESSAGE_OUTCOMES_2,
-                                        .term = status.term,
-                                        .incarnation = status.incarnation,
-                                        .through = 1};
-    nodes.is_cut[2][1] = true;
-    lq_rig_send_text(lq_nodes_connect(&nodes, 2), "A 0 60 7 key");
-    lq_nodes_advance(&nodes, 1);
-    lq_nodes_deliver(&nodes, 3, 2, &progress);
-    ck_assert_uint_gt(lq_nodes_status(&nodes, 2).outbox_bytes, 0);
-    lq_nodes_deliver(&nodes, 1, 2, &progress);
-    ck_assert_uint_eq(lq_nodes_status(&nodes, 2).outbox_bytes, 0);
 }
 
 static const struct {

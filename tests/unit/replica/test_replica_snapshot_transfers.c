@@ -192,6 +192,80 @@ LQ_TEST(lost_chunks_are_resent)
     check_node_3();
 }
 
+/* Returns the first chunk of a snapshot that node 3 would accept from node 1. */
+static struct lq_message first_chunk(void)
+{
+    uint64_t term = lq_nodes_status(&nodes, 3).term;
+    return (struct lq_message){.kind = LQ_MESSAGE_CHUNK,
+                               .term = term,
+                               .index = 10000,
+                               .index_term = term,
+                               .total = 4,
+                               .bytes = (const uint8_t *)"ab",
+                               .len = 2};
+}
+
+static bool starts_transfer(uint32_t from, const struct lq_message *chunk)
+{
+    const struct lq_snapshot_receiving *receiving = &replica_of(3)->snapshots.receiving;
+    lq_nodes_deliver(&nodes, from, 3, chunk);
+    return receiving->is_active && receiving->name.index == chunk->index;
+}
+
+LQ_TEST(a_stale_or_impossible_chunk_starts_no_transfer)
+{
+    const struct lq_message good = first_chunk();
+    struct lq_message bad[] = {good, good, good, good, good};
+    bad[0].term--;
+    bad[1].index_term = 0;
+    bad[2].index_term++;
+    bad[3].total = 1;
+    bad[4].total = UINT64_C(1) << 50;
+    for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
+        ck_assert_msg(!starts_transfer(1, &bad[i]), "chunk %zu", i);
+    }
+    ck_assert(!starts_transfer(2, &good));
+    ck_assert(starts_transfer(1, &good));
+}
+
+LQ_TEST(a_chunk_of_another_snapshot_does_not_continue_the_file)
+{
+    struct lq_message next = first_chunk();
+    ck_assert(starts_transfer(1, &next));
+    next.offset = 2;
+    struct lq_message other[] = {next, next, next, next};
+    other[0].index++;
+    other[1].index_term--;
+    other[2].check++;
+    other[3].total++;
+    for (size_t i = 0; i < sizeof other / sizeof *other; i++) {
+        lq_nodes_deliver(&nodes, 1, 3, &other[i]);
+        ck_assert_uint_eq(replica_of(3)->snapshots.receiving.have, 2);
+    }
+}
+
+LQ_TEST(a_result_for_another_snapshot_does_not_end_the_transfer)
+{
+    const struct lq_snapshot_sending *sending = &lq_peer_find(replica_of(1), 3)->sending;
+    pass_below = 1024;
+    lq_nodes_kill(&nodes, 3);
+    take_locks(SNAPSHOT_ENTRIES + 8);
+    lq_nodes_start(&nodes, 3);
+    lq_nodes_advance(&nodes, 500);
+    const struct lq_message refusal = {.kind = LQ_MESSAGE_CHUNK_RESULT,
+                                       .index = sending->name.index,
+                                       .check = sending->check,
+                                       .is_refused = true};
+    struct lq_message results[] = {refusal, refusal, refusal, refusal};
+    results[0].index--;
+    results[1].check++;
+    results[2].offset = sending->total + 1;
+    for (size_t i = 0; i < 4; i++) {
+        lq_nodes_deliver(&nodes, 3, 1, &results[i]);
+        ck_assert_int_eq(sending->is_active, i < 3);
+    }
+}
+
 static void wait_for_a_refusal(void)
 {
     ck_assert_uint_eq(n_refused, 0);
@@ -282,6 +356,34 @@ LQ_TEST(a_corrupt_incoming_file_is_discarded)
     wait_for_node_3();
     ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], 1);
     check_node_3();
+}
+
+/* The file is intact. In the last run, it is also the one that the leader announced. */
+LQ_LOOP_TEST(only_the_announced_snapshot_is_finished, 0, 9)
+{
+    const struct lq_message chunk = first_chunk();
+    struct lq_snapshot_load *load;
+    struct lq_nodes_file *file;
+    lag_and_hold_before_verification();
+    file = lq_nodes_temporary_file(&nodes, 3);
+    ck_assert_ptr_nonnull(file);
+    load = lq_snapshot_load_new((struct lq_snapfile_input){.bytes = file->bytes, .len = file->len},
+                                UINT32_MAX, nodes.options.secret);
+    load->total += _i == 0;
+    load->check += _i == 1;
+    load->head.cluster += _i == 2;
+    load->head.index += _i == 3;
+    load->head.term += _i == 4;
+    load->head.members_index *= _i != 5;
+    load->head.members_index += _i == 6 ? load->head.index : 0;
+    if (_i == 7) {
+        lq_table_free(load->table);
+        load->table = NULL;
+    }
+    lq_replica_snapshot_restored(replica_of(3), load);
+    lq_snapshot_load_free(load);
+    ck_assert_int_eq(replica_of(3)->snapshots.receiving.is_finishing, _i == 8);
+    ck_assert_int_eq(starts_transfer(1, &chunk), _i != 8);
 }
 
 /* Runs node 3's stalled disk until the received file has its final name. */

@@ -166,12 +166,70 @@ LQ_TEST(a_refused_disk_stays_refused_after_a_restart)
     ck_assert_int_eq(lq_replica_link_up(replica_of(1), &again), LQ_LINK_ROLLED_BACK);
 }
 
-LQ_TEST(a_delayed_hello_from_an_earlier_boot_of_an_empty_disk_is_refused)
+LQ_TEST(the_real_disk_is_accepted_after_a_copy_was_refused)
 {
-    struct lq_hello earlier = hello_of(4, 0, 10), later = hello_of(4, 10, 20);
-    earlier.is_blank = later.is_blank = true;
-    ck_assert_int_eq(lq_replica_link_up(replica_of(1), &later), LQ_LINK_OK);
+    uint64_t boot = lq_nodes_status(&nodes, 2).boot;
+    struct lq_hello copy = hello_of(2, boot - 1, boot + 100), real = hello_of(2, boot, boot + 200);
+    ck_assert_int_eq(lq_replica_link_up(replica_of(1), &copy), LQ_LINK_ROLLED_BACK);
+    ck_assert_int_eq(lq_replica_link_up(replica_of(1), &real), LQ_LINK_OK);
+}
+
+/* Node 1 has a link with boot 20 of node 4, which follows boot 10. The log has neither. */
+static const struct {
+    uint64_t before, boot;
+    bool was_blank, is_blank, was_fresh;
+    enum lq_link_verdict verdict;
+} second_hellos[] = {
+    {20, 30, .verdict = LQ_LINK_OK},
+    {10, 30, .verdict = LQ_LINK_ROLLED_BACK},
+    {10, 15, .verdict = LQ_LINK_ROLLED_BACK},
+    {0, 10, .verdict = LQ_LINK_OLD_BOOT},
+    {0, 10, .was_blank = true, .is_blank = true, .verdict = LQ_LINK_OLD_BOOT},
+    {0, 30, .is_blank = true, .verdict = LQ_LINK_OK},
+    {10, 30, .was_fresh = true, .verdict = LQ_LINK_OK},
+};
+
+LQ_TABLE_TEST(a_hello_is_judged_by_the_previous_one, second_hellos)
+{
+    struct lq_hello first = hello_of(4, 10, 20),
+                    second = hello_of(4, second_hellos[_i].before, second_hellos[_i].boot);
+    first.is_blank = second_hellos[_i].was_blank;
+    first.is_fresh = second_hellos[_i].was_fresh;
+    second.is_blank = second_hellos[_i].is_blank;
+    ck_assert_int_eq(lq_replica_link_up(replica_of(1), &first), LQ_LINK_OK);
+    ck_assert_int_eq(lq_replica_link_up(replica_of(1), &second), second_hellos[_i].verdict);
+}
+
+/* Only a refusal for a lost or rolled-back disk stops the peer. */
+LQ_TEST(a_members_earlier_boot_is_a_delayed_hello_unless_its_disk_is_empty)
+{
+    struct lq_hello earlier = lq_replica_hello(replica_of(2), 1);
+    restart_node(2);
+    lq_nodes_advance(&nodes, 2000);
     ck_assert_int_eq(lq_replica_link_up(replica_of(1), &earlier), LQ_LINK_OLD_BOOT);
+    earlier.is_blank = true;
+    ck_assert_int_eq(lq_replica_link_up(replica_of(1), &earlier), LQ_LINK_LOST_DISK);
+}
+
+/* Node 5 has no log yet when it accepts the empty disk of node 4, which is no initial member. */
+LQ_TEST(a_new_node_closes_a_link_once_its_log_shows_that_the_peer_lost_its_disk)
+{
+    struct lq_hello hello = hello_of(4, 0, 1);
+    hello.to = 5;
+    hello.is_blank = true;
+    for (uint32_t id = 4; id <= 5; id++) {
+        lq_nodes_start(&nodes, id);
+        lq_nodes_advance(&nodes, 10);
+        ck_assert(id == 4 || lq_replica_link_up(replica_of(5), &hello) == LQ_LINK_OK);
+        ck_assert_int_eq(
+            lq_replica_change(leader_replica(), LQ_CHANGE_ADD, id, id == 4 ? "node4:1" : "node5:1"),
+            LQ_CHANGE_STARTED);
+        lq_nodes_advance(&nodes, 500);
+        if (id == 4) {
+            stop(4);
+        }
+    }
+    assert_contains(nodes.nodes[5].unlink_text, "empty disk");
 }
 
 /* Node 1 is cut off while node 4 joins, and then accepts node 4 on an old (0) or empty (1) disk. */
@@ -438,6 +496,19 @@ LQ_LOOP_TEST(a_follower_that_denies_its_acknowledgments_is_stopped, 1, LQ_LEVEL_
     ck_assert_uint_eq(lq_nodes_status(&nodes, 1).term, term);
     ck_assert(lq_nodes_status(&nodes, 1).is_serving);
     assert_contains(nodes.nodes[1].unlink_text, "lacks log entries that it has acknowledged");
+}
+
+/* A later leader may have replaced the acknowledged entries. */
+LQ_TEST(a_rejection_in_a_later_term_denies_no_acknowledgment)
+{
+    struct lq_message result = {.kind = LQ_MESSAGE_APPEND_RESULT, .rejected = 1};
+    set_up_serving();
+    restart_node(2);
+    lq_nodes_advance(&nodes, 500);
+    result.term = lq_nodes_status(&nodes, 1).term + 1;
+    lq_nodes_deliver(&nodes, 2, 1, &result);
+    lq_nodes_advance(&nodes, 100);
+    ck_assert_uint_eq(nodes.nodes[1].unlinked, 0);
 }
 
 /* Of five nodes, only 1 and 2 store the entry. Once node 2 has lost it, node 3 makes no quorum. */
