@@ -1,5 +1,6 @@
 /* Tests which right each request needs, and what a client without it receives. */
 #include "lq_acl.h"
+#include "lq_request.h"
 #include "lq_test.h"
 #include "support/session_scripted_backend.h"
 
@@ -99,4 +100,63 @@ LQ_LOOP_TEST(a_request_needs_exactly_its_right, 0, (N_REQUESTS * N_CLIENTS))
         ck_assert_uint_eq(lq_rig_recv_count(a, LQ_OP_FAILED), 0);
         ck_assert_int_eq(a->end, LQ_RIG_CONNECTED);
     }
+}
+
+LQ_TEST(a_denial_keeps_the_connection_of_a_client_that_has_probed)
+{
+    send_as(SEE, "P probe");
+    (void)lq_rig_recv_text(a);
+    send_as(SEE, "R 1 k");
+    LQ_RECEIVES(a, "F R 1 1 k");
+}
+
+LQ_TEST(only_a_denied_renewal_waits_for_the_response_to_an_earlier_one)
+{
+    send_as(LOCK, "L 5000 1 k");
+    set_rules("see locker k");
+    send_as(LOCK, "S 0 5000 1 7 k; L 5000 1 k");
+    LQ_RECEIVES(a, "F S 1 7 k");
+    lq_script_answer(0, LQ_ANSWER_RENEWED, 1);
+    LQ_RECEIVES(a, "K 1 k; F L 1 1 k");
+}
+
+LQ_TEST(a_removed_right_cancels_only_waits)
+{
+    send_as(LOCK, "S 9000 5000 1 7 k; S 0 5000 1 8 k; R 1 k");
+    lq_script_answer(0, LQ_ANSWER_OPEN, 0);
+    set_rules("see locker k");
+    ck_assert_uint_eq(lq_script.n_cancelled, 1);
+    for (size_t i = 0; i < 3; i++) {
+        ck_assert_int_eq(lq_script.submitted[i]->cancel_reason == LQ_REASON_NO_RIGHT,
+                         lq_script.submitted[i] == lq_script.cancelled[0]);
+    }
+}
+
+/* ---- Revoked credentials. */
+
+LQ_TEST(a_refusal_for_revocation_does_not_overtake_an_earlier_renewal)
+{
+    send_as(LOCK, "L 5000 1 k");
+    ck_assert_int_eq(lq_request_revoked_answer(lq_script.submitted[0]), LQ_ANSWER_REFUSED);
+    send_as(LOCK, "L 5000 1 k; W 0 k");
+    ck_assert_int_eq(lq_request_revoked_answer(lq_script.submitted[1]), LQ_ANSWER_LOST);
+    ck_assert_int_eq(lq_request_revoked_answer(lq_script.submitted[2]), LQ_ANSWER_REFUSED);
+}
+
+LQ_TEST(another_revocation_spares_a_departed_clients_release_on_a_ready_server)
+{
+    send_as(LOCK, "R 1 k");
+    lq_rig_break(a);
+    lq_hub_revoke_disconnected(rig->hub);
+    ck_assert(!lq_request_is_revoked(lq_script.submitted[0]));
+}
+
+LQ_TEST(another_revocation_does_not_lift_that_of_a_connected_client)
+{
+    send_as(LOCK, "R 1 k");
+    lq_script.backend.is_ready = false;
+    lq_rig_run_until_idle(rig);
+    lq_session_revoke(a->session);
+    lq_hub_revoke_disconnected(rig->hub);
+    ck_assert(lq_request_is_revoked(lq_script.submitted[0]));
 }
