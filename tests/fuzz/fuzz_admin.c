@@ -1,20 +1,33 @@
-/* Fuzzes the admin API. Any method, path, content type and body must produce one valid response,
- * and only valid membership changes may reach the node. HTTP parsing is left to
- * fuzz_http_parser.c.
+/* Fuzzes the admin API, from the bytes of a request to those of its response. The path and the query
+ * parameters must reach the routes correctly decoded, however the request is split into reads. Any
+ * method, path, content type and body must produce one valid response, and only valid membership
+ * changes may reach the node. Malformed headers are left to fuzz_http_parser.c.
  *
- * Input format: one byte selects the node's result for membership changes, and one byte selects the
- * node's state. Four lines follow: method, path with query parameters, content type and host. The
- * rest is the body. */
+ * Input format: one byte selects the node's result for membership changes and the size of reads, and
+ * one byte selects the node's state. Four lines follow: method, path with query parameters, content
+ * type and host. The rest is the body. */
+#include "fuzz_input.h"
 #include "lq_admin_impl.h"
 #include "lq_check.h"
+#include "lq_heap.h"
 #include "lq_local_backend.h"
+#include "lq_log.h"
 #include "lq_mem.h"
 
+#include <ctype.h>
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 
+/* The linker puts check_and_respond between the decoder and the routes. */
+struct lq_admin_response
+route(const struct lq_admin_request *request) __asm__("__real_lq_admin_response");
+struct lq_admin_response
+check_and_respond(const struct lq_admin_request *request) __asm__("__wrap_lq_admin_response");
+
+static struct lq_admin_conn conn;
 static struct lq_members members;
 static struct lq_node_view view;
 static enum lq_change_result result;
@@ -58,20 +71,16 @@ static enum lq_init_result rejoin(void *context, uint64_t cluster, uint32_t node
     return result == LQ_CHANGE_DONE ? LQ_INIT_DONE : LQ_INIT_REFUSED;
 }
 
-static const struct lq_admin_user user = {
-    .view = get_view, .change = change, .replace = replace, .rejoin = rejoin, .raise = raise_level};
-
-/* Returns the next line as an exactly sized string, which the caller must free. */
-static char *take_line(const uint8_t **bytes, size_t *len)
+static enum lq_init_result init(void *context, uint64_t cluster, uint64_t quarantine_ms)
 {
-    const uint8_t *end = memchr(*bytes, '\n', *len);
-    size_t line = end == NULL ? *len : (size_t)(end - *bytes);
-    char *text = lq_malloc(line + 1);
-    memcpy(text, *bytes, line);
-    text[line] = '\0';
-    *bytes += end == NULL ? line : line + 1;
-    *len -= end == NULL ? line : line + 1;
-    return text;
+    LQ_CHECK(quarantine_ms <= LQ_QUARANTINE_MAX_MS);
+    return rejoin(context, cluster, 1, 0);
+}
+
+static enum lq_change_result end_quarantine(void *context, enum lq_quarantine_action action)
+{
+    (void)action;
+    return raise_level(context);
 }
 
 static void set_view(uint8_t how)
@@ -96,18 +105,6 @@ static void set_view(uint8_t how)
                                  .not_ready = how & 128 ? NULL : "it \"starts\""};
 }
 
-/* Moves the query parameters from `path` into `request`. */
-static void take_parameters(char *path, struct lq_admin_request *request)
-{
-    (void)strsep(&path, "?");
-    while (path != NULL && request->n_parameters < LQ_ADMIN_PARAMETERS_MAX) {
-        char *value = strsep(&path, "&");
-        const char *name = strsep(&value, "=");
-        request->parameters[request->n_parameters++] = (struct lq_admin_parameter){
-            name, value == NULL ? "" : value, value == NULL ? 0 : strlen(value)};
-    }
-}
-
 static int fail_snapshot(void *context, uint64_t index, struct lq_snapshot_reader *ret_file)
 {
     (void)context;
@@ -115,6 +112,17 @@ static int fail_snapshot(void *context, uint64_t index, struct lq_snapshot_reade
     (void)ret_file;
     return EIO;
 }
+
+static struct lq_admin admin = {.user = {.conns_max = 1,
+                                         .view = get_view,
+                                         .change = change,
+                                         .replace = replace,
+                                         .init = init,
+                                         .rejoin = rejoin,
+                                         .end_quarantine = end_quarantine,
+                                         .raise = raise_level,
+                                         .snapshot = fail_snapshot},
+                                .address.host = "loquet.example"};
 
 /* Handles the request against a lock table in which key "k" is held with token 1 and has one
  * waiter. */
@@ -143,10 +151,9 @@ static struct lq_admin_response respond_with_locks(const struct lq_admin_request
     lq_hub_iterate(view.sessions, 1);
     view.table = lq_table_counts(view.locks);
     LQ_CHECK(view.table.waiters == 1);
-    response = lq_admin_response(request);
+    response = route(request);
     job = response.job;
     if (job != NULL) {
-        static struct lq_admin admin = {.user.snapshot = fail_snapshot};
         job->admin = &admin;
         job->query.number = 1;
         /* A bulk release submits its commands in the first step, and responds in the second. */
@@ -162,58 +169,130 @@ static struct lq_admin_response respond_with_locks(const struct lq_admin_request
     return response;
 }
 
-static void check_response(const struct lq_admin_response *response)
+/* Checks that `decoded` is the percent-decoding of `text`, and returns its length. */
+static size_t check_decoded(const char *decoded, const char *text, size_t len, char plus)
 {
-    char *text;
-    LQ_CHECK(response->status >= 200 && response->status < 600);
-    LQ_CHECK((response->json == NULL) != (response->text == NULL));
-    LQ_CHECK(memchr(response->allow, '\0', sizeof response->allow) != NULL);
-    LQ_CHECK((response->status == 405) == (response->allow[0] != '\0'));
-    if (response->json != NULL) {
-        text = json_dumps(response->json, JSON_COMPACT);
-        LQ_CHECK(text != NULL);
-        lq_free(text);
-        LQ_CHECK(response->status < 400 ||
-                 json_is_string(json_object_get(response->json, "error")));
-        json_decref(response->json);
+    size_t n = 0;
+    for (size_t i = 0; i < len; i++) {
+        int byte = text[i] == '+' ? plus : text[i];
+        if (text[i] == '%' && isxdigit((uint8_t)text[i + 1]) && isxdigit((uint8_t)text[i + 2])) {
+            byte = (int)strtol((char[]){text[i + 1], text[i + 2], '\0'}, NULL, 16);
+            i += 2;
+        }
+        LQ_CHECK(decoded[n++] == (char)byte);
     }
+    LQ_CHECK(decoded[n] == '\0');
+    return n;
+}
+
+static void check_target(const struct lq_admin_request *request, const char *text)
+{
+    const char *scheme_end = text[0] == '/' ? NULL : strstr(text, "://");
+    size_t len, n = 0;
+    if (scheme_end != NULL) {
+        text = scheme_end + 3 + strcspn(scheme_end + 3, "/?");
+    }
+    len = strcspn(text, "?");
+    (void)check_decoded(request->path, text, len, '+');
+    while (text[len] != '\0' && n < LQ_ADMIN_PARAMETERS_MAX) {
+        const struct lq_admin_parameter *given = &request->parameters[n];
+        size_t name_len, value_at;
+        text += len + 1;
+        len = strcspn(text, "&");
+        name_len = strcspn(text, "=&");
+        value_at = lq_earlier(name_len + 1, len);
+        if (name_len > 0 || value_at < len) {
+            LQ_CHECK(n++ < request->n_parameters);
+            (void)check_decoded(given->name, text, name_len, ' ');
+            LQ_CHECK(check_decoded(given->value, text + value_at, len - value_at, ' ') ==
+                     given->len);
+        }
+    }
+    LQ_CHECK(n == request->n_parameters);
+}
+
+struct lq_admin_response check_and_respond(const struct lq_admin_request *request)
+{
+    struct lq_admin_response response;
+    check_target(request, lq_http_parser_request(conn.parser).target);
+    response = respond_with_locks(request);
+    LQ_CHECK((response.json == NULL) != (response.text == NULL));
+    LQ_CHECK(memchr(response.allow, '\0', sizeof response.allow) != NULL);
+    LQ_CHECK((response.status == 405) == (response.allow[0] != '\0'));
+    LQ_CHECK(response.json == NULL || response.status < 400 ||
+             json_is_string(json_object_get(response.json, "error")));
+    return response;
+}
+
+/* Checks that the output is one response, whose body has the declared length. */
+static void check_output(void)
+{
+    const char *text, *body, *length;
+    lq_buffer_add(&conn.out, "", 1);
+    text = (const char *)conn.out.bytes;
+    body = strstr(text, "\r\n\r\n");
+    length = strstr(text, "\r\nContent-Length: ");
+    LQ_CHECK(strstr(text, "HTTP/1.1 ") == text && body != NULL && length != NULL && length < body);
+    LQ_CHECK(strlen(body + 4) == (conn.is_head ? 0 : strtoul(strchr(length, ' '), NULL, 10)));
+}
+
+/* Moves the input's next line to `request`, between `before` and `after`, unless it is empty. */
+static void add_line(struct lq_buffer *request, const char *before, struct input *input,
+                     const char *after)
+{
+    const uint8_t *line = input->at, *end = memchr(line, '\n', input->left);
+    size_t len;
+    (void)take_bytes(input, end == NULL ? input->left : (size_t)(end - line), &len);
+    (void)take(input);
+    if (len > 0) {
+        lq_http_add(request, before);
+        lq_buffer_add(request, line, len);
+        lq_http_add(request, after);
+    }
+}
+
+static struct lq_buffer request_of(struct input input)
+{
+    struct lq_buffer request = {0};
+    add_line(&request, "", &input, " ");
+    add_line(&request, "", &input, " HTTP/1.1\r\n");
+    add_line(&request, "Content-Type: ", &input, "\r\n");
+    add_line(&request, "Host: ", &input, "\r\n");
+    lq_http_add(&request, "Content-Length: ");
+    lq_http_add_number(&request, input.left, 10, 1);
+    lq_http_add(&request, "\r\n\r\n");
+    lq_buffer_add(&request, input.at, input.left);
+    return request;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
-    struct lq_admin_request request = {
-        .user = &user, .view = &view, .address = "::1", .by = "", .has_room = true};
-    struct lq_admin_response response;
-    char *method, *path, *type, *host, *body;
+    struct lq_buffer request;
+    size_t step;
 
     if (len < 2) {
         return 0;
     }
+    if (admin.loop == NULL) {
+        admin.loop = uv_default_loop();
+        LQ_CHECK(uv_idle_init(admin.loop, &admin.idle) == 0);
+        lq_list_init(&admin.jobs);
+        lq_log_set_level(LQ_LOG_ERROR);
+    }
     result = (enum lq_change_result)(bytes[0] % (LQ_CHANGE_INVALID + 1));
+    step = 256U - bytes[0];
     set_view(bytes[1]);
-    bytes += 2;
-    len -= 2;
-    method = take_line(&bytes, &len);
-    path = take_line(&bytes, &len);
-    type = take_line(&bytes, &len);
-    host = take_line(&bytes, &len);
-    body = lq_malloc(len + 1);
-    memcpy(body, bytes, len);
-    body[len] = '\0'; /* NUL-terminated, as in lq_admin_http.c */
-    (void)lq_web_host_is_known(host, "loquet.example", &members);
-    request.method = method;
-    request.path = path;
-    request.content_type = type[0] == '\0' ? NULL : type;
-    request.body = body;
-    request.body_len = len;
-    take_parameters(path, &request);
-    response = respond_with_locks(&request);
-    check_response(&response);
-    lq_free(response.memory);
-    lq_free(method);
-    lq_free(path);
-    lq_free(type);
-    lq_free(host);
-    lq_free(body);
+    request = request_of((struct input){bytes + 2, len - 2});
+    conn = (struct lq_admin_conn){.admin = &admin, .address = "::1"};
+    for (size_t at = 0; at < request.len && conn.phase == LQ_ADMIN_READING; at += step) {
+        conn.out.len = 0; /* drops "100 Continue" */
+        (void)lq_admin_http_input(&conn, request.bytes + at, lq_earlier(step, request.len - at));
+    }
+    if (conn.phase == LQ_ADMIN_WRITING) {
+        check_output();
+    }
+    lq_http_parser_free(conn.parser);
+    lq_buffer_done(&conn.out);
+    lq_buffer_done(&request);
     return 0;
 }
