@@ -1,7 +1,9 @@
 /* Fuzzes the log entry decoder. It must not read out of bounds, and every accepted command must be
- * well formed and survive a round trip through the encoder. The lock table aborts on a malformed one. */
+ * well formed and survive a round trip through the encoder. The lock table aborts on a malformed one.
+ * The input is also decoded as an entry that raises the feature level. */
 #include "lq_check.h"
 #include "lq_entry.h"
+#include "lq_feature_level.h"
 #include "lq_holder_name.h"
 #include "lq_key.h"
 #include "lq_table.h"
@@ -56,12 +58,24 @@ static void apply(struct lq_table *table, struct lq_command command, struct lq_o
     lq_table_apply(table, &command, &stamp, outcomes);
 }
 
+static void try_level(const uint8_t *bytes, size_t len)
+{
+    struct lq_level_entry entry;
+    struct lq_buffer out = {0};
+    if (lq_level_decode(bytes, len, &entry) && entry.level <= LQ_LEVEL_MAX) {
+        lq_level_put(&out, &entry);
+        LQ_CHECK(out.len == len && memcmp(out.bytes, bytes, len) == 0);
+        lq_buffer_done(&out);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
     struct lq_table *table;
     struct lq_outcomes outcomes;
     struct lq_commands commands;
     struct lq_command command;
+    try_level(bytes, len);
     if (!lq_entry_open(&commands, bytes, len)) {
         return 0;
     }

@@ -1,7 +1,8 @@
 /* Fuzzes the CLI's parser for admin API responses, which may come from any server. An accepted
  * response must be complete and within limits. The first byte selects the HTTP status, and the rest
- * is the body. */
+ * is the body. If the body is a status, its member "others" lists the statuses of further nodes. */
 #include "lq_check.h"
+#include "lq_init_preflight.h"
 #include "lq_limit_report.h"
 #include "lq_status_parser.h"
 
@@ -24,6 +25,30 @@ static void try_limits(const struct lq_health_node *node)
     json_decref(health.notes);
 }
 
+/* A cluster without a leader is never healthy, and only nodes that responded can form a new one. */
+static void try_cluster(const json_t *json)
+{
+    struct lq_health_node nodes[3] = {0};
+    size_t n = 0;
+    struct lq_health health;
+    struct lq_init_plan plan;
+    for (const json_t *next = json; next != NULL && n < 3; n++) {
+        nodes[n] = (struct lq_health_node){.admin = "node:7313", .reason = "invalid status"};
+        nodes[n].json = lq_reply_status(next, &nodes[n].status) ? next : NULL;
+        next = json_array_get(json_object_get(json, "others"), n);
+    }
+    health = lq_health_of(nodes, n);
+    LQ_CHECK(health.leader != 0 || health.n_standalone == n ||
+             json_array_size(health.problems) > 0);
+    json_decref(health.problems);
+    json_decref(health.notes);
+    lq_init_plan(nodes, n, 0, &plan);
+    LQ_CHECK(plan.verdict == LQ_INIT_GO || plan.why[0] != '\0');
+    for (size_t i = 0; plan.verdict == LQ_INIT_GO && i < plan.n_members; i++) {
+        LQ_CHECK(plan.members[i] < n && nodes[plan.members[i]].json != NULL);
+    }
+}
+
 static void try_status(const json_t *json)
 {
     struct lq_reply_status status;
@@ -34,6 +59,7 @@ static void try_status(const json_t *json)
         LQ_CHECK(status.is_ready || status.not_ready != NULL);
         (void)lq_reply_is_leader(&status);
         try_limits(&(struct lq_health_node){.json = json, .status = status});
+        try_cluster(json);
     }
 }
 
