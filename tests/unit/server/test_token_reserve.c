@@ -171,6 +171,8 @@ LQ_TEST(a_disk_that_is_full_for_a_while)
         ck_assert_uint_eq(acquire_keys(1), 1);
         finish_writing();
     }
+    ck_assert_uint_eq(acquire_keys(1), 0);
+    ck_assert(!uv_loop_alive(&loop)); /* the write is not retried at once */
     /* Existing locks can still be renewed. */
     (void)lq_local_rig_submit(&rig, LQ_OP_RENEW, "key-0", 0, lq_token_reserve_first(reserve));
     ck_assert(rig.backend->ops->take(rig.backend, &answer));
