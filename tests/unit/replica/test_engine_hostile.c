@@ -228,6 +228,17 @@ LQ_TEST(invalid_timeout_now_messages)
     check_ignored(2, &message, NULL);
 }
 
+/* Otherwise the node would keep asking for pre-votes in a term that nobody grants. */
+LQ_TEST(a_refused_pre_vote_from_a_later_term_is_not_stale)
+{
+    const struct lq_message refusal = {
+        .kind = LQ_MESSAGE_VOTE_RESULT, .term = 9, .is_pre_vote = true};
+    follow();
+    ck_assert(lq_engine_campaign(one->engine));
+    lq_engines_feed(&engines, 1, 3, &refusal, NULL);
+    ck_assert_uint_eq(lq_engine_term(one->engine), 9);
+}
+
 /* The node has no configuration yet. */
 LQ_TEST(an_unconfigured_node_survives_any_message)
 {

@@ -255,12 +255,6 @@ LQ_TEST(a_leader_with_a_backlogged_disk_stops_proposing)
                       LQ_PROPOSE_BYTES_MAX + 2 * nodes.options.entry_bytes);
 }
 
-LQ_TEST(only_the_leader_can_advance_the_cluster_time)
-{
-    lq_nodes_deliver(&nodes, 3, 2, &(struct lq_message){.kind = LQ_MESSAGE_PING, .time_ms = 60000});
-    ck_assert_uint_le(lq_nodes_status(&nodes, 2).cluster_ms, 1000);
-}
-
 LQ_TEST(a_message_that_arrives_after_its_link_closed_is_ignored)
 {
     lq_replica_link_down(replica_of(2), 3, false);

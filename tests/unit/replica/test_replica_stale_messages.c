@@ -90,6 +90,16 @@ LQ_TABLE_TEST(only_the_leader_of_this_term_reports_to_this_incarnation, senders)
     ck_assert_uint_eq(nodes.nodes[2].n_sent[LQ_MESSAGE_SUBMIT], n_submitted + 1);
 }
 
+LQ_TEST(progress_beyond_the_last_command_is_ignored)
+{
+    struct lq_message message = about_first_command(LQ_MESSAGE_OUTCOMES_2);
+    (void)submit_in_vain("R 1 key");
+    message.count = 0;
+    message.through = 2;
+    deliver(1, &message, 0);
+    ck_assert_uint_gt(lq_nodes_status(&nodes, 2).outbox_bytes, 0);
+}
+
 #define OF(kind)   (UINT32_C(1) << LQ_OUTCOME_##kind)
 #define OF_RENEWAL (OF(RENEWED) | OF(NOT_HELD) | OF(TOO_LONG) | OF(QUARANTINED))
 #define OF_ACQUIRE                                                                                 \
@@ -258,6 +268,26 @@ LQ_TEST(an_unknown_entry_from_a_deposed_leader_does_not_stop_the_node)
 }
 
 /* ---- Times in messages. */
+
+/* The last sender is a new leader, but node 2 has none of its entries yet. */
+static const struct {
+    uint8_t kind;
+    uint32_t from;
+    int term_step;
+} clocks[] = {{LQ_MESSAGE_PING, 3, 0},
+              {LQ_MESSAGE_OUTCOMES_2, 3, 0},
+              {LQ_MESSAGE_APPEND, 1, -1},
+              {LQ_MESSAGE_APPEND, 3, 1}};
+
+LQ_TABLE_TEST(only_the_leader_of_the_logs_term_advances_the_cluster_time, clocks)
+{
+    struct lq_message message = {.kind = clocks[_i].kind, .time_ms = 60000};
+    if (message.kind != LQ_MESSAGE_PING) {
+        message.term = lq_nodes_status(&nodes, 2).term + (uint64_t)clocks[_i].term_step;
+    }
+    lq_nodes_deliver(&nodes, clocks[_i].from, 2, &message);
+    ck_assert_uint_le(lq_nodes_status(&nodes, 2).cluster_ms, 1000);
+}
 
 LQ_TEST(an_echo_from_the_future_does_not_keep_a_silent_peer_healthy)
 {

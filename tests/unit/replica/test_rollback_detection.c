@@ -2,6 +2,7 @@
  * the later boots. */
 #include "lq_feature_level.h"
 #include "lq_mem.h"
+#include "lq_replica_impl.h"
 #include "lq_test.h"
 #include "replica_disk.h"
 #include "replica_fixture.h"
@@ -172,6 +173,16 @@ LQ_TEST(the_real_disk_is_accepted_after_a_copy_was_refused)
     struct lq_hello copy = hello_of(2, boot - 1, boot + 100), real = hello_of(2, boot, boot + 200);
     ck_assert_int_eq(lq_replica_link_up(replica_of(1), &copy), LQ_LINK_ROLLED_BACK);
     ck_assert_int_eq(lq_replica_link_up(replica_of(1), &real), LQ_LINK_OK);
+}
+
+LQ_TEST(a_later_boot_in_the_log_lifts_a_mistaken_refusal)
+{
+    struct lq_hello hello;
+    restart_node(2);
+    lq_nodes_advance(&nodes, 2000);
+    hello = lq_replica_hello(replica_of(2), 1);
+    lq_peer_find(replica_of(1), 2)->rolled_back_boot = hello.before;
+    ck_assert_int_eq(lq_replica_link_up(replica_of(1), &hello), LQ_LINK_OK);
 }
 
 /* Node 1 has a link with boot 20 of node 4, which follows boot 10. The log has neither. */
@@ -498,14 +509,16 @@ LQ_LOOP_TEST(a_follower_that_denies_its_acknowledgments_is_stopped, 1, LQ_LEVEL_
     assert_contains(nodes.nodes[1].unlink_text, "lacks log entries that it has acknowledged");
 }
 
-/* A later leader may have replaced the acknowledged entries. */
-LQ_TEST(a_rejection_in_a_later_term_denies_no_acknowledgment)
+/* The response is from a later term (0), the acknowledgment from an earlier one (1), or the response
+ * is no rejection (2). The leader of another term may have replaced the acknowledged entries. */
+LQ_LOOP_TEST(only_a_rejection_in_the_same_term_denies_an_acknowledgment, 0, 3)
 {
-    struct lq_message result = {.kind = LQ_MESSAGE_APPEND_RESULT, .rejected = 1};
+    struct lq_message result = {.kind = LQ_MESSAGE_APPEND_RESULT, .rejected = _i != 2};
     set_up_serving();
     restart_node(2);
     lq_nodes_advance(&nodes, 500);
-    result.term = lq_nodes_status(&nodes, 1).term + 1;
+    result.term = lq_nodes_status(&nodes, 1).term + (_i == 0);
+    lq_peer_find(replica_of(1), 2)->acknowledged.term -= _i == 1;
     lq_nodes_deliver(&nodes, 2, 1, &result);
     lq_nodes_advance(&nodes, 100);
     ck_assert_uint_eq(nodes.nodes[1].unlinked, 0);

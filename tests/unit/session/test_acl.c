@@ -71,6 +71,15 @@ LQ_TABLE_TEST(errors_report_line_and_cause, faults)
     ck_assert_ptr_nonnull(strstr(fault.why, faults[_i].why));
 }
 
+LQ_TEST(the_bytes_after_a_key_match_no_prefix)
+{
+    struct lq_acl_fault fault;
+    struct lq_acl *acl = parse_acl("lock a kk*", &fault);
+    const struct lq_need need = {LQ_RIGHT_SEE, LQ_NEED_KEY, (const uint8_t *)"kk", 1};
+    ck_assert(!lq_acl_allow(acl, "a", &need));
+    lq_acl_free(acl);
+}
+
 LQ_TEST(lookup_among_many_names)
 {
     char text[4096], name[16], key[16];
