@@ -25,6 +25,14 @@ function block(ms) {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
+/** Reports LQ_SEED, and returns a function that gives the next random integer below its argument. */
+function seededRandom(t) {
+  const given = process.env.LQ_SEED || '1';
+  t.diagnostic(`LQ_SEED=${given}`);
+  let seed = Number(BigInt(given) % 2_147_483_646n) + 1; // The generator would never leave 0.
+  return (bound) => (seed = seed * 48_271 % 2_147_483_647) % bound;
+}
+
 /** Creates a temporary directory, which is removed when the process exits. */
 function folder() {
   const made = fs.mkdtempSync(path.join(os.tmpdir(), 'loquet-node-'));
@@ -73,4 +81,4 @@ function serveTls(t, dir) {
   return serve(t, ...files, '--rights', `${dir}/n1/rights`);
 }
 
-module.exports = { ROOT, until, block, folder, start, open, serve, certify, serveTls };
+module.exports = { ROOT, until, block, seededRandom, folder, start, open, serve, certify, serveTls };

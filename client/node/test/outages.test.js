@@ -11,7 +11,7 @@ const { RenewalQueue } = require('../lib/renewal-queue');
 const { Session } = require('../lib/testing/session');
 const { now } = require('../lib/clock');
 const { FakeServer } = require('../testing');
-const { open, serve, start, until } = require('./helpers');
+const { open, seededRandom, serve, start, until } = require('./helpers');
 
 function fake(t) {
   const server = new FakeServer();
@@ -186,10 +186,7 @@ test('a lock takes its watch back some time after it gave way to an observer', a
 });
 
 test('the heap agrees with sorting after any moves and removals', (t) => {
-  const given = process.env.LQ_SEED || '1';
-  t.diagnostic(`LQ_SEED=${given}`);
-  let seed = Number(BigInt(given) % 2_147_483_646n) + 1; // The generator would never leave 0.
-  const random = (bound) => (seed = seed * 48_271 % 2_147_483_647) % bound;
+  const random = seededRandom(t);
   const heap = new Heap();
   const entries = Array.from({ length: 50 }, (_, i) => new Entry(i));
   const expected = new Map();
