@@ -6,6 +6,7 @@ const { once } = require('node:events');
 const net = require('node:net');
 const test = require('node:test');
 const { Entry, Heap } = require('../lib/heap');
+const { HeldLocks } = require('../lib/held-locks');
 const { RENEWALS_MAX } = require('../lib/limits');
 const { RenewalQueue } = require('../lib/renewal-queue');
 const { Session } = require('../lib/testing/session');
@@ -30,6 +31,18 @@ test('renewals beyond the limit wait, and the earliest expiry goes first', () =>
   queue.leave();
   queue.leave();
   assert.deepEqual(turns, [0, 1]);
+  for (let i = 0; i < RENEWALS_MAX; i++) queue.enter();
+  assert.equal(queue.admits(now() + 1000), false);
+});
+
+test('a key is forgotten with its last lease', () => {
+  const locks = new HeldLocks(new AbortController().signal);
+  const timers = [0, 1].map(() => new Entry({ key: 'k' }));
+  for (const { item } of timers) locks.add(item);
+  for (const timer of [timers[0], timers[0]]) locks.delete(timer);
+  assert.deepEqual(locks.of('k').map((lease) => lease === timers[1].item), [true]);
+  locks.delete(timers[1]);
+  assert.equal(locks.size, 0);
 });
 
 test('more releases than may be in flight outlast an outage, and can be repeated afterward', async (t) => {
@@ -48,13 +61,14 @@ test('more releases than may be in flight outlast an outage, and can be repeated
 
 test('a resent release succeeds if its first attempt has freed the key', async (t) => {
   const server = fake(t);
-  const lock = await server.client().acquire('k');
   const { write } = Session.prototype;
-  t.mock.method(Session.prototype, 'write', function loseResponse(bytes) {
-    write.call(this.removeAllListeners('data'), bytes);
-    process.nextTick(() => this.emit('end'));
-  }, { times: 1 });
-  assert.deepEqual([await lock.release(), server.holders()], [true, []]);
+  await server.client().using('k', async (lock) => { // The end of the block must not report a loss either.
+    t.mock.method(Session.prototype, 'write', function loseResponse(bytes) {
+      write.call(this.removeAllListeners('data'), bytes);
+      process.nextTick(() => this.emit('end'));
+    }, { times: 1 });
+    assert.deepEqual([await lock.release(), server.holders()], [true, []]);
+  });
 });
 
 test('releases during and after close outlast an outage, but that of a bare token fails', async (t) => {
