@@ -5,6 +5,7 @@ package loquet
 import (
 	"context"
 	"io"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -28,6 +29,70 @@ func TestValidity(t *testing.T) {
 	// The unanswered 30 s renewal may still reach the server and override the 600 s one, so the client can rely
 	// on only 30 s.
 	is(140*s, 156*s)
+	got.shorten(600*s, 135*s)
+	is(140*s, 156*s)
+	got.recordRenewal(600*s, &outcome{unanswered: true, mayShorten: true})
+	got.postpone(135 * s)
+	is(138*s, 156*s)
+	got.recordRenewal(600*s, &outcome{response: response{op: opRenew}, sentAt: 138 * s})
+	is(148*s, 164*s)
+	if !got.leftUnanswered {
+		t.Fatal("a confirmed renewal hides an unanswered one")
+	}
+}
+
+func TestWhenALockIsDue(t *testing.T) {
+	const s = time.Second
+	for want, l := range map[time.Duration]*lockState{
+		26 * s: {holdUntil: century, hasNewEvent: true, manual: true},
+		20 * s: {holdUntil: 20 * s, hasNewEvent: true, autoRenewing: true},
+		15 * s: {holdUntil: 15 * s, overdueAt: 18 * s, autoRenewing: true},
+	} {
+		l.client, l.ctx, l.validity = &Client{scheduler: scheduler{isInPass: true}}, background, newLeaseValidity(30*s, 0)
+		l.wantsNotice.Store(true)
+		if l.schedule(10 * s); l.due != want {
+			t.Errorf("due at %v, want %v", l.due, want)
+		}
+	}
+}
+
+func TestAQueuedRenewalIsDroppedOnceRenewalHasStopped(t *testing.T) {
+	c, _ := setUp(t)
+	lock := acquire(t, c, "k", NoRenewal())
+	before := lock.validity
+	if lock.autoRenew(); lock.validity != before {
+		t.Fatal("the lock was renewed")
+	}
+}
+
+func TestALockKnowsHowLongAndWhereToRetryItsRelease(t *testing.T) {
+	c, _ := setUp(t)
+	granted := acquire(t, c, "k", NoRenewal())
+	lock, err := c.Adopt(background, "k", granted.Token(), NoRenewal())
+	ok(t, err)
+	ok(t, lock.Renew(background, time.Hour))
+	ok(t, lock.Renew(background, time.Minute))
+	if lock.longestLease != time.Hour || lock.origin != granted.origin {
+		t.Fatal(lock.longestLease, lock.origin)
+	}
+}
+
+// Timers stand still during a suspend. Only the clock for leases advances.
+func TestASuspendRenewsOrEndsLocks(t *testing.T) {
+	c, _ := setUp(t)
+	var suspended atomic.Int64
+	c.router.leaseClock = func() time.Duration { return leaseClock() + time.Duration(suspended.Load()) }
+	c.router.notice.limit = 0 // An event would cause a renewal too.
+	long, short := acquire(t, c, "long", Lease(time.Hour)), acquire(t, c, "short", Lease(3*time.Minute))
+	inspect(t, c, "nothing is due for a minute", hasWatches(0, 2))
+	before := short.Remaining()
+	suspended.Add(int64(25 * time.Second))
+	if !eventually(timeout, func() bool { return short.Remaining() > before-20*time.Second }) {
+		t.Fatal("the lock was not renewed")
+	}
+	suspended.Add(int64(time.Hour))
+	failsWith(t, short.Err(), "this process was blocked", ErrLost)
+	receive(t, long.Context().Done())
 }
 
 func TestLockOutlivesItsLeaseAndItsContext(t *testing.T) {
@@ -94,5 +159,8 @@ func TestAnAcquireSucceedsWithAnyMaxHold(t *testing.T) {
 	c, _ := setUp(t)
 	lock := acquire(t, c, "k", MaxHold(time.Nanosecond))
 	failsWith(t, lock.Release(), "maximum hold time", ErrLost)
-	ok(t, acquire(t, c, "k", MaxHold(1<<63-1)).Release())
+	if lock = acquire(t, c, "k", MaxHold(1<<63-1)); lock.Remaining() > 30*time.Second {
+		t.Fatal("the lock outlasts its lease")
+	}
+	ok(t, lock.Release())
 }
