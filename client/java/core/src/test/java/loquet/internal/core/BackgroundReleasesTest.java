@@ -173,8 +173,20 @@ class BackgroundReleasesTest {
     void aDelayedReleaseLeavesALeaseThatIsOverButNotOneThatAnOutageHasProlonged(double later, int held, int leftMs, String next) {
         assertEquals("H", releaseAfterLease(4, later));
         Scene.Sent check = scene.take('H');
+        assertEquals(1, check.frame().field(0));
         scene.send(check.connection(), Frame.of('H', "job", check.frame().lastField(), held, leftMs, 0));
         assertEquals(next, scene.ops());
+        assertFalse(core.operations.stream().anyMatch(DelayedRelease.class::isInstance));
+    }
+
+    @Test
+    void closingDuringTheCheckOfADelayedReleaseSendsTheRelease() {
+        assertEquals("H", releaseAfterLease(4, 0));
+        Close close = scene.start(new Close(core));
+        assertEquals("HR", scene.ops());
+        scene.respond(scene.inbox.get(1), 'R');
+        scene.pass(0.01);
+        assertTrue(close.isDone());
     }
 
     @ParameterizedTest
@@ -197,7 +209,10 @@ class BackgroundReleasesTest {
         Lease early = scene.hold(60_000, false);
         Lease exact = scene.hold(60_000, false);
         Lease late = scene.hold(60_000, false);
+        Lease lost = scene.hold(60_000, false);
         scene.run(() -> {
+            lost.cancel();
+            lost.releaseAt(scene.now + 20);
             early.releaseAt(scene.now + 20);
             exact.releaseAt(scene.now + 60);
             late.lingerUntil(scene.now + 100);
