@@ -62,6 +62,24 @@ class CoreTest {
     }
 
     @Test
+    void aMaximumHoldThatBeginsAfterTheGrantEndsOnTime() {
+        Lease lease = scene.hold(100_000, false);
+        scene.run(() -> lease.limitHold(2000));
+        scene.pass(2.01);
+        assertEquals(1, scene.losses.size());
+    }
+
+    @Test
+    void aShorteningRenewalIsAwaitedAlthoughAnotherServerExists() {
+        Scene two = new Scene(2);
+        Renewal renewal = two.start(Renewal.requested(two.hold(100_000, false), 30_000));
+        two.respond(two.take('X'), 'X');
+        two.pass(4.9);
+        two.respond(two.take('L'), 'K');
+        assertTrue(renewal.isDone() && renewal.failure() == null);
+    }
+
+    @Test
     void aLeaseOfADayStartsShortAndIsExtended() {
         Acquire acquire = acquire(0, Protocol.DAY_MS);
         scene.respond(scene.take('L'), 'N');
@@ -133,6 +151,7 @@ class CoreTest {
         assertEquals("", scene.ops());
         scene.pass(0.02);
         Sent watch = scene.take('O');
+        assertEquals(Protocol.WATCH_CHANGES, watch.frame().field(0));
         for (int revision = 1; revision <= 3; revision++) {
             scene.event(watch, 7, revision, 1);
         }

@@ -45,6 +45,48 @@ class ManyLocksTest {
     }
 
     @Test
+    void aQueuedRenewalStartsWhenItBecomesUrgent() {
+        scene.level = 2;
+        hold(Limits.RENEWALS_MAX, 60_000);
+        scene.pass(20.1);
+        scene.inbox.clear();
+        Lease brief = scene.hold(11_000, true);
+        scene.pass(3.7);
+        assertEquals("", scene.ops());
+        scene.pass(0.2);
+        assertEquals(brief.token, scene.take('K').number());
+    }
+
+    @Test
+    void onlyAutomaticRenewalsThatStartCountTowardTheBound() {
+        scene.level = 2;
+        scene.start(Renewal.requested(scene.hold(240_000, false), 0));
+        scene.respond(scene.take('K'), 'K');
+        List<Lease> leases = hold(Limits.RENEWALS_MAX + 2, 60_000);
+        scene.pass(20.1);
+        assertEquals(Limits.RENEWALS_MAX, scene.inbox.size());
+        scene.run(() -> leases.stream().filter(lease -> lease.renewal == null).forEach(Lease::detach));
+        scene.respond(scene.take('K'), 'K');
+        scene.inbox.clear();
+        scene.run(scene.hold(60_000, true)::hint);
+        assertEquals("K", scene.ops());
+    }
+
+    @Test
+    void aQueuedLeaseThatTheApplicationRenewsIsStillRenewedLater() {
+        scene.level = 2;
+        List<Lease> others = hold(Limits.RENEWALS_MAX, 60_000);
+        Lease lease = scene.hold(63_000, true);
+        scene.pass(21.1);
+        scene.inbox.clear();
+        scene.start(Renewal.requested(lease, 0));
+        scene.respond(scene.take('K'), 'K');
+        scene.run(() -> others.forEach(Lease::detach));
+        scene.pass(21.1);
+        assertEquals("K", scene.ops());
+    }
+
+    @Test
     void everyLossInAnOutageNamesTheCause() {
         scene.level = 2;
         hold(3 * Limits.RENEWALS_MAX, 30_000);
