@@ -42,28 +42,30 @@ static void check_unharmed(void)
 
 #define HELLO "\0\0\0\x20LQND\1\0\0\0\0\0\0\0\0\0\0\xC1\0\0\0\3\0\0\0\1\0\0\0\0\0\0\0\1"
 
-/* Each case sends `len` bytes, shuts down its write side if `ends` is set, and expects `lines` log
- * lines. */
+#define BYTES(text) text, sizeof(text) - 1
+
+/* Each case sends `len` bytes, shuts down its write side if `ends` is set, and expects one log line
+ * with `why`, or none if that is NULL. */
 static const struct {
     const char *bytes;
     size_t len;
     bool ends;
-    unsigned lines;
+    const char *why;
 } garbage[] = {
-#define BYTES(text) text, sizeof(text) - 1
-    {BYTES("GET / HTTP/1.1\r\nHost: x\r\n\r\n"), false, 1},
-    {BYTES("\0\0\0\0"), false, 1},
-    {BYTES("\xff\xff\xff\xff"), false, 1},
-    {BYTES("\0\x40\0\0"), false, 1}, /* a valid length for a message, but not a HELLO */
-    {BYTES("\0\0\0\x41"), false, 1},
-    {BYTES("\0\0\0\x20LQNE\1\0\0\0\0\0\0\0\0\0\0\xC1\0\0\0\3\0\0\0\1\0\0\0\0\0\0\0\1"), false, 1},
-    {BYTES("\0\0\0\x10LQNR\1\4\0\0\0\0\0\0\0\0\0\xC1"), false, 1}, /* an unsolicited REFUSAL */
-    {BYTES("\0\0\0\x20LQND\1\0\0\0\0\0\0"), true, 1},              /* truncated */
-    {BYTES("\0"), true, 1},
-    {BYTES(""), true, 0}, /* a TCP health check */
-    {BYTES(HELLO "more"), false, 1},
-    {BYTES(HELLO HELLO), false, 1},
-#undef BYTES
+    {BYTES("GET / HTTP/1.1\r\nHost: x\r\n\r\n"), false, "frame length"},
+    {BYTES("\0\0\0\0"), false, "frame length"},
+    {BYTES("\xff\3\xff\xff"), false, "frame length"},
+    {BYTES("\x16\3\1\2"), false, "uses TLS"},
+    {BYTES("\0\x40\0\0"), false, "frame length"}, /* valid for a message, but not for a HELLO */
+    {BYTES("\0\0\0\x41"), false, "frame length"},
+    {BYTES("\0\0\0\x20LQNE\1\0\0\0\0\0\0\0\0\0\0\xC1\0\0\0\3\0\0\0\1\0\0\0\0\0\0\0\1"), false,
+     "invalid HELLO"},
+    {BYTES("\0\0\0\x10LQNR\1\4\0\0\0\0\0\0\0\0\0\xC1"), false, "invalid HELLO"}, /* a REFUSAL */
+    {BYTES("\0\0\0\x20LQND\1\0\0\0\0\0\0"), true, "in the middle"},
+    {BYTES("\0"), true, "in the middle"},
+    {BYTES(""), true, NULL}, /* a TCP health check */
+    {BYTES(HELLO "more"), false, "more data"},
+    {BYTES(HELLO HELLO), false, "more data"},
 };
 
 LQ_TABLE_TEST(non_peer_is_disconnected_and_logged_once, garbage)
@@ -76,7 +78,8 @@ LQ_TABLE_TEST(non_peer_is_disconnected_and_logged_once, garbage)
     }
     RUN_UNTIL(&rig, raw_is_closed(fd));
     RUN_UNTIL(&rig, count_conns(a) == 1);
-    ck_assert_uint_eq(log_lines(&rig, "") - before, garbage[_i].lines);
+    ck_assert_uint_eq(log_lines(&rig, "") - before, garbage[_i].why != NULL);
+    ck_assert(garbage[_i].why == NULL || log_lines(&rig, garbage[_i].why) == 1);
     ck_assert_uint_eq(a->events[3].ups, 0);
     check_unharmed();
     close(fd);
@@ -220,24 +223,114 @@ LQ_TEST(earlier_boot_is_refused)
     close(fd);
 }
 
+static bool decline(void *context, const struct lq_hello *hello)
+{
+    (void)context;
+    ck_assert_uint_eq(hello->from, 3);
+    return false;
+}
+
+/* A node with an empty disk declines the HELLO of an existing cluster. */
+LQ_TEST(a_declined_hello_never_becomes_a_link)
+{
+    int fd = raw_connect(a->port), invalid = raw_connect(a->port);
+    a->links->user.hello_received = decline;
+    raw_send(invalid, BYTES("\0\0\0\4LQND"));
+    RUN_UNTIL(&rig, log_lines(&rig, "invalid HELLO") == 1); /* the node does not see this one */
+    raw_send(fd, BYTES(HELLO));
+    RUN_UNTIL(&rig, raw_waiting(fd) == LQ_REFUSAL_BYTES);
+    check_unharmed();
+    ck_assert_uint_eq(a->events[3].ups, 0);
+    close(fd);
+    close(invalid);
+}
+
+/* ---- Replies to this node's HELLO. */
+
+/* Makes node 1 dial node 3, which the test plays. Returns the socket, once the HELLO has arrived. */
+static int accept_as_node_3(void)
+{
+    int port_fd = raw_listen(rig.nodes[3].port), fd = -1;
+    node_join(a, 3);
+    RUN_UNTIL(&rig, (fd = accept(port_fd, NULL, NULL)) >= 0);
+    RUN_UNTIL(&rig, raw_waiting(fd) == LQ_HELLO_BYTES);
+    close(port_fd);
+    return fd;
+}
+
+static const struct {
+    const char *bytes;
+    size_t len;
+    const char *why;
+} bad_replies[] = {
+    {BYTES("\0\0\0\x20LQND\1\0\0\0\0\0\0\0\0\0\0\xC1\0\0\0\4\0\0\0\1\0\0\0\0\0\0\0\1"),
+     "a different node"},
+    {BYTES("\0\0\0\4LQNR"), "invalid HELLO"},
+    {BYTES("\0\0\0\x10LQNR\1\7\0\0\0\0\0\0\0\0\0\0"), "has not been initialized"},
+};
+
+LQ_TABLE_TEST(a_bad_reply_is_explained_in_the_status, bad_replies)
+{
+    int fd = accept_as_node_3();
+    raw_send(fd, bad_replies[_i].bytes, bad_replies[_i].len);
+    RUN_UNTIL(&rig, strstr(lq_links_status(a->links, 3).text, bad_replies[_i].why) != NULL);
+    ck_assert_uint_eq(a->events[3].ups + a->events[NODES].ups, 0);
+    check_unharmed();
+    close(fd);
+}
+
+/* ---- Connections that the node closes in the `wake` callback that precedes their input. */
+
+static void remove_node_3_on_reply(struct node *node)
+{
+    const struct lq_conn *conn = lq_links_find(node->links, 3)->dial.conn;
+    if (conn->received_bytes == LQ_HELLO_BYTES) {
+        node->on_wake = NULL;
+        node_join(node, 2);
+    }
+}
+
+LQ_TEST(the_reply_of_a_node_that_was_just_removed_is_dropped)
+{
+    int fd = accept_as_node_3();
+    a->on_wake = remove_node_3_on_reply;
+    raw_send(fd, BYTES(HELLO));
+    RUN_UNTIL(&rig, raw_is_closed(fd));
+    ck_assert(a->on_wake == NULL && a->events[3].ups == 0);
+    ck_assert(!lq_links_status(a->links, 3).is_up);
+    close(fd);
+}
+
+static void unlink_node_2_on_message(struct node *node)
+{
+    if (lq_links_find(node->links, 2)->link->has_messages) {
+        node->on_wake = NULL;
+        lq_links_unlink(node->links, 2, "the test wants it");
+    }
+}
+
+LQ_TEST(a_message_on_a_link_that_was_just_closed_is_dropped)
+{
+    a->on_wake = unlink_node_2_on_message;
+    node_send(b, 1, 1000, 0);
+    node_flush(b);
+    RUN_UNTIL(&rig, a->on_wake == NULL);
+    ck_assert_uint_eq(a->events[2].messages, 0);
+}
+
 /* ---- Bad messages over a link. */
 
 static const struct {
     const char *bytes;
     size_t len;
 } bad_messages[] = {
-#define BYTES(text)                                                                                \
-    {                                                                                              \
-        text, sizeof(text) - 1                                                                     \
-    }
-    BYTES("\0\0\0\x04"
-          "abcd"),
-    BYTES("\0\0\0\0"),
-    BYTES("\0\x40\0\1"),
-    BYTES("\xff\xff\xff\xff"),
-    BYTES(HELLO),
-    BYTES("GET / HTTP/1.1\r\n\r\n"),
-#undef BYTES
+    {BYTES("\0\0\0\x04"
+           "abcd")},
+    {BYTES("\0\0\0\0")},
+    {BYTES("\0\x40\0\1")},
+    {BYTES("\xff\xff\xff\xff")},
+    {BYTES(HELLO)},
+    {BYTES("GET / HTTP/1.1\r\n\r\n")},
 };
 
 LQ_TABLE_TEST(a_bad_message_ends_the_link, bad_messages)

@@ -12,6 +12,9 @@ static void user_wake(void *context)
     struct node *node = context;
     LQ_FAST_ASSERT(node->rig->inside == 0);
     node->is_woken = true;
+    if (node->on_wake != NULL) {
+        node->on_wake(node);
+    }
 }
 
 /* Asserts that the `wake` callback ran before the current callback, and returns the node. */

@@ -58,6 +58,7 @@ struct node {
     bool is_woken;
     /* if not 0, the node closes its link to the peer that sends the message with this number */
     uint32_t unlink_at;
+    void (*on_wake)(struct node *node); /* runs in the `wake` callback; may be NULL */
 };
 
 struct rig {
