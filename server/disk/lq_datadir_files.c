@@ -73,6 +73,7 @@ static const char *advice_for(const struct lq_datadir *dir, int error)
 
 bool lq_datadir_fail_file(struct lq_datadir *dir, const char *name, const char *what, int error)
 {
+    dir->error = error;
     dir->is_damaged = dir->is_damaged || error == EIO;
     return lq_datadir_fail(dir, "%s%s%s: cannot %s: %s; %s", dir->path, *name == '\0' ? "" : "/",
                            name, what, strerror(error), advice_for(dir, error));

@@ -265,7 +265,7 @@ LQ_TEST(a_backup_is_restored)
     }
     assert_contains(output, "up to log index 5 of term 1");
     assert_contains(output, "renew locks for 7272 s after it starts");
-    ck_assert_ptr_null(strstr(output, "WARNING"));
+    ck_assert_ptr_null(strstr(output, "no change survived"));
     check_new_datadir(9);
 }
 
@@ -285,6 +285,7 @@ static void refuses(int status, const char *expected)
     ck_assert_int_eq(status, 1);
     assert_contains(output, expected);
     ck_assert_int_eq(n_directories(), access(new_path, F_OK) == 0 ? 2 : 1);
+    ck_assert_ptr_null(strstr(output, "Wait for the quarantine to end"));
 }
 
 LQ_LOOP_TEST(bad_options_are_refused, 0, 5)
@@ -351,44 +352,209 @@ LQ_TEST(damage_is_not_recovered)
 
 /* ---- Salvaging. Entry N of the old disk is in sector N. */
 
-static int read_error;
+#define PAGE_BYTES 4096
+#define AT_OPEN    (-1)
+
+static const int damage_errors[] = {EIO, EBADMSG, EUCLEAN};
+
+static struct {
+    ino_t inode;
+    off_t offset;
+    int first_error, error; /* of the next read and of all later ones; 0 lets it succeed */
+} bad;
+
+static bool is_bad(int fd)
+{
+    struct stat status;
+    return bad.inode != 0 && fstat(fd, &status) == 0 && status.st_ino == bad.inode;
+}
 
 static ssize_t read_with_bad_page(int fd, void *bytes, size_t len, off_t offset)
 {
-    errno = read_error;
-    return offset <= 8192 && offset + (off_t)len > 8192 ? -1 : pread(fd, bytes, len, offset);
+    if (is_bad(fd) && offset <= bad.offset && offset + (off_t)len > bad.offset) {
+        errno = bad.first_error;
+        bad.first_error = bad.error;
+        if (errno != 0) {
+            return -1;
+        }
+    }
+    return pread(fd, bytes, len, offset);
 }
 
-LQ_TEST(salvage_reads_around_a_bad_sector_but_reports_other_errors)
+/* Overrides libc's openat, to imitate a damaged inode. */
+int openat(int fd, const char *file, int oflag, ...)
 {
-    lq_file_calls.pread = read_with_bad_page;
-    read_error = EACCES;
-    refuses(salvage(), "Permission denied");
-    read_error = EIO;
-    refuses(run_operation(lq_offline_recover, options_of(data_path)), "--salvage");
-    ck_assert_int_eq(salvage(), 0);
-    lq_file_calls.pread = pread;
-    check_new_datadir(NODE);
+    int opened = (int)syscall(SYS_openat, fd, file, oflag, 0600);
+    if (opened >= 0 && bad.offset == AT_OPEN && is_bad(opened)) {
+        (void)close(opened);
+        errno = bad.error;
+        return -1;
+    }
+    return opened;
 }
 
-LQ_TEST(salvage_reports_the_loss_and_ignores_a_foreign_snapshot)
+static void fail_reads(const char *name, off_t offset, int error)
+{
+    struct stat status;
+    ck_assert_int_eq(stat(path_of(name), &status), 0);
+    bad.inode = status.st_ino;
+    bad.offset = offset;
+    bad.first_error = bad.error = error;
+    lq_file_calls.pread = read_with_bad_page;
+}
+
+/* Adds entries 7 to 14 in the second page, 15 to 20 in the third, and a snapshot at index 12. */
+static void extend_log(void)
+{
+    for (uint64_t index = LAST_INDEX + 1; index <= 20; index++) {
+        struct lq_buffer bytes;
+        uint8_t type = make_entry(index, &bytes);
+        put_bytes(&rig, index, type, &bytes);
+        rig_flush(&rig);
+        lq_buffer_done(&bytes);
+    }
+    write_segments(&rig.files);
+    write_snapshot(snapshot_of(12, 2), 12);
+}
+
+static void assert_salvaged(const char *expected)
+{
+    ck_assert_msg(salvage() == 0, "%s", output);
+    assert_contains(output, expected);
+    check_new_datadir(NODE);
+    remove_tree(new_path);
+}
+
+#define ALL_KEPT "up to log index 20, from a snapshot and 8 log entries.\n"
+
+enum file { IDENTITY, SNAPSHOT, SEGMENT };
+
+static const char *name_of(enum file file)
+{
+    return file == IDENTITY ? "identity" : file == SNAPSHOT ? snapshot_of(12, 2) : segment_of(1);
+}
+
+static const struct {
+    enum file file;
+    off_t offset;
+    const char *report;
+} read_faults[] = {
+    {IDENTITY, AT_OPEN, ALL_KEPT "May be lost"},
+    {IDENTITY, 0, ALL_KEPT "May be lost"},
+    {SNAPSHOT, AT_OPEN, "index 20, from a snapshot and 17 log entries.\nMay be lost"},
+    {SNAPSHOT, 0, "index 20, from a snapshot and 17 log entries.\nMay be lost"},
+    {SEGMENT, AT_OPEN, "and 0 log entries.\nLost: any later entries"},
+    {SEGMENT, 0, ALL_KEPT "May be lost"},
+    {SEGMENT, PAGE_BYTES, "and 0 log entries.\nLost: log entries 13 to at least 20."},
+};
+
+LQ_TABLE_TEST(salvage_reads_around_damage_but_reports_other_errors, read_faults)
+{
+    extend_log();
+    fail_reads(name_of(read_faults[_i].file), read_faults[_i].offset, EACCES);
+    refuses(salvage(), "Permission denied");
+    for (size_t i = 0; i < sizeof damage_errors / sizeof *damage_errors; i++) {
+        bad.first_error = bad.error = damage_errors[i];
+        assert_salvaged(read_faults[_i].report);
+    }
+}
+
+LQ_TEST(salvage_loses_nothing_to_a_transient_read_error)
+{
+    extend_log();
+    fail_reads(name_of(SNAPSHOT), 0, 0);
+    bad.first_error = EIO;
+    assert_salvaged(ALL_KEPT "May be lost");
+}
+
+LQ_TEST(a_read_error_suggests_salvage)
+{
+    fail_reads(segment_of(1), PAGE_BYTES, EIO);
+    refuses(run_operation(lq_offline_recover, options_of(data_path)), "--salvage");
+}
+
+LQ_TEST(salvage_does_not_skip_what_the_operator_can_repair)
+{
+    rig_begin_segment(&rig);
+    extend_log();
+    fail_reads(segment_of(2), PAGE_BYTES - 1, ENOMEM);
+    bad.first_error = EIO;
+    refuses(salvage(), "Cannot allocate memory");
+    fail_reads(".", AT_OPEN, EMFILE);
+    refuses(salvage(), "Too many open files");
+    bad.inode = 0;
+    write_file("segment-3.old", "", 0);
+    refuses(salvage(), "restore its original name");
+    write_file("identity", "loquet-data 2\n", 14);
+    refuses(salvage(), "use a newer version");
+}
+
+LQ_LOOP_TEST(salvage_reports_the_loss_and_ignores_a_foreign_snapshot, 0, 2)
 {
     struct lq_buffer foreign = snapshot_at(6, NEW_CLUSTER);
     write_file(snapshot_of(6, 2), foreign.bytes, foreign.len);
     lq_buffer_done(&foreign);
     flip(segment_of(1), 5 * LQ_SECTOR + 70);
-    ck_assert_int_eq(salvage(), 0);
-    assert_contains(output, "up to log index 4, from a snapshot and 1 log entries");
+    ck_assert(_i == 0 || unlink(path_of(snapshot_of(3, 1))) == 0);
+    assert_salvaged(_i == 0 ? "index 4, from a snapshot and 1 log entries" : "index 4, from 4 log");
     assert_contains(output, "Lost: log entries 5 to at least 6.");
+    assert_contains(output, "shows an index above 4 for a backup");
+    ck_assert_ptr_null(strstr(output, "no change survived"));
 }
 
-LQ_LOOP_TEST(salvage_overrules_a_well_formed_but_wrong_identity, 0, 2)
+LQ_TEST(salvage_reports_a_loss_that_only_the_name_of_a_snapshot_shows)
 {
-    const char *text = _i == 0 ? "loquet-data 1\ncluster 00000000000000c3\nnode 3\n"
-                               : "loquet-data 1\ncluster 00000000000000c1\nnode 7\n";
-    write_file("identity", (const uint8_t *)text, strlen(text));
-    ck_assert_int_eq(salvage(), 0);
-    check_new_datadir(NODE);
+    write_file(snapshot_of(9, 2), "", 0);
+    assert_salvaged("Lost: log entries 7 to at least 9.");
+}
+
+LQ_TEST(salvage_warns_if_no_change_survived)
+{
+    static const uint8_t zeros[5 * LQ_SECTOR];
+    ck_assert_int_eq(unlink(path_of(snapshot_of(3, 1))), 0);
+    flip(segment_of(1), 3 * LQ_SECTOR + 70);
+    assert_salvaged("index 2, from 2 log entries");
+    ck_assert_ptr_null(strstr(output, "no change survived"));
+    write_snapshot(snapshot_of(LQ_DURABLE_FIRST_INDEX, 1), LQ_DURABLE_FIRST_INDEX);
+    assert_salvaged("WARNING: no change survived");
+    patch(segment_of(1), 3 * LQ_SECTOR, zeros, sizeof zeros);
+    assert_salvaged("looks intact");
+    ck_assert_ptr_null(strstr(output, "no change survived"));
+}
+
+LQ_TEST(salvage_needs_a_snapshot_or_the_start_of_the_log)
+{
+    ck_assert_int_eq(unlink(path_of(snapshot_of(3, 1))), 0);
+    patch(segment_of(1), LQ_SECTOR, (uint8_t[LQ_SECTOR]){0}, LQ_SECTOR);
+    refuses(salvage(), "nothing can be salvaged");
+    ck_assert_ptr_null(strstr(output, "Kept"));
+}
+
+static const char *const identities[] = {NULL, "junk",
+                                         "loquet-data 1\ncluster 00000000000000c3\nnode 3\n",
+                                         "loquet-data 1\ncluster 00000000000000c1\nnode 7\n"};
+
+LQ_TABLE_TEST(salvage_overrules_a_missing_or_wrong_identity, identities)
+{
+    ck_assert_int_eq(unlink(path_of("identity")), 0);
+    if (identities[_i] != NULL) {
+        write_file("identity", identities[_i], strlen(identities[_i]));
+    }
+    if (_i == 3) { /* the identity still tells which snapshot is foreign */
+        struct lq_buffer foreign = snapshot_at(5, NEW_CLUSTER);
+        write_file(snapshot_of(5, 1), foreign.bytes, foreign.len);
+        lq_buffer_done(&foreign);
+    }
+    assert_salvaged("index 6, from a snapshot and 3 log entries.\nMay be lost");
+}
+
+LQ_TEST(salvage_accepts_any_node_id)
+{
+    struct lq_offline_options options = options_of(data_path);
+    options.is_salvage = true;
+    options.node = NODE + 1;
+    ck_assert_int_eq(run_operation(lq_offline_recover, options), 0);
+    check_new_datadir(NODE + 1);
 }
 
 /* ---- Disk errors while the new directory is written. */
