@@ -325,6 +325,23 @@ LQ_LOOP_TEST(renewal_uses_the_connection_of_the_grant, 0, 2)
     lq_core_stop_auto_renewal(core, &lease);
 }
 
+/* The server may belong to another cluster, or in the second case lacks the extensions. */
+LQ_LOOP_TEST(renewal_does_not_borrow_an_unsuitable_connection, 0, 2)
+{
+    struct lq_request_params lock = params_of(LQ_GOAL_RENEW, 0);
+    struct lq_lease lease = {0};
+    struct lq_frame frame;
+    struct lq_connection *waiting = acquire_sent(60000, 30, 10500, &frame);
+
+    lock.lease_ms = _i == 0 ? 30000 : 29999;
+    lq_core_start_auto_renewal(core, &lease, &lock,
+                               &(struct lq_lease_info){1000, 30000, UINT32_MAX});
+    lease.instance = _i == 0 ? 7 : 0;
+    run_at(11000);
+    expect_silence(waiting, 11000);
+    lq_core_stop_auto_renewal(core, &lease);
+}
+
 /* A sole server pauses for three seconds, which a waiting acquire must survive. */
 LQ_TEST(slow_renewal_spares_the_waits_on_its_connection)
 {

@@ -1,6 +1,7 @@
 /* Tests leases in the client core: manual renewals and releases, the confirmation of a grant after
  * a long wait, and automatic renewal. */
 #include "lq_lease.h"
+#include "lq_stagger.h"
 #include "support/client_rig.h"
 
 static struct lq_lease lease;
@@ -39,6 +40,7 @@ LQ_TEST(release_is_resent)
     answer(connection, written(connection, 2000), 'R', 2001);
     expect(LOQUET_RELEASED, 2001);
     ck_assert(!outcome.repeated);
+    ck_assert_uint_eq(outcome.n_unanswered, 0);
 }
 
 /* Sends a release at time 1000, and again at 2000 on another connection. Returns its frame. */
@@ -109,6 +111,7 @@ LQ_TEST(renewed_lease_starts_when_the_renewal_is_sent)
     answer(connection, frame, 'K', 1500);
     expect(LOQUET_RENEWED, 1500);
     ck_assert_uint_eq(outcome.sent_ms, 1010);
+    ck_assert_uint_eq(outcome.n_unanswered, 0);
     ck_assert_uint_eq(outcome.ends_ms, 1010 + 29400);
 }
 
@@ -125,8 +128,34 @@ LQ_LOOP_TEST(unanswered_release_or_renewal_is_indeterminate, 0, 3)
     lq_core_tick(core, 8000);
     expect(goals[_i] == LQ_GOAL_PING ? LOQUET_CLOSED : LOQUET_INDETERMINATE, 8000);
     ck_assert_int_eq(outcome.why, LQ_WHY_RESPONSE_TIMEOUT);
+    ck_assert_uint_eq(outcome.n_unanswered, goals[_i] == LQ_GOAL_RENEW);
     ck_assert(lq_core_is_idle(core));
     ck_assert(!lq_core_is_open(connection)); /* the slow connection is closed */
+}
+
+static const struct {
+    uint32_t lease_ms;
+    uint64_t lost_ms, wanted_by_ms;
+} urgencies[] = {
+    {30000, LQ_NEVER, 4000}, {30000, 2000, 2000}, {1000, 2000, 1880}, {30000, 1000, 4000}};
+
+LQ_TABLE_TEST(dial_for_a_renewal_is_wanted_before_the_old_or_the_new_lease_ends, urgencies)
+{
+    struct lq_request_params params = params_of(LQ_GOAL_RENEW, 1000);
+    params.lease_ms = urgencies[_i].lease_ms;
+    params.lost_ms = urgencies[_i].lost_ms;
+    (void)lq_core_submit(core, &params, 1000);
+    ck_assert_uint_eq(lq_stagger_urgency(core).wanted_by_ms, urgencies[_i].wanted_by_ms);
+}
+
+LQ_TEST(release_does_not_accept_the_response_to_a_renewal)
+{
+    struct lq_connection *connection;
+    (void)submit(LQ_GOAL_RELEASE, 1000);
+    connection = connect_now(1000);
+    answer(connection, written(connection, 1000), 'K', 1001);
+    expect_nothing(1001);
+    ck_assert(!lq_core_is_open(connection));
 }
 
 LQ_TEST(server_without_renewals)
@@ -201,6 +230,8 @@ LQ_TEST(unconfirmed_grant_keeps_its_original_expiry)
 {
     struct lq_connection *common;
     (void)confirming(30, 16000, &common);
+    lq_core_tick(core, 26999);
+    expect_nothing(26999);
     lq_core_tick(core, 27000); /* a third of the lease later */
     expect(LOQUET_ACQUIRED, 27000);
     ck_assert_uint_eq(outcome.ends_ms, 1000 + 29400);
@@ -294,6 +325,46 @@ LQ_TEST(refused_renewal_is_a_certain_loss)
     answer(connection, written(connection, 11000), 'N', 11001);
     expect_loss(LOQUET_LOSS_CERTAIN, 11001);
     ck_assert(lq_core_is_idle(core));
+}
+
+/* Only below feature level 3 does a renewal without a length pass a lowered max_lease. */
+LQ_LOOP_TEST(renewal_above_a_lowered_max_lease_is_retried_at_once_but_only_once, 2, 4)
+{
+    struct lq_connection *connection;
+    struct lq_frame frame;
+    keep(30, 1000);
+    lq_core_tick(core, 11000);
+    connection = connect_at_level((uint8_t)_i, 1, true, 11000);
+    refuse(connection, written(connection, 11000), LQ_REASON_RANGE, 11001);
+    lq_core_tick(core, 11001);
+    frame = written(connection, 11001);
+    ck_assert_int_eq(frame.op, _i == 2 ? 'L' : 'X');
+    ck_assert_uint_eq(frame.lease_ms, _i == 2 ? 0 : 30000);
+    refuse(connection, frame, LQ_REASON_RANGE, 11002);
+    ck_assert_uint_eq(lease.plan.renew_ms, 11001 + 3000);
+    ck_assert_uint_eq(lease.n_failures, 2);
+}
+
+LQ_TEST(auto_renewal_leaves_a_longer_lease_alone)
+{
+    struct lq_connection *connection;
+    keep(30, 1000);
+    lq_core_tick(core, 11000);
+    connection = connect_level_3(1, true, 11000);
+    answer(connection, written(connection, 11000), 'X', 11001);
+    expect_silence(connection, 11001);
+    ck_assert_uint_eq(lease.plan.ends_ms, 11000 + 29400);
+}
+
+LQ_TEST(dial_for_an_auto_renewal_is_wanted_before_the_job_or_the_lock_ends)
+{
+    keep(30, 1000);
+    lq_core_tick(core, 11000);
+    ck_assert_uint_eq(lq_stagger_urgency(core).wanted_by_ms, lease.plan.lease_kill_ms);
+    lease.has_job = true;
+    ck_assert_uint_eq(lq_stagger_urgency(core).wanted_by_ms, lease.plan.lease_term_ms);
+    lq_core_tick(core, lease.plan.lease_term_ms);
+    ck_assert_uint_eq(lq_stagger_urgency(core).wanted_by_ms, lease.plan.lease_kill_ms);
 }
 
 LQ_TEST(lock_is_lost_when_renewals_go_unanswered)

@@ -1,5 +1,6 @@
 /* Tests what the client knows about a held lock when automatic renewals, manual renewals and
  * unanswered copies of either overlap. */
+#include "lq_lease.h"
 #include "lq_lock_state.h"
 #include "support/client_rig.h"
 
@@ -78,6 +79,7 @@ LQ_TEST(lease_counts_from_when_renewal_was_sent)
     end(LOQUET_RENEWED, 100, 2000, 2500);
     ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 2010 + 98000);
     ck_assert_uint_eq(state.lease_ms, 100000);
+    ck_assert(lq_core_is_idle(core)); /* automatic renewal has not started */
 }
 
 /* A shorter renewal may already have been executed while its response is still in transit. */
@@ -102,6 +104,37 @@ LQ_TEST(unsent_renewal_changes_nothing)
     lq_core_tick(core, 7000);
     end(LOQUET_CLOSED, 2, 2000, 7000);
     ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 1000 + 29400);
+}
+
+LQ_TEST(unanswered_longer_renewal_extends_nothing)
+{
+    begin(100, 2000);
+    (void)written(connect_now(2000), 2000);
+    lq_core_tick(core, 7000);
+    end(LOQUET_INDETERMINATE, 100, 2000, 7000);
+    ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 1000 + 29400);
+}
+
+LQ_TEST(renewal_without_a_length_can_only_show_a_loss)
+{
+    struct lq_connection *connection;
+
+    begin(0, 2000);
+    connection = connect_level_3(1, true, 2000);
+    answer(connection, written(connection, 2000), 'K', 2001);
+    end(LOQUET_RENEWED, 0, 2000, 2001);
+    ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 1000 + 29400);
+    begin(0, 3000);
+    answer(connection, written(connection, 3000), 'N', 3001);
+    end(LOQUET_NOT_HELD, 0, 3000, 3001);
+    ck_assert(state.loss_confirmed && !lq_lock_state_is_certain(&state, 3001));
+}
+
+LQ_TEST(first_renewal_of_unknown_lease_is_certain)
+{
+    lq_lock_state_done(&state);
+    lq_lock_state_init(&state, "key", 3, TOKEN);
+    ck_assert_uint_eq(end_after_a_long_one(NULL, 2000), 2000 + 98000);
 }
 
 /* An unanswered short renewal may be executed after a later, long one. */
@@ -131,7 +164,10 @@ LQ_TEST(first_copy_of_resent_renewal_may_still_execute)
     connection = connect_now(2200);
     answer(connection, written(connection, 2200), 'K', 2300);
     end(LOQUET_RENEWED, 5, 2000, 2300);
+    ck_assert_int_eq(outcome.result, LOQUET_RENEWED);
     ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 2200 + 4900);
+    ck_assert_uint_eq(lq_lock_state_params(&state, LQ_GOAL_RENEW, 0).lease_ms, 5000);
+    ck_assert_uint_eq(lq_lock_state_params(&state, LQ_GOAL_RELEASE, 0).lease_ms, 30000);
     ck_assert_uint_eq(end_after_a_long_one(connection, 3000), 3000 + 4900);
 }
 
@@ -279,6 +315,119 @@ LQ_TEST(lost_when_shorter_renewal_may_expire)
     expect_no_loss(2000 + 1960 - 201);
     expect_loss(LOQUET_LOSS_POSSIBLE, 2000 + 1960 - 200);
     ck_assert(!lq_lock_state_is_certain(&state, 3960));
+}
+
+LQ_TEST(shorter_renewal_applies_until_its_own_response)
+{
+    struct lq_connection *connection;
+
+    ck_assert(lq_lock_state_start_auto_renew(&state, core, 1000));
+    begin(100, 2000);
+    begin(2, 2000);
+    begin(100, 2000);
+    connection = connect_now(2000);
+    answer(connection, written(connection, 2000), 'K', 2001);
+    expect(LOQUET_RENEWED, 2001);
+    outcome.sent_ms = 2500; /* as if it had been resent after the others */
+    lq_lock_state_end_renewal(&state, core, 100000, 2000, &outcome);
+    ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 2000 + 1960);
+    expect_no_loss(2000 + 1960 - 201);
+    expect_loss(LOQUET_LOSS_POSSIBLE, 2000 + 1960 - 200);
+}
+
+LQ_TEST(auto_renewal_can_stop_and_start_again)
+{
+    struct lq_connection *connection;
+
+    ck_assert(lq_lock_state_start_auto_renew(&state, core, 1000));
+    lq_core_tick(core, 11000);
+    connection = connect_now(11000);
+    answer(connection, written(connection, 11000), 'K', 11001);
+    ck_assert(!state.lease.left_unanswered);
+    lq_lock_state_stop_auto_renew(&state, core);
+    ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 11000 + 29400);
+    ck_assert(lq_lock_state_start_auto_renew(&state, core, 11001));
+}
+
+LQ_TEST(manual_renewal_disproves_a_possible_loss)
+{
+    struct lq_connection *connection;
+
+    lq_lock_state_lose(&state, LOQUET_LOSS_POSSIBLE);
+    begin(30, 2000);
+    connection = connect_level_3(7, true, 2000);
+    answer(connection, written(connection, 2000), 'K', 2001);
+    end(LOQUET_RENEWED, 30, 2000, 2001);
+    ck_assert(lq_lock_state_is_certain(&state, 2001));
+    ck_assert_uint_eq(state.instance, 7);
+}
+
+LQ_TEST(refused_manual_renewal_stops_auto_renewal)
+{
+    struct lq_connection *connection;
+
+    ck_assert(lq_lock_state_start_auto_renew(&state, core, 1000));
+    ck_assert(!lq_lock_state_start_auto_renew(&state, core, 1000));
+    begin(30, 2000);
+    connection = connect_now(2000);
+    answer(connection, written(connection, 2000), 'N', 2001);
+    end(LOQUET_NOT_HELD, 30, 2000, 2001);
+    ck_assert_int_eq(outcome.why, LQ_WHY_NOT_HELD);
+    ck_assert(lq_core_is_idle(core));
+}
+
+/* The manual renewal may have been executed before the change that the notice reports. */
+LQ_TEST(early_notice_outlasts_a_manual_renewal)
+{
+    struct lq_connection *connection;
+    const struct lq_client_watch *watch;
+
+    ck_assert(lq_lock_state_start_auto_renew(&state, core, 1000));
+    watch = state.lease.early_notice;
+    begin(30, 2000);
+    connection = connect_now(2000);
+    answer(connection, written(connection, 2000), 'K', 2001);
+    lq_lease_early_notice(core, &state.lease, 2001);
+    end(LOQUET_RENEWED, 30, 2000, 2001);
+    ck_assert_ptr_eq(state.lease.early_notice, watch);
+    lq_core_tick(core, 2001);
+    answer(connection, written(connection, 2001), 'K', 2002);
+    lq_core_tick(core, 2002);
+    expect_silence(connection, 2002);
+}
+
+/* In the second run, the program stalls until after the lease has ended too. */
+LQ_LOOP_TEST(auto_renewal_ends_at_max_hold, 0, 2)
+{
+    state.hold_until_ms = 5000;
+    ck_assert(lq_lock_state_start_auto_renew(&state, core, 1000));
+    ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 5000);
+    expect_no_loss(4999);
+    expect_loss(LOQUET_LOSS_MAX_HOLD, _i == 0 ? 5000 : 40000);
+}
+
+LQ_TEST(revocation_ends_auto_renewal)
+{
+    ck_assert(lq_lock_state_start_auto_renew(&state, core, 1000));
+    lq_lock_state_revoke(&state, core);
+    lq_lock_state_revoke(&state, core);
+    expect_loss(LOQUET_LOSS_CERTAIN, 1000);
+}
+
+LQ_TEST(auto_renewal_does_not_start_during_a_release)
+{
+    ck_assert_uint_eq(lq_lock_state_params(&state, LQ_GOAL_RELEASE, 0).ends_ms, 1000 + 29400);
+    ck_assert(!lq_lock_state_params(&state, LQ_GOAL_RENEW, 0).is_allowed_while_closing);
+    lq_lock_state_begin_release(&state, core);
+    ck_assert(!lq_lock_state_start_auto_renew(&state, core, 1000));
+    ck_assert_uint_eq(lq_lock_state_params(&state, LQ_GOAL_RELEASE, 0).ends_ms, 0);
+}
+
+LQ_TEST(auto_renewal_does_not_start_during_shutdown)
+{
+    lq_core_shutdown(core, 1000);
+    (void)lq_lock_state_start_auto_renew(&state, core, 1000);
+    ck_assert(lq_core_is_idle(core));
 }
 
 /* An automatic renewal for a short lease gets no response and is sent again. The caller then renews

@@ -15,6 +15,7 @@ LQ_TEST(term_and_kill_are_due_before_the_lease_expires)
     ck_assert_int_eq(lq_renewal_plan_next(&plan, 1679), LQ_RENEWAL_PLAN_CONTINUE);
     ck_assert_int_eq(lq_renewal_plan_next(&plan, 1680), LQ_RENEWAL_PLAN_TERM);
     ck_assert_int_eq(lq_renewal_plan_next(&plan, 1681), LQ_RENEWAL_PLAN_CONTINUE);
+    ck_assert_uint_eq(lq_renewal_plan_due_ms(&plan), 1880);
     ck_assert_int_eq(lq_renewal_plan_next(&plan, 1880), LQ_RENEWAL_PLAN_KILL);
     ck_assert_int_eq(lq_renewal_plan_next(&plan, 1881), LQ_RENEWAL_PLAN_KILL);
     ck_assert(lq_renewal_plan_is_lease_over(&plan, 1680));
@@ -33,9 +34,43 @@ LQ_TEST(renewal_and_early_termination_move_the_schedule)
     lq_renewal_plan_init(&plan, 30000, 1000, 30400);
     lq_renewal_plan_end(&plan, 2000, 1000, 5000);
     lq_renewal_plan_end(&plan, 2500, 0, 500);
+    lq_renewal_plan_end(&plan, 2500, 1000, 5000); /* postpones nothing */
+    ck_assert_uint_eq(lq_renewal_plan_due_ms(&plan), 2500);
     ck_assert_int_eq(lq_renewal_plan_next(&plan, 2500), LQ_RENEWAL_PLAN_TERM);
     ck_assert_int_eq(lq_renewal_plan_next(&plan, 3000), LQ_RENEWAL_PLAN_KILL);
     ck_assert(!lq_renewal_plan_is_lease_over(&plan, 3000));
+}
+
+LQ_TEST(the_retry_of_a_long_lease_is_soon_but_never_overdue)
+{
+    struct lq_renewal_plan plan;
+    lq_renewal_plan_retry(&plan, 3600000, 1000, 2000);
+    ck_assert_uint_eq(plan.renew_ms, 11000);
+    lq_renewal_plan_retry(&plan, 3600000, 1000, 12000);
+    ck_assert_uint_eq(plan.renew_ms, 12000);
+}
+
+LQ_TEST(a_stall_leaves_no_grace)
+{
+    struct lq_renewal_plan plan;
+    lq_renewal_plan_init(&plan, 1000, 1000, 1980);
+    ck_assert_int_eq(lq_renewal_plan_next(&plan, 1880), LQ_RENEWAL_PLAN_KILL);
+    lq_renewal_plan_init(&plan, 1000, 0, 0);
+    ck_assert(lq_renewal_plan_is_lease_over(&plan, 0));
+    ck_assert_int_eq(lq_renewal_plan_next(&plan, 0), LQ_RENEWAL_PLAN_KILL);
+}
+
+LQ_TEST(the_grace_of_an_early_termination_lasts_as_long_as_the_lease_allows)
+{
+    struct lq_renewal_plan plan;
+    lq_renewal_plan_init(&plan, 1000, 1000, 1980);
+    lq_renewal_plan_end(&plan, 1000, 0, 5000);
+    ck_assert_int_eq(lq_renewal_plan_next(&plan, 1000), LQ_RENEWAL_PLAN_TERM);
+    ck_assert_uint_eq(lq_renewal_plan_due_ms(&plan), 1880);
+    lq_renewal_plan_renewed(&plan, 1000, 5500, 6480);
+    ck_assert_uint_eq(lq_renewal_plan_due_ms(&plan), 6000);
+    lq_renewal_plan_forget_lease(&plan);
+    ck_assert(!lq_renewal_plan_is_lease_over(&plan, 7000));
 }
 
 LQ_TEST(work_starts_only_with_time_for_a_slow_renewal_and_a_busy_client)

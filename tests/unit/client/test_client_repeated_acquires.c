@@ -164,6 +164,33 @@ LQ_TEST(set_ends_with_its_first_lease)
     ck_assert(lq_core_is_idle(core));
 }
 
+/* In the second run, a resent copy of the renewal is answered. */
+LQ_LOOP_TEST(set_reports_the_unanswered_renewal_of_a_member, 0, 2)
+{
+    struct lq_connection *common;
+    struct lq_frame waiting;
+
+    hold_first(20000);
+    common = live;
+    live = connect_now(100);
+    waiting = expect_acquire("ab", 100);
+    lq_core_tick(core, 1000);
+    ck_assert_int_eq(written(common, 1000).op, 'K');
+    if (_i == 1) {
+        lq_core_lost(core, common, 1000, LQ_WHY_EOF, 0);
+        lq_core_tick(core, 1100);
+        common = connect_now(1100);
+        answer(common, written(common, 1100), 'K', 1100);
+    }
+    answer(live, waiting, 'A', 1200);
+    expect(LOQUET_ACQUIRED, 1200);
+    ck_assert(set->members[0].grant.n_unanswered == 1 && set->members[0].grant.n_stray == 1);
+    ck_assert_uint_eq(set->members[0].grant.sent_ms, _i == 0 ? 0 : 1100);
+    ck_assert_uint_eq(set->members[0].grant.ends_ms, _i == 0 ? 2940 : 4040);
+    ck_assert_uint_eq(outcome.ends_ms, _i == 0 ? 2940 : 3040);
+    ck_assert_uint_eq(set->members[1].grant.n_unanswered, 0);
+}
+
 LQ_LOOP_TEST(failure_awaits_the_releases_briefly, 0, 2)
 {
     struct lq_frame release;

@@ -253,6 +253,20 @@ LQ_LOOP_TEST(long_lease_not_confirmed, 0, 2)
     expect_cleanup_release(NULL, 6019 + LQ_FIRST_LEASE_MS);
 }
 
+LQ_TEST(extension_of_a_long_lease_outlasts_a_short_outage)
+{
+    struct lq_connection *waiting, *connection = long_until_granted(0, &waiting);
+    (void)written(connection, 1020);
+    lq_core_lost(core, connection, 1021, LQ_WHY_EOF, 0);
+    assume_outage();
+    lq_core_lost(core, dial(1021), 1021, LQ_WHY_DIAL, 111);
+    expect_nothing(1021);
+    lq_core_tick(core, 2500);
+    connection = connect_extended(2500);
+    answer(connection, written(connection, 2500), 'K', 2500);
+    expect(LOQUET_ACQUIRED, 2500);
+}
+
 /* Before it acquires a long lease, the client asks the server whether that duration is allowed. If
  * the caller cancels while that question is unanswered, the lock is definitely not acquired. */
 LQ_LOOP_TEST(long_lease_acquire_is_canceled, 0, 3)
