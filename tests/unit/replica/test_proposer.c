@@ -258,6 +258,18 @@ LQ_TEST(unanswered_non_waiting_acquire_disconnects_after_five_seconds)
     ck_assert_int_eq(client->end, LQ_RIG_ABORTED);
 }
 
+LQ_TEST(unanswered_renewal_disconnects_after_ten_seconds)
+{
+    struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
+    lq_nodes_partition(&nodes, 2, true);
+    lq_rig_send_text(client, "K 30 1 key");
+    lq_nodes_advance(&nodes, 9900);
+    ck_assert_int_eq(client->end, LQ_RIG_CONNECTED);
+    lq_nodes_advance(&nodes, 200);
+    LQ_RECEIVES(client, "");
+    ck_assert_int_eq(client->end, LQ_RIG_ABORTED);
+}
+
 /* A lock that is granted after its client has disconnected is released. */
 LQ_TEST(a_grant_after_its_session_was_closed_is_released)
 {

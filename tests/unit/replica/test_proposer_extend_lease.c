@@ -60,4 +60,22 @@ LQ_LOOP_TEST(a_lowered_max_lease_applies_to_a_renewal_with_lease_0, 0, 2)
                  _i == 0 ? "K 1 long; K 2 short" : "F L 2 1 long; K 2 short");
     lq_nodes_advance(&nodes, 20000);
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "long"), 1);
+    restart(1000);
+    check_answer("L 0 1 long", _i == 0 ? "K 1 long" : "F L 2 1 long");
+}
+
+LQ_TEST(a_lease_of_max_lease_can_be_reused_although_it_was_rounded_up)
+{
+    restart(10001);
+    check_answer("S 0 10001 1 7 key", "A 1 7 key");
+    check_answer("L 0 1 key", "K 1 key");
+}
+
+/* Without FAILED frames, the client would take the second response for the first. */
+LQ_TEST(an_old_client_gets_no_response_after_a_refused_renewal)
+{
+    restart(10000);
+    check_answer("A 0 5 7 key", "A 1 7 key");
+    check_answer("K 60 1 key; K 2 1 key", "");
+    ck_assert_int_eq(client->end, LQ_RIG_ABORTED);
 }

@@ -2,9 +2,11 @@
  * contact. There are two situations:
  * - a grant arrives late;
  * - the leader no longer accepts the node's commands. */
+#include "lq_replica_impl.h"
 #include "lq_test.h"
 #include "support/replica_fixture.h"
 
+#include <stdio.h>
 #include <string.h>
 
 static uint64_t n_renewed, n_not_held;
@@ -73,6 +75,11 @@ LQ_TEST(a_confirmed_grant_keeps_its_slot)
     lq_nodes_advance(&nodes, 500);
     LQ_RECEIVES(client, "G 2 7 1 key; J 3 8 0,1 other");
     ck_assert_uint_eq(n_renewed, 2);
+    lq_rig_send_text(client, "Z 9 b1 key"); /* the node's renewal does not protect the grant */
+    lq_nodes_advance(&nodes, 50);
+    lq_rig_send_text(client, "K 30 2 key");
+    lq_nodes_advance(&nodes, 50);
+    LQ_RECEIVES(client, "Z 9 key; N 2 key");
 }
 
 LQ_TEST(a_stale_grant_whose_lease_ended_closes_the_session)
@@ -207,6 +214,37 @@ LQ_TEST(a_stale_renewal_of_a_lost_lock_reports_not_held)
     LQ_RECEIVES(other, "R 1 key");
     LQ_RECEIVES(client, "N 1 key");
     ck_assert_int_eq(client->end, LQ_RIG_CONNECTED);
+}
+
+LQ_TEST(a_stale_renewal_of_a_client_that_left_is_not_repeated)
+{
+    lq_rig_break(renews_late(""));
+    lq_nodes_advance(&nodes, 300);
+    ck_assert_uint_eq(n_renewed, 1);
+}
+
+/* The first renewal took effect, so the client must not hear that it was refused. */
+LQ_TEST(a_stale_renewal_whose_repetition_is_refused_closes_the_session)
+{
+    struct lq_rig_client *client = renews_late("");
+    replica_of(1)->options.limits.lease_ms = 1000;
+    lq_nodes_advance(&nodes, 300);
+    LQ_RECEIVES(client, "");
+    ck_assert_int_eq(client->end, LQ_RIG_ABORTED);
+}
+
+/* The other tokens are enough to share a hash bucket with the renewal. */
+LQ_LOOP_TEST(only_a_request_for_its_token_follows_a_stale_renewal, 0, 2)
+{
+    char more[4096];
+    int len = 0;
+    for (int token = 2; token < 300; token++) {
+        len += snprintf(more + len, sizeof more - (size_t)len, "R %d key; ", token);
+    }
+    (void)snprintf(more + len, sizeof more - (size_t)len, "R %d key", _i == 0 ? 1 : 300);
+    struct lq_rig_client *client = renews_late(more);
+    lq_nodes_advance(&nodes, 300);
+    ck_assert_int_eq(client->end, _i == 0 ? LQ_RIG_ABORTED : LQ_RIG_CONNECTED);
 }
 
 /* The outcome of a renewal reaches the node late. Normally the node then repeats the renewal, to

@@ -122,6 +122,16 @@ LQ_TABLE_TEST(every_node_of_a_slow_cluster_grants_renews_and_releases, slow_clus
     }
 }
 
+LQ_TEST(a_slow_cluster_delivers_no_grant_that_expires_on_its_way)
+{
+    set_round_trips(1200);
+    advance(10000);
+    lq_rig_send_text(client, "A 0 1 7 key");
+    advance(5000);
+    ck_assert_uint_eq(lq_rig_recv_count(client, LQ_OP_ACQUIRE), 0);
+    ck_assert_int_eq(client->end, LQ_RIG_ABORTED);
+}
+
 LQ_TEST(timeouts_that_await_a_commit_grow_with_the_round_trip)
 {
     ck_assert_uint_eq(lq_hub_extra_ms(nodes.nodes[2].hub), 0);
