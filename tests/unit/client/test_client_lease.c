@@ -345,6 +345,29 @@ LQ_LOOP_TEST(renewal_above_a_lowered_max_lease_is_retried_at_once_but_only_once,
     ck_assert_uint_eq(lease.n_failures, 2);
 }
 
+static void record_renewal(void *context, const struct lq_notice *notice)
+{
+    if (notice->lease == &lease) {
+        *(struct lq_notice *)context = *notice;
+    }
+}
+
+LQ_TEST(each_auto_renewal_is_an_event)
+{
+    static struct lq_notice notice;
+    struct lq_connection *connection;
+    lq_core_on_notice(core, record_renewal, &notice);
+    keep(30, 1000);
+    lq_core_tick(core, 11000);
+    connection = connect_level_3(1, true, 11000);
+    refuse(connection, written(connection, 11000), LQ_REASON_RANGE, 11001);
+    ck_assert_int_eq(notice.kind, LOQUET_EVENT_RENEW_FAILED);
+    lq_core_tick(core, 11001);
+    answer(connection, written(connection, 11001), 'K', 11008);
+    ck_assert_int_eq(notice.kind, LOQUET_EVENT_RENEWED);
+    ck_assert(notice.duration_ms == 7 && lease.n_failures == 0);
+}
+
 LQ_TEST(auto_renewal_leaves_a_longer_lease_alone)
 {
     struct lq_connection *connection;

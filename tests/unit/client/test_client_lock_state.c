@@ -8,7 +8,8 @@ static struct lq_lock_state state;
 
 static void setup_hold(void)
 {
-    struct lq_operation_outcome granted = {.token = TOKEN, .owner = OWNER, .sent_ms = 1000};
+    struct lq_operation_outcome granted = {
+        .token = TOKEN, .owner = OWNER, .limit = 1, .sent_ms = 1000};
 
     setup();
     lq_lock_state_init(&state, "key", 3, 0);
@@ -390,6 +391,7 @@ LQ_TEST(early_notice_outlasts_a_manual_renewal)
     lq_lease_early_notice(core, &state.lease, 2001);
     end(LOQUET_RENEWED, 30, 2000, 2001);
     ck_assert_ptr_eq(state.lease.early_notice, watch);
+    ck_assert_int_eq(watch->mode, LQ_WATCH_CHANGES); /* of an exclusive lock */
     lq_core_tick(core, 2001);
     answer(connection, written(connection, 2001), 'K', 2002);
     lq_core_tick(core, 2002);
