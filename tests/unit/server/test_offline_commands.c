@@ -447,7 +447,7 @@ static const struct {
     {SEGMENT, 0, ALL_KEPT "May be lost"},
     {SEGMENT, PAGE_BYTES, "and 0 log entries.\nLost: log entries 13 to at least 20."},
     {SEGMENT, 8192, "and 2 log entries.\nLost: any later entries"},
-    {SEGMENT, SEGMENT_BYTES - 1, ALL_KEPT "Lost: any later entries"},
+    {SEGMENT, SEGMENT_BYTES - 1, ALL_KEPT "May be lost"},
 };
 
 LQ_TABLE_TEST(salvage_reads_around_damage_but_reports_other_errors, read_faults)
