@@ -236,16 +236,12 @@ LQ_TEST(an_operator_raises_the_level_once_all_are_ready)
     ck_assert_uint_gt(first_token(2), LQ_NODES_WALL_US);
 }
 
-/* Until the level is raised, nodes can be downgraded without losing a held lock. Afterwards, the
- * earlier release refuses the disk. */
 /* The raise is in the leader's log, but not applied yet. Node 9 is no member, so it was not asked. */
 LQ_TEST(a_pending_raise_admits_neither_newer_commands_nor_older_peers)
 {
     const struct lq_command who = {
         .type = LQ_COMMAND_WHO, .key_len = 1, .key = (const uint8_t *)"k"};
-    struct lq_message submit = {.kind = LQ_MESSAGE_SUBMIT};
-    struct lq_buffer bytes = {0};
-    struct lq_segment_writer at;
+    struct lq_origin_id origin;
     struct lq_hello hello;
     form_at_1();
     for (uint32_t id = 1; id <= 3; id++) {
@@ -256,21 +252,17 @@ LQ_TEST(a_pending_raise_admits_neither_newer_commands_nor_older_peers)
     hello.from = 9;
     hello.level = 2;
     ck_assert_int_eq(lq_replica_link_up(replica_of(1), &hello), LQ_LINK_OK);
-    at = lq_segment_begin(&bytes, LQ_SEGMENT_ORIGIN,
-                          (struct lq_origin_id){2, lq_nodes_status(&nodes, 2).incarnation}, 1);
-    lq_segment_add(&bytes, &at, &who);
-    submit.term = lq_nodes_status(&nodes, 1).term;
-    submit.bytes = bytes.bytes;
-    submit.len = bytes.len;
+    origin = (struct lq_origin_id){2, lq_nodes_status(&nodes, 2).incarnation};
     ck_assert_int_eq(lq_replica_raise_level(replica_of(1)), LQ_CHANGE_STARTED);
     lq_nodes_advance(&nodes, 1);
-    lq_nodes_deliver(&nodes, 2, 1, &submit);
-    lq_buffer_done(&bytes);
+    ck_assert(offer_segment(2, lq_nodes_status(&nodes, 1).term, new_segment(origin, 1, &who, 1)));
     ck_assert_uint_eq(replica_of(1)->lead.queue_bytes, 0);
     lq_nodes_advance(&nodes, 100);
     ck_assert_uint_eq(nodes.nodes[1].unlinked, 9);
 }
 
+/* Until the level is raised, nodes can be downgraded without losing a held lock. Afterwards, the
+ * earlier release refuses the disk. */
 LQ_TEST(a_downgrade_is_possible_until_the_level_is_raised)
 {
     struct lq_rig_client *client;

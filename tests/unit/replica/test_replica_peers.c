@@ -25,13 +25,6 @@ static uint64_t n_sent(uint32_t id, enum lq_message_kind kind)
 
 /* ---- Links. */
 
-static enum lq_link_verdict link_as(uint32_t id)
-{
-    struct lq_hello hello = lq_replica_hello(replica_of(2), 1);
-    hello.from = id;
-    return lq_replica_link_up(replica_of(1), &hello);
-}
-
 LQ_TEST(a_hello_for_another_node_or_with_the_own_id_is_refused)
 {
     struct lq_hello hello = lq_replica_hello(replica_of(2), 3);
@@ -169,21 +162,11 @@ static bool offer_commands(uint32_t from, uint64_t first_seq, unsigned n, uint8_
     uint8_t key[1000];
     const struct lq_command release = {
         .type = LQ_COMMAND_RELEASE, .token = 1, .key_len = sizeof key, .key = key};
-    struct lq_buffer bytes = {0};
-    struct lq_segment_writer at = lq_segment_begin(&bytes, LQ_SEGMENT_ORIGIN, origin, first_seq);
-    bool is_valid;
+    struct lq_buffer segment;
     memset(key, 'k', sizeof key);
-    for (unsigned i = 0; i < n; i++) {
-        lq_segment_add(&bytes, &at, &release);
-    }
-    bytes.bytes[LQ_SEGMENT_HEADER] ^= type_error;
-    is_valid = lq_nodes_offer(
-        &nodes, from, 1,
-        &(struct lq_message){
-            .kind = LQ_MESSAGE_SUBMIT, .term = status.term, .bytes = bytes.bytes, .len = bytes.len},
-        NULL);
-    lq_buffer_done(&bytes);
-    return is_valid;
+    segment = new_segment(origin, first_seq, &release, n);
+    segment.bytes[LQ_SEGMENT_HEADER] ^= type_error;
+    return offer_segment(from, status.term, segment);
 }
 
 LQ_TEST(malformed_commands_or_those_of_another_node_close_the_link)

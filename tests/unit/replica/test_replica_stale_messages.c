@@ -139,16 +139,8 @@ static void submit(uint32_t from, uint64_t incarnation, uint64_t term)
 {
     const struct lq_command release = {
         .type = LQ_COMMAND_RELEASE, .token = 1, .key_len = 1, .key = (const uint8_t *)"k"};
-    struct lq_buffer bytes = {0};
-    struct lq_segment_writer at =
-        lq_segment_begin(&bytes, LQ_SEGMENT_ORIGIN,
-                         (struct lq_origin_id){.node = from, .incarnation = incarnation}, 1);
-    lq_segment_add(&bytes, &at, &release);
-    lq_nodes_deliver(
-        &nodes, from, 1,
-        &(struct lq_message){
-            .kind = LQ_MESSAGE_SUBMIT, .term = term, .bytes = bytes.bytes, .len = bytes.len});
-    lq_buffer_done(&bytes);
+    const struct lq_origin_id origin = {.node = from, .incarnation = incarnation};
+    ck_assert(offer_segment(from, term, new_segment(origin, 1, &release, 1)));
 }
 
 static void ask(uint32_t from, enum lq_message_kind kind, uint64_t incarnation)
@@ -157,18 +149,10 @@ static void ask(uint32_t from, enum lq_message_kind kind, uint64_t incarnation)
                      &(struct lq_message){.kind = (uint8_t)kind, .incarnation = incarnation});
 }
 
-/* Links node 1 with another node that has node 2's boot. */
-static void link_as(uint32_t id)
-{
-    struct lq_hello hello = lq_replica_hello(replica_of(2), 1);
-    hello.from = id;
-    ck_assert_int_eq(lq_replica_link_up(replica_of(1), &hello), LQ_LINK_OK);
-}
-
 LQ_TEST(stale_commands_and_those_of_a_non_member_take_no_entry)
 {
     const struct lq_replica_status two = lq_nodes_status(&nodes, 2);
-    link_as(9);
+    ck_assert_int_eq(link_as(9), LQ_LINK_OK);
     submit(2, two.incarnation, two.term - 1);
     submit(2, two.incarnation - 1, two.term);
     submit(9, two.incarnation, two.term);
@@ -200,7 +184,7 @@ LQ_TEST(the_commands_of_former_members_overflow_no_array)
         ck_assert_int_eq(lq_replica_change(replica_of(1), LQ_CHANGE_ADD, id, "new:1"),
                          LQ_CHANGE_STARTED);
         lq_nodes_advance(&nodes, 50);
-        link_as(id);
+        ck_assert_int_eq(link_as(id), LQ_LINK_OK);
         ask(id, LQ_MESSAGE_OPEN, two.incarnation);
         lq_nodes_advance(&nodes, 50);
         submit(id, two.incarnation, two.term);

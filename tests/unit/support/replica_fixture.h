@@ -2,6 +2,7 @@
 #ifndef LQ_REPLICA_FIXTURE_H
 #define LQ_REPLICA_FIXTURE_H
 
+#include "lq_entry.h"
 #include "replica_rig.h"
 
 #include <string.h>
@@ -72,6 +73,36 @@ static inline void append_entries(unsigned n)
         lq_rig_send_text(filler, "A 0 60 7 filler");
         lq_nodes_advance(&nodes, 4);
     }
+}
+
+/* Links node 1 with a node of this ID that has node 2's boot. */
+static inline enum lq_link_verdict link_as(uint32_t id)
+{
+    struct lq_hello hello = lq_replica_hello(replica_of(2), 1);
+    hello.from = id;
+    return lq_replica_link_up(replica_of(1), &hello);
+}
+
+/* Returns a segment of `n` copies of a command. */
+static inline struct lq_buffer new_segment(struct lq_origin_id origin, uint64_t first_seq,
+                                           const struct lq_command *command, unsigned n)
+{
+    struct lq_buffer segment = {0};
+    struct lq_segment_writer at = lq_segment_begin(&segment, LQ_SEGMENT_ORIGIN, origin, first_seq);
+    for (unsigned i = 0; i < n; i++) {
+        lq_segment_add(&segment, &at, command);
+    }
+    return segment;
+}
+
+/* Submits a segment to node 1, and frees it. Returns false if the message is invalid. */
+static inline bool offer_segment(uint32_t from, uint64_t term, struct lq_buffer segment)
+{
+    const struct lq_message message = {
+        .kind = LQ_MESSAGE_SUBMIT, .term = term, .bytes = segment.bytes, .len = segment.len};
+    bool is_valid = lq_nodes_offer(&nodes, from, 1, &message, NULL);
+    lq_buffer_done(&segment);
+    return is_valid;
 }
 
 static inline void assert_contains(const char *text, const char *part)
