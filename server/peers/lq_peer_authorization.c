@@ -136,7 +136,8 @@ static bool has_related_uri(const char *own, const char *names)
     len = (size_t)(slash + 1 - start);
     for (const char *name = names; *name != '\0'; name += strspn(name, " ")) {
         if (strncmp(name, start, len) == 0 &&
-            (is_group || differs_only_in_digits(name + len, slash + 1))) {
+            (is_group ? name[len + strcspn(name + len, "/ ")] != '/'
+                      : differs_only_in_digits(name + len, slash + 1))) {
             return true;
         }
         name += strcspn(name, " ");

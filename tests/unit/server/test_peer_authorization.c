@@ -99,6 +99,7 @@ static void setup(void)
                                     .peer = &peers[i],
                                     .state = LQ_CONN_UP,
                                     .stream.tls = &certificates[i]};
+        lq_outqueue_init(&conns[i].out);
         lq_list_append(&node1.peers, &peers[i].in_peers);
     }
 }
@@ -156,6 +157,20 @@ LQ_TEST(an_unlisted_node_keeps_its_link_only_while_it_is_the_leader)
     ck_assert(peers[2].link != NULL && peers[3].link != NULL && peers[4].link == NULL);
 }
 
+LQ_TEST(only_links_that_the_member_list_never_confirmed_are_checked_again)
+{
+    struct lq_members moved = {0};
+    add(&moved, 1, "n1:1");
+    add(&moved, 2, "elsewhere:1");
+    add(&moved, 3, "elsewhere:2");
+    conns[4].stream.tls = NULL;
+    lq_peer_authorization_set_members(&node1, &node1.members);
+    conns[3].is_verified = false;
+    lq_peer_authorization_set_members(&node1, &moved);
+    ck_assert(peers[2].link != NULL && peers[3].link == NULL && peers[4].link != NULL);
+    lq_peer_authorization_set_members(&node1, &moved); /* A peer may have no link. */
+}
+
 LQ_TEST(a_ca_for_nodes_only_vouches_for_unknown_ids_only)
 {
     strcpy(tls.config.peer_ca, "ca.pem");
@@ -192,7 +207,90 @@ LQ_TABLE_TEST(a_node_without_a_leader_accepts_a_plausible_member, first_contacts
                       first_contacts[_i].is_accepted ? 0 : LQ_REFUSAL_WRONG_NODE);
 }
 
+static const struct {
+    const char *own, *names;
+    bool is_accepted;
+} uris[] = {
+    {"x spiffe://a/loquet/new y/z", "spiffe://b/ui spiffe://a/loquet/old n7", true},
+    {"spiffe://a/loquet/new", "spiffe://a/loquet/clients/billing n7", false},
+    {"spiffe://a/loquet/new", "spiffe://a/loquet/old spiffe://b/ui n7", true},
+    {"spiffe://a/loquet/new", "spiffe://a/loquet-ui/old n7", false},
+    {"spiffe://a/loquet/new", "spiffe://b/loquet/new n7", false},
+    {"spiffe://a/loquet/new", "other://a/loquet/new n7", false},
+    {"spiffe://a/loquet/new", "https://b/?spiffe://a/loquet/old n7", false},
+    {"spiffe://a/loquet/new", "n7", false},
+    {"spiffe://a/10-loquet-10 n1", "spiffe://a/2-loquet-2 n7", true},
+    {"spiffe://a/loquet", "spiffe://a/loquet2 n7", true},
+    {"spiffe://a/loquet", "spiffe://a/logger n7", false},
+    {"spiffe://a/loquet", "spiffe://a/loquet-ui n7", false},
+    {"spiffe://a/loquet-ui", "spiffe://a/loquet n7", false},
+    {"spiffe://a/loquet", "spiffe://a/loquet/ui n7", false},
+    {"spiffe://a/loquet", "spiffe://a2/loquet n7", false},
+    {"spiffe://a/ns/b/sa/loquet", "spiffe://a/ns/b/sa/loquet n7", true},
+    {"spiffe://a/ns/b/sa/loquet", "spiffe://a/ns/b/sa/billing n7", false},
+    {"spiffe://a/usa/new", "spiffe://a/usa/old n7", true},
+    {"spiffe://a/sb/new", "spiffe://a/sb/old n7", true},
+    {"urn://n1", "urn://billing n7", false},
+    {"n1", "n7", true},
+    {"n1", "spiffe://a/billing n7", false},
+};
+
+LQ_TABLE_TEST(a_joining_node_accepts_only_uris_that_resemble_its_own, uris)
+{
+    (void)snprintf(trust.names, sizeof trust.names, "%s", uris[_i].own);
+    node1.members.n = 0;
+    ck_assert_uint_eq(refusal(uris[_i].names, NEW),
+                      uris[_i].is_accepted ? 0 : LQ_REFUSAL_WRONG_NODE);
+}
+
 /* ---- Announcements. */
+
+static const struct {
+    const char *address; /* of the third member, if there is one */
+    uint32_t node;
+    bool is_old, is_broken, is_new, is_sent;
+} changes[] = {
+    {"n3:1", .node = 3},
+    {"n3:2", .node = 3, .is_sent = true},
+    {"n3:1", .node = NEW, .is_sent = true},
+    {NULL, .is_sent = true},
+    {NULL, .is_old = true},
+    {NULL, .is_broken = true},
+    {NULL, .is_new = true}, /* The peer may still refuse the link. */
+};
+
+LQ_TABLE_TEST(a_changed_member_list_is_announced_to_peers_that_can_read_it, changes)
+{
+    struct lq_members members = {0};
+    struct lq_view sent;
+    add(&members, 1, "n1:1");
+    add(&members, 2, "n2:1");
+    if (changes[_i].address != NULL) {
+        add(&members, changes[_i].node, changes[_i].address);
+    }
+    conns[2].hello.level = changes[_i].is_old ? LQ_LEVEL_ANNOUNCEMENTS - 1 : LQ_LEVEL_ANNOUNCEMENTS;
+    conns[2].is_broken = changes[_i].is_broken;
+    conns[2].has_messages = !changes[_i].is_new;
+    lq_peer_authorization_set_members(&node1, &members);
+    ck_assert_uint_eq(lq_outqueue_views(&conns[2].out, &sent, 1), changes[_i].is_sent);
+    if (changes[_i].is_sent) {
+        size_t len = sent.len - LQ_MESSAGE_LEN_BYTES;
+        ck_assert_mem_eq(sent.bytes, ((const uint8_t[]){0, 0, 0, (uint8_t)len}),
+                         LQ_MESSAGE_LEN_BYTES);
+        ck_assert(lq_peer_authorization_receive(&conns[3], sent.bytes + LQ_MESSAGE_LEN_BYTES, len));
+        ck_assert_uint_eq(peers[3].announced.n, members.n);
+    }
+}
+
+LQ_TEST(nothing_is_announced_without_tls_or_members)
+{
+    conns[2].hello.level = conns[3].hello.level = LQ_LEVEL_ANNOUNCEMENTS;
+    conns[2].stream.tls = NULL;
+    lq_peer_authorization_announce(&conns[2]);
+    node1.members.n = 0;
+    lq_peer_authorization_announce(&conns[3]);
+    ck_assert(conns[2].out.len == 0 && conns[3].out.len == 0);
+}
 
 /* Delivers a frame that lists node NEW, less its last `n_cut` bytes. Returns whether it was consumed.
  */
@@ -231,6 +329,15 @@ LQ_TABLE_TEST(the_leader_vouches_for_a_node_or_else_a_verified_member, announcem
     ck_assert_uint_eq(refusal("n9", NEW), announcements[_i].counts ? 0 : LQ_REFUSAL_WRONG_NODE);
     ck_assert_uint_eq(refusal("other", NEW), LQ_REFUSAL_WRONG_NODE);
     ck_assert_uint_eq(refusal("n9", 2), LQ_REFUSAL_WRONG_HOST);
+}
+
+LQ_TEST(the_announcement_of_an_unverified_leader_outlasts_its_leadership)
+{
+    ck_assert(announce(2, "LQNM", 0));
+    leader = 2;
+    ck_assert_uint_eq(refusal("n9", NEW), 0);
+    leader = 0;
+    ck_assert_uint_eq(refusal("n9", NEW), 0);
 }
 
 LQ_TEST(only_a_valid_announcement_over_tls_counts)
