@@ -14,15 +14,17 @@ const os = require('node:os');
 const test = require('node:test');
 const { setTimeout } = require('node:timers');
 const { Client } = require('..');
+const { asyncDispose } = require('../lib/lease');
 const { Op, PROBE, REQUESTS, RESPONSES, Reason, encode } = require('../lib/wire');
 
 const SILENCE = Symbol('silence');
 const RESET = Symbol('reset');
+const UNKNOWN_REASON = 99;
 
 /** How long a lease that has just begun is relied on. NTP may slow the clock by 10%. */
 const trusted = (lease) => 0.9 * lease - Math.min(lease / 10, 1000);
 
-/** A connection to a server that grants everything, and answers renewals by the script of `world`. */
+/** A connection to a server that grants everything, and answers renewals and releases by the scripts of `world`. */
 class Socket extends EventEmitter {
   constructor(world) {
     super();
@@ -52,8 +54,17 @@ class Socket extends EventEmitter {
     const { world } = this;
     const respond = (frame) => this.#emitSoon('data', encode({ id, text, ...frame }, RESPONSES));
     if (id === PROBE) respond({ op: Op.INFO, level: world.level, ready: 1 });
-    if (op === Op.PING || op === Op.RELEASE) respond({ op });
-    if (op === Op.RELEASE) world.releases++;
+    const play = (script) => {
+      const item = script.length > 1 ? script.shift() : script[0];
+      if (item === RESET) this.#emitSoon('end');
+      else if (typeof item === 'number') respond({ op: Op.FAILED, failed: op.charCodeAt(0), reason: item });
+      else if (item !== SILENCE) respond({ op: item });
+    };
+    if (op === Op.PING) respond({ op });
+    if (op === Op.RELEASE) {
+      world.releases++;
+      play(world.releaseScript ?? [op]);
+    }
     if ('AS'.includes(op)) setTimeout(() => respond({ op: Op.ACQUIRE, token: 1n }), world.delay);
     if (!'KLX'.includes(op)) return;
     world.ops += op;
@@ -61,10 +72,7 @@ class Socket extends EventEmitter {
     world.times.push(Math.round((clocks.uptime - world.began) / 100) / 10);
     assert.ok(world.sent.length < 5000, 'the client renews without a pause');
     world.confirm = (response = Op.RENEW) => respond({ op: response });
-    const item = world.script.length > 1 ? world.script.shift() : world.script[0];
-    if (item === RESET) this.#emitSoon('end');
-    else if (typeof item === 'number') respond({ op: Op.FAILED, failed: op.charCodeAt(0), reason: item });
-    else if (item !== SILENCE) world.confirm(item);
+    play(world.script);
   }
 }
 
@@ -226,6 +234,19 @@ test('a release ends the retries of a renewal, and is no loss', async (t) => {
   }
 });
 
+test('disposal reports a loss only if no earlier attempt may have released the lock', async (t) => {
+  for (const [first, releases, disposal] of [
+    ['N', [], 'LOQUET_LOST'], ['N', [false], 'LOQUET_LOST'], [RESET, [], 'ok'], [RESET, [true], 'ok'], [SILENCE, [], 'ok'],
+    [SILENCE, ['LOQUET_UNKNOWN'], 'ok'], [SILENCE, ['LOQUET_UNKNOWN', true], 'ok'],
+  ]) {
+    const world = await hold(t, [], { renew: false });
+    world.releaseScript = [first, 'N'];
+    const settle = async (promise) => (await Promise.all([call(promise), run(5100)]))[0].result;
+    for (const expected of releases) assert.equal(await settle(world.lock.release()), expected);
+    assert.equal(await settle(world.lock[asyncDispose]()), disposal);
+  }
+});
+
 test('the lease or the maximum hold time ends a lock, whichever is first', async (t) => {
   for (const [maxHold, why] of [[20_000, /maximum hold time/], [40_000, /expired without renewal$/]]) {
     const { lock } = await hold(t, [], { renew: false, maxHold });
@@ -352,6 +373,37 @@ test('an unanswered renewal from before the level was raised is not forgotten', 
   world.level = 3;
   await Promise.all([world.lock.renew({ lease: 20_000 }), run(1000)]);
   assert.deepEqual([(await world.renew(60_000)).result, world.ops], ['LOQUET_UNKNOWN', 'KXKX']);
+});
+
+test('a late attempt still counts after all servers have refused its hedges', async (t) => {
+  for (const [isAnswered, result] of [[true, 'ok'], [false, 'LOQUET_UNKNOWN']]) {
+    const world = await hold(t, [SILENCE, UNKNOWN_REASON], { level: 3, servers: 2, renew: false });
+    const renewal = await world.renew();
+    const { confirm } = world;
+    await run(4900);
+    assert.deepEqual([world.sent.length, renewal.result], [3, undefined]);
+    if (isAnswered) confirm();
+    await run(isAnswered ? 0 : 200);
+    assert.equal(renewal.result, result);
+  }
+});
+
+for (const [ms, hedgedAt] of [[3000, 14.5], [6000, 16.6]]) {
+  test(`a stall delays a hedge, unless it takes a third of the time left (${ms} ms)`, async (t) => {
+    const { times } = await hold(t, [SILENCE], { level: 3, servers: 2 });
+    await run(10_600);
+    stall(ms);
+    await run(2000);
+    assert.deepEqual(times.slice(0, 2), [10, hedgedAt]);
+  });
+}
+
+test('a server gets a moment to respond after a stall that follows the request', async (t) => {
+  const world = await hold(t, [SILENCE], { level: 3, servers: 2, renew: false });
+  await world.renew();
+  stall(2000);
+  await run(0);
+  assert.equal(world.sent.length, 1);
 });
 
 test('a slow server is left early once it ignores a ping', async (t) => {

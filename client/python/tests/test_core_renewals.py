@@ -367,6 +367,29 @@ class Hedges(Renewals):
         self.confirm()
         self.assert_renews(lease, 60)  # The other attempt is extend-only.
 
+    def test_a_late_attempt_still_counts_after_the_last_one_was_refused(self):
+        self.start(SILENCE, wire.F_NO_LEADER, "K", level=3, servers=2)
+        operation = self.acquire(lease=600)  # This begins with a renewal, which checks that the lease is allowed.
+        self.wait(0.1)
+        confirm = self.confirm
+        self.run_until(4)
+        self.assertEqual((len(self.renewals), operation.done), (2, False))
+        confirm("N")
+        self.wait(0.1)
+        self.assertEqual((operation.done, operation.error), (True, None))
+
+    def test_a_refusal_ends_a_single_round_at_once_if_no_attempt_is_in_flight(self):
+        self.start(wire.F_NO_LEADER, level=3)
+        operation = self.acquire(lease=600)
+        self.wait(0.1)
+        self.assertIsInstance(operation.error, loquet.Unavailable)
+
+    def test_a_failed_hedge_of_a_renewal_is_repeated_without_waiting_for_the_late_attempt(self):
+        self.start(SILENCE, RESET, "K", level=3, servers=3)
+        lease = self.take()
+        self.run_until(12)
+        self.assertGreater(lease.held_until(), 40)
+
     def test_a_renewal_that_shortens_is_not_repeated(self):
         self.start("X", SILENCE, level=3, servers=2)
         renewal = self.renew(self.take(), 20)
