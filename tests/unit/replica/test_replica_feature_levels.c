@@ -340,26 +340,13 @@ static void put_long_segment(struct lq_buffer *out, uint64_t incarnation)
 
 LQ_TEST(a_leader_rejects_commands_of_a_higher_level)
 {
-    struct lq_buffer segment, body;
-    struct lq_replica_status status;
+    struct lq_buffer segment = {0};
     form_at_1();
     install(1, 0);
     install(2, 0);
     lq_nodes_lead(&nodes, 1);
-    status = lq_nodes_status(&nodes, 1);
-    lq_buffer_init(&segment);
-    lq_buffer_init(&body);
     put_long_segment(&segment, lq_nodes_status(&nodes, 3).incarnation);
-    lq_message_put(&body,
-                   &(struct lq_message){.kind = LQ_MESSAGE_SUBMIT,
-                                        .term = status.term,
-                                        .bytes = segment.bytes,
-                                        .len = segment.len},
-                   NULL, NULL);
-    ck_assert(!lq_replica_receive(leader_replica(), 3, body.bytes + LQ_MESSAGE_LEN_BYTES,
-                                  body.len - LQ_MESSAGE_LEN_BYTES, lq_nodes_local_ms(&nodes, 1)));
-    lq_buffer_done(&segment);
-    lq_buffer_done(&body);
+    ck_assert(!offer_segment(3, lq_nodes_status(&nodes, 1).term, segment));
 }
 
 LQ_LOOP_TEST(an_entry_that_needs_a_higher_level_is_not_applied, 0, 2)
