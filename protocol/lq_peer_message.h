@@ -25,7 +25,8 @@
  *     VOTE_RESULT    term u64, flags u8 (1: pre-vote, 2: granted)
  *     APPEND         term u64, prev_index u64, prev_term u64, commit u64, entries u32,
  *                    then each: term u64, check u64, type u8, len u32, bytes
- *     APPEND_RESULT  term u64, rejected u64, last_index u64
+ *     APPEND_RESULT  term u64, rejected u64, last_index u64; a leader sends it for its own
+ *                    writes (docs/decisions/0053-early-commits.md)
  *     TIMEOUT_NOW    term u64, last_index u64, last_term u64
  *     OPEN           incarnation u64
  *     CLOSE          incarnation u64

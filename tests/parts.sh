@@ -104,7 +104,7 @@ build() {
         ;;
     fuzz) targets=(--target lq_fuzz) ;;
     planted) targets=(--target loquetd lq_users lqfaults) ;;
-    *mutants) targets=(--target loquet_sim test_table_model test_client_random) ;;
+    *mutants) targets=(--target loquet_sim test_table_model test_engine_early_commit test_client_random) ;;
     esac
     # A new directory gets Ninja and lld, which are cheaper for hundreds of small programs. The release build stays as users make it.
     [ "$1" = release ] || export CMAKE_GENERATOR=Ninja LDFLAGS="${LDFLAGS:-} -fuse-ld=lld"
@@ -283,19 +283,27 @@ sim_detects() {
     echo "seed $seed: $why"
 }
 
-# model_detects NUMBER: with that mutant, the lock table must differ from the reference model.
-model_detects() {
+# test_detects PROGRAM NUMBER: with that mutant, the test program must fail an assertion.
+test_detects() {
     local found
-    found=$(env -u LQ_REPORTS LQ_PLANT="$1" "$builds/planted/tests/sim/test_table_model" 2>&1) && return 1
-    grep -m 1 'assertion failed: ' <<<"$found"
+    found=$(env -u LQ_REPORTS LQ_PLANT="$2" "$builds/planted/tests/$1" 2>&1) && return 1
+    grep -m 1 -E 'assertion failed: |:[0-9]+:F:' <<<"$found"
+}
+
+# sim_or_unit_detects NUMBER: a unit test stands in for the simulator where a mutant needs a history that it rarely or never plays.
+sim_or_unit_detects() {
+    case $1 in
+    71 | 73) test_detects unit/test_engine_early_commit "$1" ;;
+    *) sim_detects "$1" ;;
+    esac
 }
 
 sim_planted() {
     local number status=0
     default_to SIM_SEEDS 5000
-    each_mutant sim sim_detects || status=1
+    each_mutant sim sim_or_unit_detects || status=1
     for number in 53 54 58 59 60 61 62; do # the mutants of pools
-        test_case "reference model ($number)" model_detects "$number" || status=1
+        test_case "reference model ($number)" test_detects sim/test_table_model "$number" || status=1
     done
     return $status
 }

@@ -457,6 +457,10 @@ bool lq_lead_close_origin(struct lq_replica *replica, struct lq_origin_id id);
 /* Returns how many commands of `origin` the leader has accepted but not yet applied. */
 uint64_t lq_lead_unapplied_commands(const struct lq_replica *replica,
                                     const struct lq_origin_state *origin);
+
+/* Returns whether `origin` has waiters or unapplied commands, which may add waiters. */
+bool lq_lead_owes_outcomes(const struct lq_replica *replica, const struct lq_origin_state *origin);
+
 /* Queues a quarantine command. Returns false if it is already queued or cannot be queued now. */
 bool lq_lead_queue_quarantine(struct lq_replica *replica, enum lq_quarantine_action action);
 void lq_lead_applied(struct lq_replica *replica);

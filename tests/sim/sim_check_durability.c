@@ -16,12 +16,22 @@ static bool is_on_disk(const struct sim_raft_state *state, uint64_t term, uint64
                                     : state->disk_term > term;
 }
 
+static void record_disk(const struct sim_node *node, struct sim_raft_state *state,
+                        const struct lq_journal_tail *tail)
+{
+    state->disk_term = tail->term;
+    state->disk_vote = tail->vote;
+    if (tail->last.term == tail->term) {
+        sim_hash_table_put(&node->sim->invariants.stored_in_term,
+                           sim_term_and_node(tail->term, node->id), (uint32_t)tail->last.index);
+    }
+}
+
 void sim_invariants_written(const struct sim_node *node)
 {
     struct sim_raft_state *state = sim_invariants_state(node);
     if (state != NULL) {
-        state->disk_term = node->replica->store.journal.placed.term;
-        state->disk_vote = node->replica->store.journal.placed.vote;
+        record_disk(node, state, &node->replica->store.journal.placed);
     }
 }
 
@@ -38,7 +48,7 @@ static void check_durable_vote(const struct sim_node *node, uint64_t term, uint3
 static void check_one_vote(const struct sim_node *node, uint64_t term, uint32_t vote)
 {
     struct sim_hash_table *votes = &node->sim->invariants.votes;
-    uint64_t key = term * (SIM_NODES_MAX + 1) + node->id;
+    uint64_t key = sim_term_and_node(term, node->id);
     uint32_t earlier = sim_hash_table_get(votes, key);
     if (earlier == SIM_HASH_TABLE_NONE) {
         sim_hash_table_put(votes, key, vote);
@@ -97,8 +107,8 @@ void sim_invariants_recovered(const struct sim_node *node, const struct lq_recov
         return;
     }
     before = *state;
-    *state = (struct sim_raft_state){
-        .term = tail->term, .disk_term = tail->term, .disk_vote = tail->vote};
+    *state = (struct sim_raft_state){.term = tail->term};
+    record_disk(node, state, tail);
     if (!sim_node_is_damaged(node)) {
         check_recovery(node, &before, recovery);
     }

@@ -13,6 +13,7 @@ void sim_invariants_done(struct sim_invariants *invariants)
     sim_hash_table_done(&invariants->entries);
     sim_hash_table_done(&invariants->entry_terms);
     sim_hash_table_done(&invariants->commit_terms);
+    sim_hash_table_done(&invariants->stored_in_term);
 }
 
 struct sim_raft_state *sim_invariants_state(const struct sim_node *node)
@@ -40,6 +41,30 @@ static uint64_t voters_of(const struct lq_members *members)
 
 /* ---- Committed entries. */
 
+/* Checks a follower that is the first to commit `entry`. Copies on a quorum's disks are not enough:
+ * a node that stored the entry in a later term may have voted for a leader that lacks it. */
+static void check_early_commit(const struct sim_node *node, const struct sim_raft_state *before,
+                               struct lq_raftlog_point entry)
+{
+    const struct sim_invariants *all = &node->sim->invariants;
+    const char *fault = NULL;
+    int n_stored = 0;
+    for (uint32_t id = 1; id <= SIM_NODES_MAX; id++) {
+        uint32_t last = sim_hash_table_get(&all->stored_in_term, sim_term_and_node(entry.term, id));
+        n_stored +=
+            (before->voters >> id & 1) && last != SIM_HASH_TABLE_NONE && last >= entry.index;
+    }
+    if (before->members_index > all->commit) {
+        fault = "its configuration is not committed";
+    } else if (2 * n_stored <= __builtin_popcountll(before->voters)) {
+        fault = "no quorum stored it during its term";
+    }
+    if (fault != NULL) {
+        sim_fail(node->sim, "early commit: node %u commits entry %" PRIu64 ", but %s", node->id,
+                 entry.index, fault);
+    }
+}
+
 /* Checks and records a commit index that no node has reached before. A leader that commits its own
  * removal has already stepped down. */
 static void check_commit_rule(const struct sim_node *node, const struct sim_raft_state *before,
@@ -49,12 +74,12 @@ static void check_commit_rule(const struct sim_node *node, const struct sim_raft
     const struct lq_replica *replica = node->replica;
     uint64_t term = lq_engine_term(replica->engine);
     bool is_sole_voter = voters_of(lq_engine_members(replica->engine)) == UINT64_C(1) << node->id;
-    bool is_own_entry = before->is_leader && term_at(replica, commit) == term;
-    if (commit > 1 && !is_sole_voter && !is_own_entry) {
-        sim_fail(node->sim,
-                 "commit rule: node %u commits entry %" PRIu64
-                 ", but does not lead that entry's term",
+    bool needs_quorum = commit > 1 && !is_sole_voter;
+    if (needs_quorum && term_at(replica, commit) != term) {
+        sim_fail(node->sim, "commit rule: node %u commits entry %" PRIu64 " of an earlier term",
                  node->id, commit);
+    } else if (needs_quorum && !before->is_leader) {
+        check_early_commit(node, before, (struct lq_raftlog_point){commit, term});
     }
     while (all->commit < commit) {
         all->commit++;

@@ -471,6 +471,16 @@ static void inject_corrupt_state(struct sim *sim)
     lq_outcomes_done(&outcomes);
 }
 
+/* A real leader does this only after 16 node ids in one term, or if libraft refuses an entry. It
+ * excuses no delay, so the checks are not told. */
+static void inject_cursors(struct sim *sim)
+{
+    uint32_t leader = sim_leader(sim);
+    if (leader != 0) {
+        sim->nodes[leader].drops_cursors = true;
+    }
+}
+
 /* ---- Admin commands. */
 
 static void inject_members(struct sim *sim)
@@ -552,6 +562,7 @@ static const struct {
     [SIM_FAULT_OUTRUN] = {"outrun", inject_outrun, 8000},
     [SIM_FAULT_DISK_SLOW] = {"slow", inject_slow, 12000},
     [SIM_FAULT_ADMIN] = {"admin", inject_admin, 2000},
+    [SIM_FAULT_CURSORS] = {"cursors", inject_cursors, 8000},
 };
 
 const char *sim_faults_name(enum sim_fault fault)
@@ -643,6 +654,7 @@ void sim_faults_end(struct sim *sim)
         node->effects_until_crash = 0;
         node->crashes_while_writing = false;
         node->crashes_after_votes = 0;
+        node->drops_cursors = false;
         node->disk.is_full = false;
         sim_disk_stall(&node->disk, sim->now_us);
         sim_node_resume(node);

@@ -31,6 +31,7 @@ enum sim_fault {
     SIM_FAULT_OUTRUN, /* a follower misses so many entries in a second that it needs a snapshot */
     SIM_FAULT_DISK_SLOW, /* syncs take up to 2 s on some or all disks */
     SIM_FAULT_ADMIN, /* a node is dead, frozen, full or hung, and an admin command is aimed at it */
+    SIM_FAULT_CURSORS, /* the leader forgets which commands it has accepted */
     SIM_N_FAULTS,
 };
 

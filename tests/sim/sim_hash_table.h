@@ -1,4 +1,4 @@
-/* A small insert-only hash table from integers to integers. It has no iteration, so hash order
+/* A small hash table from integers to integers, without removal. It has no iteration, so hash order
  * cannot affect a run. */
 #ifndef SIM_HASH_TABLE_H
 #define SIM_HASH_TABLE_H
@@ -44,7 +44,7 @@ static inline uint32_t sim_hash_table_get(const struct sim_hash_table *index, ui
     return index->n_slots == 0 ? SIM_HASH_TABLE_NONE : sim_hash_table_slot(index, key)->value - 1;
 }
 
-/* Inserts `key`, which must not be present yet. `value` must be less than SIM_HASH_TABLE_NONE. */
+/* Inserts `key`, or replaces its value. `value` must be less than SIM_HASH_TABLE_NONE. */
 static inline void sim_hash_table_put(struct sim_hash_table *index, uint64_t key, uint32_t value)
 {
     if (4 * index->count >= 3 * index->n_slots) {
@@ -58,8 +58,9 @@ static inline void sim_hash_table_put(struct sim_hash_table *index, uint64_t key
         }
         sim_hash_table_done(&old);
     }
-    *sim_hash_table_slot(index, key) = (struct sim_hash_table_slot){key, value + 1};
-    index->count++;
+    struct sim_hash_table_slot *slot = sim_hash_table_slot(index, key);
+    index->count += slot->value == 0;
+    *slot = (struct sim_hash_table_slot){key, value + 1};
 }
 
 #endif

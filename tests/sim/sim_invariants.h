@@ -30,6 +30,8 @@ struct sim_invariants {
     uint64_t commit; /* the highest commit index of any node so far */
     /* By index, up to `commit`: the entry's term, and the term in which it was committed. */
     struct sim_hash_table entry_terms, commit_terms;
+    /* By term and node: the last entry of that term that its disk had before any later term. */
+    struct sim_hash_table stored_in_term;
 };
 
 void sim_invariants_done(struct sim_invariants *invariants);
@@ -49,6 +51,11 @@ void sim_invariants_sent(const struct sim_node *node, uint32_t to, const uint8_t
 struct sim_raft_state *sim_invariants_state(const struct sim_node *node);
 
 void sim_invariants_check_durability(const struct sim_node *node);
+
+static inline uint64_t sim_term_and_node(uint64_t term, uint32_t node)
+{
+    return term * (SIM_NODES_MAX + 1) + node;
+}
 
 /* Returns whether `log` has the entry, or has discarded that index for a snapshot. */
 static inline bool sim_log_covers(const struct lq_raftlog *log, struct lq_raftlog_point entry)

@@ -78,6 +78,7 @@ struct sim_node {
     unsigned effects_until_crash;
     /* the node will crash in the middle of a disk operation, leaving it partly done */
     bool crashes_while_writing;
+    bool drops_cursors; /* SIM_FAULT_CURSORS is pending */
     /* the node will crash after each of its next `crashes_after_votes` Raft votes */
     unsigned crashes_after_votes;
     /* number of event loop iterations in a row that had no input and ended with the next deadline

@@ -7,6 +7,7 @@
 
 #include "lq_mem.h"
 #include "lq_peer_message.h"
+#include "lq_replica_state.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -61,6 +62,20 @@ static void handle_disk(struct sim_node *node, const struct sim_input *input)
     }
 }
 
+/* Waits for the worst moment: a cursor is about to be rebuilt, and a follower may commit early. */
+static void try_to_drop_cursors(struct sim_node *node, const struct sim_input *input)
+{
+    const struct lq_engine *engine = node->replica->engine;
+    struct lq_message message;
+    if (lq_message_decode(input->bytes, input->len, &message) &&
+        message.kind == LQ_MESSAGE_SUBMIT &&
+        lq_engine_last_stored(engine) > lq_engine_commit(engine)) {
+        sim_trace(node->sim, "%u   drops its cursors", node->id);
+        node->replica->lead.n_cursors = 0;
+        node->drops_cursors = false;
+    }
+}
+
 static void handle_message(struct sim_node *node, const struct sim_input *input)
 {
     struct sim *sim = node->sim;
@@ -71,6 +86,9 @@ static void handle_message(struct sim_node *node, const struct sim_input *input)
     if (sim_is_traced(sim) && sim_network_describe(input->bytes, input->len, text, sizeof text)) {
         sim_trace(sim, "%u <- %u  %s%s", node->id, input->peer, text,
                   input->flag ? " (corrupted)" : "");
+    }
+    if (node->drops_cursors) {
+        try_to_drop_cursors(node, input);
     }
     if (!lq_replica_receive(node->replica, input->peer, input->bytes, input->len, node->now_ms)) {
         if (!input->flag) {

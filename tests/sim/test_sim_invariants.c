@@ -104,11 +104,40 @@ LQ_TEST(two_entries_with_one_index_and_term)
     fails(follower, "log matching:");
 }
 
-LQ_TEST(a_follower_commits_first)
+/* Completes a write of the next entry, with `disk_term` as the node's term. */
+static void store_next(const struct sim_node *node, uint64_t disk_term)
+{
+    node->replica->store.journal.placed =
+        (struct lq_journal_tail){.term = disk_term, .last = {.index = last + 1, .term = term}};
+    sim_invariants_written(node);
+}
+
+static void commit_next_at_follower(void)
 {
     append(follower, term, 0);
+    store_next(follower, term);
     follower->replica->engine->commit++;
-    fails(follower, "commit rule:");
+}
+
+LQ_TEST(a_follower_commits_what_only_it_has_stored)
+{
+    commit_next_at_follower();
+    fails(follower, "no quorum stored it during its term");
+}
+
+LQ_TEST(a_follower_counts_a_copy_from_a_later_term)
+{
+    store_next(leader, term + 1);
+    commit_next_at_follower();
+    fails(follower, "no quorum stored it during its term");
+}
+
+LQ_TEST(a_follower_commits_a_configuration)
+{
+    store_next(leader, term);
+    commit_next_at_follower();
+    sim->invariants.nodes[follower->id].members_index = last + 1;
+    fails(follower, "its configuration is not committed");
 }
 
 LQ_TEST(a_leader_commits_an_entry_of_an_earlier_term)

@@ -154,10 +154,20 @@ static enum lq_libraft_memory array_memory(const struct lq_engine_given *given)
     return given->checks == NULL ? LQ_LIBRAFT_SUBMITTED_ARRAY : LQ_LIBRAFT_RECEIVED_ARRAY;
 }
 
+static void free_entries(struct lq_engine *engine, const struct raft_update *update)
+{
+    void *batch = update->entries.n > 0 ? update->entries.batch[0].batch : NULL;
+    if (batch != engine->borrowed) {
+        raft_free(batch);
+    }
+    if (engine->ownership.caller_frees[array_memory(&engine->given)]) {
+        raft_free(update->entries.batch);
+    }
+}
+
 static void store_entries(struct lq_engine *engine, const struct raft_update *update)
 {
     uint64_t index = update->entries.index;
-    void *batch = update->entries.n > 0 ? update->entries.batch[0].batch : NULL;
     LQ_CHECK(index > engine->log->base.index);
     if (index <= lq_raftlog_last(engine->log).index) {
         lq_raftlog_truncate(engine->log, index);
@@ -170,12 +180,7 @@ static void store_entries(struct lq_engine *engine, const struct raft_update *up
         }
         store_entry(engine, entry, index + i);
     }
-    if (batch != engine->borrowed) {
-        raft_free(batch);
-    }
-    if (engine->ownership.caller_frees[array_memory(&engine->given)]) {
-        raft_free(update->entries.batch);
-    }
+    free_entries(engine, update);
     engine->callbacks.on_entries(engine->callbacks.context, index);
 }
 
@@ -193,6 +198,12 @@ static void begin_install(struct lq_engine *engine, const struct raft_update *up
 static void handle_update(struct lq_engine *engine, const struct raft_update *update)
 {
     struct lq_engine_callbacks *callbacks = &engine->callbacks;
+    if ((update->flags & RAFT_UPDATE_ENTRIES) && update->entries.index <= engine->commit) {
+        /* libraft refuses this only up to its own commit index. */
+        lq_engine_fail(engine, "raft", "the leader's log conflicts with a committed entry");
+        free_entries(engine, update);
+        return;
+    }
     if (update->flags & RAFT_UPDATE_STATE) {
         lq_engine_reset_peers(engine);
     }
@@ -349,7 +360,9 @@ void lq_engine_stored(struct lq_engine *engine, uint64_t index)
     }
     LQ_CHECK(!lq_libraft_is_candidate(&engine->raft));
     LQ_CHECK(lq_raftlog_term_of(engine->log, index) != 0);
-    (void)lq_engine_step(engine, &event, false);
+    if (lq_engine_step(engine, &event, false) == 0) {
+        lq_engine_commit_early(engine);
+    }
 }
 
 bool lq_engine_submit(struct lq_engine *engine, enum lq_entry_type type, const uint8_t *bytes,

@@ -109,6 +109,10 @@ void lq_engine_receive(struct lq_engine *engine, uint32_t node, const struct lq_
 /* Reports that the entries up to `index` are durable and have not been replaced since. */
 void lq_engine_stored(struct lq_engine *engine, uint64_t index);
 
+/* Tells the follower `node` how far this leader's log is durable, if that is news that may let it
+ * commit early (lq_engine_early_commit.c). Omitting the call is always safe. */
+void lq_engine_send_leader_ack(struct lq_engine *engine, uint32_t node);
+
 /* Appends an entry to the leader's log. Returns false if this node is not the leader or cannot
  * accept the entry now. */
 bool lq_engine_submit(struct lq_engine *engine, enum lq_entry_type type, const uint8_t *bytes,

@@ -21,6 +21,13 @@ struct lq_engine_peer {
     uint64_t probe_end;   /* index of the last entry in the latest probe */
     uint64_t probed_ms;   /* when that probe was sent; 0: never */
     uint64_t sent_commit; /* the commit index last sent to the peer */
+    uint64_t sent_stored; /* the index in the last acknowledgment that this leader sent it */
+};
+
+/* A leader's acknowledgment of its own writes; see lq_engine_early_commit.c. */
+struct lq_leader_ack {
+    uint32_t node;
+    uint64_t term, index;
 };
 
 /* The entries passed to the current call of raft_step, with the attributes that libraft does not
@@ -62,16 +69,22 @@ struct lq_engine {
     uint64_t announce_ms;
     bool is_heartbeat; /* a heartbeat timeout is being handled, so every peer gets a message */
     bool is_suspended; /* see lq_engine_set_suspended */
-    /* The highest commit index of this boot; libraft's own value can decrease. It is not stored.
+    /* The highest commit index of this boot; libraft's own value can lag or decrease. It is not
+     * stored.
      *
      * Invariant (Raft 3.5): it never decreases. The entries up to it are the same on every node
      * that has reached it. Each one after entry 1 was durable on a quorum when it was committed.
      * Check: check_indexes, check_committed_prefix, sim_nodes_committed.
      *
-     * Invariant (Raft 3.6.2): only a leader commits, and it commits entries of earlier terms only
-     * through one of its own term. Two cases need no such entry: all initial members write the same
-     * entry 1, and nobody can overwrite what a sole voter has stored. Check: check_commit_rule. */
+     * Invariant (Raft 3.6.2): the first node to commit entries of earlier terms does so through one
+     * of its current term. Two cases need no such entry: all initial members write the same entry 1,
+     * and nobody can overwrite what a sole voter has stored. Check: check_commit_rule.
+     *
+     * Invariant (decision 0053): if that node is a follower, its latest configuration is committed,
+     * and a quorum of those voters stored the entry during the entry's term.
+     * Check: check_early_commit. */
     uint64_t commit;
+    struct lq_leader_ack leader_ack; /* the latest one received */
     /* Invariant (Raft 4.1): this is the latest configuration in the log or snapshot, committed or
      * not. It lags while a snapshot is installed, when the node cannot campaign.
      * Check: check_latest_configuration.
@@ -138,6 +151,13 @@ void lq_engine_announce_commit(struct lq_engine *engine);
  * lq_engine_accepted after libraft has handled the response. */
 void lq_engine_accepted(struct lq_engine *engine, uint32_t node);
 void lq_engine_refused(struct lq_engine *engine, uint32_t node);
+
+/* Handles an APPEND_RESULT on a node that does not lead. */
+void lq_engine_receive_leader_ack(struct lq_engine *engine, uint32_t node,
+                                  const struct lq_message *result);
+
+/* Commits what both this follower and its leader have stored, if the two are a quorum. */
+void lq_engine_commit_early(struct lq_engine *engine);
 
 /* Increments the term before a sole voter elects itself. Without this, libraft would make the node
  * leader in its old term. */

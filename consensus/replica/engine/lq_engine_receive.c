@@ -168,6 +168,7 @@ static void receive_append_result(struct lq_engine *engine, uint32_t node,
     struct raft_message result = {.type = RAFT_APPEND_ENTRIES_RESULT};
     uint64_t match = lq_engine_match(engine, node);
     if (!lq_libraft_is_leader(&engine->raft)) {
+        lq_engine_receive_leader_ack(engine, node, message);
         return;
     }
     /* Ignore a stale rejection, because libraft assumes that a peer never loses acknowledged

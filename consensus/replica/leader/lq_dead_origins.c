@@ -16,12 +16,6 @@
 /* Interval of the check for silent nodes, which also repeats a close that was lost. */
 #define CHECK_MS 50
 
-/* Returns whether the origin has waiters, or commands on their way that may add some. */
-static bool may_have_waiters(const struct lq_replica *replica, const struct lq_origin_state *origin)
-{
-    return origin->n_waiters > 0 || lq_lead_unapplied_commands(replica, origin) > 0;
-}
-
 /* Returns whether `peer` appears to be dead, and its origin has yet to be closed. */
 static bool is_suspect(const struct lq_replica *replica, const struct lq_peer *peer,
                        struct lq_origin_state *ret_origin)
@@ -37,7 +31,8 @@ static bool is_suspect(const struct lq_replica *replica, const struct lq_peer *p
 static uint64_t grace_end(const struct lq_replica *replica, const struct lq_peer *peer,
                           const struct lq_origin_state *origin)
 {
-    bool is_short = may_have_waiters(replica, origin) && origin->n_claimed == origin->n_waiters;
+    bool is_short =
+        lq_lead_owes_outcomes(replica, origin) && origin->n_claimed == origin->n_waiters;
     if (!peer->is_refused) {
         return 0;
     }
@@ -49,7 +44,7 @@ bool lq_dead_origins_block_commands(const struct lq_replica *replica)
     struct lq_origin_state origin;
     for (size_t i = 0; i < replica->n_peers; i++) {
         if (is_suspect(replica, &replica->peers[i], &origin) &&
-            may_have_waiters(replica, &origin)) {
+            lq_lead_owes_outcomes(replica, &origin)) {
             return true;
         }
     }

@@ -499,5 +499,6 @@ void lq_lead_flush(struct lq_replica *replica)
     lq_lead_request_resends(replica);
     for (size_t i = 0; i < replica->n_peers; i++) {
         lq_lead_send_outcomes(replica, &replica->peers[i]);
+        lq_lead_acknowledge_writes(replica, &replica->peers[i]);
     }
 }

@@ -131,8 +131,11 @@ static struct lq_cursor *cursor_of(struct lq_replica *replica, struct lq_origin_
         *cursor = (struct lq_cursor){0};
     }
     if (cursor->id.node != id.node || cursor->id.incarnation != id.incarnation) {
-        *cursor = (struct lq_cursor){.id = id, .last_seq = state.last_seq};
+        *cursor = (struct lq_cursor){.id = id};
     }
+    /* A rebuilt cursor misses the commands that were in flight. Their sender may commit them early,
+     * and then cannot resend them. */
+    cursor->last_seq = lq_later(cursor->last_seq, state.last_seq);
     return cursor;
 }
 
@@ -149,6 +152,11 @@ uint64_t lq_lead_unapplied_commands(const struct lq_replica *replica,
         }
     }
     return 0;
+}
+
+bool lq_lead_owes_outcomes(const struct lq_replica *replica, const struct lq_origin_state *origin)
+{
+    return origin->n_waiters > 0 || lq_lead_unapplied_commands(replica, origin) > 0;
 }
 
 /* Returns whether `bytes` starts with a valid header for a segment (a batch of commands) submitted
@@ -434,6 +442,15 @@ void lq_lead_send_outcomes(struct lq_replica *replica, struct lq_peer *peer)
     }
     peer->n_outcomes = 0;
     peer->has_progress = false;
+}
+
+void lq_lead_acknowledge_writes(struct lq_replica *replica, const struct lq_peer *peer)
+{
+    struct lq_origin_state origin;
+    if (lq_table_origin(replica->table, peer->node, &origin) &&
+        lq_lead_owes_outcomes(replica, &origin)) {
+        lq_engine_send_leader_ack(replica->engine, peer->node);
+    }
 }
 
 /* ---- Periodic work and deadlines. */

@@ -23,6 +23,10 @@ struct lq_queued_segment {
  * sequence number of the last of those commands that was applied. */
 void lq_lead_send_outcomes(struct lq_replica *replica, struct lq_peer *peer);
 
+/* Lets `peer` commit early if its clients await outcomes. That includes waiters, since any node's
+ * release may grant to them. For other peers, the message would only cost CPU time. */
+void lq_lead_acknowledge_writes(struct lq_replica *replica, const struct lq_peer *peer);
+
 /* When its queue is full, the leader has to drop command batches (segments). Once the queue has
  * space again, this function asks the nodes to resend them. */
 void lq_lead_request_resends(struct lq_replica *replica);

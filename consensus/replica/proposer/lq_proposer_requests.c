@@ -24,8 +24,8 @@ static const uint64_t timeout_ms_of[LQ_PROPOSER_TIMERS] = {1000, 5000, 10000};
 /* A commit takes two syncs if it has to wait for a write in flight. The third is a margin. */
 #define COMMIT_SYNCS 3
 
-/* To a follower, an outcome looks two round trips old: one for the commit, half for the delivery, and
- * half because it knows the leader's time no better. The third is a margin. */
+/* To a follower, the leader's outcome looks two round trips old: one for the commit, half for the
+ * delivery, and half because it knows the leader's time no better. The third is a margin. */
 #define COMMIT_RTTS 3
 
 /* Slow commits alone excuse this age, or a quarter of the lease. Unlike round trips, they are

@@ -33,6 +33,14 @@ static void set_up(void)
 
 LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
 
+/* A filter that makes node 2 learn of commits after the leader, as in a cluster of five. */
+static enum lq_nodes_fate no_early_commits(uint32_t from, uint32_t to,
+                                           const struct lq_message *message)
+{
+    return from == 1 && to == 2 && message->kind == LQ_MESSAGE_APPEND_RESULT ? LQ_NODES_DROP
+                                                                             : LQ_NODES_PASS;
+}
+
 /* ---- Stale grants, which reach the client's node late and must be confirmed by a renewal. */
 
 LQ_TEST(a_timely_grant_is_delivered_without_confirmation)
@@ -105,6 +113,7 @@ LQ_TEST(a_stale_grant_whose_lease_ended_closes_the_session)
 static bool misses_a_renewal(void)
 {
     uint64_t before = n_renewed;
+    nodes.filter = no_early_commits;
     nodes.nodes[2].is_paused = true;
     lq_nodes_advance(&nodes, 1000);
     nodes.nodes[2].is_paused = false;
@@ -341,6 +350,7 @@ LQ_TEST(a_deregistered_node_adds_nothing_to_a_submission_that_it_discarded)
 {
     struct lq_rig_client *waiter = lq_nodes_connect(&nodes, 2), *next;
     struct lq_replica_status before;
+    nodes.filter = no_early_commits;
     lq_rig_send_text(waiter, "A 0 60 7 key; A 60 60 8 key");
     lq_nodes_advance(&nodes, 20);
     before = lq_nodes_status(&nodes, 2);

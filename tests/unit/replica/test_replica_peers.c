@@ -302,7 +302,7 @@ LQ_TEST(the_requests_of_one_iteration_share_a_message_each_way)
     ck_assert_uint_eq(n_sent(2, LQ_MESSAGE_SUBMIT), 1);
     ck_assert_uint_eq(n_sent(1, LQ_MESSAGE_OUTCOMES_2), 1);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 1).last_index, last + 1);
-    ck_assert_uint_eq(lq_replica_backend(replica_of(2))->commit_ms, 4 * nodes.latency_ms);
+    ck_assert_uint_eq(lq_replica_backend(replica_of(2))->commit_ms, 2 * nodes.latency_ms);
 }
 
 LQ_TEST(a_distant_node_waits_two_round_trips_before_it_resends)
