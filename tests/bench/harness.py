@@ -118,6 +118,7 @@ class Harness:
             "loquet-durable": lambda folder: clusters.Standalone(folder, "--durable", "--data-dir=%s/loquet/data" % folder),
             "etcd-durable": lambda folder: clusters.Etcd(folder, self.options.etcd, size=1), "redis-durable": clusters.DurableRedis,
             "loquet-distant": clusters.DistantLoquet, "etcd-distant": lambda folder: clusters.DistantEtcd(folder, self.options.etcd),
+            "baseline-distant": lambda folder: clusters.DistantLoquet(folder, program=self.options.baseline),
         }[system]  # fmt: skip
         with self.folder() as folder, create(folder, *options) as cluster:
             yield cluster

@@ -1,4 +1,7 @@
-"""Three-node clusters of Loquet and etcd with a delay between their nodes. Clients reach every node without one."""
+"""Three-node clusters of Loquet and etcd with a delay between their nodes. Clients reach every node without one.
+
+The previous release runs beside them, and appears only in the goals.
+"""
 
 import argparse
 import functools
@@ -9,6 +12,7 @@ from tests.bench import lqbench, slow_link
 from tests.bench.goals import Goals
 from tests.bench.harness import PLACES, Harness, Shape
 from tests.bench.reports import Value, cell, figure, rate, ratio, runs_of, table
+from tests.bench.sections.release import LEAST_RATIO
 
 ROUND_TRIPS_MS = (2, 10, 30)
 SYSTEMS = ("loquet", "etcd")
@@ -23,6 +27,7 @@ BY_RATE = list(itertools.product(("64 connections", "Contended"), PLACES))
 BY_LATENCY = [*itertools.product(["1 client"], PLACES), ("64 connections", "leader"), *itertools.product(["500 pairs/s"], PLACES)]
 LEAST_ROUND_TRIPS = 15  # per run, so that pairs complete with any --time-factor
 MOST_TIMES_ONE_CLIENT = {10: 1.15, 30: 1.15}  # at 2 ms, the CPU limits 64 connections
+LEAST_SHARE_OF_LEADER = {30: 0.95}  # for the pairs per second of clients on all nodes
 
 
 def title(load: str, place: str) -> str:
@@ -50,7 +55,7 @@ def measure_over(link: slow_link.SlowLink, options: argparse.Namespace) -> dict:
     harness, data = Harness(options), {}
     for rtt_ms in ROUND_TRIPS_MS:
         link.delay_s = rtt_ms / 2e3
-        cases = [(system, rtt_ms, load, place) for load in LOADS for place in PLACES for system in harness.selected(*SYSTEMS)]
+        cases = [(system, rtt_ms, load, place) for load in LOADS for place in PLACES for system in harness.selected("baseline", *SYSTEMS)]
         data |= harness.alternate({key(*case): {"": functools.partial(run, harness, *case)} for case in cases}, 3)
         harness.stop()
     return data
@@ -82,3 +87,8 @@ def judge(data: dict, goals: Goals) -> None:
             goals.below(what + "p50 over etcd", ratio(ours, theirs, p50_ms), 1, "%.2f")
         if ours and theirs and (load, place) in BY_RATE:
             goals.at_least(what + "pairs/s over etcd", ratio(ours, theirs), 1, "%.2f")
+        if ours and (before := runs_of(data, key("baseline", rtt_ms, load, place))):
+            goals.at_least(what + "pairs/s over the previous release", ratio(ours, before), LEAST_RATIO, "%.2f")
+        at_leader = runs_of(data, key("loquet", rtt_ms, load, "leader"))
+        if ours and at_leader and place != "leader" and rtt_ms in LEAST_SHARE_OF_LEADER:
+            goals.at_least(what + "pairs/s over the leader's", ratio(ours, at_leader), LEAST_SHARE_OF_LEADER[rtt_ms], "%.2f")
