@@ -25,6 +25,9 @@
 #define ELECTION_MS 4000
 #define PAUSE_MS    200
 
+/* The pause between two queries while a commit is under way. */
+#define COMMIT_PAUSE_MS 20
+
 #define HOLDERS_SHOWN 20
 
 struct job {
@@ -63,6 +66,47 @@ static enum lq_exit fetch_lock(struct job *job, uint64_t until_ms)
                        "nothing was released: %s is not ready (%s). See: loquet status",
                        lq_format_node(&job->source->as_of).text,
                        lq_format_text(job->source->as_of.not_ready).text);
+}
+
+static bool lacks_grant(const struct job *job)
+{
+    return job->token == 0 ? job->lock.n_holding == 0
+                           : lq_locks_json_holder_of(&job->lock, job->token) == NULL;
+}
+
+/* Returns the index of the node's last log entry, or 0 if it reports none. */
+static uint64_t fetch_last_index(const struct job *job)
+{
+    struct lq_fetch *http = lq_fetch_new(job->sources.interrupt);
+    struct lq_fetch_call call = {.timeout_ms = LQ_FETCH_MS};
+    json_int_t index;
+
+    lq_fetch_begin(http, job->source->address, "/v1/status", &call);
+    (void)lq_fetch_next(http, LQ_NEVER);
+    lq_fetch_free(http);
+    index = json_integer_value(json_object_get(json_object_get(call.json, "log"), "last_index"));
+    lq_fetch_done(&call);
+    return index > 0 ? (uint64_t)index : 0;
+}
+
+/* Fetches the lock. A follower may have granted it before this node has learned of the commit, so a
+ * grant counts as missing only once the node has applied the entries that it has now. */
+static enum lq_exit find_grant(struct job *job)
+{
+    enum lq_exit code = fetch_lock(job, lq_time_now_ms() + ELECTION_MS);
+    uint64_t last_index = code == LQ_EXIT_OK && lacks_grant(job) ? fetch_last_index(job) : 0;
+    uint64_t until_ms = lq_time_now_ms() + ELECTION_MS;
+
+    while (code == LQ_EXIT_OK && lacks_grant(job) && job->source->as_of.index < last_index) {
+        if (!lq_fetch_pause(until_ms, COMMIT_PAUSE_MS)) {
+            return lq_out_fail(job->cli, "no_leader", LQ_EXIT_UNAVAILABLE,
+                               "nothing was released: %s shows no such grant, but has yet to apply "
+                               "some requests. Try again, or see: loquet status",
+                               lq_format_node(&job->source->as_of).text);
+        }
+        code = fetch_lock(job, until_ms);
+    }
+    return code;
 }
 
 static void print_reservations(FILE *stream, const struct job *job,
@@ -306,7 +350,7 @@ enum lq_exit lq_cmd_force_release(const struct lq_cli *cli)
     job.key = cli->arguments[0];
     job.grant_fields = json_object();
     job.sources.must_match_endpoints = true;
-    code = fetch_lock(&job, lq_time_now_ms() + ELECTION_MS);
+    code = find_grant(&job);
     if (code == LQ_EXIT_OK) {
         code = choose(&job);
     }

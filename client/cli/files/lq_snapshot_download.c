@@ -142,7 +142,7 @@ static void download(struct run *run, size_t at)
 
 /* ---- Trying each node in turn, and retrying. */
 
-/* The leader has the highest commit index, so the other nodes' statuses are not needed. */
+/* A follower is rarely far ahead of the leader, so the backup then waits only briefly for others. */
 static bool is_from_leader(const struct lq_fetch_call *call)
 {
     struct lq_reply_status status;

@@ -101,7 +101,7 @@ const figure = (title, value, remark, picture) =>
   el("div", el("dt", title), el("dd", el("b", value), el("small", remark), picture));
 
 /**
- * Only a leader commits; the others show how many leases run out.
+ * Only a leader times commits; the others show how many leases run out.
  * @param {Activity} activity @param {Values} now
  */
 function roleFigure({ as_of: { role } }, now) {

@@ -52,6 +52,18 @@ class Force(FakeNodeCase):
         self.assertEqual(self.node.asked(RELEASE), [])
         self.assertEqual(self.ask("force-release", "-y", "k", 8888)["token"], 8888)
 
+    def test_a_grant_that_the_node_has_yet_to_apply_is_not_called_missing(self):
+        status = (200, {"log": {"last_index": self.node.as_of["index"] + 1}})
+        self.node.routes["/v1/status"] = lambda query: status
+        self.assertSays(self.loquet("force-release", "-y", "new", timeout=30), 69, "has yet to apply")
+        self.node.requests.clear()
+        runs = [self.start("force-release", "-y", *words) for words in (("new",), ("new", 9), ("free",))]
+        self.until(lambda: len(self.node.asked("/v1/status")) == len(runs), "each has missed its grant")
+        self.node.locks["new"] = ([holder(9)], [])
+        self.assertEqual([run.end()[0] for run in runs[:2]], [0, 0])
+        self.node.as_of["index"] += 1
+        self.assertEqual(runs[2].end()[0], 76)
+
     def test_mismatched_server_is_refused_before_the_prompt(self):
         (other,) = self.start_fakes("single")
         console = Console(self, "force-release", "k", "--admin", self.node.admin)

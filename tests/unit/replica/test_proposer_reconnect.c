@@ -276,6 +276,7 @@ LQ_TEST(a_stale_renewal_followed_by_a_release_closes_the_session)
 LQ_TEST(a_renewal_is_fresh_before_the_new_leader_has_sent_its_time)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
+    nodes.filter = no_early_commits;
     lq_rig_send_text(client, "A 20 60 7 key");
     lq_nodes_advance(&nodes, 50);
     nodes.is_cut[2][3] = true;
