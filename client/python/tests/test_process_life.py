@@ -61,6 +61,22 @@ class Exit(Case):
                 self.finish(program)
                 self.assertIsNone(self.other.who(key))
 
+    def test_a_failure_in_the_exit_hook_cuts_off_no_thread(self):
+        faults = {
+            "half imported": "sys.modules['multiprocessing'] = types.ModuleType('multiprocessing')",
+            "failed drain": "multiprocessing.parent_process, loquet._io.blocking._drain = object, lambda: os.close(-1)",
+        }
+        for name, fault in faults.items():
+            with self.subTest(name):
+                self.assertEqual(self.finish(self.start(f"""
+                    import multiprocessing, os, sys, threading, types, loquet._io.blocking
+                    {fault}
+                    def job():
+                        threading.main_thread().join()
+                        print("done")
+                    threading.Thread(target=job).start()
+                """)), "done\n")
+
     def test_an_interrupted_worker_returns_a_grant_that_it_has_not_seen(self):
         path = os.path.join(self.folder, "workers.py")
         with open(path, "w") as file:

@@ -545,9 +545,10 @@ def _drain() -> None:
 
 def _drain_in_worker() -> None:
     """Forked workers of multiprocessing skip atexit hooks. They run this one before their other threads have ended."""
-    multiprocessing = sys.modules.get("multiprocessing")
-    if multiprocessing and multiprocessing.parent_process():
-        _drain()
+    with contextlib.suppress(Exception):  # If this hook raises, Python exits without waiting for any thread.
+        multiprocessing = sys.modules.get("multiprocessing")  # Another thread may still be importing it.
+        if multiprocessing and multiprocessing.parent_process():
+            _drain()
 
 
 # concurrent.futures relies on the same hook. Unlike multiprocessing's finalizers, it survives the start of a worker.
