@@ -112,8 +112,8 @@ public sealed class LoquetLock extends LockHandle permits Leadership {
     }
 
     /**
-     * Like {@link #detach}, but also releases the key after a delay of up to a day. It does not extend the lease. One that ends within
-     * 250 ms of the delay, or earlier, is left to expire.
+     * Like {@link #detach}, but also releases the key after a delay of up to a day. It does not extend the lease. The lease is left to
+     * expire if it could end before the release arrives: within 25 ms plus two round trips after the delay, and at most 250 ms.
      *
      * <p>If the client is closed before or during the delay, the process may exit, so the lease is shortened to the rest of the delay. It
      * then ends about a second late at most or, above 255 s, up to 1/64 early.

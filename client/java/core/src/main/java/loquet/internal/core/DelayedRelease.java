@@ -11,6 +11,8 @@ import loquet.internal.wire.Op;
 final class DelayedRelease extends Operation<Void> {
     /** A release may not arrive in time for a lease that ends so soon. */
     private static final double NEARLY_OVER = 0.25;
+    /** A release is expected to arrive within this time plus two round trips of the check. */
+    private static final double RELEASE_MARGIN = 0.025;
 
     private final Lease lease;
     private final double time;
@@ -40,12 +42,17 @@ final class DelayedRelease extends Operation<Void> {
         check.token = lease.token;
         check.instance = lease.instance;
         call(check, () -> {
-            if (check.failure() != null || check.result().response.isHeld() && check.result().response.leftMs() > NEARLY_OVER * 1000) {
+            if (check.failure() != null || outlastsRelease(check.result())) {
                 release();
             } else {
                 succeed(null);
             }
         });
+    }
+
+    private boolean outlastsRelease(Request check) {
+        double needed = Math.min(RELEASE_MARGIN + 2 * (scheduler.now - check.sentAt), NEARLY_OVER);
+        return check.response.isHeld() && check.response.leftMs() > needed * 1000;
     }
 
     private void release() {

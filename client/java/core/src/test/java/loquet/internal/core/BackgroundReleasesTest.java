@@ -169,7 +169,7 @@ class BackgroundReleasesTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"0,0,0,''", "-0.2,1,200,''", "5,0,0,''", "0,1,6000,R"})
+    @CsvSource({"0,0,0,''", "-0.02,1,20,''", "5,0,0,''", "0,1,6000,R"})
     void aDelayedReleaseLeavesALeaseThatIsOverButNotOneThatAnOutageHasProlonged(double later, int held, int leftMs, String next) {
         assertEquals("H", releaseAfterLease(4, later));
         Scene.Sent check = scene.take('H');
@@ -177,6 +177,16 @@ class BackgroundReleasesTest {
         scene.send(check.connection(), Frame.of('H', "job", check.frame().lastField(), held, leftMs, 0));
         assertEquals(next, scene.ops());
         assertFalse(core.operations.stream().anyMatch(DelayedRelease.class::isInstance));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"0,30,R", "0.04,100,''", "0.04,110,R", "0.2,250,''", "0.2,251,R"})
+    void aDelayedReleaseIsSentIfItCanArriveBeforeTheLeaseEnds(double roundTrip, int leftMs, String next) {
+        assertEquals("H", releaseAfterLease(4, -0.02));
+        Scene.Sent check = scene.take('H');
+        scene.pass(roundTrip);
+        scene.send(check.connection(), Frame.of('H', "job", check.frame().lastField(), 1, leftMs, 0));
+        assertEquals(next, scene.ops());
     }
 
     @Test
