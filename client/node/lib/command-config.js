@@ -87,4 +87,4 @@ function warnOfCommandConfig(logger = console) {
   }, () => {});
 }
 
-module.exports = { warnOfCommandConfig };
+module.exports = { isGranted, warnOfCommandConfig };

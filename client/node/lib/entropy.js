@@ -4,6 +4,7 @@
 
 const { crypto: { randomBytes }, fs: { closeSync, fstatSync, openSync, readSync } } = require('./builtins').builtins();
 const { now } = require('./clock');
+const { isGranted } = require('./command-config');
 const { CLAIM_BYTES } = require('./limits');
 const { after } = require('./real-timers');
 
@@ -31,6 +32,7 @@ function readDevice() {
     if (!device) {
       device = { isUsable: false };
       after(closeDevice, KEEP_MS, false);
+      if (!isGranted({ name: 'read', path: '/dev/urandom' })) return false;
       device.descriptor = openSync('/dev/urandom', 'r');
       // On Windows, anyone can create a file with this path.
       device.isUsable = fstatSync(device.descriptor).isCharacterDevice();

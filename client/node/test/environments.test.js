@@ -58,6 +58,18 @@ test('the package runs in a realm without the globals of Node.js, as under jsdom
   }
 });
 
+test('in Deno, an acquire opens /dev/urandom only if that needs no prompt', async (t) => {
+  for (const [state, opened] of [['prompt', false], ['granted', true]]) {
+    const child = start(t, process.execPath, ['-e', `
+      const querySync = ({ name, path }) => ({ state: name === 'read' && path === '/dev/urandom' ? '${state}' : 'denied' });
+      globalThis.Deno = { permissions: { querySync } };
+      const fs = require('fs'), { openSync } = fs, paths = [];
+      fs.openSync = (path, ...rest) => (paths.push(path), openSync(path, ...rest));
+      new (require('../testing').FakeServer)().client().using('k', () => console.log(paths.join()));`], { cwd: __dirname });
+    assert.equal((await child.succeeds()).includes('/dev/urandom'), opened);
+  }
+});
+
 test('only builtins.js requires built-in modules, and the ESM entry points import the same ones', () => {
   const lib = path.join(__dirname, '../lib');
   const read = (name) => fs.readFileSync(path.join(lib, name), 'utf8');
