@@ -9,6 +9,7 @@ import logging
 import os
 import pickle
 import queue
+import sys
 import unittest
 from unittest import mock
 
@@ -44,6 +45,12 @@ class Keys(Faked):
                                (locked(lambda user, **_: f"l/{user}"), "l/7"), (locked(template="{{{user:03}}}/{table}"), "{007}/orders"),
                                (locked(template="{user.real}/{options[a]}/{extra}"), "7/b/c")]:
             self.assertEqual(decorator(job)(7, options={"a": "b"}, extra="c"), key)
+
+    def test_a_template_accepts_annotations_that_only_a_type_checker_can_resolve(self):
+        header = "" if sys.version_info >= (3, 14) else "from __future__ import annotations\n"
+        names = {"loquet": loquet}
+        exec(header + "def job(user: Missing) -> loquet.Missing: return loquet.current_lock().key", names)
+        self.assertEqual(self.client.locked(template="users/{user}")(names["job"])(3), "users/3")
 
     def test_async_template(self):
         async def test(client):

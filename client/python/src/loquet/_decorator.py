@@ -6,6 +6,7 @@ import contextlib
 import inspect
 import re
 import string
+import sys
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextvars import ContextVar
 from typing import Any, Union
@@ -49,12 +50,19 @@ class KeySource:
         if key is not None:
             fixed = key
             return lambda *args, **kwargs: fixed
-        signature = inspect.signature(function)
+        signature = _signature_of(function)
         if not any(each.kind is each.VAR_KEYWORD for each in signature.parameters.values()):
             for name in self._fields:
                 if name not in signature.parameters:
                     raise Invalid(f"the template {template!r:.80} uses {{{name}}}, but the function has no such parameter")
         return from_template
+
+
+def _signature_of(function: Callable[..., object]) -> inspect.Signature:
+    if sys.version_info >= (3, 14):  # An annotation may name something that does not exist yet.
+        from annotationlib import Format
+        return inspect.signature(function, annotation_format=Format.FORWARDREF)
+    return inspect.signature(function)
 
 
 def _fields_of(template: str) -> list[str]:
