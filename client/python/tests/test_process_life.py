@@ -48,6 +48,8 @@ class Exit(Case):
             "close in a finalizer": JOB % "self.client.close()" + "client.who(key)",
             "release after close": JOB % "self.lock.__exit__(None, SystemExit(), None)" + "job.lock = client.lock(key)\nclient.close()",
             "first use at exit": "atexit.register(lambda: client.lock(key).release())",
+            "a daemon thread that never left its call": JOB % "self.driver._leaving[0, self.gate] = None; self.lock.release()" + (
+                "job.lock, job.driver, job.gate = client.lock(key, lease=200), client._running(key)[0], threading.Lock()"),
             "busy daemon threads": ROWS + "half_read = rows(key)\nnext(half_read)\n" + (
                 "for _ in range(3):\n"  # The threads run no function of this module, which would keep the generator alive.
                 "    threading.Thread(target=any, args=(map(client.who, itertools.repeat('x')),), daemon=True).start()\n"

@@ -205,7 +205,7 @@ class BlockingDriver(Driver):
                 me[1].acquire(True, _RECHECK)
                 ready = ()
             else:
-                me[1].acquire(True, _RETRY)
+                native.wait_at(me[1], _RETRY)
                 self._wake_leaving()
                 ready = None
             if operation.done:
@@ -228,7 +228,7 @@ class BlockingDriver(Driver):
 
     def _rest(self, me: Caller, operation: Operation) -> None:
         while not operation.done:
-            me[1].acquire(True, _RECHECK if self._has_thread(me[0]) else _RETRY)
+            native.wait_at(me[1], _RECHECK if self._has_thread(me[0]) else _RETRY)
             if not operation.done:
                 if self.is_disowned():
                     raise Closed(f"the call was interrupted: {self.disowned}")

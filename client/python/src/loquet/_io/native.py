@@ -30,6 +30,7 @@ def _original(module: str, name: str) -> Any:
 _start_thread = _original("_thread", "start_new_thread")
 thread_id: Callable[[], int] = _original("_thread", "get_ident")
 _allocate_lock = _original("_thread", "allocate_lock")
+_sleep = _original("time", "sleep")
 _poll, _select = _original("select", "poll"), _original("select", "select")
 _socketpair = getattr(_socket, "socketpair", None) or _original("socket", "socketpair")
 
@@ -88,8 +89,18 @@ def open_gate(gate: Gate) -> None:
         pass
 
 
+def wait_at(gate: Gate, seconds: float) -> None:
+    """Also works while the interpreter is finalizing, when Python 3.15 refuses to wait for a lock."""
+    try:
+        gate.acquire(True, seconds)
+    except RuntimeError:
+        if not sys.is_finalizing():
+            raise
+        _sleep(seconds)
+
+
 def sleep(seconds: float) -> None:
-    closed_gate().acquire(True, seconds)
+    wait_at(closed_gate(), seconds)
 
 
 def reraise_if_injected(error: OSError) -> None:

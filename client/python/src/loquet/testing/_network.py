@@ -39,7 +39,7 @@ class MemoryNetwork(Network):
         return _Wakeup()
 
     def wait(self, wakeup: Any, seconds: float, watch: bool) -> Sequence[tuple[int, int]]:
-        wakeup.gate.acquire(True, seconds)
+        native.wait_at(wakeup.gate, seconds)
         return ()
 
     def service_all(self, interruptible: bool = False) -> None:
