@@ -555,8 +555,13 @@ client_check() {
     LQ_BUILD=$builds LOQUETD=$builds/release/server/loquetd "client/$1/check.sh" "${@:2}"
 }
 
-oldest_python() {
+# These two run a client's suite on the version that with_tool has installed.
+other_python() {
     LQ_PYTHON=$tool/bin/python client_check python test
+}
+
+other_node() {
+    PATH=$tool/bin:$PATH client_check node
 }
 
 conformance() {

@@ -21,6 +21,7 @@ TICK = 1 / 64  # the resolution of time.monotonic() on Windows before Python 3.1
 
 
 def imitate(platform):
+    asyncio.new_event_loop().close()  # Since Python 3.14, the first loop decides by sys.platform which kind all are.
     sys.platform = platform
     for module, names in ABSENT[platform].items():
         for name in names.split():
