@@ -9,6 +9,7 @@ require.cache[require.resolve('../lib/limits')].exports = { ...limits, RENEWALS_
 
 const assert = require('node:assert/strict');
 const { EventEmitter } = require('node:events');
+const fs = require('node:fs');
 const net = require('node:net');
 const os = require('node:os');
 const test = require('node:test');
@@ -302,6 +303,27 @@ test('after a stall, a renewal is sent early if another such stall would make it
     await run(0);
   }
   assert.deepEqual(times, [7, 14]);
+});
+
+test('the advised lease outlasts synchronous steps, wherever in the renewal cycle they begin', async (t) => {
+  const page = fs.readFileSync(`${__dirname}/../../../docs/node.md`, 'utf8').replace(/\s+/g, ' ');
+  const factor = Number(/(\d+) times your longest synchronous step/.exec(page)[1]);
+  for (const lease of [3000, 30_000]) {
+    for (const phase of [0, 0.25, 0.5, 0.75, 0.99, 1.01]) {
+      const world = await hold(t, [SILENCE], { lease });
+      await run(phase * lease / 3);
+      stall(lease / factor); // After a step in a timer or I/O callback, setImmediate starts the next before any timer.
+      for (let step = 2; step <= 2 * factor; step++) {
+        stall(lease / factor);
+        assert.ok(world.lock.held, `lease ${lease}, phase ${phase}, step ${step}`);
+        const { confirm } = world; // Only a renewal from before this step has its response by now.
+        world.confirm = undefined;
+        confirm?.();
+        await run(0);
+      }
+      await call(world.lock.release());
+    }
+  }
 });
 
 test('a confirmation counts if a stall has kept it unread until the lease seems over', async (t) => {
