@@ -56,6 +56,18 @@ func TestWhenALockIsDue(t *testing.T) {
 	}
 }
 
+func TestAStallPostponesAnOverdueRenewalOnce(t *testing.T) {
+	const s = time.Second
+	l := &lockState{autoRenewing: true, validity: newLeaseValidity(30*s, 0)}
+	l.expectRenewal(&tickContext{now: 10 * s})
+	// The stall ends 6 s before the lock would be lost, and the renewal gets half of that.
+	for now := 20 * s; now < 26*s; now += s {
+		if got := l.checkOverdue(&tickContext{now: now, stalled: 5 * s}); got != (now == 23*s) {
+			t.Errorf("overdue at %v: %v", now, got)
+		}
+	}
+}
+
 func TestAQueuedRenewalIsDroppedOnceRenewalHasStopped(t *testing.T) {
 	c, _ := setUp(t)
 	lock := acquire(t, c, "k", NoRenewal())

@@ -235,6 +235,14 @@ test('a release ends the retries of a renewal, and is no loss', async (t) => {
   }
 });
 
+test('a released lock is not lost when its lease would have ended', async (t) => {
+  const { lock } = await hold(t, []);
+  await call(lock.release());
+  await run(30_000);
+  assert.throws(lock.check, /was released/);
+  assert.deepEqual([lock.signal.aborted, (await call(lock[asyncDispose]())).result], [false, 'ok']);
+});
+
 test('disposal reports a loss only if no earlier attempt may have released the lock', async (t) => {
   for (const [first, releases, disposal] of [
     ['N', [], 'LOQUET_LOST'], ['N', [false], 'LOQUET_LOST'], [RESET, [], 'ok'], [RESET, [true], 'ok'], [SILENCE, [], 'ok'],
@@ -448,6 +456,14 @@ test('renewals beyond the limit wait for their turn, except after a long stall, 
     await run(0);
   }
   assert.equal(world.sent.length, RENEWALS_MAX + 5);
+});
+
+test('after a long stall, renewals beyond the limit do not wait for a response', async (t) => {
+  const world = await hold(t, [SILENCE]);
+  await Promise.all([run(0), ...Array.from({ length: 2 * RENEWALS_MAX }, (_, i) => world.client.acquire(`k${i}`))]);
+  stall(10_000);
+  await run(0);
+  assert.equal(world.sent.length, 2 * RENEWALS_MAX + 1);
 });
 
 test('a renewal whose turn comes before it is due again is not forgotten', async (t) => {

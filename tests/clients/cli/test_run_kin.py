@@ -6,7 +6,7 @@ import socket
 import subprocess
 import time
 
-from tests.clients.cli.clicase import KILL, CliCase, Run, boottime, children
+from tests.clients.cli.clicase import KILL, CliCase, Run, boottime, children, name_of
 from tests.support import lqprograms, lqsandbox
 from tests.support.lqprocess import cpu_ticks, state_of
 from tests.support.lqscripted import FakeServer, well_behaved
@@ -64,6 +64,20 @@ class Away(CliCase):
         os.kill(run.keeper(), KILL)
         self.assertSays(run.end(), 76, "supervisor process (lq-keeper) was killed")
         self.assertGone(pids, boottime())
+        self.assertFalse(self.is_held("k"))
+
+    def test_the_witness_is_killed(self):
+        run = self.start("run", "k", "--", *self.holder())
+        (command,) = self.held_by()
+        keeper = run.keeper()
+        self.until(lambda: "lq-witness" in map(name_of, children(keeper)), "the witness has started")
+        (witness,) = set(children(keeper)) - {command}
+        os.kill(witness, KILL)
+        self.until(lambda: state_of(witness) in ("Z", None), "the witness has exited")
+        self.until(lambda: state_of(keeper) == "S", "the keeper sleeps, instead of polling a closed descriptor")
+        self.assertTrue(self.is_held("k"))
+        os.kill(command, KILL)
+        run.end()
         self.assertFalse(self.is_held("k"))
 
     def test_a_process_whose_main_thread_has_ended(self):

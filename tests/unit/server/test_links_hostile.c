@@ -223,6 +223,23 @@ LQ_TEST(earlier_boot_is_refused)
     close(fd);
 }
 
+/* Otherwise a refused peer could fill the node's memory while its connection lingers. */
+LQ_TEST(input_after_a_refusal_is_discarded)
+{
+    int fd = raw_connect(a->port);
+    struct lq_conn *conn;
+    a->verdicts[3] = LQ_LINK_NOT_MEMBER;
+    raw_send(fd, BYTES(HELLO));
+    RUN_UNTIL(&rig, raw_waiting(fd) == LQ_REFUSAL_BYTES);
+    conn = LQ_CONTAINER(a->links->conns.prev, struct lq_conn, in_conns);
+    ck_assert_int_eq(conn->state, LQ_CONN_LINGERING);
+    lq_conn_move(conn, LQ_CONN_LINGERING, LQ_NEVER); /* so that it outlasts a stall of this test */
+    raw_send(fd, BYTES("more"));
+    RUN_UNTIL(&rig, conn->received_bytes == LQ_HELLO_BYTES + 4);
+    ck_assert_uint_eq(conn->in.len, 0);
+    close(fd);
+}
+
 static bool decline(void *context, const struct lq_hello *hello)
 {
     (void)context;
