@@ -48,6 +48,8 @@ class Exit(Case):
             "close in a finalizer": JOB % "self.client.close()" + "client.who(key)",
             "release after close": JOB % "self.lock.__exit__(None, SystemExit(), None)" + "job.lock = client.lock(key)\nclient.close()",
             "first use at exit": "atexit.register(lambda: client.lock(key).release())",
+            "a daemon thread that never left its call": JOB % "self.driver._leaving[0, self.gate] = None; self.lock.release()" + (
+                "job.lock, job.driver, job.gate = client.lock(key, lease=200), client._running(key)[0], threading.Lock()"),
             "busy daemon threads": ROWS + "half_read = rows(key)\nnext(half_read)\n" + (
                 "for _ in range(3):\n"  # The threads run no function of this module, which would keep the generator alive.
                 "    threading.Thread(target=any, args=(map(client.who, itertools.repeat('x')),), daemon=True).start()\n"
@@ -60,6 +62,22 @@ class Exit(Case):
             with self.subTest(key):
                 self.finish(program)
                 self.assertIsNone(self.other.who(key))
+
+    def test_a_failure_in_the_exit_hook_cuts_off_no_thread(self):
+        faults = {
+            "half imported": "sys.modules['multiprocessing'] = types.ModuleType('multiprocessing')",
+            "failed drain": "multiprocessing.parent_process, loquet._io.blocking._drain = object, lambda: os.close(-1)",
+        }
+        for name, fault in faults.items():
+            with self.subTest(name):
+                self.assertEqual(self.finish(self.start(f"""
+                    import multiprocessing, os, sys, threading, types, loquet._io.blocking
+                    {fault}
+                    def job():
+                        threading.main_thread().join()
+                        print("done")
+                    threading.Thread(target=job).start()
+                """)), "done\n")
 
     def test_an_interrupted_worker_returns_a_grant_that_it_has_not_seen(self):
         path = os.path.join(self.folder, "workers.py")

@@ -205,7 +205,7 @@ class BlockingDriver(Driver):
                 me[1].acquire(True, _RECHECK)
                 ready = ()
             else:
-                me[1].acquire(True, _RETRY)
+                native.wait_at(me[1], _RETRY)
                 self._wake_leaving()
                 ready = None
             if operation.done:
@@ -228,7 +228,7 @@ class BlockingDriver(Driver):
 
     def _rest(self, me: Caller, operation: Operation) -> None:
         while not operation.done:
-            me[1].acquire(True, _RECHECK if self._has_thread(me[0]) else _RETRY)
+            native.wait_at(me[1], _RECHECK if self._has_thread(me[0]) else _RETRY)
             if not operation.done:
                 if self.is_disowned():
                     raise Closed(f"the call was interrupted: {self.disowned}")
@@ -545,9 +545,10 @@ def _drain() -> None:
 
 def _drain_in_worker() -> None:
     """Forked workers of multiprocessing skip atexit hooks. They run this one before their other threads have ended."""
-    multiprocessing = sys.modules.get("multiprocessing")
-    if multiprocessing and multiprocessing.parent_process():
-        _drain()
+    with contextlib.suppress(Exception):  # If this hook raises, Python exits without waiting for any thread.
+        multiprocessing = sys.modules.get("multiprocessing")  # Another thread may still be importing it.
+        if multiprocessing and multiprocessing.parent_process():
+            _drain()
 
 
 # concurrent.futures relies on the same hook. Unlike multiprocessing's finalizers, it survives the start of a worker.
