@@ -183,6 +183,11 @@ reinstate_names() {
     done
 }
 
+# Prints each certificate in the PEM files as one line of base64.
+certificates_in() {
+    cat "$@" | tr -d '\r' | awk '/^-----END CERT/ { print text } { text = /^-----/ ? "" : text $1 }'
+}
+
 # Prints "SUBJECT KIND EXPIRY" for a certificate in base64.
 describe_certificate() {
     local text key kind=key
@@ -208,7 +213,7 @@ list_revoked() {
         read -r subject kind expiry <"$file"
         ((expiry >= EPOCHSECONDS)) || kind=expired
         echo "$subject $kind"
-    done < <(tr -d '\r' <"$pki/revoked.pem" | awk '/^-----END CERT/ { print text } { text = /^-----/ ? "" : text $1 }')
+    done < <(certificates_in "$pki/revoked.pem")
 }
 
 # subjects_of KINDS [LIST]: KINDS are separated by |. LIST is an output of list_revoked, by default the current one.

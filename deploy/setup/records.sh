@@ -3,6 +3,9 @@
 #
 # DIR/certificates/.unrecorded has the CAs that another copy is known to have used. DIR/certificates/.overwritten has those
 # that signed when --overwrite was given, which is only a suspicion. Each counts until it is dropped from ca.pem.
+#
+# A file in .unrecorded is a mark. After the CA, it has a line "lacks ITEM" for each key, token or certificate that gave the
+# other copy away. It is deleted once all of them are on record, as after a git pull. A mark without such lines stays.
 
 readonly rotation_advice='rotate the CA with --new-ca, then --renew, then --drop-old-ca'
 readonly ca_backdating_s=3600 # see sign in certificates.sh
@@ -27,28 +30,76 @@ is_remembered() {
     return 1
 }
 
+# Prints the items on standard input that are not on record. An item is a digest, or a full line of a certificate.
+unrecorded() {
+    except <(grep -rhsoE 'sha256:[0-9a-f]*|^[A-Za-z0-9+/]{64}' "$pki/"{.revoked,.revoked-keys,.tokens,.issued,revoked.pem})
+}
+
+# lacked_by MARK
+lacked_by() {
+    lines_of lacks "${1#"$pki/"}" 1 | cut -d' ' -f2
+}
+
+# mark FOLDER ITEMS: notes that another copy has used the CA in the folder.
+mark() {
+    local file
+    file=$pki/.unrecorded/$(x509 -noout -subject_hash -in "$1/ca.pem")
+    if [ ! -e "$file" ]; then
+        remember .unrecorded "$1"
+        warn "the cluster has a certificate or a revocation that is not on record in $dir. If there is a newer copy," \
+            "update this one from it before you revoke anything or change nodes. Otherwise, $rotation_advice"
+    elif [ -z "$(lacked_by "$file")" ]; then
+        return 0
+    fi
+    { cat "$file" && except <(lacked_by "$file") <<<"$2" | sed 's/^/lacks /'; } | put "$file"
+}
+
+clear_marks() {
+    local file items
+    for file in "$pki"/.unrecorded/*; do
+        items=$(lacked_by "$file")
+        if [[ -n $items && -z $(unrecorded <<<"$items") ]]; then rm "$file"; fi
+    done
+}
+
+# Repeating the other copy's revocation or import puts an item on record, but not the certificate that replaced it.
+keep_marks_if_diverging() {
+    local file may_repeat_other_copy=${revoked[*]}${revoked_tokens[*]}${offboarded[*]}${changes[*]}$imported
+    if [ -n "$may_repeat_other_copy" ]; then
+        for file in "$pki"/.unrecorded/*; do drop_lines lacks "${file#"$pki/"}" 1; done
+    fi
+}
+
 # Looks for a certificate of ours that a node presents, but that is not on record. The record omits expired ones.
 check_node_certificates() {
-    local address certificate folder
+    local address certificate item folder
     for address in $(jq -r '.nodes[]? | select(.status).admin' <<<"${answers:-null}"); do
         certificate=$(SSL_CERT_FILE=/dev/null timeout 10 openssl s_client -connect "$address" </dev/null 2>/dev/null |
             sed -n '/^-----BEGIN CERT/,/^-----END CERT/p') || true
-        [ -n "$certificate" ] || continue
-        ! grep -qsF -- "$(tail -n 3 <<<"$certificate" | head -n 1)" "$pki"/.issued/*.pem "$pki/revoked.pem" || continue
+        item=$(tail -n 3 <<<"$certificate" | sed -n 1p | unrecorded)
+        [ -n "$item" ] || continue
         for folder in "$pki" "$(signer)"; do
-            ! is_signed_by <(x509 -in "$folder/ca.pem") <(echo "$certificate") || remember .unrecorded "$folder"
+            if is_signed_by <(x509 -in "$folder/ca.pem") <(echo "$certificate"); then mark "$folder" "$item"; fi
         done
     done
 }
 
-# Looks for a key that another copy has revoked while this CA existed, and may have replaced.
+issued_keys() {
+    local certificate
+    for certificate in $(certificates_in "$pki"/.issued/*.pem); do describe_certificate "$certificate"; done | cut -d' ' -f1
+}
+
+# Looks for a key that another copy has revoked while this CA existed, and may have replaced. A restored cluster may have
+# the revocations of an unrelated directory, as a staging copy does, so only keys that this one has issued count there.
 # shellcheck disable=SC2034 # stored reads $listing
 check_stored_revocations() {
-    local listing created_s
+    local listing created_s items is_restored
     [ "$level" -ge 4 ] && listing=$(as_operator revocations --json 2>/dev/null) || return 0
     created_s=$(($(x509 -noout -startdate -in "$(signer)/ca.pem" | cut -d= -f2 | date -f - +%s) + ca_backdating_s))
-    [ -z "$(stored ".reason == \"loquet-setup\" and .at_ms >= $((1000 * (created_s + 1)))" | grep ^sha256: |
-        except <(grep -rhso 'sha256:[0-9a-f]*' "$pki/"{.revoked,.revoked-keys,.tokens}))" ] || remember .unrecorded "$(signer)"
+    items=$(stored ".reason == \"loquet-setup\" and .at_ms >= $((1000 * (created_s + 1)))" | sed -n /^sha256:/p | unrecorded)
+    is_restored=$(of_nodes 'any(.restored)')
+    if [[ -n $items && $is_restored == true ]]; then items=$(only <(issued_keys) <<<"$items"); fi
+    if [ -n "$items" ]; then mark "$(signer)" "$items"; fi
 }
 
 # This precedes any installation, which would replace the nodes' certificates.
@@ -56,6 +107,7 @@ check_records() {
     [[ -z $overwrites || ! -e $pki/ca.pem ]] || remember .overwritten "$(signer)"
     check_node_certificates
     check_stored_revocations
+    clear_marks
 }
 
 # Succeeds if another copy is known to have been used. If that is only possible, warns and fails.

@@ -52,6 +52,7 @@
 #
 # A restored copy of DIR cannot revoke certificates that were issued after it was made, until you rotate the CA. If the
 # cluster shows such a restore, --revoke, --replace and --remove do their work and then fail, and --reinstate is refused.
+# A copy that is only outdated needs no rotation if you update it before it revokes anything, imports tokens or changes nodes.
 #
 # Exit status: 0 on success, 64 for a usage error, 1 for any other failure.
 set -euo pipefail
@@ -388,6 +389,7 @@ confirm_by_receipts
 check_records
 change_nodes
 check_reinstatements
+keep_marks_if_diverging
 import_tokens
 reinstate_names
 offboard_names

@@ -19,15 +19,17 @@ CURL = ("curl -s -o /dev/null -w '%{{http_code}}' --cacert {0}/ca.pem -H \"Autho
         """https://{1}:7314/v1/acquire -d '{{"key": "billing/'$RANDOM'", "lease_ms": 1000, "wait_ms": 30000}}'""")
 
 
-class Access(test_setup.SetupCase):
-    def create(self, words):
+class RunningCase(test_setup.SetupCase):
+    def create(self, words, hosts=HOSTS):
         self.prepare()
-        self.shell.type(f"{SETUP} {words} --ssh root")
-        for host in HOSTS:
+        self.shell.type(f"loquet-setup {' '.join(hosts)} {words} --ssh root")
+        for host in hosts:
             self.start(host)
         self.shell.type("loquet cluster init --wait 60")
         self.shell.until("loquet status")
 
+
+class Access(RunningCase):
     def assertLockedOut(self, folder, hosts=HOSTS):
         for host in hosts:
             self.shell.type(f"loquet acquire --config {folder}/loquet.conf --endpoints {host} billing/a", 79)
@@ -182,6 +184,44 @@ class Access(test_setup.SetupCase):
         self.shell.type("loquet cluster end-quarantine")
         self.shell.until("loquet status")
         self.reload()
+
+
+class Copies(RunningCase):
+    REPLACE = "loquet-setup --revoke billing --client billing"
+
+    def outlast_new_cas(self):
+        """A revocation counts only from the second after the CA's creation."""
+        self.shell.type("created=$EPOCHSECONDS")
+        self.shell.until("[ $EPOCHSECONDS -gt $created ]")
+
+    @isolated
+    def test_an_outdated_copy_can_revoke_once_it_has_caught_up(self):
+        self.create("--client billing", HOSTS[:1])
+        self.outlast_new_cas()
+        self.shell.type(f"cp -r loquet-cluster stale && {self.REPLACE} && cp -r loquet-cluster halfway && loquet-setup --renew --ssh root")
+        self.reload()
+        said = self.shell.type("loquet-setup --dir stale")
+        self.shell.type("for copy in partial revoking earlier; do cp -r stale $copy; done")
+        self.shell.type(f"{self.REPLACE} --dir revoking", 1)
+        # Release 0.10.0 marked a directory with only the CA.
+        self.shell.type(f"cp {PKI}/ca.pem earlier/certificates/.unrecorded/* && loquet-setup --dir earlier")
+        self.shell.type(f"cp -r loquet-cluster/. stale && {self.REPLACE} --dir stale")
+        self.assertIn("is not on record", said)
+        self.stop(HOSTS[0])  # From here on, only its mark tells a copy about the other.
+        for copy, source in (("partial", "halfway"), ("revoking", "loquet-cluster"), ("earlier", "loquet-cluster")):
+            self.assertIn("the revocation is incomplete", self.shell.type(f"cp -r {source}/. {copy} && {self.REPLACE} --dir {copy}", 1))
+
+    @isolated
+    def test_a_backup_of_another_cluster_does_not_show_a_restored_directory(self):
+        self.create("--client billing", HOSTS[:1])
+        self.shell.type(f"loquet-setup --dir staging {HOSTS[1]} --client billing --ssh root && cp -r staging restored")
+        self.outlast_new_cas()
+        self.shell.type(f"{self.REPLACE} && loquet snapshot save backup")
+        self.shell.type(f"loquetd --restore backup --drill --to hosts/{HOSTS[1]}/var/lib/loquet --node-id 1 --peer {HOSTS[1]}:7312")
+        self.start(HOSTS[1])
+        self.shell.until("loquet cluster end-quarantine --config staging/certificates/operator/loquet.conf")
+        self.assertIn("has stored the revocations", self.shell.type(f"{self.REPLACE} --dir staging"))
+        self.assertIn("the revocation is incomplete", self.shell.type(f"{self.REPLACE} --dir restored", 1))
 
 
 class Files(test_setup.SetupCase):
