@@ -64,6 +64,15 @@ has_certificate_or_rule() {
     [[ -e $pki/.issued/$1.pem || -n $(lines_of "$1" rights 2) ]]
 }
 
+loses_token() {
+    [[ " ${revoked_tokens[*]} " == *" $1 "* ]]
+}
+
+# Call this before update_certificates, which may issue the name's first certificate.
+keeps_certificate() {
+    [[ -e $pki/$1/cert.pem && " ${revoked[*]} " != *" $1 "* ]]
+}
+
 # Releases up to 0.9.0 did not record the names, so any known one may finish a revocation that they left pending.
 had_token() {
     if [ -e "$pki/.token-revoked" ]; then
@@ -127,6 +136,9 @@ revoke_tokens() {
     for name in "${revoked_tokens[@]}"; do
         [[ $name == */* || $name == .* || -e $pki/.issued/$name.for ]] || is_revoked "$name" ||
             { mkdir -p "$pki/.issued" && echo client >"$pki/.issued/$name.for"; }
+        if keeps_certificate "$name"; then
+            echo "$name keeps its certificate, which stays valid; if that has leaked too, use --revoke $name --client $name"
+        fi
         has_token "$name" || { echo "$name has no bearer token left in $dir" && continue; }
         printf '%s\n' "$name" >>"$pki/.token-revoked"
         revoke_token "$name"
@@ -353,16 +365,19 @@ commit_revocations() {
 }
 
 report_access() {
-    local name rules
+    local name rules token
     for name in "${revoked[@]}"; do
         [[ " ${offboarded[*]} " != *" $name "* ]] || continue
         if [ -e "$pki/$name/cert.pem" ]; then
             [ "$name" != prometheus ] || echo "give Prometheus its new files, which are in $dir/prometheus"
-            [ ! -e "$pki/$name/token" ] || echo "$name keeps its bearer token; to replace it, use --revoke-token $name --token $name"
+            if has_token "$name" && ! loses_token "$name"; then
+                echo "$name keeps its bearer token; to replace it, use --revoke-token $name --token $name"
+            fi
             continue
         fi
         rules=$(lines_of "$name" rights 2 | paste -sd';')
-        echo "$name keeps its ACL rules (${rules:-none}) and any bearer token; to end all access, use --offboard $name"
+        if loses_token "$name"; then token=''; else token=' and any bearer token'; fi
+        echo "$name keeps its ACL rules (${rules:-none})$token; to end all access, use --offboard $name"
     done
     for name in "${offboarded[@]}"; do
         echo "offboarded $name: the certificates and token that $dir has recorded for it are revoked, and its ACL rules are removed"

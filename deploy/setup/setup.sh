@@ -16,7 +16,7 @@
 #   --http on|off            serve the HTTP lock API, on the port after the admin port (default off)
 #   --revoke NAME            revoke the certificates that DIR has recorded for NAME; its ACL rules and bearer token remain.
 #                            Add --client NAME for a new one; operator, prometheus and nodes get one anyway
-#   --revoke-token NAME      revoke the bearer token of NAME; add --token NAME to replace it
+#   --revoke-token NAME      revoke the bearer token of NAME; its certificate stays valid. Add --token NAME for a new token
 #   --offboard NAME          end all access of NAME at once, also through nodes that are down
 #   --reinstate NAME         allow an offboarded name to be added again
 #   --renew                  renew all certificates now

@@ -78,6 +78,20 @@ class Access(RunningCase):
         self.assertIn(self.shell.type(CURL.format("billing", HOSTS[0])), ("401", "403"))
         self.assertEqual(self.shell.type(CURL.format(PKI + "/billing", HOSTS[0])), "200")
 
+    @lqmanual.covers("docs/revocation.md", "Replace a stolen credential")
+    @isolated
+    def test_replacing_a_token_names_the_certificate_beside_it(self):
+        self.create("--token 'billing=billing/*'", HOSTS[:1])
+        said = self.shell.type("loquet-setup --revoke-token billing --token billing --ssh root")
+        self.assertIn("--revoke billing --client billing", said)
+        self.reload()
+        self.shell.type(f"cp -r {PKI}/billing .")
+        said = self.shell.type(*lqmanual.commands_under("docs/revocation.md", "Replace a stolen credential"))
+        self.assertNotRegex(said, "keeps its|may match nothing")
+        self.reload()
+        self.assertLockedOut("billing", HOSTS[:1])
+        self.assertEqual(self.shell.type(CURL.format(PKI + "/billing", HOSTS[0])), "200")
+
     @isolated
     def test_what_is_reported_is_in_force(self):
         self.create("--client billing --client search")
