@@ -71,7 +71,8 @@ static const char *read_subject(const char *path, char ret_subject[LQ_SUBJECT_DI
 struct request {
     const struct action *action;
     const char *subject;
-    bool is_token; /* `subject` is the digest of a bearer token */
+    bool is_token;          /* `subject` is the digest of a bearer token */
+    bool may_match_nothing; /* the user typed a digest, and it is not known to be a token's */
     bool has_changed, omits_peers, has_no_rule, is_unknown;
     /* If the leader recognizes `subject` as a bearer token that is now revoked, its digest. */
     char digest[LQ_SUBJECT_DIGEST_SIZE];
@@ -99,6 +100,9 @@ static void on_committed(void *context, const json_t *response)
     /* A server knows no certificate's key. */
     request->is_unknown = json_is_false(json_object_get(response, "is_known")) &&
                           (request->is_token || !is_digest(stored));
+    if (json_is_true(json_object_get(response, "is_known"))) {
+        request->may_match_nothing = false;
+    }
     if (is_digest(stored) && strcmp(stored, request->subject) != 0) {
         (void)snprintf(request->digest, sizeof request->digest, "%s", stored);
     }
@@ -115,6 +119,10 @@ static void print_caveats(const struct request *request)
                     "revoked. If it is a bearer token, it is still valid: use --token",
                     request->has_no_rule ? "applies to" : "or bearer token names",
                     request->subject);
+    } else if (request->may_match_nothing) {
+        lq_out_warn("this digest may match nothing: it must be that of a public key or of an exact "
+                    "bearer token, not a certificate's fingerprint or a file's checksum. To be "
+                    "sure, use --certificate or --token");
     }
     if (request->omits_peers) {
         lq_out_line("Every node refuses it as a client. If it belongs to a former node, repeat the "
@@ -257,6 +265,7 @@ static const char *check_subject(const struct action *action, const char *subjec
 
 static enum lq_exit run(const struct lq_cli *cli, const struct action *action)
 {
+    struct request request = {.action = action};
     const char *subject, *why;
     if ((cli->certificate != NULL) + (cli->bearer_token != NULL) + (cli->n_arguments > 0) != 1) {
         return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
@@ -271,7 +280,9 @@ static enum lq_exit run(const struct lq_cli *cli, const struct action *action)
         return send_token(cli, action, subject);
     }
     why = check_subject(action, subject);
-    return why == NULL ? send_change(cli, &(struct request){.action = action, .subject = subject})
+    request.subject = subject;
+    request.may_match_nothing = action == &revoking && is_digest(subject);
+    return why == NULL ? send_change(cli, &request)
                        : lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "invalid subject: %s", why);
 }
 

@@ -1,5 +1,7 @@
 """loquet revoke, unrevoke and revocations, and their effect on every port of a cluster and of a standalone server."""
+import hashlib
 import json
+import pathlib
 import signal
 import ssl
 import subprocess
@@ -123,6 +125,16 @@ class Standalone(RevocationCase):
             self.assertIn(f"no ACL rule applies to '{name}'", self.loquet("revoke", name).stderr)
         self.assertFalse(self.done("revoke", "biling")["has_permissions"])
         for words in (("revoke", "viewer"), ("revoke", "--certificate", self.worker.cert), ("unrevoke", "biling")):
+            self.assertEqual(self.loquet(*words).stderr, "")
+
+    def test_a_digest_that_may_match_nothing_is_noticed(self):
+        self.start()
+        fingerprint = "sha256:" + hashlib.sha256(ssl.PEM_cert_to_DER_cert(pathlib.Path(self.worker.cert).read_text())).hexdigest()
+        result = self.loquet("revoke", fingerprint)
+        self.assertEqual(result.returncode, 0)
+        self.assertRegex(result.stderr, "may match nothing.*--certificate.*--token")
+        self.assertNotIn("is_known", self.done("revoke", fingerprint))
+        for words in (("revoke", token_line("worker").split()[1]), ("revoke", "--json", fingerprint), ("unrevoke", fingerprint)):
             self.assertEqual(self.loquet(*words).stderr, "")
 
     def test_a_name_that_only_a_rule_for_everyone_matches_is_noticed(self):
