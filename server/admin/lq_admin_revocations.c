@@ -89,6 +89,21 @@ static void set_matches(json_t *response, const struct lq_security *security, co
     lq_json_set_bool(response, "is_known", lq_subject_is_known(security->trust, subject));
 }
 
+/* Returns whether only an earlier revocation suggests that `subject` is a token. It could then also
+ * be a name that was given to --token. A follower may be outdated, so it leaves that decision to
+ * the leader. If a current token matches, stores its digest, which takes precedence. */
+static bool may_be_name(const struct lq_admin_request *request, const char *subject,
+                        char ret_digest[LQ_SUBJECT_DIGEST_SIZE])
+{
+    const struct lq_node_view *view = request->view;
+    bool is_current =
+        lq_subject_is_token(request->user->security->trust, NULL, subject, ret_digest);
+    bool is_revoked_as_name =
+        lq_revocations_find(view->revocations, subject, strlen(subject)) != NULL;
+    bool decides = view->node == 0 || view->replica.role == LQ_REPLICA_LEADER;
+    return decides && !is_current && !is_revoked_as_name;
+}
+
 /* Subjects are listed and logged, so a bearer token is revoked by its digest. Lifting takes the subject
  * literally: a client repeats its request until it is done, and would otherwise lift first an entry
  * that is stored under the token itself, and then its digest. */
@@ -113,6 +128,12 @@ static struct lq_admin_response change(const struct lq_admin_request *request,
     }
     is_token = lq_subject_is_token(security->trust, request->view->revocations, subject, digest);
     if (action == LQ_REVOCATION_ADD && is_token) {
+        if (may_be_name(request, subject, digest)) {
+            return LQ_ADMIN_INVALID("if this is a bearer token, it is already revoked as %s. If it "
+                                    "is a name, first lift that entry with loquet unrevoke --token "
+                                    "NAME, or by its digest",
+                                    digest);
+        }
         memcpy(subject, digest, sizeof digest);
     } else if (action == LQ_REVOCATION_ADD && lq_has_most_of_bearer_token(subject)) {
         return LQ_ADMIN_INVALID("subject: this is a miscopied bearer token: give its sha256:HEX");

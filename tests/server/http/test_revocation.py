@@ -177,16 +177,34 @@ class Standalone(RevocationCase):
             self.assertEqual(result.returncode, USAGE_EXIT, words)
             self.assertUnpublished(secret[:32], result)
         self.assertEqual(self.ask(self.server, self.ops, "POST", "/v1/revocations", {"subject": ours[:-1]})[0], 400)
+        secret = "6b" * 32  # no part of a current token
         result = self.loquet("revoke", "--token", "unknown-" + secret)
         self.assertIn("has no such bearer token", result.stderr)
-        self.done("revoke", "unknown-" + secret)
+        again = self.loquet("revoke", "unknown-" + secret)
+        self.assertIn("it is already revoked", again.stderr)
         self.assertEqual(self.subjects(), [token_line("x", "unknown-" + secret).split()[1]])
-        self.assertUnpublished(secret, result)
+        self.assertUnpublished(secret, result, again)
 
     def test_a_name_that_was_mistaken_for_a_token_can_still_be_revoked(self):
         self.start()
         self.assertIn("not the name of its client", self.loquet("revoke", "--token", "viewer").stderr)
         self.assertEqual(self.done("revoke", "viewer")["subject"], "viewer")
+
+    def test_a_mistaken_token_does_not_stand_in_for_a_later_subject(self):
+        name, token = "nightly-reporting-service", "5a" * 32
+        self.write(rights="admin ops *\nlock * *\n", tokens=token_line("worker", token))
+        self.start()
+        for _ in range(2):
+            self.done("revoke", "--token", name)
+        self.assertRefused("unrevoke --token", "revoke", name)
+        self.assertUnpublished(name)
+        self.done("unrevoke", "--token", name)
+        self.done("revoke", name)
+        self.assertLockedOut(self.server, self.ca.client(name))
+        for text in (name, token + "."):
+            self.done("revoke", "--token", text)
+            self.done("revoke", text)
+        self.assertEqual(self.http(tls=self.anonymous, Authorization="Bearer " + token).acquire("k").status, 401)
 
     def test_a_token_that_was_stored_as_a_name_is_lifted_without_its_digest(self):
         token = "5a" * 32
