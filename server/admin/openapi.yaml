@@ -1,6 +1,8 @@
 # The one definition of the admin API's routes and fields, and the source of docs/reference/admin-api.md.
 # tests/server/integration/test_admin_openapi.py compares it with lq_admin_route.c and with real responses.
 # OpenAPI Generator accepts at most 50 aliases of lists and maps, and its clients send Content-Type only with a declared body.
+# They read an integer without a format as 32 bits, discard a response without a schema, take the first match of anyOf, and
+# send null for a body that is not required. The server also accepts a missing body if none of its fields is required.
 openapi: 3.1.0
 info:
   title: Loquet admin API
@@ -30,10 +32,10 @@ paths:
       x-permission: &see-any '`see` on any key'
       responses:
         '200':
-          description: The status of a standalone server or of a cluster node.
+          description: The status of a cluster node or of a standalone server.
           content:
             application/json:
-              schema: {anyOf: [{$ref: '#/components/schemas/ServerStatus'}, {$ref: '#/components/schemas/NodeStatus'}]}
+              schema: {anyOf: [{$ref: '#/components/schemas/NodeStatus'}, {$ref: '#/components/schemas/ServerStatus'}]}
         default: {$ref: '#/components/responses/Refused'}
   /v1/activity:
     get:
@@ -50,22 +52,28 @@ paths:
       summary: Check liveness
       x-permission: none
       responses:
-        '200': {description: "The server runs. The body is `ok`.", content: {text/plain: {}}}
+        '200': {description: "The server runs. The body is `ok`.", content: {text/plain: {schema: {type: string}}}}
   /readyz:
     get:
       tags: [Server]
       summary: Check readiness
       x-permission: none
       responses:
-        '200': {description: "The server is [ready](../../docs/guarantees.md#readiness). The body is `ready`.", content: {text/plain: {}}}
-        '503': {description: The body is one line with the reason. A request with an unknown `Host` gets none., content: {text/plain: {}}}
+        '200':
+          description: "The server is [ready](../../docs/guarantees.md#readiness). The body is `ready`."
+          content: {text/plain: {schema: {type: string}}}
+        '503':
+          description: The body is one line with the reason. A request with an unknown `Host` gets none.
+          content: {text/plain: {schema: {type: string}}}
   /metrics:
     get:
       tags: [Server]
       summary: Get the metrics
       x-permission: *see-any
       responses:
-        '200': {description: "The [metrics](../../docs/metrics.md), in the Prometheus text format.", content: {text/plain: {}}}
+        '200':
+          description: "The [metrics](../../docs/metrics.md), in the Prometheus text format."
+          content: {text/plain: {schema: {type: string}}}
         default: {$ref: '#/components/responses/Refused'}
   /:
     get:
@@ -73,7 +81,7 @@ paths:
       summary: Get the web UI
       x-permission: *see-any
       responses:
-        '200': {description: "The [web UI](../../docs/inspecting-locks.md).", content: {text/html: {}}}
+        '200': {description: "The [web UI](../../docs/inspecting-locks.md).", content: {text/html: {schema: {type: string}}}}
         default: {$ref: '#/components/responses/Refused'}
   /v1/ping:
     get:
@@ -121,7 +129,8 @@ paths:
           description: >-
             `age` puts the longest held first. `waiters` puts the longest queue first, implies `waiting`, and cannot be combined
             with `holder`.
-        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 250, default: 50}, description: &limit Page size.}
+        - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 250, default: 50},
+           description: &limit Page size.}
         - {name: after, in: query, schema: {type: string}, description: &after The `next` of the previous response to this query.}
       responses:
         '200': {description: A page of locks., content: {application/json: {schema: {$ref: '#/components/schemas/Listing'}}}}
@@ -136,8 +145,9 @@ paths:
       parameters:
         - {name: key, in: query, required: true, schema: {type: string, minLength: 1}}
         - {name: token, in: query, schema: {type: string}, description: &token Selects the grant with this fencing token.}
-        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 250, default: 50}, description: *limit}
-        - {name: offset, in: query, schema: {type: integer, minimum: 0, maximum: 20000}, description: &offset Entries to skip.}
+        - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 250, default: 50}, description: *limit}
+        - {name: offset, in: query, schema: {type: integer, format: int64, minimum: 0, maximum: 20000},
+           description: &offset Entries to skip.}
       responses:
         '200':
           description: The holders and waiters. A key without any also gets this response.
@@ -151,8 +161,8 @@ paths:
       x-permission: *see-key
       parameters:
         - {name: key, in: query, required: true, schema: {type: string, minLength: 1}}
-        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 250, default: 50}, description: *limit}
-        - {name: offset, in: query, schema: {type: integer, minimum: 0, maximum: 65534}, description: The first slot.}
+        - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 250, default: 50}, description: *limit}
+        - {name: offset, in: query, schema: {type: integer, format: int64, minimum: 0, maximum: 65534}, description: The first slot.}
       responses:
         '200': {description: A page of slots., content: {application/json: {schema: {$ref: '#/components/schemas/Pool'}}}}
         '503': {$ref: '#/components/responses/Busy'}
@@ -165,7 +175,7 @@ paths:
       parameters:
         - {name: key, in: query, required: true, schema: {type: string, minLength: 1}}
         - {name: token, in: query, schema: {type: string}, description: *token}
-        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 250, default: 50}, description: *limit}
+        - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 250, default: 50}, description: *limit}
         - name: lost
           in: query
           schema: {type: boolean, default: false}
@@ -184,6 +194,7 @@ paths:
       x-permission: &admin-key '`admin` on the key'
       parameters: [{name: key, in: query, required: true, schema: {type: string, minLength: 1}}]
       requestBody:
+        required: true
         content:
           application/json:
             schema:
@@ -248,6 +259,7 @@ paths:
         - {name: up_to, in: query, required: true, schema: {type: string}, description: From the first response of the preview.}
         - {name: table_id, in: query, schema: {type: string}, description: *table}
       requestBody:
+        required: true
         content:
           application/json: {schema: {type: object, required: [], properties: {reason: {type: string, description: *reason}, by: *by}}}
       responses:
@@ -269,8 +281,8 @@ paths:
       x-permission: *see-prefix
       parameters:
         - {name: prefix, in: query, schema: {type: string}, description: *prefix}
-        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 250, default: 50}, description: *limit}
-        - {name: offset, in: query, schema: {type: integer, minimum: 0, maximum: 20000}, description: *offset}
+        - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 250, default: 50}, description: *limit}
+        - {name: offset, in: query, schema: {type: integer, format: int64, minimum: 0, maximum: 20000}, description: *offset}
       responses:
         '200':
           description: The reservations of all keys under `prefix`, oldest first.
@@ -280,7 +292,7 @@ paths:
                 type: object
                 properties:
                   as_of: {$ref: '#/components/schemas/AsOf'}
-                  total: {type: integer, description: The number of reservations on all pages.}
+                  total: {type: integer, format: int64, description: The number of reservations on all pages.}
                   reservations:
                     type: array
                     items: {allOf: [{$ref: '#/components/schemas/KeyState'}, {$ref: '#/components/schemas/Reservation'}]}
@@ -296,6 +308,7 @@ paths:
       x-permission: *admin-key
       parameters: [{name: key, in: query, required: true, schema: {type: string, minLength: 1}}]
       requestBody:
+        required: true
         content:
           application/json:
             schema:
@@ -308,7 +321,7 @@ paths:
                 reason: {type: string, description: *reason}
                 by: *by
                 pool:
-                  anyOf: [{type: array, items: {type: string}}, {type: integer}]
+                  anyOf: [{type: array, items: {type: string}}, {type: integer, format: int64}]
                   description: The items or the size of the pool. An `item` needs it if the server does not know the pool.
       responses:
         '200': &reserved
@@ -330,7 +343,9 @@ paths:
       description: Lifts that one reservation. The request is idempotent, and any node accepts it, also in quarantine.
       x-permission: *admin-key
       parameters: [{name: key, in: query, required: true, schema: {type: string, minLength: 1}}]
-      requestBody: {content: {application/json: {schema: {type: object, required: [], properties: {item: *item, by: *by}}}}}
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: object, required: [], properties: {item: *item, by: *by}}}}
       responses:
         '200': *reserved
         '409':
@@ -361,6 +376,7 @@ paths:
       summary: Revoke access
       x-permission: &admin-all '`admin` on `*`'
       requestBody: &subject
+        required: true
         content:
           application/json:
             schema:
@@ -404,14 +420,16 @@ paths:
       parameters:
         - name: index
           in: query
-          schema: {type: integer, minimum: 1}
+          schema: {type: integer, format: int64, minimum: 1}
           description: A log entry that the snapshot must include. The default is the node's commit index.
         - name: counts
           in: query
           schema: {type: string, enum: [when_sent, when_saved], default: when_sent}
           description: When the download counts as a backup. With `when_saved`, the client reports the result afterward.
       responses:
-        '200': {description: The file. A client that stalls for 10 s is disconnected., content: {application/octet-stream: {}}}
+        '200':
+          description: The file. A client that stalls for 10 s is disconnected.
+          content: {application/octet-stream: {schema: {type: string, format: binary}}}
         '500':
           description: "`disk`: the node cannot open its snapshot."
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
@@ -453,13 +471,14 @@ paths:
       summary: Add a standby
       x-permission: *admin-all
       requestBody: &new-member
+        required: true
         content:
           application/json:
             schema:
               type: object
               required: [node, address]
               properties:
-                node: {type: integer, minimum: 1, description: &new-id A node ID that the cluster has never used.}
+                node: {type: integer, format: int64, minimum: 1, description: &new-id A node ID that the cluster has never used.}
                 address: {type: string, description: &address "The peer address, as `HOST:PORT`."}
       responses: &changed
         '200': {$ref: '#/components/responses/Done'}
@@ -472,7 +491,7 @@ paths:
       summary: Promote a standby
       description: Makes the standby a voter once it has caught up.
       x-permission: *admin-all
-      parameters: [{name: node, in: path, required: true, schema: {type: integer, minimum: 1}}]
+      parameters: [{name: node, in: path, required: true, schema: {type: integer, format: int64, minimum: 1}}]
       requestBody: *empty
       responses: *changed
   /v1/members/{node}/demote:
@@ -480,7 +499,7 @@ paths:
       tags: [Cluster]
       summary: Make a voter a standby
       x-permission: *admin-all
-      parameters: [{name: node, in: path, required: true, schema: {type: integer, minimum: 1}}]
+      parameters: [{name: node, in: path, required: true, schema: {type: integer, format: int64, minimum: 1}}]
       requestBody: *empty
       responses: *changed
   /v1/members/{node}/replace:
@@ -488,7 +507,7 @@ paths:
       tags: [Cluster]
       summary: Replace a member
       x-permission: *admin-all
-      parameters: [{name: node, in: path, required: true, schema: {type: integer, minimum: 1}}]
+      parameters: [{name: node, in: path, required: true, schema: {type: integer, format: int64, minimum: 1}}]
       requestBody: *new-member
       responses: *changed
   /v1/members/{node}/update:
@@ -497,8 +516,9 @@ paths:
       summary: Change a member's address
       description: Repeat the request until it is done or refused.
       x-permission: *admin-all
-      parameters: [{name: node, in: path, required: true, schema: {type: integer, minimum: 1}}]
+      parameters: [{name: node, in: path, required: true, schema: {type: integer, format: int64, minimum: 1}}]
       requestBody:
+        required: true
         content:
           application/json: {schema: {type: object, required: [address], properties: {address: {type: string, description: *address}}}}
       responses: *changed
@@ -507,7 +527,7 @@ paths:
       tags: [Cluster]
       summary: Remove a member
       x-permission: *admin-all
-      parameters: [{name: node, in: path, required: true, schema: {type: integer, minimum: 1}}]
+      parameters: [{name: node, in: path, required: true, schema: {type: integer, format: int64, minimum: 1}}]
       requestBody: *empty
       responses: *changed
   /v1/members/{node}:
@@ -515,7 +535,7 @@ paths:
       tags: [Cluster]
       summary: Remove a member by DELETE
       x-permission: *admin-all
-      parameters: [{name: node, in: path, required: true, schema: {type: integer, minimum: 1}}]
+      parameters: [{name: node, in: path, required: true, schema: {type: integer, format: int64, minimum: 1}}]
       responses: *changed
   /v1/leader/transfer:
     post:
@@ -524,13 +544,14 @@ paths:
       description: The response is 400 `invalid` if the node is unreachable, has a full or hung disk, or has just failed to take over.
       x-permission: *admin-all
       requestBody:
+        required: true
         content:
           application/json:
             schema:
               type: object
               required: []
               properties:
-                node: {type: integer, description: The new leader. The default is the most up-to-date healthy voter.}
+                node: {type: integer, format: int64, description: The new leader. The default is the most up-to-date healthy voter.}
       responses: *changed
   /v1/cluster/init:
     post:
@@ -541,6 +562,7 @@ paths:
         [Never automate it](../../docs/operations.md#start-a-cluster).
       x-permission: *admin-all
       requestBody:
+        required: true
         content:
           application/json:
             schema:
@@ -548,7 +570,8 @@ paths:
               required: [cluster_id]
               properties:
                 cluster_id: {type: string, description: &cluster-id 16 hexadecimal digits.}
-                quarantine_ms: {type: integer, minimum: 0, default: 0, description: How long the new cluster grants no locks.}
+                quarantine_ms:
+                  {type: integer, format: int64, minimum: 0, default: 0, description: How long the new cluster grants no locks.}
       responses:
         '200': &stored
           description: The node has stored the change.
@@ -569,6 +592,7 @@ paths:
       description: Restarts this empty node as if it had that `cluster_id` option. Its ID must never have voted in that cluster.
       x-permission: *admin-all
       requestBody:
+        required: true
         content:
           application/json:
             schema: {type: object, required: [cluster_id], properties: {cluster_id: {type: string, description: *cluster-id}}}
@@ -580,6 +604,7 @@ paths:
       description: Restarts this empty node with a new ID. Then replace the old member with it, or omit `replaces` and add it.
       x-permission: *admin-all
       requestBody:
+        required: true
         content:
           application/json:
             schema:
@@ -587,8 +612,8 @@ paths:
               required: [cluster_id, node]
               properties:
                 cluster_id: {type: string, description: *cluster-id}
-                node: {type: integer, minimum: 1, description: *new-id}
-                replaces: {type: integer, description: The old member's ID.}
+                node: {type: integer, format: int64, minimum: 1, description: *new-id}
+                replaces: {type: integer, format: int64, description: The old member's ID.}
       responses: *joined
   /v1/cluster/end-quarantine:
     post:
@@ -597,6 +622,7 @@ paths:
       description: Read [what the quarantine protects](../../docs/guarantees.md#quarantine) first.
       x-permission: *admin-all
       requestBody:
+        required: true
         content:
           application/json:
             schema:
@@ -661,7 +687,7 @@ components:
       properties:
         version: {type: string, description: The server's release.}
         name: {type: string}
-        uptime_ms: {type: integer}
+        uptime_ms: {type: integer, format: int64}
         role: &role
           type: string
           enum: [leader, follower, candidate, waiting, single]
@@ -669,24 +695,26 @@ components:
         ready: {type: boolean, description: &ready The result of `/readyz`.}
         not_ready: &not-ready {type: string, description: "The reason, or an empty string."}
         stopping: {type: boolean, description: Shutdown has begun.}
-        connections: &connections {type: integer, description: Open client connections.}
-        longest_turn_us: {type: integer, description: The CPU time of the longest event loop iteration; 0 without `--turn-stats`.}
+        connections: &connections {type: integer, format: int64, description: Open client connections.}
+        longest_turn_us:
+          {type: integer, format: int64, description: The CPU time of the longest event loop iteration; 0 without `--turn-stats`.}
         level:
           type: object
           properties:
-            active: {type: integer, description: "The [feature level](../../docs/compatibility.md) in use."}
-            highest: {type: integer, description: The highest level of this release.}
+            active: {type: integer, format: int64, description: "The [feature level](../../docs/compatibility.md) in use."}
+            highest: {type: integer, format: int64, description: The highest level of this release.}
             not_ready:
               type: array
               description: The members that are not known to support `highest`.
-              items: {type: object, properties: {node: {type: integer}, reason: {type: string}}}
+              items: {type: object, properties: {node: {type: integer, format: int64}, reason: {type: string}}}
         security: {anyOf: [{$ref: '#/components/schemas/Security'}, {type: 'null'}], description: Null without TLS.}
         caller:
           type: object
           description: Only for a client with a certificate.
           properties:
             name: {type: string}
-            left_s: &left-s {type: integer, description: "The time until the certificate expires, which is negative afterward."}
+            left_s: &left-s
+              {type: integer, format: int64, description: "The time until the certificate expires, which is negative afterward."}
             expiring: {type: boolean, description: Its warning period has begun.}
             permissions:
               type: array
@@ -697,7 +725,7 @@ components:
                   key: {type: string, description: Only for a rule on one key.}
                   prefix: {type: string, description: Only for a rule on a prefix.}
             more: {type: boolean, description: There are more permissions than the 100 that are listed.}
-        revocations: {type: integer, description: The number of revoked subjects.}
+        revocations: {type: integer, format: int64, description: The number of revoked subjects.}
         pending_restart: {type: array, items: {type: string}, description: The changed options that the last reload could not apply.}
         config_error: {type: string, description: Only if the last reload found the configuration invalid.}
         warnings:
@@ -707,12 +735,12 @@ components:
         table:
           type: object
           properties:
-            keys: {type: integer, description: &keys The keys with a holder or a waiter in the whole table.}
-            waiters: {type: integer, description: &waiters The waiters in the whole table.}
-            state_bytes: {type: integer, description: The table's memory.}
+            keys: {type: integer, format: int64, description: &keys The keys with a holder or a waiter in the whole table.}
+            waiters: {type: integer, format: int64, description: &waiters The waiters in the whole table.}
+            state_bytes: {type: integer, format: int64, description: The table's memory.}
             last_token: {type: string, description: The latest fencing token.}
-            time_ms: {type: integer, description: Cluster time as applied.}
-            clock_ms: {type: integer, description: Cluster time as estimated now.}
+            time_ms: {type: integer, format: int64, description: Cluster time as applied.}
+            clock_ms: {type: integer, format: int64, description: Cluster time as estimated now.}
         limits:
           type: object
           properties:
@@ -744,27 +772,30 @@ components:
           type: object
           description: Counts for this node's clients since startup.
           properties:
-            all: {type: integer}
-            granted: {type: integer}
-            timeouts: {type: integer, description: Acquires that failed because the key was held.}
-            busy: {type: integer, description: "Acquires that were refused at a limit, without a leader or during shutdown."}
-            errors: {type: integer, description: Invalid frames.}
-            taken_back: {type: integer, description: Grants that were released because their client had disconnected.}
+            all: {type: integer, format: int64}
+            granted: {type: integer, format: int64}
+            timeouts: {type: integer, format: int64, description: Acquires that failed because the key was held.}
+            busy: {type: integer, format: int64, description: "Acquires that were refused at a limit, without a leader or during shutdown."}
+            errors: {type: integer, format: int64, description: Invalid frames.}
+            taken_back: {type: integer, format: int64, description: Grants that were released because their client had disconnected.}
         watches:
           type: object
           properties:
-            active: {type: integer, description: The watches of this node's clients.}
-            events: {type: integer, description: The events sent since startup.}
-            refused: {type: integer, description: The watches refused at a limit since startup.}
+            active: {type: integer, format: int64, description: The watches of this node's clients.}
+            events: {type: integer, format: int64, description: The events sent since startup.}
+            refused: {type: integer, format: int64, description: The watches refused at a limit since startup.}
         http:
           type: object
           description: Only with the [HTTP API](../../docs/http-api.md).
           properties:
             address: {type: string}
-            connections: {type: integer}
-            watches: {type: integer}
-            tokens: {type: integer, description: The number of bearer tokens.}
-            responses: {type: object, additionalProperties: {type: integer}, description: "Counts since startup by error code, or `ok`."}
+            connections: {type: integer, format: int64}
+            watches: {type: integer, format: int64}
+            tokens: {type: integer, format: int64, description: The number of bearer tokens.}
+            responses:
+              type: object
+              additionalProperties: {type: integer, format: int64}
+              description: "Counts since startup by error code, or `ok`."
     NodeStatus:
       allOf:
         - $ref: '#/components/schemas/ServerStatus'
@@ -774,8 +805,8 @@ components:
             instance_id: {type: [string, 'null'], description: "The ID that [clients compare](../../docs/protocol.md#instance-id)."}
             serving: {type: boolean, description: Client requests are accepted into the log.}
             health: {type: string, enum: [ok, slow_disk, behind, hung_disk, full_disk, unreachable]}
-            election_ms: {type: integer, description: The time that an election is currently given.}
-            boot: {type: integer, description: A number that increases with every start.}
+            election_ms: {type: integer, format: int64, description: The time that an election is currently given.}
+            boot: {type: integer, format: int64, description: A number that increases with every start.}
             incarnation: {type: string, description: Identifies this run of the node in the cluster.}
             bootstrap: {type: boolean, description: The `bootstrap` option is set.}
             durable: {type: boolean, description: The `durable` option is set.}
@@ -786,10 +817,10 @@ components:
             peer: {type: string, description: The `peer` option.}
             address_mismatch: {type: boolean, description: The member address does not lead to this node.}
             empty: {type: boolean, description: The node has no Raft state.}
-            replaces: {type: [integer, 'null'], description: The member that this node was assigned to replace.}
-            next_node: {type: [integer, 'null'], description: An unused node ID.}
-            backup_ago_ms: {type: [integer, 'null'], description: The time since a backup was saved.}
-            backup_failed_ago_ms: {type: [integer, 'null'], description: The time since a backup failed.}
+            replaces: {type: [integer, 'null'], format: int64, description: The member that this node was assigned to replace.}
+            next_node: {type: [integer, 'null'], format: int64, description: An unused node ID.}
+            backup_ago_ms: {type: [integer, 'null'], format: int64, description: The time since a backup was saved.}
+            backup_failed_ago_ms: {type: [integer, 'null'], format: int64, description: The time since a backup failed.}
             drift:
               type: array
               description: The settings that differ between members.
@@ -797,8 +828,8 @@ components:
                 type: object
                 properties:
                   setting: {type: string}
-                  nodes: {type: array, items: {type: integer}, description: The nodes in the minority.}
-                  reference: {type: integer, description: A node of the majority.}
+                  nodes: {type: array, items: {type: integer, format: int64}, description: The nodes in the minority.}
+                  reference: {type: integer, format: int64, description: A node of the majority.}
             creation:
               type: [object, 'null']
               description: Null except on an empty initial member. `loquet cluster init` checks these fields.
@@ -811,22 +842,25 @@ components:
                     reported one.
                 initialized: {type: boolean}
                 members_hash: {type: [string, 'null'], description: A hash of the configured initial members and cluster name.}
-                listen_left_ms: {type: integer}
+                listen_left_ms: {type: integer, format: int64}
                 existing_cluster: {type: [string, 'null']}
-                holders_left_ms: {type: integer, description: How long locks of an earlier cluster may still be held.}
-                quarantine_ms: {type: integer}
+                holders_left_ms: {type: integer, format: int64, description: How long locks of an earlier cluster may still be held.}
+                quarantine_ms: {type: integer, format: int64}
             forming:
               type: array
               description: The initial members, until all have connected.
               items:
                 type: object
-                properties: {node: {type: integer}, met: {type: boolean}, reason: {type: string, description: Why the member was not met.}}
+                properties:
+                  node: {type: integer, format: int64}
+                  met: {type: boolean}
+                  reason: {type: string, description: Why the member was not met.}
             quarantine:
               type: object
               properties:
                 active: {type: boolean}
-                left_ms: {type: integer}
-                former_members: {type: integer, description: The number of former members that are probed.}
+                left_ms: {type: integer, format: int64}
+                former_members: {type: integer, format: int64, description: The number of former members that are probed.}
                 other_instance:
                   type: [object, 'null']
                   description: Another cluster that responds at one of their addresses.
@@ -836,57 +870,57 @@ components:
               items:
                 type: object
                 properties:
-                  node: {type: integer}
+                  node: {type: integer, format: int64}
                   up: {type: boolean}
                   reason: {type: string, description: Why the link is down.}
-                  changed_ago_ms: {type: [integer, 'null'], description: The time since the link went up or down.}
-                  heard_ago_ms: {type: [integer, 'null'], description: The time since the peer's last message.}
-                  match_index: {type: integer, description: The Raft match index; 0 except on the leader.}
+                  changed_ago_ms: {type: [integer, 'null'], format: int64, description: The time since the link went up or down.}
+                  heard_ago_ms: {type: [integer, 'null'], format: int64, description: The time since the peer's last message.}
+                  match_index: {type: integer, format: int64, description: The Raft match index; 0 except on the leader.}
                   health: {type: string, enum: [ok, slow_disk, behind, hung_disk, full_disk, unreachable]}
                   full: {type: boolean, description: The peer reads too slowly.}
-                  queued_bytes: {type: integer}
-                  sent_bytes: {type: integer}
-                  received_bytes: {type: integer}
+                  queued_bytes: {type: integer, format: int64}
+                  sent_bytes: {type: integer, format: int64}
+                  received_bytes: {type: integer, format: int64}
             log:
               type: object
               properties:
-                first_index: {type: integer, description: The first entry that is retained.}
-                last_index: {type: integer}
-                durable_index: {type: integer, description: The last entry that is synced on this node.}
-                commit_index: {type: integer}
-                applied_index: {type: integer}
-                snapshot_index: {type: integer}
-                bytes: {type: integer, description: The log's memory.}
+                first_index: {type: integer, format: int64, description: The first entry that is retained.}
+                last_index: {type: integer, format: int64}
+                durable_index: {type: integer, format: int64, description: The last entry that is synced on this node.}
+                commit_index: {type: integer, format: int64}
+                applied_index: {type: integer, format: int64}
+                snapshot_index: {type: integer, format: int64}
+                bytes: {type: integer, format: int64, description: The log's memory.}
             queues:
               type: object
               properties:
-                outbox_bytes: {type: integer, description: Commands that await an outcome.}
-                held_requests: {type: integer, description: Requests that have not yet been sent to a leader.}
-                effect_bytes: {type: integer, description: Pending disk and network work.}
+                outbox_bytes: {type: integer, format: int64, description: Commands that await an outcome.}
+                held_requests: {type: integer, format: int64, description: Requests that have not yet been sent to a leader.}
+                effect_bytes: {type: integer, format: int64, description: Pending disk and network work.}
             disk:
               type: object
               properties:
                 full: {type: boolean}
-                free_bytes: {type: integer}
-                writes: {type: integer, description: Writes to the journal.}
-                written_bytes: {type: integer}
-                last_write_us: {type: integer, description: The time until the last write was durable.}
-                longest_write_us: {type: integer, description: The longest such time.}
-                sync_ms: {type: integer, description: The shortest of the last three such times.}
-                pending_ms: {type: integer, description: The age of a pending write.}
+                free_bytes: {type: integer, format: int64}
+                writes: {type: integer, format: int64, description: Writes to the journal.}
+                written_bytes: {type: integer, format: int64}
+                last_write_us: {type: integer, format: int64, description: The time until the last write was durable.}
+                longest_write_us: {type: integer, format: int64, description: The longest such time.}
+                sync_ms: {type: integer, format: int64, description: The shortest of the last three such times.}
+                pending_ms: {type: integer, format: int64, description: The age of a pending write.}
     Membership:
       type: object
       properties:
         cluster_id: {type: [string, 'null'], description: "16 hexadecimal digits, or null before `init`."}
-        node: {type: integer, description: This node's ID.}
-        leader: {type: [integer, 'null'], description: The leader's ID.}
-        term: {type: integer, description: The Raft term.}
+        node: {type: integer, format: int64, description: This node's ID.}
+        leader: {type: [integer, 'null'], format: int64, description: The leader's ID.}
+        term: {type: integer, format: int64, description: The Raft term.}
         members:
           type: array
           items:
             type: object
             properties:
-              node: {type: integer}
+              node: {type: integer, format: int64}
               address: {type: string, description: *address}
               role: {type: string, enum: [voter, standby, spare]}
               leader: {type: boolean}
@@ -896,12 +930,12 @@ components:
         authenticates: {type: boolean, description: The `ca` option is set.}
         rights: {type: boolean, description: The `rights` option is set.}
         plain: {type: boolean, description: The `plain` option is set.}
-        plain_connections: {type: integer, description: Client connections without TLS.}
-        certificate_days: {type: integer, description: The days until the server's certificate expires.}
-        ca_days: {type: [integer, 'null'], description: The days until the first CA in use expires.}
+        plain_connections: {type: integer, format: int64, description: Client connections without TLS.}
+        certificate_days: {type: integer, format: int64, description: The days until the server's certificate expires.}
+        ca_days: {type: [integer, 'null'], format: int64, description: The days until the first CA in use expires.}
         expiring:
           type: object
-          additionalProperties: {type: integer}
+          additionalProperties: {type: integer, format: int64}
           description: >-
             The seconds left for each kind of certificate that is about to expire: `cert`, `ca`, `peer`, `admin`, `client` or
             `client_connection`.
@@ -917,29 +951,40 @@ components:
               presented: {type: boolean, description: The client has recently presented it in a handshake.}
         pending_reload: {type: array, items: {type: string}, description: The files with a change that needs an explicit reload.}
         reload_error: {type: [string, 'null'], description: Why the last reload of the TLS and ACL files failed.}
-    Limit: {type: object, properties: {used: {type: integer}, limit: {type: integer, description: The limit on this node.}}}
+    Limit:
+      type: object
+      properties: {used: {type: integer, format: int64}, limit: {type: integer, format: int64, description: The limit on this node.}}
     Usage:
       type: object
-      properties: {identity: *identity, used: {type: integer}, limit: {type: [integer, 'null'], description: The identity's quota.}}
+      properties:
+        identity: *identity
+        used: {type: integer, format: int64}
+        limit: {type: [integer, 'null'], format: int64, description: The identity's quota.}
     Activity:
       type: object
       properties:
         as_of: {$ref: '#/components/schemas/AsOf'}
-        uptime_ms: {type: integer}
-        keys: {type: integer, description: *keys}
-        waiters: {type: integer, description: *waiters}
+        uptime_ms: {type: integer, format: int64}
+        keys: {type: integer, format: int64, description: *keys}
+        waiters: {type: integer, format: int64, description: *waiters}
         connections: *connections
         counters:
           type: object
           description: Counts for the whole cluster since this process started. Compute rates from two responses and `uptime_ms`.
-          properties: {acquires: {type: integer}, grants: {type: integer}, handovers: {type: integer}, releases: {type: integer},
-                       expiries: {type: integer},
-                       forced: {type: integer}, renewals: {type: integer}, late_renewals: {type: integer},
-                       lost_locks: {type: integer, description: The same as the metric `loquet_lost_locks_total`.}}
+          properties:
+            acquires: {type: integer, format: int64}
+            grants: {type: integer, format: int64}
+            handovers: {type: integer, format: int64}
+            releases: {type: integer, format: int64}
+            expiries: {type: integer, format: int64}
+            forced: {type: integer, format: int64}
+            renewals: {type: integer, format: int64}
+            late_renewals: {type: integer, format: int64}
+            lost_locks: {type: integer, format: int64, description: The same as the metric `loquet_lost_locks_total`.}
         latency:
           type: object
           properties:
-            bounds_us: {type: array, items: {type: integer}, description: The upper bounds of the buckets.}
+            bounds_us: {type: array, items: {type: integer, format: int64}, description: The upper bounds of the buckets.}
             wait:
               $ref: '#/components/schemas/Histogram'
               description: The time from acquire to grant for this node's clients, measured in whole milliseconds.
@@ -953,35 +998,39 @@ components:
           type: object
           description: The 10 most requested keys of the last 5 to 10 s, as far as the caller may see them.
           properties:
-            window_ms: {type: integer}
+            window_ms: {type: integer, format: int64}
             exact: {type: boolean, description: "If false, the counts are sampled, and keys below about 1% of acquires are omitted."}
-            keys: {type: array, items: {type: object, properties: {key: {type: string}, acquires: {type: integer}}}}
+            keys: {type: array, items: {type: object, properties: {key: {type: string}, acquires: {type: integer, format: int64}}}}
         leaders:
           type: array
           description: The last 64 leader changes that this node has seen, oldest first.
           items:
             type: object
             properties:
-              ago_ms: {type: integer}
-              term: {type: integer}
-              leader: {type: [integer, 'null'], description: Null starts a period without a leader.}
+              ago_ms: {type: integer, format: int64}
+              term: {type: integer, format: int64}
+              leader: {type: [integer, 'null'], format: int64, description: Null starts a period without a leader.}
     Histogram:
       type: object
       properties:
-        counts: {type: array, items: {type: integer}, description: "The buckets, which are not cumulative. The last one is unbounded."}
-        sum_us: {type: integer}
+        counts:
+          type: array
+          items: {type: integer, format: int64}
+          description: "The buckets, which are not cumulative. The last one is unbounded."
+        sum_us: {type: integer, format: int64}
     AsOf:
       type: object
       description: The moment that a response reflects. Each page has its own.
       properties:
         index:
           type: integer
+          format: int64
           description: >-
             The last applied log entry, or on a standalone server the number of commands. All nodes show the same locks at the
             same index.
-        time_ms: {type: integer, description: "Cluster time, which is the basis of all ages and remaining times."}
-        wall_ms: {type: integer, description: This machine's Unix time.}
-        node: {type: [integer, 'null'], description: The responding node. Null on a standalone server.}
+        time_ms: {type: integer, format: int64, description: "Cluster time, which is the basis of all ages and remaining times."}
+        wall_ms: {type: integer, format: int64, description: This machine's Unix time.}
+        node: {type: [integer, 'null'], format: int64, description: The responding node. Null on a standalone server.}
         role: *role
         ready: {type: boolean, description: *ready}
         not_ready: *not-ready
@@ -989,22 +1038,22 @@ components:
       type: object
       properties:
         as_of: {$ref: '#/components/schemas/AsOf'}
-        keys: {type: integer, description: *keys}
-        waiters: {type: integer, description: *waiters}
+        keys: {type: integer, format: int64, description: *keys}
+        waiters: {type: integer, format: int64, description: *waiters}
         next: {type: [string, 'null'], description: &next "The cursor for `after`, or null at the end."}
         locks: {type: array, items: {$ref: '#/components/schemas/Row'}}
         unheld:
           type: array
           items: {$ref: '#/components/schemas/Row'}
           description: The keys of this page that have waiters but no holder because of a reservation.
-        reserved: {type: integer, description: The number of reservations under `prefix`.}
+        reserved: {type: integer, format: int64, description: The number of reservations under `prefix`.}
     KeyState:
       type: object
       properties:
         key: {type: string}
-        holders: {type: integer}
-        limit: {type: [integer, 'null'], description: The maximum number of holders. Null without a holder.}
-        waiters: {type: integer}
+        holders: {type: integer, format: int64}
+        limit: {type: [integer, 'null'], format: int64, description: The maximum number of holders. Null without a holder.}
+        waiters: {type: integer, format: int64}
     Row:
       allOf:
         - {$ref: '#/components/schemas/KeyState'}
@@ -1026,9 +1075,9 @@ components:
                 The largest pool among the key's holders, waiters and reserved items, or else the key's last pool if its items are
                 known.
               properties:
-                size: {type: integer}
+                size: {type: integer, format: int64}
                 items: {type: [array, 'null'], items: {type: string}}
-                held: {type: integer, description: The number of slots that are held.}
+                held: {type: integer, format: int64, description: The number of slots that are held.}
     Request:
       type: object
       properties:
@@ -1038,10 +1087,11 @@ components:
         remote_address: {type: string, description: &remote Only with mTLS. The client's address.}
         value: {type: string, description: Only if the request has a value that is UTF-8.}
         value_base64: {type: string, description: Only if it has a value that is not UTF-8.}
-        node: &via {type: [integer, 'null'], description: The node that received the request. Null on a standalone server.}
-        lease_ms: {type: integer}
+        node: &via {type: [integer, 'null'], format: int64, description: The node that received the request. Null on a standalone server.}
+        lease_ms: {type: integer, format: int64}
         limit:
           type: integer
+          format: int64
           description: >-
             The maximum number of holders: 1 for an exclusive lock, 65535 for a read lock, and otherwise the size of the semaphore
             or pool.
@@ -1051,15 +1101,17 @@ components:
         - type: object
           properties:
             token: &fencing {type: string, description: The fencing token.}
-            held_ms: &held {type: integer, description: The time since the grant.}
+            held_ms: &held {type: integer, format: int64, description: The time since the grant.}
             left_ms:
               type: integer
+              format: int64
               description: >-
                 The rest of the lease. A standalone server lists an expired lock with 0 until its next sweep, but grants it on
                 request.
-            renewed_ago_ms: {type: [integer, 'null'], description: The time since the last renewal.}
-            slots: &slots {type: [array, 'null'], items: {type: integer}, description: "The slots, ascending. Null without a pool."}
-            slot: {type: [integer, 'null'], description: The lowest of them.}
+            renewed_ago_ms: {type: [integer, 'null'], format: int64, description: The time since the last renewal.}
+            slots: &slots
+              {type: [array, 'null'], items: {type: integer, format: int64}, description: "The slots, ascending. Null without a pool."}
+            slot: {type: [integer, 'null'], format: int64, description: The lowest of them.}
             items:
               type: [array, 'null']
               items: {type: string}
@@ -1069,17 +1121,17 @@ components:
         - $ref: '#/components/schemas/Request'
         - type: object
           properties:
-            position: {type: integer, description: "The position in the queue, from 1."}
-            waited_ms: {type: [integer, 'null'], description: The time in the queue.}
-            wait_left_ms: {type: [integer, 'null'], description: The rest of its maximum wait.}
+            position: {type: integer, format: int64, description: "The position in the queue, from 1."}
+            waited_ms: {type: [integer, 'null'], format: int64, description: The time in the queue.}
+            wait_left_ms: {type: [integer, 'null'], format: int64, description: The rest of its maximum wait.}
             wants_slot: {type: boolean, description: It waits for slots of a pool.}
-            count: {type: integer, description: The number of slots that it waits for; 1 without a pool.}
+            count: {type: integer, format: int64, description: The number of slots that it waits for; 1 without a pool.}
     Pool:
       type: object
       properties:
         as_of: {$ref: '#/components/schemas/AsOf'}
         key: {type: string}
-        size: {type: integer, description: 0 if the key has no pool.}
+        size: {type: integer, format: int64, description: 0 if the key has no pool.}
         numbered: {type: boolean, description: The pool is only a size.}
         slots:
           type: array
@@ -1087,7 +1139,7 @@ components:
           items:
             type: object
             properties:
-              slot: {type: integer}
+              slot: {type: integer, format: int64}
               item: {type: [string, 'null']}
               holder:
                 type: [object, 'null']
@@ -1102,16 +1154,16 @@ components:
         key: {type: string}
         enabled: {type: boolean, description: False if `history_bytes` is 0.}
         more: {type: boolean, description: "Older events were left out because of `limit`, or after 64 KiB of slots and items."}
-        reach_ms: {type: integer, description: How far back the node has all events.}
-        loss_reach_ms: {type: integer, description: How far back it has all losses.}
+        reach_ms: {type: integer, format: int64, description: How far back the node has all events.}
+        loss_reach_ms: {type: integer, format: int64, description: How far back it has all losses.}
         gaps:
           type: array
           description: The last 8 gaps, newest first.
           items:
             type: object
             properties:
-              index: {type: integer}
-              ago_ms: {type: integer}
+              index: {type: integer, format: int64}
+              ago_ms: {type: integer, format: int64}
               reason:
                 type: string
                 enum: [start, snapshot]
@@ -1145,22 +1197,24 @@ components:
         no client had started its work.
       properties:
         event: {type: string}
-        index: {type: integer, description: "The log entry, which is the same on all nodes."}
-        time_ms: {type: integer, description: "Cluster time, which is the same on all nodes."}
-        ago_ms: {type: integer}
+        index: {type: integer, format: int64, description: "The log entry, which is the same on all nodes."}
+        time_ms: {type: integer, format: int64, description: "Cluster time, which is the same on all nodes."}
+        ago_ms: {type: integer, format: int64}
         token: {type: [string, 'null'], description: The fencing token. Null for a waiter.}
         name: *name
         remote_address: {type: string, description: *remote}
         node: *via
-        lease_ms: {type: [integer, 'null']}
+        lease_ms: {type: [integer, 'null'], format: int64}
         slots: *slots
         items: {type: [array, 'null'], items: {type: string}, description: The names that those slots had at the time.}
         by: {type: [string, 'null'], description: Who caused the event.}
         reason: {type: [string, 'null'], description: "Why the release was forced, or the reservation made."}
-        held_ms: {type: [integer, 'null'], description: "For an ended grant or `renewed`, the time since the grant."}
-        renewed_before_ms: {type: [integer, 'null'], description: "For an ended grant, the time since its last renewal."}
-        overdue_ms: {type: [integer, 'null'], description: "For an ended grant, the time since its lease ran out, if it had."}
-        waited_ms: {type: [integer, 'null'], description: "For `handed_on` and all events of waiters, the time in the queue."}
+        held_ms: {type: [integer, 'null'], format: int64, description: "For an ended grant or `renewed`, the time since the grant."}
+        renewed_before_ms: {type: [integer, 'null'], format: int64, description: "For an ended grant, the time since its last renewal."}
+        overdue_ms:
+          {type: [integer, 'null'], format: int64, description: "For an ended grant, the time since its lease ran out, if it had."}
+        waited_ms:
+          {type: [integer, 'null'], format: int64, description: "For `handed_on` and all events of waiters, the time in the queue."}
     Preview:
       type: object
       properties:
@@ -1168,14 +1222,14 @@ components:
         table_id: {type: string}
         up_to: {type: string, description: The highest fencing token that is included.}
         next: {type: [string, 'null'], description: *next}
-        grants: {type: integer, description: The number of matching grants.}
-        keys: {type: integer, description: The number of their keys.}
-        waiters: {type: integer, description: The number of waiters for those keys.}
+        grants: {type: integer, format: int64, description: The number of matching grants.}
+        keys: {type: integer, format: int64, description: The number of their keys.}
+        waiters: {type: integer, format: int64, description: The number of waiters for those keys.}
         locks: {type: array, items: {$ref: '#/components/schemas/Row'}, description: The first 10 keys.}
         holders:
           type: array
           description: The 10 largest of the first 2,048 identities.
-          items: {type: object, properties: {identity: {type: [string, 'null']}, grants: {type: integer}}}
+          items: {type: object, properties: {identity: {type: [string, 'null']}, grants: {type: integer, format: int64}}}
     BulkRelease:
       type: object
       properties:
@@ -1184,26 +1238,26 @@ components:
           enum: [released, more, stopped]
           description: It is `released` at the end, `more` before it, and `stopped` if the node could not continue.
         message: {type: string, description: Why the node stopped.}
-        released: {type: integer}
-        not_held: {type: integer}
-        unknown: {type: integer, description: The releases that may still take effect. `next` covers them again.}
+        released: {type: integer, format: int64}
+        not_held: {type: integer, format: int64}
+        unknown: {type: integer, format: int64, description: The releases that may still take effect. `next` covers them again.}
         next: {type: [string, 'null'], description: *next}
-        reservations_left: {type: integer, description: "The reservations under `prefix`, which remain."}
+        reservations_left: {type: integer, format: int64, description: "The reservations under `prefix`, which remain."}
     Reservation:
       type: object
       properties:
         item:
           type: [string, 'null']
           description: What lifts the reservation. In a pool that is only a size, it is the slot in decimal. Null for a whole key.
-        slot: {type: [integer, 'null'], description: Null for a whole key.}
+        slot: {type: [integer, 'null'], format: int64, description: Null for a whole key.}
         by: {type: string}
         reason: {type: string}
-        at_ms: &at {type: integer, description: Unix time.}
-        ago_ms: {type: integer}
+        at_ms: &at {type: integer, format: int64, description: Unix time.}
+        ago_ms: {type: integer, format: int64}
     Reservations:
       type: object
       properties:
-        reserved: {type: integer, description: The number of the key's reservations.}
+        reserved: {type: integer, format: int64, description: The number of the key's reservations.}
         reservations:
           type: array
           items: {$ref: '#/components/schemas/Reservation'}
@@ -1216,7 +1270,8 @@ components:
             result: {type: string, enum: [reserved, unreserved]}
             changed: {type: boolean, description: False if that was so already.}
             standalone: {type: boolean, description: "The server is standalone, so it loses its reservations at a restart."}
-            holders: {type: integer, description: Only after reserving. The number of clients that still hold that key or item.}
+            holders:
+              {type: integer, format: int64, description: Only after reserving. The number of clients that still hold that key or item.}
             holding: {type: array, items: {$ref: '#/components/schemas/Holder'}, description: Only after reserving. The first 50 of them.}
     Revocation:
       type: object
@@ -1232,6 +1287,6 @@ components:
       properties:
         error: {type: string, description: A stable code.}
         message: {type: string, description: For people. Do not parse it.}
-        leader: {type: [integer, 'null'], description: "Only if a change has not started. The leader's ID, if it is known."}
-        node: {type: integer, description: Only with `not_leader`. The responding node.}
+        leader: {type: [integer, 'null'], format: int64, description: "Only if a change has not started. The leader's ID, if it is known."}
+        node: {type: integer, format: int64, description: Only with `not_leader`. The responding node.}
         done: {type: boolean, description: Only with `not_leader`. This node has applied the removal or replacement already.}

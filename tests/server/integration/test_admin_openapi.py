@@ -45,6 +45,15 @@ class Description(unittest.TestCase):
         self.assertLessEqual(sum(isinstance(event, yaml.AliasEvent) and event.anchor in collections for event in events), 50)
         self.assertEqual([path for (method, path), each in OPERATIONS.items() if method == "POST" and "requestBody" not in each], [])
 
+    def test_a_generated_client_loses_no_data(self):
+        """The file's first lines say what a generated client would do otherwise."""
+        nodes = [each for each in values_in(API) if isinstance(each, dict)]
+        self.assertEqual([each for each in nodes if "integer" in each.get("type", ()) and each.get("format") != "int64"], [])
+        self.assertEqual([each for each in nodes if any("schema" not in body for body in each.get("content", {}).values())], [])
+        self.assertEqual([each["summary"] for each in nodes if "requestBody" in each and not each["requestBody"].get("required")], [])
+        status = OPERATIONS["GET", "/v1/status"]["responses"]["200"]["content"]["application/json"]["schema"]
+        self.assertEqual(status["anyOf"][0], {"$ref": "#/components/schemas/NodeStatus"})
+
     def test_a_wrong_field_is_noticed(self):
         for body in ({}, {"seen": 1}, {"seen": True, "new": 1}):
             with self.assertRaises(AssertionError):
