@@ -64,6 +64,15 @@ has_certificate_or_rule() {
     [[ -e $pki/.issued/$1.pem || -n $(lines_of "$1" rights 2) ]]
 }
 
+loses_token() {
+    [[ " ${revoked_tokens[*]} " == *" $1 "* ]]
+}
+
+# Call this before update_certificates, which may issue the name's first certificate.
+keeps_certificate() {
+    [[ -e $pki/$1/cert.pem && " ${revoked[*]} " != *" $1 "* ]]
+}
+
 # Releases up to 0.9.0 did not record the names, so any known one may finish a revocation that they left pending.
 had_token() {
     if [ -e "$pki/.token-revoked" ]; then
@@ -127,6 +136,9 @@ revoke_tokens() {
     for name in "${revoked_tokens[@]}"; do
         [[ $name == */* || $name == .* || -e $pki/.issued/$name.for ]] || is_revoked "$name" ||
             { mkdir -p "$pki/.issued" && echo client >"$pki/.issued/$name.for"; }
+        if keeps_certificate "$name"; then
+            echo "$name keeps its certificate, which stays valid; if that has leaked too, use --revoke $name --client $name"
+        fi
         has_token "$name" || { echo "$name has no bearer token left in $dir" && continue; }
         printf '%s\n' "$name" >>"$pki/.token-revoked"
         revoke_token "$name"
@@ -183,6 +195,11 @@ reinstate_names() {
     done
 }
 
+# Prints each certificate in the PEM files as one line of base64.
+certificates_in() {
+    cat "$@" | tr -d '\r' | awk '/^-----END CERT/ { print text } { text = /^-----/ ? "" : text $1 }'
+}
+
 # Prints "SUBJECT KIND EXPIRY" for a certificate in base64.
 describe_certificate() {
     local text key kind=key
@@ -208,7 +225,7 @@ list_revoked() {
         read -r subject kind expiry <"$file"
         ((expiry >= EPOCHSECONDS)) || kind=expired
         echo "$subject $kind"
-    done < <(tr -d '\r' <"$pki/revoked.pem" | awk '/^-----END CERT/ { print text } { text = /^-----/ ? "" : text $1 }')
+    done < <(certificates_in "$pki/revoked.pem")
 }
 
 # subjects_of KINDS [LIST]: KINDS are separated by |. LIST is an output of list_revoked, by default the current one.
@@ -348,16 +365,19 @@ commit_revocations() {
 }
 
 report_access() {
-    local name rules
+    local name rules token
     for name in "${revoked[@]}"; do
         [[ " ${offboarded[*]} " != *" $name "* ]] || continue
         if [ -e "$pki/$name/cert.pem" ]; then
             [ "$name" != prometheus ] || echo "give Prometheus its new files, which are in $dir/prometheus"
-            [ ! -e "$pki/$name/token" ] || echo "$name keeps its bearer token; to replace it, use --revoke-token $name --token $name"
+            if has_token "$name" && ! loses_token "$name"; then
+                echo "$name keeps its bearer token; to replace it, use --revoke-token $name --token $name"
+            fi
             continue
         fi
         rules=$(lines_of "$name" rights 2 | paste -sd';')
-        echo "$name keeps its ACL rules (${rules:-none}) and any bearer token; to end all access, use --offboard $name"
+        if loses_token "$name"; then token=''; else token=' and any bearer token'; fi
+        echo "$name keeps its ACL rules (${rules:-none})$token; to end all access, use --offboard $name"
     done
     for name in "${offboarded[@]}"; do
         echo "offboarded $name: the certificates and token that $dir has recorded for it are revoked, and its ACL rules are removed"

@@ -16,7 +16,7 @@
 #   --http on|off            serve the HTTP lock API, on the port after the admin port (default off)
 #   --revoke NAME            revoke the certificates that DIR has recorded for NAME; its ACL rules and bearer token remain.
 #                            Add --client NAME for a new one; operator, prometheus and nodes get one anyway
-#   --revoke-token NAME      revoke the bearer token of NAME; add --token NAME to replace it
+#   --revoke-token NAME      revoke the bearer token of NAME; its certificate stays valid. Add --token NAME for a new token
 #   --offboard NAME          end all access of NAME at once, also through nodes that are down
 #   --reinstate NAME         allow an offboarded name to be added again
 #   --renew                  renew all certificates now
@@ -52,6 +52,7 @@
 #
 # A restored copy of DIR cannot revoke certificates that were issued after it was made, until you rotate the CA. If the
 # cluster shows such a restore, --revoke, --replace and --remove do their work and then fail, and --reinstate is refused.
+# A copy that is only outdated needs no rotation if you update it before it revokes anything, imports tokens or changes nodes.
 #
 # Exit status: 0 on success, 64 for a usage error, 1 for any other failure.
 set -euo pipefail
@@ -388,6 +389,7 @@ confirm_by_receipts
 check_records
 change_nodes
 check_reinstatements
+keep_marks_if_diverging
 import_tokens
 reinstate_names
 offboard_names
