@@ -23,7 +23,7 @@ add_library(lq_replica STATIC
     membership/lq_cluster_creation.c membership/lq_health.c membership/lq_member_replacement.c membership/lq_members.c
     membership/lq_membership_change.c
     snapshots/lq_snapshot_window.c snapshots/lq_snapfile.c snapshots/lq_snapshot_load.c snapshots/lq_snapshot_sender.c
-    snapshots/lq_snapshot_transfer.c snapshots/lq_snapshotter.c
+    snapshots/lq_snapshot_repair.c snapshots/lq_snapshot_transfer.c snapshots/lq_snapshotter.c
     recovery/lq_boot_history.c recovery/lq_boot_number.c recovery/lq_disaster_recovery.c recovery/lq_quarantine.c
     recovery/lq_rollback_detection.c recovery/lq_salvage.c recovery/lq_startup_recovery.c)
 target_include_directories(lq_replica PUBLIC . engine log elections leader proposer peers membership snapshots recovery)

@@ -300,6 +300,9 @@ enum lq_note {
     LQ_NOTE_HANDOVER_SLOW_DISK = 21,
     LQ_NOTE_HANDOVER_NO_DISK = 22,
     LQ_NOTE_HANDOVER_NO_QUORUM = 23,
+    /* The file of this node's snapshot at log index `a` has a wrong checksum (`b` is 1), or cannot
+     * be read to its end (`b` is 0). The node takes a new snapshot. */
+    LQ_NOTE_SNAPSHOT_DAMAGED = 24,
 };
 
 struct lq_effect {

@@ -481,7 +481,7 @@ void lq_snapshotter_iterate(struct lq_replica *replica);
 uint64_t lq_snapshotter_deadline(const struct lq_replica *replica);
 
 /* Returns whether a snapshot should have started by now: the log has grown to twice the snapshot
- * threshold, or a backup is waiting. */
+ * threshold, or a backup or a repair is waiting. */
 bool lq_snapshotter_is_overdue(const struct lq_replica *replica);
 void lq_snapshotter_durable(struct lq_replica *replica); /* call after each journal write */
 void lq_snapshotter_abort(struct lq_replica *replica);
@@ -495,6 +495,22 @@ void lq_snapshotter_retire_table(struct lq_replica *replica, struct lq_table *ta
  * is the kind of that record, such as LQ_JOURNAL_MARK. */
 void lq_snapshotter_use(struct lq_replica *replica, const struct lq_durable_snapshot *finished,
                         enum lq_journal_kind mark);
+
+/* ---- lq_snapshot_repair.c */
+
+/* Call this when a transfer of the snapshot at `index` has failed. */
+void lq_repair_suspect(struct lq_replica *replica, uint64_t index);
+void lq_repair_read(struct lq_replica *replica, const uint8_t *bytes, size_t len);
+void lq_repair_iterate(struct lq_replica *replica);
+uint64_t lq_repair_deadline(const struct lq_replica *replica);
+void lq_repair_done(struct lq_replica *replica);
+
+/* Returns whether the file of the newest snapshot was found to be damaged. */
+bool lq_repair_is_needed(const struct lq_replica *replica);
+
+/* Returns whether transfers should wait for the new snapshot. They wait only for a limited time,
+ * because the disk may have no room for that snapshot, and a read error may pass. */
+bool lq_repair_blocks_transfers(const struct lq_replica *replica);
 
 /* ---- lq_snapshot_sender.c and lq_snapshot_transfer.c */
 

@@ -485,6 +485,15 @@ struct lq_durable_snapshot {
     struct lq_members members;
 };
 
+/* The latest verification of this node's own snapshot file (lq_snapshot_repair.c). */
+struct lq_snapshot_repair {
+    uint64_t index;            /* of the snapshot */
+    struct XXH3_state_s *hash; /* of the bytes before `offset`; NULL unless a verification runs */
+    uint64_t offset;
+    bool is_damaged;
+    uint64_t again_ms; /* start no verification before this time */
+};
+
 /* Invariant (Raft 5.1): a snapshot has the index and term of a committed entry, and exactly the
  * lock table after that entry, although later entries are applied while it is written.
  * Check: check_committed_prefix, sim_checks_snapshot, sim_log_compare.
@@ -495,6 +504,7 @@ struct lq_durable_snapshot {
 struct lq_snapshotter {
     struct lq_snapshot_job taking;
     struct lq_snapshot_receiving receiving;
+    struct lq_snapshot_repair repair;
     struct lq_durable_snapshot newest; /* the newest snapshot; its index is 0 if there is none */
     struct lq_snapshot_name before;    /* the previous snapshot, which is also kept */
     /* The third newest snapshot. It is deleted once the journal's record of `newest` is durable. */
@@ -510,7 +520,7 @@ struct lq_snapshotter {
     uint64_t wanted;    /* a snapshot was requested and must cover this log index; 0: no request */
     bool is_compacting; /* more log entries remain to be freed */
     bool is_reading;    /* a chunk is being read for the peer `reading_for` */
-    uint32_t reading_for;
+    uint32_t reading_for;   /* 0: for `repair` */
     uint64_t backlog_bytes; /* received chunks that are not written yet */
 };
 

@@ -244,6 +244,16 @@ static void log_handover(const struct lq_effect *effect)
     }
 }
 
+static void log_damaged_snapshot(const struct lq_node *node, const struct lq_effect *effect)
+{
+    lq_log(LQ_LOG_WARN, "the snapshot file is damaged: this node writes a new one",
+           LQ_TEXT("data_dir", node->dir.path), LQ_NUMBER("index", effect->a),
+           LQ_TEXT("reason", effect->b != 0 ? "its checksum is wrong"
+                                            : "it is missing, truncated or unreadable"),
+           LQ_TEXT("advice", "check the disk and the kernel log, and whether another program "
+                             "changes files in the data directory"));
+}
+
 static void note(struct lq_node *node, const struct lq_effect *effect)
 {
     switch (effect->note) {
@@ -263,6 +273,9 @@ static void note(struct lq_node *node, const struct lq_effect *effect)
         break;
     case LQ_NOTE_SNAPSHOT:
         lq_log(LQ_LOG_INFO, "has taken a snapshot", LQ_NUMBER("index", effect->a));
+        break;
+    case LQ_NOTE_SNAPSHOT_DAMAGED:
+        log_damaged_snapshot(node, effect);
         break;
     case LQ_NOTE_INSTALLED:
         lq_log(LQ_LOG_INFO, "has installed a snapshot of the leader",

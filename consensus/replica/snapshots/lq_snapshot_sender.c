@@ -17,7 +17,7 @@
 #define INSTALL_MS 120000
 
 /* After a peer refuses a snapshot, the leader waits this long before sending another. A peer
- * refuses a snapshot if its disk is full or has corrupted the file. */
+ * refuses a snapshot if its disk is full, or if either disk has corrupted the file. */
 #define REFUSED_MS 2000
 
 /* The leader takes no new snapshot during a transfer. This restriction ends if the transfer stalls
@@ -40,7 +40,7 @@ void lq_transfer_want(struct lq_replica *replica, uint32_t node, struct lq_raftl
     bool can_send = peer != NULL && peer->is_linked &&
                     (!peer->sending.is_active || peer->sending.is_installed) &&
                     replica->now_ms >= peer->refused_until_ms && newest->name.index >= point.index;
-    if (!can_send) {
+    if (!can_send || lq_repair_blocks_transfers(replica)) {
         return;
     }
     peer->sending = (struct lq_snapshot_sending){.is_active = true,
@@ -141,11 +141,12 @@ void lq_transfer_iterate(struct lq_replica *replica)
             }
         }
     }
+    lq_repair_iterate(replica);
 }
 
 uint64_t lq_transfer_deadline(const struct lq_replica *replica)
 {
-    uint64_t deadline = LQ_NEVER;
+    uint64_t deadline = lq_repair_deadline(replica);
     for (size_t i = 0; i < replica->n_peers; i++) {
         deadline = lq_earlier(deadline, due_ms(replica, &replica->peers[i]));
     }
@@ -158,11 +159,16 @@ void lq_replica_snapshot_read(struct lq_replica *replica, uint64_t offset, const
     struct lq_peer *peer = lq_peer_find(replica, replica->snapshots.reading_for);
     struct lq_snapshot_sending *sending = peer == NULL ? NULL : &peer->sending;
     replica->snapshots.is_reading = false;
+    if (replica->stop == NULL && replica->snapshots.reading_for == 0) {
+        lq_repair_read(replica, bytes, len);
+        return;
+    }
     if (replica->stop != NULL || sending == NULL || !sending->is_reading) {
         return;
     }
     sending->is_reading = false;
     if (len == 0 && sending->is_active) {
+        lq_repair_suspect(replica, sending->name.index);
         /* If a newer snapshot has replaced the file, send that one instead. */
         sending->is_active = false;
         lq_transfer_want(replica, peer->node,
@@ -198,6 +204,7 @@ void lq_transfer_result(struct lq_replica *replica, uint32_t node, const struct 
     if (message->is_refused) {
         sending->is_active = false;
         peer->refused_until_ms = replica->now_ms + REFUSED_MS;
+        lq_repair_suspect(replica, sending->name.index);
     } else if (message->offset == sending->total && is_complete(sending)) {
         sending->is_installed = true;
         sending->is_active =

@@ -42,6 +42,7 @@ static void end_taking(struct lq_replica *replica)
 void lq_snapshotter_done(struct lq_replica *replica)
 {
     end_taking(replica);
+    lq_repair_done(replica);
     lq_table_free(replica->snapshots.restored);
     lq_snapshotter_retire_table(replica, NULL);
 }
@@ -101,6 +102,11 @@ bool lq_replica_want_snapshot(struct lq_replica *replica, uint64_t index,
     return false;
 }
 
+static bool is_wanted_for_repair(const struct lq_replica *replica)
+{
+    return lq_repair_is_needed(replica) && replica->applied > replica->snapshots.newest.name.index;
+}
+
 static bool is_due(const struct lq_replica *replica)
 {
     return replica->applied > replica->snapshots.newest.name.index && has_grown(replica, 1) &&
@@ -109,7 +115,8 @@ static bool is_due(const struct lq_replica *replica)
 
 bool lq_snapshotter_is_overdue(const struct lq_replica *replica)
 {
-    return (has_grown(replica, 2) || is_wanted_for_backup(replica)) &&
+    return (has_grown(replica, 2) || is_wanted_for_backup(replica) ||
+            is_wanted_for_repair(replica)) &&
            replica->snapshots.taking.snapshot == NULL && !replica->snapshots.taking.is_finishing &&
            !replica->snapshots.is_marking;
 }
@@ -230,7 +237,8 @@ uint64_t lq_snapshotter_deadline(const struct lq_replica *replica)
 
 void lq_snapshotter_iterate(struct lq_replica *replica)
 {
-    bool must_begin = may_begin(replica) && (is_due(replica) || is_wanted_for_backup(replica));
+    bool must_begin = may_begin(replica) && (is_due(replica) || is_wanted_for_backup(replica) ||
+                                             is_wanted_for_repair(replica));
     if (must_begin) {
         begin(replica);
     }

@@ -1,4 +1,4 @@
-/* Tests snapshots from the leader: chunked transfers, full disks and corrupt incoming files. */
+/* Tests snapshots from the leader: chunked transfers, full disks and corrupt files. */
 #include "lq_replica_impl.h"
 #include "lq_replica_limits.h"
 #include "lq_test.h"
@@ -308,9 +308,56 @@ LQ_TEST(a_disk_that_stays_full_only_delays_the_transfer)
     }
     ck_assert_uint_ge(n_refused, 2);
     ck_assert_uint_le(n_refused, 5); /* the leader pauses for 2 s after each */
+    ck_assert_uint_eq(nodes.nodes[1].notes[LQ_NOTE_SNAPSHOT_DAMAGED], 0);
     ck_assert_uint_eq(lq_nodes_finished_files(&nodes, 3, &newest, &oldest), 0);
     pass_below = UINT64_MAX;
     wait_for_node_3();
+    check_node_3();
+}
+
+enum damage { FLIPPED_STATE, FLIPPED_CHECKSUM, TRUNCATED, DELETED, N_DAMAGES };
+
+/* Has the leader take a snapshot of its whole log, and damages the file. */
+static void damage_a_new_snapshot(enum damage damage)
+{
+    uint64_t index = lq_nodes_status(&nodes, 1).applied_index;
+    struct lq_nodes_file *file = nodes.nodes[1].files;
+    struct lq_snapshot_name name;
+    (void)lq_replica_want_snapshot(replica_of(1), index, &name);
+    lq_nodes_advance(&nodes, 100);
+    ck_assert(lq_replica_want_snapshot(replica_of(1), index, &name));
+    while (!file->is_finished || file->name.index != name.index) {
+        file++;
+    }
+    if (damage == DELETED) {
+        lq_nodes_queue_disk_effect(
+            &nodes.nodes[1],
+            &(struct lq_effect){.kind = LQ_EFFECT_SNAPSHOT_DELETE, .snapshot = name});
+    } else if (damage == TRUNCATED) {
+        file->len /= 2;
+    } else {
+        file->bytes[damage == FLIPPED_STATE ? file->len / 2 : file->len - 1] ^= 1;
+    }
+}
+
+/* In the second half of the cases, no lock is held, so the log does not grow by itself. */
+LQ_LOOP_TEST(a_leader_replaces_its_damaged_snapshot, 0, 2 * N_DAMAGES)
+{
+    lq_nodes_kill(&nodes, 3);
+    if (_i < N_DAMAGES) {
+        outgrow_the_log();
+    } else {
+        lq_rig_send_text(client, "A 0 10 1 expires");
+        lq_nodes_advance(&nodes, 15000);
+        ck_assert_uint_eq(n_locks_at(1), 0);
+    }
+    damage_a_new_snapshot((enum damage)(_i % N_DAMAGES));
+    lq_nodes_start(&nodes, 3);
+    lq_nodes_advance(&nodes, 5000);
+    ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], 1);
+    ck_assert_uint_eq(nodes.nodes[1].notes[LQ_NOTE_SNAPSHOT_DAMAGED], 1);
+    ck_assert_uint_eq(nodes.nodes[1].last_note[LQ_NOTE_SNAPSHOT_DAMAGED].b,
+                      _i % N_DAMAGES < TRUNCATED);
     check_node_3();
 }
 
