@@ -174,7 +174,7 @@ void lq_replica_segment_ready(struct lq_replica *replica);
 void lq_replica_written(struct lq_replica *replica);
 void lq_replica_deleted(struct lq_replica *replica);
 void lq_replica_snapshot_finished(struct lq_replica *replica, bool is_incoming);
-/* Reports that writing or finishing a snapshot failed because the disk is full. */
+/* Reports that writing or finishing a snapshot failed: the disk is full, or the file is gone. */
 void lq_replica_snapshot_failed(struct lq_replica *replica, bool is_incoming);
 void lq_replica_snapshot_loaded(struct lq_replica *replica, const uint8_t *bytes, size_t len);
 /* Like lq_replica_snapshot_loaded, but for a snapshot that lq_snapshot_load_new has already decoded

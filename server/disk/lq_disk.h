@@ -33,7 +33,7 @@ enum lq_disk_result_kind {
     LQ_DISK_WRITTEN,
     LQ_DISK_DELETED,
     LQ_DISK_SNAPSHOT_FINISHED, /* `is_incoming` is true for a snapshot from the leader */
-    /* the disk is full; `is_incoming` is true for a snapshot from the leader */
+    /* the disk is full, or the partial file was deleted; sets `is_incoming` */
     LQ_DISK_SNAPSHOT_FAILED,
     LQ_DISK_SNAPSHOT_LOADED, /* sets `restored` */
     LQ_DISK_SNAPSHOT_READ,   /* sets `offset` and `bytes`; `len` is 0 if the read failed */

@@ -28,6 +28,10 @@
 #define LQ_DISK_SPARE_FILLING "spare-making.tmp"
 #define LQ_DISK_SPARE_READY   "spare-ready.tmp"
 
+/* How often in a row a deleted spare file is created again. If it keeps vanishing, the node stops
+ * with an error instead of hanging. */
+#define LQ_DISK_RECREATIONS 8
+
 /* After startup, a node waits for this many journal writes before it preallocates the next segment.
  */
 #define LQ_DISK_WARMUP_WRITES 256
@@ -93,8 +97,8 @@ struct lq_disk_part {
     uint8_t *piece; /* during SNAPSHOT_LOAD: the operation's buffer */
     int fd;         /* -1 if no file is open */
     struct lq_snapshot_name name;
-    /* the disk was full, so further writes are ignored until the snapshot restarts at offset 0 */
-    bool is_out_of_space;
+    /* the snapshot has failed, so further writes are ignored until it restarts at offset 0 */
+    bool is_abandoned;
     uint64_t n_unsynced; /* bytes written since the last sync */
 };
 
@@ -112,6 +116,7 @@ struct lq_disk {
     } reading;
     uint8_t *zeros;                      /* LQ_DISK_CHUNK zero bytes, aligned for direct writes */
     _Atomic uint64_t wanted_spare_bytes; /* size of the spare file to preallocate, or 0 */
+    _Atomic uint64_t ready_spare_bytes;  /* size of the latest LQ_DISK_SPARE_READY */
     atomic_bool is_journal_direct;       /* journal writes bypass the page cache */
     atomic_bool is_stopping, has_failed;
 
@@ -164,6 +169,10 @@ void lq_disk_finish_on_loop(struct lq_disk *disk, struct lq_disk_op *op);
 
 /* Records the result of an operation. */
 void lq_disk_set_result(struct lq_disk_op *op, enum lq_disk_result_kind kind);
+
+/* Returns whether `error`, from an operation on a temporary file, means that another program has
+ * deleted that file but has not emptied the directory. Nothing depends on such a file yet. */
+bool lq_disk_can_recreate(const struct lq_disk *disk, int error);
 
 /* Reports a fatal error: the action `what` failed on the file `name`. The first call queues
  * LQ_DISK_FAILED as the final result, and later calls do nothing. */

@@ -100,32 +100,67 @@ static void write_batch(struct lq_disk *disk, struct lq_disk_op *op)
 
 /* ---- Starting a new segment (LQ_EFFECT_SEGMENT). */
 
-/* Turns the preallocated spare file into the next segment: durably writes the header, renames the
- * file and syncs the directory. */
-static bool begin_segment(struct lq_disk *disk, const struct lq_journal_write *header, int *ret_fd)
+/* Writes a spare file in place of one that another program has deleted. */
+static int recreate_spare(struct lq_disk *disk)
 {
-    char name[LQ_DATADIR_NAME];
-    const char *what = "open";
-    int error = lq_file_open(disk->dir->fd, LQ_DISK_SPARE_READY, O_RDWR, ret_fd);
-    lq_datadir_segment_name(header->number, name);
+    uint64_t len = disk->ready_spare_bytes;
+    int fd = -1, error;
+    do {
+        error = lq_file_open(disk->dir->fd, LQ_DISK_SPARE_READY, O_WRONLY | O_CREAT | O_TRUNC, &fd);
+        for (uint64_t at = 0; error == 0 && at < len; at += LQ_DISK_CHUNK) {
+            error = lq_file_write(fd, disk->zeros, (size_t)lq_earlier(len - at, LQ_DISK_CHUNK), at);
+        }
+        error = error != 0 ? error : lq_file_sync(fd);
+        lq_file_close(&fd);
+    } while (lq_disk_worker_retry(&disk->journal_worker, error));
+    return error;
+}
+
+/* A step of starting a segment, for the error message. */
+struct step {
+    const char *file, *what;
+};
+
+/* Durably writes the header to the spare file, and renames the file to `name`. */
+static int use_spare(struct lq_disk *disk, const struct lq_journal_write *header, const char *name,
+                     int *fd, struct step *step)
+{
+    int error = lq_file_open(disk->dir->fd, LQ_DISK_SPARE_READY, O_RDWR, fd);
+    *step = (struct step){LQ_DISK_SPARE_READY, "open"};
     if (error == 0) {
-        what = "write the next segment's header";
-        error = write_durable(disk, *ret_fd, header);
+        step->what = "write the next segment's header";
+        error = write_durable(disk, *fd, header);
     }
     if (error != 0) {
-        lq_disk_fail(disk, LQ_DISK_SPARE_READY, what, error);
-        return false;
+        return error;
     }
-    what = "rename the spare file to this name";
+    *step = (struct step){name, "rename the spare file to this name"};
     do {
         error = lq_file_rename(disk->dir->fd, LQ_DISK_SPARE_READY, name);
     } while (lq_disk_worker_retry(&disk->journal_worker, error));
+    return error;
+}
+
+/* Turns the preallocated spare file into the next segment, and syncs the directory. */
+static bool begin_segment(struct lq_disk *disk, const struct lq_journal_write *header, int *ret_fd)
+{
+    char name[LQ_DATADIR_NAME];
+    struct step step;
+    int error;
+    lq_datadir_segment_name(header->number, name);
+    error = use_spare(disk, header, name, ret_fd, &step);
+    for (int i = 0; i < LQ_DISK_RECREATIONS && lq_disk_can_recreate(disk, error); i++) {
+        lq_file_close(ret_fd);
+        step = (struct step){LQ_DISK_SPARE_READY, "replace this deleted file"};
+        error = recreate_spare(disk);
+        error = error != 0 ? error : use_spare(disk, header, name, ret_fd, &step);
+    }
     if (error == 0) {
-        what = "sync the directory";
+        step.what = "sync the directory";
         error = lq_file_sync(disk->dir->fd);
     }
     if (error != 0) {
-        lq_disk_fail(disk, name, what, error);
+        lq_disk_fail(disk, step.file, step.what, error);
     }
     return error == 0;
 }

@@ -137,20 +137,24 @@ uint64_t lq_disk_spare_idle(struct lq_disk *disk)
 
 static void allocate(struct lq_disk *disk, struct lq_disk_op *op)
 {
-    int error = 0;
-    while (error == 0 && !is_spare_ready(disk, op->effect.len)) {
-        if (disk->is_stopping) {
-            return;
+    int error, n_recreations = 0;
+    do {
+        error = 0;
+        while (error == 0 && !is_spare_ready(disk, op->effect.len)) {
+            if (disk->is_stopping) {
+                return;
+            }
+            error = step(disk, op->effect.len, true);
         }
-        error = step(disk, op->effect.len, true);
-    }
-    if (error == 0) {
-        disk->spare.is_ready = false;
-        error = lq_file_rename(disk->dir->fd, LQ_DISK_SPARE_FILLING, LQ_DISK_SPARE_READY);
-    }
+        if (error == 0) {
+            disk->spare.is_ready = false;
+            error = lq_file_rename(disk->dir->fd, LQ_DISK_SPARE_FILLING, LQ_DISK_SPARE_READY);
+        }
+    } while (lq_disk_can_recreate(disk, error) && n_recreations++ < LQ_DISK_RECREATIONS);
     if (handle_error(disk, error)) {
         lq_disk_set_result(op, LQ_DISK_NO_SPACE);
     } else if (error == 0) {
+        disk->ready_spare_bytes = op->effect.len;
         lq_disk_set_result(op, LQ_DISK_ALLOCATED);
     }
 }

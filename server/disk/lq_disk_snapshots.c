@@ -5,7 +5,7 @@
  * A WRITE at offset 0 starts a partial file, and further WRITEs fill it. FINISH syncs and renames
  * the file, and DROP removes it. If the disk is full, the file is removed and
  * LQ_DISK_SNAPSHOT_FAILED is reported once. WRITE and FINISH are then ignored until the next WRITE
- * at offset 0. */
+ * at offset 0. The same happens if another program has deleted the partial file. */
 #include "lq_check.h"
 #include "lq_datadir_impl.h"
 #include "lq_disk_impl.h"
@@ -34,20 +34,20 @@ static bool is_same(const struct lq_snapshot_name *a, const struct lq_snapshot_n
 
 /* ---- Partial files. */
 
-/* Handles a failed operation. A full disk fails only this snapshot, and any other error is fatal.
- */
+/* Handles a failed operation. A full disk or a deleted file fails only this snapshot, and any other
+ * error is fatal. */
 static void report_error(struct lq_disk *disk, struct lq_disk_op *op, const char *what, int error)
 {
     struct lq_disk_part *part = &disk->parts[op->effect.snapshot.is_incoming];
     char name[LQ_DATADIR_NAME];
     part_name(&op->effect.snapshot, name);
-    if (!lq_file_is_no_space(error)) {
+    if (!lq_file_is_no_space(error) && !lq_disk_can_recreate(disk, error)) {
         lq_disk_fail(disk, name, what, error);
         return;
     }
     lq_file_close(&part->fd);
     (void)lq_file_remove(disk->dir->fd, name);
-    part->is_out_of_space = true;
+    part->is_abandoned = true;
     lq_disk_set_result(op, LQ_DISK_SNAPSHOT_FAILED);
 }
 
@@ -85,7 +85,7 @@ static void write_part(struct lq_disk *disk, struct lq_disk_op *op)
     const struct lq_effect *effect = &op->effect;
     struct lq_disk_part *part = &disk->parts[effect->snapshot.is_incoming];
     int error = effect->offset == 0 ? begin(disk, part, &effect->snapshot) : 0;
-    if (part->is_out_of_space) {
+    if (part->is_abandoned) {
         return;
     }
     if (error == 0) {
@@ -114,7 +114,7 @@ static void finish_part(struct lq_disk *disk, struct lq_disk_op *op)
     struct lq_disk_part *part = &disk->parts[snapshot->is_incoming];
     char from[LQ_DATADIR_NAME], to[LQ_DATADIR_NAME];
     int error;
-    if (part->is_out_of_space) {
+    if (part->is_abandoned) {
         return;
     }
     LQ_CHECK(part->fd >= 0 && is_same(&part->name, snapshot));

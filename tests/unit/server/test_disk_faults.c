@@ -170,6 +170,57 @@ LQ_TEST(results_before_a_failure_are_delivered)
     expect_failure("cannot remove");
 }
 
+/* ---- Another program deletes files. */
+
+static const char *doomed_suffix;
+static atomic_bool is_doomed;
+
+static int delete_and_rename(int from_fd, const char *from, int to_fd, const char *to)
+{
+    if (strstr(from, doomed_suffix) != NULL && atomic_exchange(&is_doomed, false)) {
+        (void)unlinkat(from_fd, from, 0);
+    }
+    return renameat(from_fd, from, to_fd, to);
+}
+
+/* Deletes the next file with this suffix just before it is renamed. */
+static void delete_next(const char *suffix)
+{
+    stop_disk();
+    doomed_suffix = suffix;
+    is_doomed = true;
+    lq_file_calls.renameat = delete_and_rename;
+    start_disk();
+}
+
+LQ_LOOP_TEST(a_deleted_temporary_file_is_not_fatal, 0, 4)
+{
+    static const char *const suffixes[] = {"making.tmp", "ready.tmp", ".own.tmp", ".in.tmp"};
+    delete_next(suffixes[_i]);
+    write_term(1);
+    for (int attempt = 0; attempt < 2; attempt++) {
+        write_snapshot_at(5, _i == 3, 0, "state");
+        submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_FINISH, 5, _i == 3));
+        expect_result(_i >= 2 && attempt == 0 ? LQ_DISK_SNAPSHOT_FAILED
+                                              : LQ_DISK_SNAPSHOT_FINISHED);
+    }
+    stop_disk();
+    ck_assert(!is_doomed);
+    struct lq_recovery *recovery = recover_datadir(LQ_RECOVERY_GOOD);
+    ck_assert_uint_eq(lq_recovery_summary(recovery).term, 1);
+    lq_recovery_free(recovery);
+}
+
+LQ_TEST(an_emptied_directory_is_fatal_and_no_restart_is_advised)
+{
+    write_term(1);
+    delete_next(".tmp");
+    ck_assert_int_eq(unlink(path_of("identity")), 0);
+    ck_assert_int_eq(unlink(path_of(segment_of(1))), 0);
+    allocate();
+    expect_failure("Do not restart");
+}
+
 /* ---- A slow disk. */
 
 static atomic_int n_slow_syncs;
