@@ -37,7 +37,6 @@ struct lq_datadir {
     uint32_t node;
     bool is_standalone;                     /* the directory belongs to a standalone server */
     bool is_damaged;                        /* a failure has shown that the node must be replaced */
-    int error;                              /* errno of the latest failed file operation, or 0 */
     char text[LQ_DATADIR_TEXT];             /* the latest error message, or "" */
     char skipped_snapshot[LQ_DATADIR_NAME]; /* name of the newest damaged snapshot, or "" */
 };

@@ -59,6 +59,12 @@ static const char *advice_for(const struct lq_datadir *dir, int error)
                                     "server a directory on another disk"
                                   : "the disk has failed: check the kernel log, and replace the "
                                     "disk. " LQ_ADVICE_REPAIR;
+    case EBADMSG:
+    case EUCLEAN:
+        return dir->is_standalone ? "the file system is corrupt: check the kernel log, and give "
+                                    "the server a directory on another file system"
+                                  : "the file system is corrupt: check the kernel log, and use "
+                                    "another file system for the repair. " LQ_ADVICE_REPAIR;
     case ENOENT:
         return "check that the path is correct and that its parent directory exists";
     case EFBIG:
@@ -73,8 +79,7 @@ static const char *advice_for(const struct lq_datadir *dir, int error)
 
 bool lq_datadir_fail_file(struct lq_datadir *dir, const char *name, const char *what, int error)
 {
-    dir->error = error;
-    dir->is_damaged = dir->is_damaged || error == EIO;
+    dir->is_damaged = dir->is_damaged || lq_file_is_damage(error);
     return lq_datadir_fail(dir, "%s%s%s: cannot %s: %s; %s", dir->path, *name == '\0' ? "" : "/",
                            name, what, strerror(error), advice_for(dir, error));
 }

@@ -27,6 +27,12 @@ bool lq_file_is_no_space(int error)
     return error == ENOSPC || error == EDQUOT;
 }
 
+/* File systems report their own checksum errors and corruption with the last two. */
+bool lq_file_is_damage(int error)
+{
+    return error == EIO || error == EBADMSG || error == EUCLEAN;
+}
+
 int lq_file_open(int dir_fd, const char *name, int flags, int *ret_fd)
 {
     int fd;

@@ -35,6 +35,9 @@ extern struct lq_file_calls lq_file_calls;
  */
 bool lq_file_is_no_space(int error);
 
+/* Returns whether `error` means a failed disk or a corrupt file system, which no restart cures. */
+bool lq_file_is_damage(int error);
+
 /* Opens `name` in the directory `dir_fd`, with `flags` as for open(2). The caller owns `ret_fd`.
  * Never follows a symlink, always sets close-on-exec, and creates files with mode 0600. */
 int lq_file_open(int dir_fd, const char *name, int flags, int *ret_fd);

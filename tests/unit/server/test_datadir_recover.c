@@ -303,6 +303,19 @@ LQ_LOOP_TEST(every_failure_is_reported, 0, 3)
     ck_assert_int_gt(fail_at, _i == 2 ? 1 : 3);
 }
 
+LQ_LOOP_TEST(a_corrupt_file_system_counts_as_damage, 0, 2)
+{
+    enum lq_recovery_verdict verdict;
+    write_segments(&rig.files);
+    fail_with = _i == 0 ? EBADMSG : EUCLEAN;
+    fail_at = 1;
+    n_calls = 0;
+    lq_file_calls.pread = read_or_fail;
+    ck_assert_ptr_null(lq_datadir_recover(&dir, hash_secret, &verdict));
+    ck_assert(dir.is_damaged);
+    assert_contains(dir.text, "loquet member replace");
+}
+
 LQ_TEST(enospc_during_cleanup_is_ignored)
 {
     write_segments(&rig.files);
