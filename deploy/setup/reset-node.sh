@@ -147,6 +147,33 @@ choose_backup() {
     fi
 }
 
+# Copies the file $1 to $old, with zeros in place of its unreadable blocks. Zeros can pass for the end of the journal, so the
+# file old-copy keeps a server from starting there. dd still fails if it cannot write.
+copy_readable_blocks() {
+    local copy=$old/${1##*/} bytes
+    echo "loquet-reset-node could not read all of ${1##*/}" >>"$old/old-copy" && sync "$old/old-copy" "$old" &&
+        bytes=$(stat -c %s "$1") &&
+        dd if="$1" of="$copy" bs=4096 count=$(((bytes + 4095) / 4096)) conv=noerror,sync status=none &&
+        [ "$(stat -c %s "$copy")" -ge "$bytes" ] && truncate -s "$bytes" "$copy" && sync "$copy" "$old"
+}
+
+# Deals with the files that mv could not copy to another volume. Leaves no partial copy, which could later replace its original.
+move_remaining_files() {
+    local file stuck=''
+    while IFS= read -rd '' file; do
+        if [[ ! -f $file || -L $file ]]; then
+            stuck=$file
+        elif ! cat "$file" >/dev/null 2>&1 && copy_readable_blocks "$file" && rm "$file"; then
+            warn "WARNING: $file has unreadable blocks, so its copy in $old has zeros there. Replace the disk"
+        else
+            rm -f "$old/${file##*/}"
+            stuck=$file
+        fi
+    done < <(find "$data/" -mindepth 1 -maxdepth 1 ! "${of_file_system[@]}" ! -name "$marker" -print0)
+    wait $! || stuck=$data
+    [ -z "$stuck" ] || die 1 "cannot move $stuck, and the node is stopped. Move the files in $old back to $data${is_durable:+, and remove $marker there}. Then fix the error above, and run this again"
+}
+
 action='' backup='' salvage='' is_forced='' prefix=''
 while [ $# -gt 0 ]; do
     case $1 in
@@ -173,7 +200,7 @@ read_configuration
 if [[ -n $is_durable && -z $action && -z $has_quarantine ]]; then
     die 1 "an empty durable server would grant locks that are still held: use --recover or --restore, or set quarantine in $conf"
 elif [[ -n $salvage && -e $data/$marker ]]; then
-    die 1 "an interrupted reset may have moved files to $data.old.*: put the old data back together in $data, and remove $marker there"
+    die 1 "an interrupted reset may have moved files to $data.old.*: put the old data back together in $data, and remove $marker there. Never replace a segment or snapshot with a shorter file of the same name, which is an unfinished copy"
 fi
 if [ -d "$backup" ]; then choose_backup; fi
 [[ $action != --restore || $backup == - || -r $backup ]] || die 1 "cannot read $backup"
@@ -208,7 +235,7 @@ fi
 # The files are moved, and not the directory, because it may be a mount point.
 if [ -n "$(find "$data/" -mindepth 1 -maxdepth 1 ! "${of_file_system[@]}" ! -name "$marker")" ]; then
     old=$(mktemp -d "$data.old.$(date -u +%Y%m%dT%H%M%SZ).XXX")
-    find "$data/" -mindepth 1 -maxdepth 1 ! "${of_file_system[@]}" ! -name "$marker" -exec mv -t "$old" {} +
+    find "$data/" -mindepth 1 -maxdepth 1 ! "${of_file_system[@]}" ! -name "$marker" -exec mv -t "$old" {} + || move_remaining_files
     echo "moved the old data to $old"
 fi
 find "$work/data" -mindepth 1 -maxdepth 1 -exec mv -t "$data" {} +

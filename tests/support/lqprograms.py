@@ -18,6 +18,7 @@ FILES = {
     "LQ_FAULTS_LIB": ("tests/support/faults/liblqfaults.so", RELEASE),
     "LQ_SLEW_LIB": ("tests/support/faults/liblqslew.so", RELEASE),
     "LQ_PAUSE_LIB": ("tests/support/faults/liblqpause.so", RELEASE),
+    "LQ_BAD_BLOCK_LIB": ("tests/support/faults/liblqbadblock.so", RELEASE),
     "LQ_USERS": ("tests/clients/c/lq_users", RELEASE),
     "LQ_CROWD": ("tests/clients/c/lq_crowd", RELEASE),
     "LQ_EXAMPLES": ("client/c/examples", RELEASE),

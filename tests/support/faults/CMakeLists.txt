@@ -20,6 +20,10 @@ target_link_libraries(lqslew PRIVATE lq_strict lq_unfortified)
 add_library(lqpause SHARED pause_preload.c)
 target_link_libraries(lqpause PRIVATE lq_strict lq_unfortified)
 
+# An LD_PRELOAD library that makes one block of a file unreadable.
+add_library(lqbadblock SHARED bad_block_preload.c)
+target_link_libraries(lqbadblock PRIVATE lq_strict lq_unfortified)
+
 # An LD_PRELOAD library that imitates other revisions of libraft. It cannot change a static libraft.
 if(RAFT_FOUND AND NOT LOQUET_RAFT_PREFIX)
     add_library(lqlibraft SHARED libraft_preload.c)
