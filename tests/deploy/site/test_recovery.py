@@ -1,10 +1,12 @@
 """Runs the general part of docs/disaster-recovery.md. tests/deploy/containers and tests/deploy/packages run the platform-specific parts."""
 
+import pathlib
 import re
 
 from tests.deploy.site.hosts import Machines
 from tests.deploy.site.lqshell import Case, Shell, isolated
-from tests.support import lqmanual
+from tests.support import lqmanual, lqprograms
+from tests.support.faults import lqfaults
 from tests.support.lqmanual import covers
 
 PAGE = "docs/disaster-recovery.md"
@@ -72,6 +74,48 @@ class Recovery(Case):
         for node in (2, 3):
             self.machines.start(node, node)
         self.assertIn("all nodes are voters", self.shell.type(join))
+
+    @covers(PAGE, "Compare damaged disks")
+    @isolated
+    def test_a_damaged_disk_can_be_compared(self):
+        self.lose_cluster()
+        intact = self.shell.type("loquetd --inspect survivor")
+        term, index = (re.search(rf"last.{name}: (\d+)", intact)[1] for name in ("term", "index"))
+        lqfaults.flip_bit(max(pathlib.Path("survivor").glob("segment-*")), 1_000_000, 2)
+        self.shell.type("loquetd --inspect survivor", status=2)
+        self.shell.filled = {"/var/lib/loquet": "survivor", "/var/tmp/": ""}
+        said = self.shell.section("Compare damaged disks")
+        self.assertIn(f"This node has term {term}, index {index};", said)
+        self.assertIn("#compare-damaged-disks", said)
+
+    @isolated
+    def test_a_reset_moves_a_file_with_an_unreadable_block_to_another_volume(self):
+        shell, lib = Shell(PAGE), pathlib.Path("var/lib").absolute()
+        data, segment = lib / "loquet", f"segment-{1:020}"
+        shell.type(f"mkdir -p etc/loquet {lib} && mount -t tmpfs -o size=1536K tmpfs {lib} && mkdir {data} && mount -t tmpfs tmpfs {data}")
+        pathlib.Path("etc/loquet/loquetd.conf").write_text(f'durable = true; data_dir = "{data}"; segment_bytes = "1M";')
+        shell.type("loquetd --config etc/loquet/loquetd.conf & server=$!")
+        shell.until("loquet status")
+        shell.type("for key in {1..30}; do loquet acquire $key; done; loquet snapshot save backup && loquet reserve --reason broken gpu")
+        shell.type(f"kill $server; wait $server; mkdir {data}/lost+found && ln {data}/{segment} {data}/lost+found/bad")
+        original = (data / segment).read_bytes()
+        reset = "deploy/setup/reset-node.sh --prefix . --recover --salvage"
+        bad_block = f"LD_PRELOAD={lqprograms.find('LQ_BAD_BLOCK_LIB')} LQ_BAD_BLOCK_FILE={data}/lost+found/bad"
+
+        # The target has no room for the old segment. Moving the files back must then lose nothing.
+        for fault in ("", bad_block):
+            self.assertNotIn("zeros", shell.type(f"{fault} {reset}", status=1))
+            shell.type(f"mv {data}.old.*/* {data} && rmdir {data}.old.* {data}/unfinished-*")
+            self.assertEqual((data / segment).read_bytes(), original)
+            self.assertEqual((data / "old-copy").exists(), bool(fault))
+
+        shell.type(f"rm {data}/old-copy && mount -o remount,size=8M {lib}")
+        self.assertRegex(shell.type(f"{bad_block} {reset}"), "(?s)Reservations in the recovered state: 1.*WARNING.*zeros")
+        (old,) = lib.glob("loquet.old.*")
+        self.assertEqual((old / segment).read_bytes(), original[:8192] + bytes(4096) + original[12288:])
+        self.assertIn("old-copy", shell.type(f"loquetd --durable --data-dir {old}", status=3))
+        self.assertIn("Reservations in the recovered state: 1", shell.type(f"loquetd --durable --recover {old} --salvage --to again"))
+        self.assertIn("verdict: good", shell.type(f"loquetd --inspect {data}"))
 
     @isolated
     def test_start_over(self):
