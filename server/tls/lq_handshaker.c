@@ -73,6 +73,14 @@ static void log_overload(enum lq_port_kind port, const struct lq_overload_report
            LQ_TEXT("largest_address", report->largest_address), LQ_TEXT("advice", advice));
 }
 
+/* A silent client may be a TLS client that was paused. The client port would send it a plaintext
+ * error, from which it would conclude that the server has no TLS. After a close, it dials again. */
+static bool must_close(const struct lq_handshaker *handshaker, const struct lq_pending_conn *conn)
+{
+    return conn->is_silent && handshaker->port == LQ_PORT_CLIENT &&
+           !lq_security_allows_plain(handshaker->security);
+}
+
 static void on_returned(uv_async_t *async)
 {
     struct lq_handshaker *handshaker = LQ_CONTAINER(async, struct lq_handshaker, async);
@@ -96,7 +104,7 @@ static void on_returned(uv_async_t *async)
         if (conn->is_evicted) {
             lq_eviction_log_record(handshaker->evictions, conn->address);
         }
-        if (conn->stream.fd >= 0) {
+        if (conn->stream.fd >= 0 && !must_close(handshaker, conn)) {
             bool is_anonymous = lq_tls_identity(&conn->stream) == NULL;
             lq_list_append(is_anonymous ? &handshaker->anonymous : &handshaker->authenticated,
                            &conn->in_list);

@@ -30,7 +30,8 @@ void lq_handshaker_make_room(struct lq_handshaker *handshaker, size_t n);
 
 /* Passes the next ready connection to the caller, or returns false if there is none. The stream is
  * plain if the client did not start with a TLS handshake, or sent nothing before the timeout. The
- * caller decides whether to allow that. Connections with and without a client certificate take
+ * caller decides whether to allow that. Only a client port that requires TLS never gets a silent
+ * connection, which is closed instead. Connections with and without a client certificate take
  * turns, so that neither kind can starve the other. */
 bool lq_handshaker_take(struct lq_handshaker *handshaker, struct lq_stream *ret_stream);
 

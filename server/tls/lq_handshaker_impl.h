@@ -33,6 +33,7 @@ struct lq_pending_conn {
     uint64_t deadline_ms;
     struct lq_scheduled scheduled; /* in state HANDSHAKING */
     bool is_evicted;
+    bool is_silent;         /* it timed out before its first byte */
     bool is_delayed;        /* its handshake started while the port was busy */
     struct lq_buffer alert; /* in state REFUSED: the TLS alert to send */
     int epoll_fd;           /* the epoll descriptor that watches this connection, or -1 */

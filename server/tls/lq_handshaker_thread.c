@@ -275,6 +275,7 @@ static void expire(struct lq_handshaker *handshaker, struct lq_pending_conn *con
     switch (conn->state) {
     case LQ_PENDING_HANDSHAKING:
         if (is_silent(conn)) {
+            conn->is_silent = true;
             hand_back(handshaker, conn);
         } else if (lq_handshake_scheduler_is_queued(&conn->scheduled)) {
             drop_abandoned(handshaker, conn);

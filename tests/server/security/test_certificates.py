@@ -110,7 +110,10 @@ class Accepted(SecureCase):
 
 class Stalled(SecureCase):
     def test_stalled_handshakes_block_no_client_and_time_out(self):
-        server = self.single()
+        """A client that stalls before its first byte may use TLS too, so it gets no plaintext error, and is not counted as refused."""
+        server, lenient = self.single(), self.single("--plain")
+        idle = self.to(lenient, None)
+        silent = self.enterContext(socket.create_connection(server.address, 30))
         stalled = [self.enterContext(socket.create_connection(to, 30)) for to in (server.address, server.admin) for _ in range(100)]
         for sock in stalled:
             sock.sendall(b"\x16\x03\x01\x02\x00\x01")
@@ -118,6 +121,9 @@ class Stalled(SecureCase):
         self.assertEqual(server.see("status")["connections"], 1)
         self.assertEqual({sock.recv(1) for sock in stalled}, {b""})
         self.assertLogged(server, REFUSED, "timed out after 10 s")
+        self.assertEqual(silent.recv(1), b"")
+        self.assertNotIn("did not use TLS", "".join(server.lines))
+        self.grant(idle, b"k")
 
 
 class Peers(SecureCase):
