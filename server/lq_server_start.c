@@ -222,6 +222,7 @@ static bool open_ports(struct lq_server *server, const struct lq_config *config,
 {
     bool is_admin_first = lq_config_is_given(config, "admin");
     lq_server_init_http(server);
+    bool by_files = max_conns != config->max_connections;
     server->clients =
         lq_clients_new(&(struct lq_clients_options){.loop = &server->loop,
                                                     .hub = server->hub,
@@ -229,6 +230,7 @@ static bool open_ports(struct lq_server *server, const struct lq_config *config,
                                                     .security = server->security,
                                                     .requires_identity = config->ca[0] != '\0',
                                                     .max_conns = max_conns,
+                                                    .is_limited_by_files = by_files,
                                                     .iterate = lq_server_iterate,
                                                     .context = server});
     return (!is_admin_first || lq_server_start_admin(server)) &&

@@ -68,8 +68,13 @@ static void log_full(const struct lq_clients *clients)
     const struct lq_ranked *top[LQ_RANKING_TOP_MAX];
     bool has_user = lq_hub_top_identities(clients->with.hub, top, 1) > 0;
     struct lq_log_field end = {.key = NULL};
+    const char *advice =
+        clients->with.is_limited_by_files
+            ? "the open file limit is the cause, not max_connections: raise the hard "
+              "limit (ulimit -Hn, LimitNOFILE) and restart, or use fewer connections"
+            : "raise max_connections and restart, or use fewer connections";
     lq_log(LQ_LOG_WARN, "all connections taken, further ones wait; see --max-connections",
-           LQ_NUMBER("connections", clients->n_conns),
+           LQ_NUMBER("connections", clients->n_conns), LQ_TEXT("advice", advice),
            has_user ? lq_log_bytes("largest_identity", top[0]->name, top[0]->name_len) : end,
            LQ_NUMBER("largest_connections", has_user ? top[0]->count : 0));
 }

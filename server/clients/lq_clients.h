@@ -30,7 +30,8 @@ struct lq_clients_options {
     struct lq_http *http;         /* NULL if the HTTP lock API is disabled */
     struct lq_security *security; /* NULL without TLS */
     bool requires_identity;
-    uint64_t max_conns; /* for both ports together */
+    uint64_t max_conns;       /* for both ports together */
+    bool is_limited_by_files; /* `max_conns` comes from the open file limit, not from the option */
     /* Runs an iteration at once, because much input has accumulated. */
     void (*iterate)(void *context);
     void *context;

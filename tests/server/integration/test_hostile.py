@@ -51,8 +51,8 @@ class FileLimit(LoquetCase):
     spread = True
     starts_server = False
 
-    def start(self, soft, hard):
-        self.server = Server(prefix=("prlimit", "--nofile=%d:%d" % (soft, hard)))
+    def start(self, soft, hard, *options):
+        self.server = Server(*options, prefix=("prlimit", "--nofile=%d:%d" % (soft, hard)))
         self.addCleanup(self.server.kill)
         self.server.start()
 
@@ -61,6 +61,16 @@ class FileLimit(LoquetCase):
         for n, c in enumerate(self.connect_many(500)):
             self.assertEqual(c.ping(n), lqwire.pong(n))
         self.server.stop()
+
+    def test_a_full_server_names_the_limit_that_applies(self):
+        for wanted, advice in ((0, "LimitNOFILE"), (5000, "LimitNOFILE"), (2, "raise max_connections")):
+            with self.subTest(max_connections=wanted):
+                self.start(64, 64, f"--max-connections={wanted}")
+                for n in range(64):
+                    self.connect().send(lqwire.ping_frame(n))
+                line = self.server.wait_for_log(lambda pairs: pairs["msg"].startswith("all connections taken"), lqwire.PATIENCE)
+                self.assertIn(advice, line["advice"])
+                self.server.kill()
 
     def test_no_service_is_lost_at_the_limit(self):
         """More clients come than files can be opened: those inside are served, the others as soon as there is room, and
