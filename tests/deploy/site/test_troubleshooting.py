@@ -92,6 +92,17 @@ class Symptoms(Case):
         self.shell.type("kill -KILL $node2 $node3")
         self.shell.until(f"{{ {status} || true; }} | grep 'not ready: no leader is known'")
 
+    @covers(PAGE, "The leader keeps changing")
+    @isolated
+    def test_the_time_that_a_server_waits_for_a_cpu(self):
+        self.standalone()
+        self.shell.filled = {"sleep 10": "loquet ping"}
+        first_ns = int(self.shell.type("cat /proc/$server/schedstat").split()[1])
+        before_ms, after_ms = map(int, re.findall(r"waited (\d+) ms", self.shell.section("The leader keeps changing")))
+        last_ns = int(self.shell.type("cat /proc/$server/schedstat").split()[1])
+        readings = [round(first_ns / 1e6), before_ms, after_ms, round(last_ns / 1e6)]
+        self.assertEqual(readings, sorted(readings))
+
     @covers(PAGE, "A node refuses to start")
     @isolated
     def test_a_damaged_node(self):
