@@ -340,6 +340,14 @@ static void damage_a_new_snapshot(enum damage damage)
     }
 }
 
+/* Node 3's attempts to register would grow the log until an ordinary snapshot is due. */
+static enum lq_nodes_fate drop_registrations(uint32_t from, uint32_t to,
+                                             const struct lq_message *message)
+{
+    (void)to;
+    return from == 3 && message->kind == LQ_MESSAGE_OPEN ? LQ_NODES_DROP : LQ_NODES_PASS;
+}
+
 /* In the second half of the cases, no lock is held, so the log does not grow by itself. */
 LQ_LOOP_TEST(a_leader_replaces_its_damaged_snapshot, 0, 2 * N_DAMAGES)
 {
@@ -352,12 +360,14 @@ LQ_LOOP_TEST(a_leader_replaces_its_damaged_snapshot, 0, 2 * N_DAMAGES)
         ck_assert_uint_eq(n_locks_at(1), 0);
     }
     damage_a_new_snapshot((enum damage)(_i % N_DAMAGES));
+    nodes.filter = drop_registrations;
     lq_nodes_start(&nodes, 3);
     lq_nodes_advance(&nodes, 5000);
     ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], 1);
     ck_assert_uint_eq(nodes.nodes[1].notes[LQ_NOTE_SNAPSHOT_DAMAGED], 1);
     ck_assert_uint_eq(nodes.nodes[1].last_note[LQ_NOTE_SNAPSHOT_DAMAGED].b,
                       _i % N_DAMAGES < TRUNCATED);
+    nodes.filter = count_chunks;
     check_node_3();
 }
 
