@@ -144,6 +144,9 @@ static void backed_up(void *context, enum lq_backup_result result)
     struct lq_links *links = links_of(context);
     if (links != NULL) {
         lq_links_record_backup(links, result);
+        if (result == LQ_BACKUP_FAILED) {
+            lq_replica_backup_failed(replica_of(context));
+        }
     }
 }
 

@@ -394,6 +394,10 @@ enum lq_change_result lq_replica_raise_level(struct lq_replica *replica);
 bool lq_replica_want_snapshot(struct lq_replica *replica, uint64_t index,
                               struct lq_snapshot_name *ret_name);
 
+/* Reports a failed backup. The node verifies its snapshot file, and replaces it if it is damaged.
+ * An idle node would otherwise hand out the same file for every backup. */
+void lq_replica_backup_failed(struct lq_replica *replica);
+
 /* ---- Status. */
 
 enum lq_replica_role {

@@ -26,6 +26,13 @@ void lq_repair_suspect(struct lq_replica *replica, uint64_t index)
     LQ_CHECK(repair->hash != NULL && XXH3_64bits_reset(repair->hash) == XXH_OK);
 }
 
+void lq_replica_backup_failed(struct lq_replica *replica)
+{
+    if (replica->snapshots.newest.name.index != 0) {
+        lq_repair_suspect(replica, replica->snapshots.newest.name.index);
+    }
+}
+
 void lq_repair_done(struct lq_replica *replica)
 {
     XXH3_freeState(replica->snapshots.repair.hash);

@@ -86,6 +86,18 @@ class Restore(OperatorCase):
         self.assertGreater(self.grant(self.to(self.end_quarantine(again.start())), later), newer)
 
 
+class Damaged(OperatorCase):
+    n_nodes = 1
+
+    def test_a_failed_backup_repairs_the_snapshot_of_an_idle_node(self):
+        node = self.cluster.wait_for_leader()
+        first = self.save(node)
+        os.truncate(max(glob.glob(os.path.join(node.data_dir, "snapshot-*"))), 50)
+        self.loquet([node], "snapshot", "save", first["file"], code=65)
+        node.wait_for_log(lambda pairs: pairs["msg"] == "has taken a snapshot" and int(pairs["index"]) > first["index"], lqwire.PATIENCE)
+        self.assertGreater(self.save(node)["index"], first["index"])
+
+
 class Large(OperatorCase):
     n_nodes = 1
     n_locks = 1_000_000 if LONG else 30_000
