@@ -174,7 +174,7 @@ void lq_replica_segment_ready(struct lq_replica *replica);
 void lq_replica_written(struct lq_replica *replica);
 void lq_replica_deleted(struct lq_replica *replica);
 void lq_replica_snapshot_finished(struct lq_replica *replica, bool is_incoming);
-/* Reports that writing or finishing a snapshot failed because the disk is full. */
+/* Reports that writing or finishing a snapshot failed: the disk is full, or the file is gone. */
 void lq_replica_snapshot_failed(struct lq_replica *replica, bool is_incoming);
 void lq_replica_snapshot_loaded(struct lq_replica *replica, const uint8_t *bytes, size_t len);
 /* Like lq_replica_snapshot_loaded, but for a snapshot that lq_snapshot_load_new has already decoded
@@ -300,6 +300,9 @@ enum lq_note {
     LQ_NOTE_HANDOVER_SLOW_DISK = 21,
     LQ_NOTE_HANDOVER_NO_DISK = 22,
     LQ_NOTE_HANDOVER_NO_QUORUM = 23,
+    /* The file of this node's snapshot at log index `a` has a wrong checksum (`b` is 1), or cannot
+     * be read to its end (`b` is 0). The node takes a new snapshot. */
+    LQ_NOTE_SNAPSHOT_DAMAGED = 24,
 };
 
 struct lq_effect {
@@ -390,6 +393,10 @@ enum lq_change_result lq_replica_raise_level(struct lq_replica *replica);
  * applied. */
 bool lq_replica_want_snapshot(struct lq_replica *replica, uint64_t index,
                               struct lq_snapshot_name *ret_name);
+
+/* Reports a failed backup. The node verifies its snapshot file, and replaces it if it is damaged.
+ * An idle node would otherwise hand out the same file for every backup. */
+void lq_replica_backup_failed(struct lq_replica *replica);
 
 /* ---- Status. */
 
