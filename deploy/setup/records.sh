@@ -54,19 +54,34 @@ mark() {
     { cat "$file" && except <(lacked_by "$file") <<<"$2" | sed 's/^/lacks /'; } | put "$file"
 }
 
-clear_marks() {
+# make_lasting MARK
+make_lasting() {
+    drop_lines lacks "${1#"$pki/"}" 1
+}
+
+# with_recorded_marks COMMAND: runs the command for each mark whose items are all on record.
+with_recorded_marks() {
     local file items
     for file in "$pki"/.unrecorded/*; do
         items=$(lacked_by "$file")
-        if [[ -n $items && -z $(unrecorded <<<"$items") ]]; then rm "$file"; fi
+        if [[ -n $items && -z $(unrecorded <<<"$items") ]]; then "$1" "$file"; fi
     done
+}
+
+# A newer copy brings .revoked-keys along. If only list_revoked completes the record, revoked.pem came alone, as from a
+# node, and the certificates that replaced the revoked ones are still missing. So this precedes any other list_revoked.
+clear_marks() {
+    [ -d "$pki/.unrecorded" ] || return 0
+    with_recorded_marks rm
+    list_revoked >/dev/null
+    with_recorded_marks make_lasting
 }
 
 # Repeating the other copy's revocation or import puts an item on record, but not the certificate that replaced it.
 keep_marks_if_diverging() {
     local file may_repeat_other_copy=${revoked[*]}${revoked_tokens[*]}${offboarded[*]}${changes[*]}$imported
     if [ -n "$may_repeat_other_copy" ]; then
-        for file in "$pki"/.unrecorded/*; do drop_lines lacks "${file#"$pki/"}" 1; done
+        for file in "$pki"/.unrecorded/*; do make_lasting "$file"; done
     fi
 }
 
@@ -107,7 +122,6 @@ check_records() {
     [[ -z $overwrites || ! -e $pki/ca.pem ]] || remember .overwritten "$(signer)"
     check_node_certificates
     check_stored_revocations
-    clear_marks
 }
 
 # Succeeds if another copy is known to have been used. If that is only possible, warns and fails.

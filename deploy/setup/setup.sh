@@ -385,6 +385,7 @@ fi
 check_ca
 renew_clients
 query_cluster
+clear_marks
 confirm_by_receipts
 check_records
 change_nodes

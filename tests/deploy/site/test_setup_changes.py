@@ -226,6 +226,14 @@ class Copies(RunningCase):
             self.assertIn("the revocation is incomplete", self.shell.type(f"cp -r {source}/. {copy} && {self.REPLACE} --dir {copy}", 1))
 
     @isolated
+    def test_the_revocation_list_of_a_node_does_not_complete_a_restored_directory(self):
+        self.create("--client billing", HOSTS[:1])
+        self.outlast_new_cas()
+        self.shell.type(f"cp -r loquet-cluster restored && {self.REPLACE} --ssh root && loquet-setup --dir restored")
+        self.shell.type(f"cp hosts/{HOSTS[0]}/etc/loquet/bundle/tls/revoked.pem restored/certificates && loquet-setup --dir restored")
+        self.assertIn("the revocation is incomplete", self.shell.type(f"{self.REPLACE} --dir restored", 1))
+
+    @isolated
     def test_a_backup_of_another_cluster_does_not_show_a_restored_directory(self):
         self.create("--client billing", HOSTS[:1])
         self.shell.type(f"loquet-setup --dir staging {HOSTS[1]} --client billing --ssh root && cp -r staging restored")
