@@ -271,6 +271,8 @@ class Sequences(test_setup.SetupCase):
         self.all_nodes_up()
         name = self.random.choice((None, self.one_of(self.certified, "--client")))
         words, ends = ("--revoke", name, "--client", name), lambda each: each.name == name and each.file
+        if name and not (PKI / name / "cert.pem").exists():  # An earlier step has left no certificate to replace.
+            self.grant(name, ("--client", None))
         self.shell.type("cp -r loquet-cluster backup")
         self.setup(*words, ends=ends, is_incomplete=self.is_restored) if name else self.setup("--renew")
         serial = int(self.shell.type("sed -n 's/^serial //p' loquet-cluster/cluster && rm -r loquet-cluster && mv backup loquet-cluster"))
