@@ -20,7 +20,7 @@ static bool was_never_received(const struct lq_locks_json_event *event)
            (event->kind == LQ_LOCKS_JSON_SUPERSEDED || event->kind == LQ_LOCKS_JSON_ABANDONED);
 }
 
-/* Includes every expiry, whether or not the loss is confirmed. */
+/* Includes every expiry and every release by another client, even if no loss is confirmed. */
 static bool is_loss(const struct lq_locks_json_event *event)
 {
     return event->kind == LQ_LOCKS_JSON_EXPIRED || event->kind == LQ_LOCKS_JSON_FORCED ||
@@ -78,7 +78,10 @@ static struct found find(const struct lq_loss_reason_facts *facts, uint64_t toke
 static bool is_confirmed_loss(const struct lq_loss_reason_facts *facts,
                               const struct lq_locks_json_event *event)
 {
-    if (event->kind == LQ_LOCKS_JSON_EXPIRED) {
+    bool is_timely_release =
+        event->kind == LQ_LOCKS_JSON_RELEASED && event->overdue_ms == LQ_LOCKS_JSON_NONE;
+
+    if (event->kind == LQ_LOCKS_JSON_EXPIRED || (is_timely_release && is_loss(event))) {
         return find(facts, event->token, is_late).first != NULL ||
                find(facts, event->token, is_late_release).first != NULL;
     }
@@ -457,7 +460,7 @@ static void append_end(struct lq_loss_reason *loss, const struct lq_loss_reason_
     const struct lq_locks_json_event *event = loss->event;
     if (is_loss(event)) {
         append_grant(loss, event->name, event->address,
-                     is_unconfirmed_expiry(loss) ? "stopped holding" : "lost", facts->key);
+                     is_confirmed_loss(facts, event) ? "lost" : "stopped holding", facts->key);
     } else if (was_never_received(event)) {
         append_grant(loss, event->name, event->address, "never received its grant of", facts->key);
         APPEND(loss, ":");

@@ -54,8 +54,9 @@ struct lq_loss_reason {
  * 3. The grant that was most recently released, superseded or abandoned.
  *
  * An expiry is called a loss only if a late renewal or release confirms it, because a minimum hold
- * ends in the same way. Without a token, the latest confirmed loss is named too, so that a later run
- * of a scheduled job does not hide it. */
+ * ends in the same way. The same goes for another client's release within the lease, because each
+ * step of a pipeline has its own name. Without a token, the latest confirmed loss is named too, so
+ * that a later run of a job does not hide it. */
 void lq_loss_reason_explain(const struct lq_loss_reason_facts *facts,
                             struct lq_loss_reason *ret_loss);
 

@@ -69,6 +69,18 @@ class OneServer(InspectionCase):
         self.acquire("e", "--name", "heir")
         self.assertRegex(self.output("why", "e", expiring), "lease of 1 s expired: it was never renewed; heir .* next")
 
+    def test_a_loss_is_told_from_the_last_step_of_a_pipeline(self):
+        self.single()
+        lost = self.acquire("k")
+        self.output("release", "k", lost, "--name", "cleaner")
+        self.assertEqual(self.loquet("renew", "k", lost)[0], 76)
+        token = self.acquire("k")
+        self.output("release", "k", token, "--name", "last-step")
+        answer = self.ask("why", "k")
+        self.assertRegex(answer["message"], f"^deploy .* stopped holding 'k' .* last-step .* confirmed loss .* token {lost} ")
+        self.assertEqual((answer["result"], answer["token"], answer["event"]["token"]), ("released", token, token))
+        self.assertRegex(self.output("why", "k", lost), "^deploy .* lost 'k' .* cleaner")
+
     def test_a_loss_is_told_from_a_minimum_hold(self):
         self.single()
         self.lose_a_lock()

@@ -247,8 +247,9 @@ LQ_TEST(released)
                      "ann (::1) released 'k' (token 7) 60 s ago, after holding it for 45 s");
     event->by = BOB;
     assert_contains(LQ_LOSS_REASON_RELEASED,
-                    LOST "another client, bob (::2), released it with that token");
+                    ENDED "another client, bob (::2), released it with that token");
     event->overdue_ms = 40;
+    assert_contains(LQ_LOSS_REASON_RELEASED, LOST "another client");
     assert_contains(LQ_LOSS_REASON_RELEASED, ", 40 ms after its lease had expired");
 }
 
