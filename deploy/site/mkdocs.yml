@@ -36,6 +36,10 @@ nav:
       - helm.md
       - source/deploy/kubernetes/index.md
       - jobs.md
+      - job-takeover.md
+      - job-alerts.md
+      - database-migrations.md
+      - rebooting-hosts.md
       - schedulers.md
       - leases.md
       - pools.md
