@@ -15,6 +15,7 @@
 #   arm64       for cross-compiling; adds the architecture to dpkg
 #   api         for tests/cluster/upgrade/api/check.sh
 #   guest       for the virtual machine of tests/deploy/guest
+#   recipes     for tests/clients/jobs
 #   wine        for tests/clients/windows
 #   zookeeper   for tests/bench/measure.sh, which compares with it
 #
@@ -126,7 +127,7 @@ debian_packages=()
 for group in "${groups[@]}"; do
     case $group in
     cli | build | quick) ;;
-    test | bench | zookeeper | admin | clients | apps | packages | past | api | site | roots | tarball | smoke | arm64 | guest | wine)
+    test | bench | zookeeper | admin | clients | apps | packages | past | api | site | roots | tarball | smoke | arm64 | guest | recipes | wine)
         list="${group}[@]"
         if has_apt; then
             debian_packages+=("${!list}")

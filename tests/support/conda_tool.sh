@@ -12,6 +12,7 @@ declare -A packages=(
     [jdk-21]="openjdk=21"
     [python-3.9]="python=3.9 pytest"
     [python-windows]="--platform=win-64 python=3.11.16"
+    [restic]="restic=0.18.1 rclone=1.73.3"
     [staticcheck-v0.7.0]="staticcheck=2026.1"
     [traefik]="traefik=3.7.1"
 )

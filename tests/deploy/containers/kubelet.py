@@ -53,11 +53,18 @@ class Pod:
         self.is_deleted, self.is_ready, self.container, self.claims = False, None, None, {}
         self.may_end, self.predecessor, self.has_ended = False, predecessor, threading.Event()
 
+    def field(self, path):
+        label = re.fullmatch(r"metadata\.labels\['(.+)'\]", path)
+        return self.metadata["labels"][label[1]] if label else self.metadata[path.removeprefix("metadata.")]
+
     def environment(self):
         found = {}
+        for source in self.wanted.get("envFrom", ()):
+            data = self.api.get(f"{self.home}/secrets/{source['secretRef']['name']}")["data"]
+            found.update((name, base64.b64decode(text).decode()) for name, text in data.items())
         for entry in self.wanted["env"]:
             if "valueFrom" in entry:
-                found[entry["name"]] = self.metadata[entry["valueFrom"]["fieldRef"]["fieldPath"].removeprefix("metadata.")]
+                found[entry["name"]] = self.field(entry["valueFrom"]["fieldRef"]["fieldPath"])
             else:
                 found[entry["name"]] = expand(entry["value"], found)
         return found

@@ -29,7 +29,7 @@ int main(void) {
 }"""
 
 
-class CronJob(KubernetesCase):
+class CronJobCase(KubernetesCase):
     def install(self):
         self.begin(("job",))
         self.shell.section("Install with existing secrets")
@@ -61,6 +61,8 @@ class CronJob(KubernetesCase):
 
         return [*until(f"the Job {job} has ended", ending), *self.work(job)]
 
+
+class CronJob(CronJobCase):
     def interrupt(self, job, how):
         self.start(job)
         until("the work has begun", lambda: self.work(job))

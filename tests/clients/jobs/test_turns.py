@@ -1,0 +1,43 @@
+"""Runs docs/rebooting-hosts.md. A script takes the place of the command that reboots."""
+
+import time
+
+from tests.clients.jobs.jobcase import Host, JobCase, changed
+from tests.deploy.site.lqshell import isolated, run, until
+from tests.support import lqmanual
+
+PAGE = "docs/rebooting-hosts.md"
+LOCKING, _ = lqmanual.block(PAGE, "Reboot a few hosts at a time").text.split(" -- ")
+RESERVE, UNRESERVE = lqmanual.recipes(PAGE, "Stop the reboots if a host does not return")
+KEY = "reboots/web"
+TURN_S = 20  # twice the lease
+
+
+class Turns(JobCase):
+    @isolated
+    def test_a_turn_lasts_however_the_host_goes_down(self):
+        self.begin()
+        start = time.monotonic()
+        hosts = [Host(*changed(LOCKING, "15m", f"{TURN_S}s").split(), "--", "./nightly") for _ in range(6)]
+        self.attempt(1, hosts).end_work(0)
+        self.attempt(2, hosts).crash()
+        self.attempt(3, hosts).stop()
+        self.assertGreaterEqual(time.monotonic() - start, TURN_S)
+        self.attempt(4, hosts).lose_power()
+        self.attempt(5, hosts)
+        self.assertGreaterEqual(time.monotonic() - start, 2 * TURN_S)
+        self.attempt(6, hosts)
+
+    @isolated
+    def test_a_reservation_stops_further_turns(self):
+        self.begin()
+        hosts = [Host(*changed(LOCKING, "15m", "1s").split(), "--", "./nightly") for _ in range(3)]
+        self.until_waiting(KEY, 1)
+        run("sh", "-c", RESERVE)
+        for number in (1, 2):
+            self.attempt(number, hosts).crash()
+        until("a turn is over", lambda: "expired" in run("loquet", "show", KEY))
+        self.until_waiting(KEY, 1)
+        self.assertEqual(len(self.began()), 2)
+        run("sh", "-c", UNRESERVE)
+        self.attempt(3, hosts)
