@@ -14,6 +14,7 @@ declare -A packages=(
     [python-3.9]="python=3.9 pytest"
     [python-newest]="python=3.15.1 pytest"
     [python-windows]="--platform=win-64 python=3.11.16"
+    [restic]="restic=0.18.1 rclone=1.73.3"
     [staticcheck-v0.7.0]="staticcheck=2026.1"
     [traefik]="traefik=3.7.1"
 )
