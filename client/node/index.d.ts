@@ -39,8 +39,8 @@ export interface ClientOptions {
   /**
    * Receives reconnects (info) and losses (error). It is warned of failed renewals and background releases, leaked locks,
    * work that waits for its own key, and why no server was ever reached. Tokens are never logged. Default: none, unless
-   * `NODE_DEBUG=loquet`, which logs to stderr. One warning goes to the console by default: that the client uses the default
-   * endpoint, while `loquet.conf` gives the `loquet` command others.
+   * `NODE_DEBUG=loquet`, which logs to stderr. Two warnings go to the console by default: that a leaked lock is being
+   * renewed, and that the client uses the default endpoint, while `loquet.conf` gives the `loquet` command others.
    */
   logger?: Logger | undefined;
   /** Called for every event, like the subscribers of the diagnostics channel `loquet`. Its errors are only logged. */

@@ -14,7 +14,7 @@ const { heldError, queryHolder, stateOf } = require('./holder');
 const { sendIdempotent, errorOf, renew, unansweredRenewalError } = require('./idempotent-request');
 const { Lease, asyncDispose } = require('./lease');
 const { INDEX_MAX, LIMIT_MAX, TRUSTED_FRACTION } = require('./limits');
-const { Lock, guard, watchForLeak } = require('./lock');
+const { Lock, guard } = require('./lock');
 const { acquireAll } = require('./lock-set');
 const { trackNesting, warnIfNested } = require('./nesting');
 const { Reporter } = require('./reporter');
@@ -29,7 +29,7 @@ const SIMULATION = Symbol('simulation');
 const { checked } = args;
 
 /** @param {Lease} lease */
-const lockOf = (lease) => watchForLeak(new Lock(lease), lease);
+const lockOf = (lease) => lease.watchForLeak(new Lock(lease));
 
 function defaultName() {
   return `${os.hostname().split('.')[0]}/${process.pid} ${path.basename(process.argv[1] ?? 'node')}`;

@@ -8,7 +8,6 @@ const { BusyError, InvalidError, UnavailableError, UnknownError } = require('./e
 const { errorOf, sendIdempotent } = require('./idempotent-request');
 const { asyncDispose } = require('./lease');
 const { BASIC_MAX_MS, DAY_MS } = require('./limits');
-const { watchForLeak } = require('./lock');
 const { Observer } = require('./observer');
 const { ElectionState } = require('./state');
 const { LEVEL_LONG_WAITS, WATCH_ONCE, watchFrame } = require('./wire');
@@ -79,7 +78,7 @@ class Election {
     const bytes = args.checked(this.key, () => args.checkValue(value));
     const lease = await this.#win(bytes, this.#signalOf(options));
     const leadership = new Leadership(lease);
-    watchForLeak(leadership.resign, lease); // The application may keep only that function.
+    lease.watchForLeak(leadership.resign); // The application may keep only that function.
     return leadership;
   }
 

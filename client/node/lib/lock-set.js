@@ -9,7 +9,6 @@ const { CLOSED } = require('./failures');
 const { errorOf } = require('./idempotent-request');
 const { asyncDispose } = require('./lease');
 const { RESPONSE_TIMEOUT_MIN_MS } = require('./limits');
-const { watchForLeak } = require('./lock');
 
 /**
  * @import {AcquireOptions} from '../index'
@@ -147,7 +146,7 @@ async function acquireAll(router, keys, { wait, lease, limit, value, renew, sign
       // The earlier leases began before the hold. A failure is reported as an event.
       if (lock !== locks.at(-1)) lock.renew().catch(() => {});
     }
-    return watchForLeak(new LockSet(locks), locks[0]);
+    return locks[0].watchForLeak(new LockSet(locks));
   } catch (error) {
     const wasClosed = error instanceof LostError && router.closing.aborted;
     await releaseAll(locks);

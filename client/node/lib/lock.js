@@ -78,20 +78,6 @@ class Lock {
   }
 }
 
-/** @type {FinalizationRegistry<Lease>} */
-const handles = new FinalizationRegistry((lease) => lease.reportLeak());
-
-/**
- * Has a warning logged if the application drops `handle` while the lease is renewed.
- * @template {object} T
- * @param {T} handle
- * @param {Lease} lease
- */
-function watchForLeak(handle, lease) {
-  if (lease.canLeak) handles.register(handle, lease);
-  return handle;
-}
-
 /**
  * Runs `work` under a lock, and releases the lock once `work` has settled.
  * @template T
@@ -118,4 +104,4 @@ async function guard(lease, work, signal) {
   }
 }
 
-module.exports = { Lock, guard, watchForLeak };
+module.exports = { Lock, guard };

@@ -108,8 +108,9 @@ class Reporter {
    * @param {string} text
    * @param {string} topic
    * @param {number} burst how many messages on this topic are logged per period
+   * @param {api.Logger} [fallback] receives the message if the client has no logger
    */
-  log(level, text, topic, burst = 1) {
+  log(level, text, topic, burst = 1, fallback) {
     let period = this.#periods.get(topic);
     let skipped = 0;
     if (!period || now() - period.since >= REPEAT_MS) {
@@ -119,7 +120,7 @@ class Reporter {
     }
     if (++period.count > burst) return;
     const suffix = skipped > 0 ? ` (${skipped} similar messages were not logged)` : '';
-    callSafely(() => this.#logger?.[level](`loquet: ${printable(text)}${suffix}`), () => {});
+    callSafely(() => (this.#logger ?? fallback)?.[level](`loquet: ${printable(text)}${suffix}`), () => {});
   }
 
   /** @param {api.EventKind} kind @param {Fields} fields */

@@ -168,6 +168,26 @@ test('a dropped lock, set or leadership is logged once and stays held; others ar
   assert.equal(await child.succeeds(), 'a,b,c 7\n');
 });
 
+test('without a logger, the console is warned of a dropped lock, set or leadership that is renewed', async (t) => {
+  const { endpoints } = await serve(t);
+  const child = start(t, process.execPath, ['--expose-gc', '-e', `(async () => {
+    const lines = [];
+    console.warn = (line) => lines.push(line);
+    const client = new (require('..').Client)({ endpoints: '${endpoints}' });
+    const options = { lease: 6000 };
+    globalThis.kept = [await client.acquire('kept', options), (await client.election('leader', options).campaign('')).resign];
+    await (async () => {
+      await (await client.acquire('released', options)).release();
+      await client.acquire('a', options);
+      await client.lockAll(['b', 'b2'], options);
+      await client.election('c', options).campaign('');
+    })();
+    for (let i = 0; i < 100 && lines.length < 3; i++) await new Promise((resolve) => setTimeout(resolve, 100)).then(() => gc());
+    console.log(lines.map((line) => /'(.*)' was leaked/.exec(line)[1]).sort().join(), await client.tryAcquire('a'));
+  })()`], { cwd: __dirname });
+  assert.equal(await child.succeeds(), 'a,b,c null\n');
+});
+
 test('more locks than may be renewed at once are all renewed', async (t) => {
   const { endpoints } = await serve(t);
   const renewals = new Map();
