@@ -42,6 +42,7 @@ nav:
       - elections.md
       - fencing.md
       - transactions.md
+      - web-apps.md
       - migrating.md
       - writing-a-client.md
   - Operations:

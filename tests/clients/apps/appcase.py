@@ -54,9 +54,15 @@ class AppCase(lqcase.LoquetCase):
         self.ledger, self.log = self.folder / "ledger", self.enterContext(open(self.folder / "log", "a"))
         self.ledger.touch()
         self.browsers = ThreadPoolExecutor(JOBS)
-        self.processes, self.requests, self.observer = [], [], self.connect(patience=TIMEOUT)
+        self.processes, self.requests = [], []
+        endpoints = ",".join("%s:%d" % address for address in self.connect_servers())
         self.environment = {"PATH": os.environ["PATH"], "HOME": str(self.folder), "TMPDIR": str(self.folder), "LEDGER": str(self.ledger),
-                            "LOQUET_ENDPOINTS": "%s:%d" % self.server.address, "PYTHONUNBUFFERED": "1", "NO_COLOR": "1"}
+                            "LOQUET_ENDPOINTS": endpoints, "PYTHONUNBUFFERED": "1", "NO_COLOR": "1"}
+
+    def connect_servers(self):
+        """Returns the addresses that the application uses."""
+        self.observer = self.connect(patience=TIMEOUT)
+        return [self.server.address]
 
     # Processes
 

@@ -13,6 +13,12 @@ class Account(models.Model):
 """
 
 
+def write_bank(folder, view):
+    (folder / "bank").mkdir()
+    for name, text in (("__init__", ""), ("models", MODELS), ("views", view)):
+        (folder / f"bank/{name}.py").write_text(text)
+
+
 class Django(AppCase):
     def check_deposits(self, path, count, status, balance):
         for _ in range(count):
@@ -23,9 +29,7 @@ class Django(AppCase):
     def test_every_accepted_deposit_remains(self):
         self.database = self.enterContext(Postgres()).create()
         self.database.query(recipes.ACCOUNTS)
-        (self.folder / "bank").mkdir()
-        for name, text in (("__init__", ""), ("models", MODELS), ("views", lqmanual.block("docs/transactions.md", "Django").text)):
-            (self.folder / f"bank/{name}.py").write_text(text)
+        write_bank(self.folder, lqmanual.block("docs/transactions.md", "Django").text)
         fd = self.listen()
         master = self.start(BIN / "gunicorn", "--preload", "--workers", 4, "--bind", f"fd://{fd}", "django_bank", pass_fds=[fd],
                             **self.database.environment)

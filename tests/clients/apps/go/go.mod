@@ -2,7 +2,10 @@ module replica
 
 go 1.22
 
-require github.com/go-co-op/gocron/v2 v2.23.2
+require (
+	github.com/go-co-op/gocron/v2 v2.23.2
+	github.com/lib/pq v1.12.3
+)
 
 require (
 	github.com/google/uuid v1.6.0 // indirect

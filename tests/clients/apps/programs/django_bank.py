@@ -1,4 +1,4 @@
-"""A Django site with ATOMIC_REQUESTS on PostgreSQL. The test writes the package `bank`, with the view of docs/transactions.md."""
+"""A Django site with ATOMIC_REQUESTS on PostgreSQL. The test writes the package `bank`, with a view of the manual."""
 
 import importlib
 
@@ -12,4 +12,5 @@ django.conf.settings.configure(
 application = django.core.wsgi.get_wsgi_application()
 deposit = importlib.import_module("bank.views").deposit
 urlpatterns = [django.urls.path("deposit", deposit, {"account_id": 7, "amount": 1}),
+               django.urls.path("accounts/<int:account_id>/deposit/<int:amount>", deposit),
                django.urls.path("nested", lambda request: deposit(request, 7, 1))]
