@@ -1,0 +1,55 @@
+"""Runs the first example of each library on a cluster from loquet-setup, with the variables that the manual and setup's output name."""
+
+import os
+import pathlib
+import re
+
+from tests.deploy.site.lqshell import isolated
+from tests.deploy.site.test_setup import HOSTS, SETUP, SetupCase
+from tests.support import lqmanual
+from tests.support.lqmanual import ROOT, covers
+
+PAGE, HEADING = "docs/clients.md", "Connect to a secure cluster"
+EXAMPLES = {
+    "orders.py": lqmanual.block("docs/python.md", "Take a lock"),
+    "orders.mjs": lqmanual.block("docs/node.md", "Take a lock", "// orders.mjs"),
+    "orders.go": lqmanual.block("docs/go.md", "Take a lock"),
+    "Orders.java": lqmanual.block("docs/java.md", "Take a lock"),
+}
+BUILD = (
+    "mkdir node_modules && ln -s $client/node node_modules/loquet",
+    "go mod init orders && go mod edit -require loquet@v0.0.0 -replace loquet=$client/go && CGO_ENABLED=0 go build orders.go",
+    "javac -encoding UTF-8 -d classes Orders.java $(find $client/java/core/src/main/java/loquet -name '*.java')",
+)
+PROGRAMS = ("PYTHONPATH=$client/python/src python3 -B orders.py", "node orders.mjs", "./orders", "java -cp classes Orders")
+
+
+class Libraries(SetupCase):
+    def build_examples(self):
+        for name, block in EXAMPLES.items():
+            pathlib.Path(name).write_text(block.text)
+        os.symlink(ROOT / "client", "client")
+        self.shell.type("client=$PWD/client")
+        for command in BUILD:
+            self.shell.type(command, seconds=400)
+
+    @covers(PAGE, HEADING)
+    @isolated
+    def test_each_library_connects_at_the_first_attempt(self):
+        self.prepare()
+        add, *exports = lqmanual.commands_under(PAGE, HEADING)
+        names = re.findall(r"LOQUET_\w+", " ".join(exports))
+        self.assertEqual(re.findall(r"LOQUET_\w+", self.shell.type(SETUP)), names)
+        [printed] = re.findall(r"LOQUET_ENDPOINTS=.*", self.shell.type(add))
+        self.build_examples()
+        for host in HOSTS:
+            self.start(host)
+        self.shell.type("loquet cluster init")
+        self.shell.until("loquet status")
+        self.shell.type("cp -r loquet-cluster/certificates/shop shop")
+        self.shell.filled["/etc/shop/loquet"] = "$PWD/shop"
+        for commands in (exports, ["export " + printed]):
+            for command in ("unset " + " ".join(names), *commands):
+                self.shell.type(command)
+            for program in PROGRAMS:
+                self.assertRegex(self.shell.type(program), r"with token \d+\n")
