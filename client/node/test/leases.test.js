@@ -9,6 +9,7 @@ require.cache[require.resolve('../lib/limits')].exports = { ...limits, RENEWALS_
 
 const assert = require('node:assert/strict');
 const { EventEmitter } = require('node:events');
+const fs = require('node:fs');
 const net = require('node:net');
 const os = require('node:os');
 const test = require('node:test');
@@ -234,6 +235,14 @@ test('a release ends the retries of a renewal, and is no loss', async (t) => {
   }
 });
 
+test('a released lock is not lost when its lease would have ended', async (t) => {
+  const { lock } = await hold(t, []);
+  await call(lock.release());
+  await run(30_000);
+  assert.throws(lock.check, /was released/);
+  assert.deepEqual([lock.signal.aborted, (await call(lock[asyncDispose]())).result], [false, 'ok']);
+});
+
 test('disposal reports a loss only if no earlier attempt may have released the lock', async (t) => {
   for (const [first, releases, disposal] of [
     ['N', [], 'LOQUET_LOST'], ['N', [false], 'LOQUET_LOST'], [RESET, [], 'ok'], [RESET, [true], 'ok'], [SILENCE, [], 'ok'],
@@ -302,6 +311,27 @@ test('after a stall, a renewal is sent early if another such stall would make it
     await run(0);
   }
   assert.deepEqual(times, [7, 14]);
+});
+
+test('the advised lease outlasts synchronous steps, wherever in the renewal cycle they begin', async (t) => {
+  const page = fs.readFileSync(`${__dirname}/../../../docs/node.md`, 'utf8').replace(/\s+/g, ' ');
+  const factor = Number(/(\d+) times your longest synchronous step/.exec(page)[1]);
+  for (const lease of [3000, 30_000]) {
+    for (const phase of [0, 0.25, 0.5, 0.75, 0.99, 1.01]) {
+      const world = await hold(t, [SILENCE], { lease });
+      await run(phase * lease / 3);
+      stall(lease / factor); // After a step in a timer or I/O callback, setImmediate starts the next before any timer.
+      for (let step = 2; step <= 2 * factor; step++) {
+        stall(lease / factor);
+        assert.ok(world.lock.held, `lease ${lease}, phase ${phase}, step ${step}`);
+        const { confirm } = world; // Only a renewal from before this step has its response by now.
+        world.confirm = undefined;
+        confirm?.();
+        await run(0);
+      }
+      await call(world.lock.release());
+    }
+  }
 });
 
 test('a confirmation counts if a stall has kept it unread until the lease seems over', async (t) => {
@@ -426,6 +456,14 @@ test('renewals beyond the limit wait for their turn, except after a long stall, 
     await run(0);
   }
   assert.equal(world.sent.length, RENEWALS_MAX + 5);
+});
+
+test('after a long stall, renewals beyond the limit do not wait for a response', async (t) => {
+  const world = await hold(t, [SILENCE]);
+  await Promise.all([run(0), ...Array.from({ length: 2 * RENEWALS_MAX }, (_, i) => world.client.acquire(`k${i}`))]);
+  stall(10_000);
+  await run(0);
+  assert.equal(world.sent.length, 2 * RENEWALS_MAX + 1);
 });
 
 test('a renewal whose turn comes before it is due again is not forgotten', async (t) => {
