@@ -25,6 +25,12 @@ client_configuration() {
     printf '%s = "%s";\n' endpoints "$endpoints" admin "$admins" cert "$1cert.pem" key "$1key.pem" ca "$1ca.pem"
 }
 
+# print_library_variables NAME: prints the environment in which a library connects as that client.
+print_library_variables() {
+    printf 'a library needs these variables, with the paths on its machine: LOQUET_ENDPOINTS=%s' "$(addresses 0)"
+    printf ' LOQUET_TLS_CA=%q LOQUET_TLS_CERT=%q LOQUET_TLS_KEY=%q\n' "$pki/$1"/{ca,cert,key}.pem
+}
+
 server_configuration() {
     local host=${hosts[$1]} port=${settings[port]} tls=/etc/loquet/bundle/tls
     echo "node_id = $1;"
@@ -133,7 +139,8 @@ link_user_configuration() {
         is_default=''
     else
         echo "loquet now uses this cluster by default: see $file"
-        echo "libraries ignore that file, so give programs LOQUET_ENDPOINTS=$(addresses 0)"
+        echo "libraries ignore that file, so add a client for each program with --client NAME=KEY"
+        print_library_variables NAME
     fi
 }
 
@@ -156,6 +163,7 @@ print_next_steps() {
         --browser) echo "import $pki/${2%%=*}/browser.p12 into the browser, with the password in browser.password" ;;
         --new-ca) echo "after all nodes, clients and Prometheus have the new ca.pem, run again with --renew, then with --drop-old-ca" ;;
         esac
+        [ "$1" != --client ] || print_library_variables "${2%%=*}"
         shift
     done
     for name in "${tokens[@]}"; do
