@@ -85,7 +85,7 @@ test('a campaign without a value waits for 255 s at a time only until the level 
   await new Election(router, 'k', async ({ wait }) => {
     if (waits.push(wait / 1000) === 1) throw new InvalidError('too old');
     if (waits.length === 3) router.level = 2;
-    return waits.length === 4 ? {} : null;
+    return waits.length === 4 ? { watchForLeak() {} } : null;
   }).campaign('');
   assert.deepEqual(waits, [86_400, 255, 255, 86_400]);
 });

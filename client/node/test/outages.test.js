@@ -175,14 +175,18 @@ test('without a logger, the console is warned of a dropped lock, set or leadersh
     console.warn = (line) => lines.push(line);
     const client = new (require('..').Client)({ endpoints: '${endpoints}' });
     const options = { lease: 6000 };
-    globalThis.kept = [await client.acquire('kept', options), (await client.election('leader', options).campaign('')).resign];
+    globalThis.kept = [await client.acquire('kept', options)];
+    kept.push((await client.election('leader', options).campaign('')).resign);
     await (async () => {
       await (await client.acquire('released', options)).release();
       await client.acquire('a', options);
       await client.lockAll(['b', 'b2'], options);
       await client.election('c', options).campaign('');
     })();
-    for (let i = 0; i < 100 && lines.length < 3; i++) await new Promise((resolve) => setTimeout(resolve, 100)).then(() => gc());
+    for (let i = 0; i < 100 && lines.length < 3; i++) {
+      await new Promise((resolve) => setTimeout(resolve, 100));
+      gc();
+    }
     console.log(lines.map((line) => /'(.*)' was leaked/.exec(line)[1]).sort().join(), await client.tryAcquire('a'));
   })()`], { cwd: __dirname });
   assert.equal(await child.succeeds(), 'a,b,c null\n');
