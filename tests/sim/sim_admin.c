@@ -1,6 +1,7 @@
 /* Admin commands other than membership changes (sim_operator.c) and raising the feature level
  * (sim_upgrade.c). Like the command line, each repeats its request until it is done or refused. */
 #include "lq_operator_request.h"
+#include "lq_replica_state.h"
 #include "lq_revocation_log.h"
 #include "sim_checks.h"
 #include "sim_client_key_names.h"
@@ -13,8 +14,10 @@
 #define PAUSE_MAX_US (200 * SIM_MS)
 #define WAIT_US      (60 * SIM_S)
 
-/* A healthy quorum confirms a revocation within this time, whatever the other nodes do. */
-#define CONFIRM_US (12 * SIM_S)
+/* A healthy quorum confirms a revocation within this time, whatever the other nodes do. But each
+ * new leader first waits 2 s for a lagging node, so the deadline spares one that is newer than this. */
+#define CONFIRM_US    (12 * SIM_S)
+#define NEW_LEADER_MS 4000
 
 /* Sends the command's request once. Returns true if the command has ended. */
 typedef bool request_fn(struct sim *sim, const struct sim_command *command);
@@ -56,6 +59,12 @@ static void check_enforced(struct sim *sim, const struct lq_replica *leader,
     }
 }
 
+static bool is_new(const struct lq_replica *leader)
+{
+    return leader != NULL &&
+           (!leader->lead.is_ready || leader->now_ms < leader->lead.ready_ms + NEW_LEADER_MS);
+}
+
 static bool request_revocation(struct sim *sim, const struct sim_command *command)
 {
     struct lq_replica *leader = reach(sim, sim_leader(sim));
@@ -68,6 +77,7 @@ static bool request_revocation(struct sim *sim, const struct sim_command *comman
     if (result == LQ_CHANGE_DONE) {
         check_enforced(sim, leader, &change);
     } else if (result != LQ_CHANGE_INVALID && sim->now_us > command->began_us + CONFIRM_US &&
+               !is_new(leader) &&
                sim_checks_has_healthy_quorum(sim->checks, sim->now_us - CONFIRM_US)) {
         sim_fail(sim, "revocation: a healthy quorum has not confirmed it in time");
     }
