@@ -159,18 +159,20 @@ copy_readable_blocks() {
 
 # Deals with the files that mv could not copy to another volume. Leaves no partial copy, which could later replace its original.
 move_remaining_files() {
-    local file stuck=''
+    local file stuck='' has_unreadable=''
     while IFS= read -rd '' file; do
         if [[ ! -f $file || -L $file ]]; then
             stuck=$file
         elif ! cat "$file" >/dev/null 2>&1 && copy_readable_blocks "$file" && rm "$file"; then
             warn "WARNING: $file has unreadable blocks, so its copy in $old has zeros there. Replace the disk"
+            has_unreadable=yes
         else
             rm -f "$old/${file##*/}"
             stuck=$file
         fi
     done < <(find "$data/" -mindepth 1 -maxdepth 1 ! "${of_file_system[@]}" ! -name "$marker" -print0)
     wait $! || stuck=$data
+    [ -n "$has_unreadable" ] || stuck=${stuck:-$data} # Nothing else excuses the failure of mv.
     [ -z "$stuck" ] || die 1 "cannot move $stuck, and the node is stopped. Move the files in $old back to $data${is_durable:+, and remove $marker there}. Then fix the error above, and run this again"
 }
 
