@@ -123,6 +123,22 @@ bool lq_best_node_query_one(const struct lq_sources *sources, struct lq_source *
     return is_answered;
 }
 
+json_t *lq_best_node_query_status(const struct lq_sources *sources, const struct lq_source *source,
+                                  uint32_t timeout_ms)
+{
+    struct lq_fetch_call call = {.timeout_ms = timeout_ms};
+    struct lq_fetch *http;
+    json_t *status;
+
+    http = lq_fetch_new(sources->interrupt);
+    lq_fetch_begin(http, source->address, "/v1/status", &call);
+    status =
+        lq_fetch_next(http, LQ_NEVER) != NULL && call.status == 200 ? json_incref(call.json) : NULL;
+    lq_fetch_free(http);
+    lq_fetch_done(&call);
+    return status;
+}
+
 json_t *lq_best_node_query_reservations(const struct lq_sources *sources,
                                         const struct lq_source *source, const char *prefix)
 {

@@ -21,6 +21,10 @@ struct lq_source *lq_best_node_query_run(struct lq_sources *sources, const struc
 bool lq_best_node_query_one(const struct lq_sources *sources, struct lq_source *source,
                             const struct lq_query *query, uint32_t timeout_ms);
 
+/* Returns the unvalidated status of the node of `source`, which the caller frees, or NULL. */
+json_t *lq_best_node_query_status(const struct lq_sources *sources, const struct lq_source *source,
+                                  uint32_t timeout_ms);
+
 /* Asks the node of `source` for the reservations under `prefix`, and leaves `source` as it is. Returns
  * a validated list, which the caller frees, or NULL if the query failed. */
 json_t *lq_best_node_query_reservations(const struct lq_sources *sources,

@@ -77,15 +77,11 @@ static bool lacks_grant(const struct job *job)
 /* Returns the index of the node's last log entry, or 0 if it reports none. */
 static uint64_t fetch_last_index(const struct job *job)
 {
-    struct lq_fetch *http = lq_fetch_new(job->sources.interrupt);
-    struct lq_fetch_call call = {.timeout_ms = LQ_FETCH_MS};
-    json_int_t index;
+    json_t *status = lq_best_node_query_status(&job->sources, job->source, LQ_FETCH_MS);
+    json_int_t index =
+        json_integer_value(json_object_get(json_object_get(status, "log"), "last_index"));
 
-    lq_fetch_begin(http, job->source->address, "/v1/status", &call);
-    (void)lq_fetch_next(http, LQ_NEVER);
-    lq_fetch_free(http);
-    index = json_integer_value(json_object_get(json_object_get(call.json, "log"), "last_index"));
-    lq_fetch_done(&call);
+    json_decref(status);
     return index > 0 ? (uint64_t)index : 0;
 }
 

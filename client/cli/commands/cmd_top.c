@@ -62,17 +62,7 @@ static json_t *fetch_list(const struct top *top, struct lq_source *source, const
  * and which members do not respond, even if their admin addresses are unknown or they are frozen. */
 static json_t *fetch_status(const struct top *top, const struct lq_source *source)
 {
-    struct lq_fetch_call call = {.timeout_ms = LIST_MS};
-    struct lq_fetch *http;
-    json_t *status;
-
-    http = lq_fetch_new(top->sources.interrupt);
-    lq_fetch_begin(http, source->address, "/v1/status", &call);
-    status =
-        lq_fetch_next(http, LQ_NEVER) != NULL && call.status == 200 ? json_incref(call.json) : NULL;
-    lq_fetch_free(http);
-    lq_fetch_done(&call);
-    return status;
+    return lq_best_node_query_status(&top->sources, source, LIST_MS);
 }
 
 /* The status omits the permissions before release 0.4.0, and lists at most 100. */
