@@ -9,6 +9,7 @@ import tempfile
 import unittest
 
 from tests.support import lqserver, lqwire
+from tests.support.faults import lqfaults
 from tests.support.lqcase import LoquetCase
 
 FAKETIME = next(iter(glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")), None)
@@ -102,9 +103,7 @@ class Directory(RemembersCase):
 
     def test_damaged(self):
         self.begin().stop()
-        with open(os.path.join(self.data, "tokens"), "r+b") as file:
-            file.seek(25)
-            file.write(b"0")
+        lqfaults.flip_bit(os.path.join(self.data, "tokens"), 25, 0)  # turns a digit of the last token into another
         self.assertIn("tokens: the file is damaged", self.refused("--data-dir", self.data))
         os.unlink(os.path.join(self.data, "tokens"))
         self.begin().stop()
