@@ -21,6 +21,7 @@ SUMMARY_ROWS = {
     **{load: load for load in CONNECTED},
     "Pipelined": f"Pipelined, {IN_FLIGHT:,} in flight",
     "2 ms, 64 connections, leader": "64 connections, 2 ms round trip between nodes",
+    "30 ms, 64 connections, all nodes": "64 connections on all nodes, 30 ms round trip",
 }
 
 
@@ -68,7 +69,7 @@ def summary(data: dict) -> str:
     def text(system: str, load: str, runs: list[dict]) -> str:
         shown, ours = figure(runs, rate), runs_of(data, "loquet/" + load)
         if load == "Pipelined" and (in_flight := runs[0]["shape"]["connections"] * runs[0]["shape"]["depth"]) != IN_FLIGHT:
-            shown += f" with {in_flight:,}"
+            shown += f" with {in_flight:,} in flight"
         if system == "loquet" or not ours:
             return shown
         dividend, divisor = (float(figure(each, rate).replace(",", "")) for each in (ours, runs))

@@ -272,7 +272,9 @@ class Docs(unittest.TestCase):
 
         data = {"loquet/Pipelined": pipelined(512, 900, 1000, 500), "etcd/Pipelined": pipelined(64, 100, 120, 130),
                 "nats/Pipelined": series(failures=["broken"])}
-        self.assertIn("| Pipelined, 8,192 in flight | 900 | 120 with 1,024 (7.5×) |  | failed |", docs_writer.summary(data))
+        self.assertIn("| Pipelined, 8,192 in flight | 900 | 120 with 1,024 in flight (7.5×) |  | failed |", docs_writer.summary(data))
+        distant = {measure.SECTIONS["delay"].key("loquet", 30, "64 connections", "all nodes"): series(run(700))}
+        self.assertIn("on all nodes, 30 ms round trip | 700 |", docs_writer.summary(distant))
         self.assertIn("| Loquet |  |  | 900 (500–1,000) |", measure.SECTIONS["throughput"].render(data))
 
     def test_a_page_without_marks_is_left_alone(self):
