@@ -28,6 +28,7 @@ nav:
   - Overview: index.md
   - Tutorial:
       - tutorial.md
+      - how-locks-work.md
   - How-to guides:
       - install.md
       - growing.md
@@ -36,6 +37,9 @@ nav:
       - helm.md
       - source/deploy/kubernetes/index.md
       - jobs.md
+      - kubernetes-jobs.md
+      - ci.md
+      - run.md
       - job-takeover.md
       - job-alerts.md
       - database-migrations.md

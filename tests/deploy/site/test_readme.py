@@ -53,10 +53,9 @@ def at_the_top_of_the_source(page):
 
 
 def run_the_example(case, shell):
-    path, forget, server, client, curl, stop = lqmanual.commands_under(PAGE, "Example")
+    path, server, client, curl, stop = lqmanual.commands_under(PAGE, "Example")
     shell.filled["$PWD/build"] = f"'{BUILD}'"
     shell.type(path)
-    shell.type(forget)
     shell.filled["loquetd --http"] = "sleep 1 && exec loquetd --http"  # When both are pasted, the client may start first.
     shell.type(server)
     case.assertIn("one at a time\n", shell.type(client))
@@ -89,6 +88,8 @@ class Readme(Case):
         advice = re.search(r"paste this:\n\n(.*?)\n\n", said, re.S)[1]
         self.assertIn("one at a time\n", shell.type(f"(set -e; cd /; PATH=/usr/bin\n{advice})"))
         shell.type('path=$PATH; eval "$(deploy/cluster.sh env)"')  # the advice ran in a subshell
+        for command in lqmanual.commands_under("docs/tutorial.md", "Clean up"):
+            shell.type(command)
         run_the_example(self, shell)
         shell.type("PATH=$path")
         for command in lqmanual.commands_under(PAGE, "Build from source"):
