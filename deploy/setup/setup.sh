@@ -72,6 +72,8 @@ here=$(dirname "$(realpath "$0")")
 . "$here/output.sh"
 # shellcheck source=records.sh
 . "$here/records.sh"
+# shellcheck source=revocations.sh
+. "$here/revocations.sh"
 # shellcheck source=settings.sh
 . "$here/settings.sh"
 
