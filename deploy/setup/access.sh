@@ -43,12 +43,52 @@ is_revoked() {
     grep -qsxF -- "$1" "$pki/.revoked"
 }
 
+# Succeeds if the name had a token when the run began, or is given one by --import-tokens.
 has_token() {
     [[ $1 != *[[:space:]]* && $'\n'$all_tokens == *$'\n'"$1 "* ]]
 }
 
+# Unlike has_token, this reflects the changes that the run has made so far.
+is_in_token_file() {
+    [ -n "$(lines_of "$1" .tokens 1)" ]
+}
+
+has_certificate() {
+    [ -e "$pki/$1/cert.pem" ]
+}
+
+# Also succeeds if the certificates have been revoked.
+has_recorded_certificates() {
+    [ -e "$pki/.issued/$1.pem" ]
+}
+
+has_recorded_purpose() {
+    [ -e "$pki/.issued/$1.for" ]
+}
+
 has_certificate_or_rule() {
-    [[ -e $pki/.issued/$1.pem || -n $(lines_of "$1" rights 2) ]]
+    has_recorded_certificates "$1" || [ -n "$(lines_of "$1" rights 2)" ]
+}
+
+is_known_name() {
+    is_revoked "$1" || has_certificate_or_rule "$1" || has_token "$1"
+}
+
+# The name of an imported token may look like a path.
+is_plain_file_name() {
+    [[ $1 != */* && $1 != .* ]]
+}
+
+is_being_revoked() {
+    [[ " ${revoked[*]} " == *" $1 "* ]]
+}
+
+is_being_offboarded() {
+    [[ " ${offboarded[*]} " == *" $1 "* ]]
+}
+
+is_being_reinstated() {
+    [[ " ${reinstated[*]} " == *" $1 "* ]]
 }
 
 loses_token() {
@@ -57,7 +97,7 @@ loses_token() {
 
 # Call this before update_certificates, which may issue the name's first certificate.
 keeps_certificate() {
-    [[ -e $pki/$1/cert.pem && " ${revoked[*]} " != *" $1 "* ]]
+    has_certificate "$1" && ! is_being_revoked "$1"
 }
 
 # Releases up to 0.9.0 did not record the names, so any known one may finish a revocation that they left pending.
@@ -65,39 +105,51 @@ had_token() {
     if [ -e "$pki/.token-revoked" ]; then
         grep -qxF -- "$1" "$pki/.token-revoked"
     else
-        grep -qs ^sha256: "$pki/.revoked" && has_certificate_or_rule "$1" && [ "$(revocations_digest)" != "${settings[committed]:-}" ]
+        grep -qs ^sha256: "$pki/.revoked" && has_certificate_or_rule "$1" && has_unsent_changes
     fi
 }
 
 # Also sets $all_tokens to the directory's tokens and the imported ones.
 check_access_changes() {
-    local name
+    local name name_with_shared_token
     all_tokens=$({ [ ! -e "$pki/.tokens" ] || read_tokens "$pki/.tokens"; printf %s "$imported"; } | awk '!seen[$0]++')
-    name=$(awk 'seen[$2]++ { print $1; exit }' <<<"$all_tokens")
-    [ -z "$name" ] || die 1 "another name has the same bearer token as $name: remove one of the two lines"
+    name_with_shared_token=$(awk 'seen[$2]++ { print $1; exit }' <<<"$all_tokens")
+    if [ -n "$name_with_shared_token" ]; then
+        die 1 "another name has the same bearer token as $name_with_shared_token: remove one of the two lines"
+    fi
     for name in "${added[@]}"; do
-        [[ " ${offboarded[*]} " != *" $name "* ]] || die 64 "'$name' cannot be added and offboarded at once"
-        ! is_revoked "$name" || [[ " ${reinstated[*]} " == *" $name "* ]] || die 1 "'$name' was offboarded: add --reinstate $name"
+        if is_being_offboarded "$name"; then
+            die 64 "'$name' cannot be added and offboarded at once"
+        elif is_revoked "$name" && ! is_being_reinstated "$name"; then
+            die 1 "'$name' was offboarded: add --reinstate $name"
+        fi
     done
     for name in "${offboarded[@]}"; do
-        is_revoked "$name" || has_certificate_or_rule "$name" || has_token "$name" ||
+        if ! is_known_name "$name"; then
             die 1 "'$name' has no certificate and no ACL rule in $dir. For a name from elsewhere, use loquet revoke"
+        fi
     done
     for name in "${revoked_tokens[@]}"; do
-        has_token "$name" || had_token "$name" || # The argument is not quoted, because it may be a token.
+        if ! has_token "$name" && ! had_token "$name"; then # The argument is not quoted, because it may be a token.
             die 1 "--revoke-token: that name has no bearer token in $dir. To finish an earlier revocation, leave out the option." \
                 "For a token from elsewhere, use loquet revoke --token"
+        fi
     done
 }
 
 # ---- Changes to the files.
+
+# node_has_more_tokens_than COUNT
+node_has_more_tokens_than() {
+    [[ $(of_nodes '[.[].http.tokens] | max // 0') -gt $1 ]]
+}
 
 # A token of an offboarded name is revoked instead, so that it stays invalid if the name is reinstated.
 import_tokens() {
     local name hash kept=()
     while read -r name hash && [ -n "$name" ]; do
         if is_revoked "$name" || is_revoked "$hash"; then
-            is_revoked "$hash" || echo "$hash" >>"$pki/.revoked"
+            if ! is_revoked "$hash"; then echo "$hash" >>"$pki/.revoked"; fi
             warn "left out a token of $name, because it was revoked or the name was offboarded"
         else
             kept+=("$name $hash")
@@ -106,9 +158,10 @@ import_tokens() {
     mkdir -p "$pki"
     printf '%s\n' '# Written by loquet-setup.' "${kept[@]}" | put "$pki/.tokens"
     [ -z "$imported" ] || echo "imported the bearer tokens, of which there are now ${#kept[@]}"
-    [[ ${settings[http]} == off || $(of_nodes '[.[].http.tokens] | max // 0') -le ${#kept[@]} ]] ||
+    if serves_http && node_has_more_tokens_than ${#kept[@]}; then
         warn "a node has more bearer tokens than $dir, and its bundle replaces them. To keep existing tokens that were made" \
             "by hand, add them with --import-tokens"
+    fi
 }
 
 revoke_token() {
@@ -118,25 +171,34 @@ revoke_token() {
 }
 
 # A name's .for file tells certificates.sh that it is not new, so that its next credential does not get all keys.
+# An offboarded name is meant to be new again.
+needs_recorded_purpose() {
+    is_plain_file_name "$1" && ! has_recorded_purpose "$1" && ! is_revoked "$1"
+}
+
 revoke_tokens() {
     local name
     for name in "${revoked_tokens[@]}"; do
-        [[ $name == */* || $name == .* || -e $pki/.issued/$name.for ]] || is_revoked "$name" ||
-            { mkdir -p "$pki/.issued" && echo client >"$pki/.issued/$name.for"; }
+        if needs_recorded_purpose "$name"; then
+            mkdir -p "$pki/.issued" && echo client >"$pki/.issued/$name.for"
+        fi
         if keeps_certificate "$name"; then
             echo "$name keeps its certificate, which stays valid; if that has leaked too, use --revoke $name --client $name"
         fi
-        has_token "$name" || { echo "$name has no bearer token left in $dir" && continue; }
-        printf '%s\n' "$name" >>"$pki/.token-revoked"
-        revoke_token "$name"
-        echo "revoked the bearer token of $name"
+        if has_token "$name"; then
+            printf '%s\n' "$name" >>"$pki/.token-revoked"
+            revoke_token "$name"
+            echo "revoked the bearer token of $name"
+        else
+            echo "$name has no bearer token left in $dir"
+        fi
     done
 }
 
 issue_tokens() {
     local name pair
     for name in "${tokens[@]}"; do
-        [ -z "$(lines_of "$name" .tokens 1)" ] || continue
+        if is_in_token_file "$name"; then continue; fi
         pair=$(loquet token --json "$name")
         jq -r .bearer_token <<<"$pair" | put "$pki/$name/token"
         jq -r .line <<<"$pair" >>"$pki/.tokens"
@@ -146,11 +208,11 @@ issue_tokens() {
 offboard_names() {
     local name
     for name in "${offboarded[@]}"; do
-        is_revoked "$name" || echo "$name" >>"$pki/.revoked"
+        if ! is_revoked "$name"; then echo "$name" >>"$pki/.revoked"; fi
         drop_lines "$name" rights 2
-        [ ! -e "$pki/.issued/$name.pem" ] || certificates --revoke "$name" >/dev/null
+        if has_recorded_certificates "$name"; then certificates --revoke "$name" >/dev/null; fi
         revoke_token "$name"
         rm -f "$pki/.issued/$name".{for,pem}
-        [ ! -d "$pki/$name" ] || rm -r "${pki:?}/$name"
+        if [ -d "$pki/$name" ]; then rm -r "${pki:?}/$name"; fi
     done
 }

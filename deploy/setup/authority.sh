@@ -25,8 +25,10 @@ is_requested() {
 # An expired CA has stopped the cluster, so its successor signs everything at once.
 replace_expired_ca() {
     local i
-    is_requested --new-ca || die 1 "the CA has expired, and with it all certificates: run this command with --new-ca," \
-        "then install the bundles, and give all clients and Prometheus their new files"
+    if ! is_requested --new-ca; then
+        die 1 "the CA has expired, and with it all certificates: run this command with --new-ca," \
+            "then install the bundles, and give all clients and Prometheus their new files"
+    fi
     rm -rf "$pki/.old-ca"
     certificates --new-ca
     for i in "${!requests[@]}"; do
@@ -36,14 +38,31 @@ replace_expired_ca() {
     warn "the CA had expired, so a new one signs all certificates: give all clients and Prometheus their new files, then use --drop-old-ca"
 }
 
+has_ca() {
+    [ -e "$pki/ca.pem" ]
+}
+
+has_old_ca() {
+    [ -e "$pki/.old-ca" ]
+}
+
+# ca_has_expired FOLDER
+ca_has_expired() {
+    ! ca_lasts "$1" 0
+}
+
+must_switch_to_new_ca() {
+    [ -n "$switches_ca" ] || ca_has_expired "$pki/.old-ca"
+}
+
 check_ca() {
-    [ -e "$pki/ca.pem" ] || return 0
-    ca_lasts "$pki" 0 || replace_expired_ca
-    if [ -e "$pki/.old-ca" ] && { [ -n "$switches_ca" ] || ! ca_lasts "$pki/.old-ca" 0; }; then
+    if ! has_ca; then return 0; fi
+    if ca_has_expired "$pki"; then replace_expired_ca; fi
+    if has_old_ca && must_switch_to_new_ca; then
         rm -rf "$pki/.old-ca"
         renews=yes
         warn "the new CA signs all certificates now: clients and Prometheus cannot connect unless they have the new ca.pem"
-    elif [ -e "$pki/.old-ca" ]; then
+    elif has_old_ca; then
         echo "the old CA still signs: once all clients have the new ca.pem, run again with --renew"
     elif ! is_requested --new-ca && ! ca_lasts "$pki" $((365 * 86400)); then
         warn "the CA expires within a year, and all certificates with it: begin to replace it with --new-ca"
@@ -58,5 +77,5 @@ prepare_ca_step() {
 }
 
 finish_ca_step() {
-    ! is_requested --drop-old-ca || rm -rf "$pki/.old-ca"
+    if is_requested --drop-old-ca; then rm -rf "$pki/.old-ca"; fi
 }

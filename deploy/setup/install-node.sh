@@ -122,26 +122,55 @@ check_host() {
     echo "$listen" >"$new/listen"
 }
 
+is_from_same_setup() {
+    [ "$(field "$installed" setup)" = "$(field "$new" setup)" ]
+}
+
+is_recent_enough() {
+    [[ $(field "$new" serial) -ge $(field "$installed" serial) ]]
+}
+
+# continues_history REVISIONS: succeeds if the bundle lists the last of the installed revisions, or if there are none.
+continues_history() {
+    [[ -z $1 || " $(field "$new" revisions) " == *" ${1##* } "* ]]
+}
+
+# may_overwrite SERIAL: SERIAL is that of the last run with --overwrite, which covers only the bundles from before it.
+may_overwrite() {
+    [[ $1 =~ ^[0-9]+$ && $1 -gt $(field "$installed" serial) ]]
+}
+
+# Only loquet-setup 0.3.0 omits this field.
+tracks_revisions() {
+    [ -n "$(field "$new" overwrites)" ]
+}
+
+changes_hosts_or_quotas() {
+    local shared='^(endpoints|[a-z]+_quota) '
+    [[ $(grep -hE "$shared" "$new"/loquet{d,}.conf) != "$(block_of "$etc"/loquet{d,}.conf | grep -E "$shared")" ]]
+}
+
 # Refuses an outdated bundle, and one from a copy of the operator's directory that has missed the installed revision.
 # loquet-setup 0.3.0 lists no revisions, so its bundle may only renew certificates, and inherits the installed list.
 check_history() {
-    local file revisions overwrites differing='' shared='^(endpoints|[a-z]+_quota) '
-    [ "$(field "$installed" setup)" = "$(field "$new" setup)" ] || return 0
-    [[ $(field "$new" serial) -ge $(field "$installed" serial) ]] ||
+    local file revisions overwrites differing=''
+    if ! is_from_same_setup; then return 0; fi
+    if ! is_recent_enough; then
         refuse "the bundle is older than the installed one, and could undo revocations. Use the latest from loquet-setup"
+    fi
     revisions=$(field "$installed" revisions) overwrites=$(field "$new" overwrites)
-    [[ -n $revisions && " $(field "$new" revisions) " != *" ${revisions##* } "* ]] || return 0
-    [[ ! $overwrites =~ ^[0-9]+$ || $overwrites -le $(field "$installed" serial) ]] || return 0
+    if continues_history "$revisions" || may_overwrite "$overwrites"; then return 0; fi
     for file in ca.pem rights revoked.pem tokens; do
-        ! differs "tls/$file" || differing+=" $file"
+        if differs "tls/$file"; then differing+=" $file"; fi
     done
     differing=${differing:+These files in $installed/tls differ:$differing. }
-    [ -z "$overwrites" ] ||
+    if tracks_revisions; then
         refuse "another copy of the setup directory has installed changes that this bundle lacks, so it could undo revocations." \
             "${differing}Use that copy, or repeat its changes and add loquet-setup --overwrite"
-    [[ -z $differing && $(grep -hE "$shared" "$new"/loquet{d,}.conf) == "$(block_of "$etc"/loquet{d,}.conf | grep -E "$shared")" ]] ||
+    elif [ -n "$differing" ] || changes_hosts_or_quotas; then
         refuse "the bundle is from an earlier release of loquet-setup, and could undo changes from another copy of the setup directory." \
             "${differing}Upgrade loquet-setup, and run it again"
+    fi
     echo "revisions $revisions" >>"$new/manifest"
 }
 
@@ -157,7 +186,7 @@ check_durable() {
 # may name another cluster, because a restored node needs valid certificates to report its new ID.
 check_data() {
     local cluster is_same_setup='' advice="If that data is no longer needed, stop loquetd and move the files out of $data"
-    [ "$(field "$installed" setup)" != "$(field "$new" setup)" ] || is_same_setup=yes
+    if is_from_same_setup; then is_same_setup=yes; fi
     has_data=''
     [ -e "$data/identity" ] || return 0
     has_data=yes cluster=$(field "$new" cluster)
@@ -227,7 +256,7 @@ build_configuration() {
     [[ $(field "$installed" setup) == "$(field "$new" setup)" &&
         $(block_of "$etc/loquetd.conf" | grep -E "$identity") == "$(grep -E "$identity" "$new/loquetd.conf")" ]] || is_new_node=yes
     unsafe=$(own_settings | names_among 'plain|bootstrap')
-    [[ -z $is_new_node || -z $unsafe ]] || refuse "$etc/loquetd.conf has unsafe settings. Remove these: $unsafe"
+    if [[ -n $is_new_node && -n $unsafe ]]; then refuse "$etc/loquetd.conf has unsafe settings. Remove these: $unsafe"; fi
     server_settings >"$work/block"
     compose loquetd.conf <"$work/block"
     compose loquet.conf <"$new/loquet.conf"

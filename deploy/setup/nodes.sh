@@ -72,7 +72,7 @@ load_state() {
 # The serial number lets a node refuse an outdated bundle. It follows the clock, so it also grows after DIR is restored.
 save_state() {
     settings[serial]=$((EPOCHSECONDS > settings[serial] ? EPOCHSECONDS : settings[serial] + 1))
-    [ -z "$overwrites" ] || settings[overwrites]=${settings[serial]}
+    if [ -n "$overwrites" ]; then settings[overwrites]=${settings[serial]}; fi
     write_state
 }
 
@@ -86,6 +86,23 @@ write_state() {
 }
 
 # ---- The running cluster.
+
+has_leader() {
+    [ -n "$members" ]
+}
+
+# Succeeds if this run or an earlier one has reached a leader.
+has_seen_cluster() {
+    [ -n "${settings[cluster]:-}" ]
+}
+
+is_member() {
+    [ -n "$1" ] && grep -q "^$1 " <<<"$members"
+}
+
+is_running_on() {
+    grep -qxF "$(address_of "$1" $((settings[port] + 2)))" <(jq -r '.nodes[] | select(.status).admin' <<<"$answers")
+}
 
 as_operator() {
     env -u LOQUET_ENDPOINTS loquet "$1" --admin "$(addresses 2)" --config /dev/null \
@@ -143,7 +160,7 @@ node_on() {
 }
 
 require_leader() {
-    [ -n "$members" ] || die 1 "--$1 needs a running cluster, but no leader responded: see loquet status." \
+    has_leader || die 1 "--$1 needs a running cluster, but no leader responded: see loquet status." \
         "If the cluster has not been created yet, use --move, or delete $dir and start again"
 }
 
@@ -174,8 +191,9 @@ replace_node() {
     [ ${#hosts[@]} -gt 1 ] || die 1 "the only node cannot be replaced with an empty one: use --move, and then restore a backup" \
         "with loquet-reset-node --restore. If the node still runs, use --add, loquet member replace and --remove"
     require_leader replace
-    ! grep -qxF "$(address_of "${hosts[$1]}" $((settings[port] + 2)))" <(jq -r '.nodes[] | select(.status).admin' <<<"$answers") ||
+    if is_running_on "${hosts[$1]}"; then
         die 1 "the node on ${hosts[$1]} is still running: first run systemctl disable --now loquetd there, or use --add and --remove"
+    fi
     read -r kind member _ <<<"${pending[$1]:-}"
     [[ -z $kind || $kind == move ]] || die 1 "the node on ${hosts[$1]} has not joined yet: use --move to change its host"
     [ -n "$member" ] || member=$(member_on "${hosts[$1]}")
@@ -216,7 +234,7 @@ remove_host() {
     require_leader remove
     read -r _ member _ <<<"${pending[id]:-}"
     [[ ${pending[id]:-} == move* ]] || member=$(member_on "$1")
-    [ -z "$member" ] || ! grep -q "^$member " <<<"$members" || obstacle="the node on $1 is still a member: first run loquet member remove $member"
+    if is_member "$member"; then obstacle="the node on $1 is still a member: first run loquet member remove $member"; fi
     retire "$id"
 }
 

@@ -38,7 +38,7 @@ server_configuration() {
         peer_listen "$(peer_of "$host")" admin "$(address_of "$host" $((port + 2)))" \
         cert $tls/cert.pem key $tls/key.pem ca $tls/ca.pem rights $tls/rights revoked $tls/revoked.pem \
         lock_quota "${settings[lock_quota]}" connection_quota "${settings[connection_quota]}" initial_cluster "${initial_cluster#,}"
-    [ "${settings[http]}" = off ] || printf '%s = "%s";\n' http "$(address_of "$host" $((port + 3)))" http_tokens $tls/tokens
+    if serves_http; then printf '%s = "%s";\n' http "$(address_of "$host" $((port + 3)))" http_tokens $tls/tokens; fi
     [[ ${pending[$1]:-move} == move* ]] || echo "cluster_id = \"${settings[cluster]}\";"
 }
 
@@ -61,7 +61,10 @@ write_bundle() (
     cp "$pki/node$1/"{cert,key}.pem "$pki/"{ca.pem,revoked.pem} tls/
     rights_with_receipt >tls/rights
     cp "$pki/node$1-maintenance/"{cert,key}.pem "$pki/ca.pem" maintenance/
-    [ "${settings[http]}" = off ] || { format=2 && cp "$pki/.tokens" tls/tokens; }
+    if serves_http; then
+        format=2
+        cp "$pki/.tokens" tls/tokens
+    fi
     server_configuration "$1" >loquetd.conf
     client_configuration /etc/loquet/bundle/maintenance/ >loquet.conf
     printf '%s %s\n' format $format setup "${settings[setup]}" serial "${settings[serial]}" cluster "${settings[cluster]:-}" \
@@ -178,7 +181,7 @@ print_next_steps() {
     fi
     # One join adds all new nodes. It comes last, because it would also add those that are to replace a member.
     steps=$(for id in "${!hosts[@]}"; do next_step_of "$id"; done | sort -s -r -k2,2 | uniq)
-    if [ -z "${settings[cluster]:-}" ]; then
+    if ! has_seen_cluster; then
         printf '\nThen create the cluster, unless it already exists:\n'
         print_environment
         echo "    loquet cluster init"

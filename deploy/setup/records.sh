@@ -21,11 +21,15 @@ remember() {
     x509 -in "$2/ca.pem" | put "$pki/$1/$(x509 -noout -subject_hash -in "$2/ca.pem")"
 }
 
+is_trusted_ca() {
+    [ -e "$1" ] && is_signed_by "$pki/ca.pem" "$1" -no_check_time
+}
+
 # is_remembered LIST
 is_remembered() {
     local file
     for file in "$pki/$1"/*; do
-        [ ! -e "$file" ] || ! is_signed_by "$pki/ca.pem" "$file" -no_check_time || return 0
+        if is_trusted_ca "$file"; then return 0; fi
     done
     return 1
 }
@@ -40,6 +44,16 @@ lacked_by() {
     lines_of lacks "${1#"$pki/"}" 1 | cut -d' ' -f2
 }
 
+# is_lasting MARK
+is_lasting() {
+    [ -z "$(lacked_by "$1")" ]
+}
+
+# are_on_record ITEMS
+are_on_record() {
+    [[ -n $1 && -z $(unrecorded <<<"$1") ]]
+}
+
 # mark FOLDER ITEMS: notes that another copy has used the CA in the folder.
 mark() {
     local file
@@ -48,7 +62,7 @@ mark() {
         remember .unrecorded "$1"
         warn "the cluster has a certificate or a revocation that is not on record in $dir. If there is a newer copy," \
             "update this one from it before you revoke anything or change nodes. Otherwise, $rotation_advice"
-    elif [ -z "$(lacked_by "$file")" ]; then
+    elif is_lasting "$file"; then
         return 0
     fi
     { cat "$file" && except <(lacked_by "$file") <<<"$2" | sed 's/^/lacks /'; } | put "$file"
@@ -64,7 +78,7 @@ with_recorded_marks() {
     local file items
     for file in "$pki"/.unrecorded/*; do
         items=$(lacked_by "$file")
-        if [[ -n $items && -z $(unrecorded <<<"$items") ]]; then "$1" "$file"; fi
+        if are_on_record "$items"; then "$1" "$file"; fi
     done
 }
 
@@ -109,7 +123,8 @@ issued_keys() {
 # shellcheck disable=SC2034 # stored reads $listing
 check_stored_revocations() {
     local listing created_s items is_restored
-    [ "$level" -ge 4 ] && listing=$(as_operator revocations --json 2>/dev/null) || return 0
+    if ! cluster_stores_revocations; then return 0; fi
+    listing=$(as_operator revocations --json 2>/dev/null) || return 0
     created_s=$(($(x509 -noout -startdate -in "$(signer)/ca.pem" | cut -d= -f2 | date -f - +%s) + ca_backdating_s))
     items=$(stored ".reason == \"loquet-setup\" and .at_ms >= $((1000 * (created_s + 1)))" | sed -n /^sha256:/p | unrecorded)
     is_restored=$(of_nodes 'any(.restored)')
@@ -119,16 +134,17 @@ check_stored_revocations() {
 
 # This precedes any installation, which would replace the nodes' certificates.
 check_records() {
-    [[ -z $overwrites || ! -e $pki/ca.pem ]] || remember .overwritten "$(signer)"
+    if [ -n "$overwrites" ] && has_ca; then remember .overwritten "$(signer)"; fi
     check_node_certificates
     check_stored_revocations
 }
 
 # Succeeds if another copy is known to have been used. If that is only possible, warns and fails.
 lacks_records() {
-    ! is_remembered .unrecorded || return 0
-    ! is_remembered .overwritten ||
+    if is_remembered .unrecorded; then return 0; fi
+    if is_remembered .overwritten; then
         warn "--overwrite was used, and any certificates that the other copy of $dir has issued stay valid. To end them, $rotation_advice"
+    fi
     return 1
 }
 

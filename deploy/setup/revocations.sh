@@ -16,26 +16,47 @@ earlier=''     # the output of list_revoked before this run's changes
 subjects=''    # and after them
 unstored=()    # names that the cluster does not revoke, because a member has them too
 
+cluster_stores_revocations() {
+    [ "$level" -ge 4 ]
+}
+
+# Succeeds if the name is in the cluster's list, whoever put it there.
 is_refused() {
-    [[ -n $members && $(as_operator revocations --json 2>&1 | jq -r '.revocations[]?.subject' | grep -cxF "$1") != 0 ]]
+    has_leader && [[ $(as_operator revocations --json 2>&1 | jq -r '.revocations[]?.subject' | grep -cxF "$1") != 0 ]]
+}
+
+is_revoked_here_or_in_cluster() {
+    is_revoked "$1" || is_refused "$1"
+}
+
+is_shared_with_node() {
+    [[ " ${unstored[*]} " == *" $1 "* ]]
 }
 
 # Only its revoked name keeps out the certificates that are not on record.
 check_reinstatements() {
     local name
     for name in "${reinstated[@]}"; do
-        if { is_revoked "$name" || is_refused "$name"; } && lacks_records; then die_of_records "$name cannot be reinstated, so the command changed no access"; fi
+        if is_revoked_here_or_in_cluster "$name" && lacks_records; then
+            die_of_records "$name cannot be reinstated, so the command changed no access"
+        fi
     done
 }
 
 reinstate_names() {
     local name output result
     for name in "${reinstated[@]}"; do
-        [ -z "${settings[cluster]:-}" ] || require_leader reinstate
+        if has_seen_cluster; then require_leader reinstate; fi
         result="the name $name is not revoked"
-        ! is_refused "$name" || result="reinstated $name; it was not offboarded here, so its earlier certificates and tokens can work again"
-        ! is_revoked "$name" || result="reinstated $name; the certificates and tokens that $dir has recorded for it stay revoked"
-        [[ -z $members || $level -lt 4 ]] || output=$(as_operator unrevoke "$name" 2>&1) || die 1 "$output"
+        if is_refused "$name"; then
+            result="reinstated $name; it was not offboarded here, so its earlier certificates and tokens can work again"
+        fi
+        if is_revoked "$name"; then
+            result="reinstated $name; the certificates and tokens that $dir has recorded for it stay revoked"
+        fi
+        if has_leader && cluster_stores_revocations; then
+            output=$(as_operator unrevoke "$name" 2>&1) || die 1 "$output"
+        fi
         drop_lines "$name" .revoked 1
         echo "$result"
     done
@@ -51,7 +72,7 @@ describe_certificate() {
     local text key kind=key
     text=$(base64 -d <<<"$1" | x509 -inform der -noout -enddate -ext extendedKeyUsage -pubkey) || return
     key=$(sed '1,/^-----BEGIN/d; /^-----END/,$d' <<<"$text" | base64 -d | sha256sum)
-    [[ $text != *'Server Authentication'* ]] || kind=node
+    if [[ $text == *'Server Authentication'* ]]; then kind=node; fi
     echo "sha256:${key%% *} $kind $(sed -n 's/^notAfter=//p' <<<"$text" | date -f - +%s)"
 }
 
@@ -69,7 +90,7 @@ list_revoked() {
             put "$file" <<<"$description"
         fi
         read -r subject kind expiry <"$file"
-        ((expiry >= EPOCHSECONDS)) || kind=expired
+        if ((expiry < EPOCHSECONDS)); then kind=expired; fi
         echo "$subject $kind"
     done < <(certificates_in "$pki/revoked.pem")
 }
@@ -94,19 +115,27 @@ receipt() {
     echo "loquet/revoked/$(cat "$pki/"{.revoked,revoked.pem} | short_digest)"
 }
 
+needs_receipt() {
+    [ "$(wc -l <<<"$subjects")" -gt $revocations_kept ]
+}
+
 # Prints the ACL for the bundles.
 rights_with_receipt() {
     sed '\|^see operator loquet/revoked/|d' "$pki/rights"
-    [ "$(wc -l <<<"$subjects")" -le $revocations_kept ] || printf '\nsee operator %s\n' "$(receipt)"
+    if needs_receipt; then printf '\nsee operator %s\n' "$(receipt)"; fi
+}
+
+all_nodes_show_receipt() {
+    [ "$(of_nodes "map(select(any(.caller.permissions[]?; .key == \"$(receipt)\")).node) as \$loaded |
+        (\$loaded | unique | length) == ${#hosts[@]} and [.[].members[]?.node] - \$loaded == []")" = true ]
 }
 
 # Confirms all revocations if every host and every member has loaded them.
 confirm_by_receipts() {
     earlier=$(list_revoked)
-    [ -n "$members" ] || return 0
-    [ "$(of_nodes "map(select(any(.caller.permissions[]?; .key == \"$(receipt)\")).node) as \$loaded |
-        (\$loaded | unique | length) == ${#hosts[@]} and [.[].members[]?.node] - \$loaded == []")" = true ] || return 0
-    subjects_of 'token|key' "$earlier" | put "$pki/.confirmed"
+    if has_leader && all_nodes_show_receipt; then
+        subjects_of 'token|key' "$earlier" | put "$pki/.confirmed"
+    fi
 }
 
 # stored CONDITION: prints the subjects in $listing that meet a jq condition, oldest first.
@@ -124,12 +153,22 @@ needed() {
     done
 }
 
+# is_refusal_of_node_name SUBJECT OUTPUT: the message is from server/lq_server_revocations.c.
+is_refusal_of_node_name() {
+    [[ $1 != sha256:* && $2 == *'would lock out node'* ]]
+}
+
 # send revoke|unrevoke SUBJECT. A name that a member's certificate has too must not hold up the other revocations.
 send() {
     local output
-    ! output=$(as_operator "$1" --reason loquet-setup "$2" 2>&1) || return 0
-    [[ $2 != sha256:* && $output == *'would lock out node'* ]] || { uncommitted=$output && return 1; }
-    unstored+=("$2")
+    if output=$(as_operator "$1" --reason loquet-setup "$2" 2>&1); then
+        return 0
+    elif is_refusal_of_node_name "$2" "$output"; then
+        unstored+=("$2")
+    else
+        uncommitted=$output
+        return 1
+    fi
 }
 
 # The last resort for a new revocation if the list is full and nothing in it is confirmed. A node that lacks bundles has
@@ -137,7 +176,7 @@ send() {
 displace_revocation() {
     local subject candidates
     mapfile -t candidates < <(stored '.reason == "loquet-setup"' | only <(subjects_of 'token|key') | except "$work/absent")
-    ((${#candidates[@]} > 2 * revocations_kept)) || return 0
+    if ((${#candidates[@]} <= 2 * revocations_kept)); then return 0; fi
     subject=${candidates[${#candidates[@]} / 2]}
     send unrevoke "$subject" || return
     echo "$subject" >>"$work/absent"
@@ -163,8 +202,11 @@ send_revocations() {
         send revoke "$subject" || return
     done
     for subject in "${backlog[@]}"; do
-        ((n_stored++ < revocations_usual)) || { echo "$subject" >>"$work/absent" && continue; }
-        send revoke "$subject" || return
+        if ((n_stored++ < revocations_usual)); then
+            send revoke "$subject" || return
+        else
+            echo "$subject" >>"$work/absent"
+        fi
     done
     n_left_out=$(needed | only "$work/absent" | wc -l)
     # A listed revocation may not have reached every node. A repeat waits for that, and thereby for all earlier ones.
@@ -173,11 +215,16 @@ send_revocations() {
     done
 }
 
+# Revokes a node's key, and succeeds if the peer ports refuse it too.
+revoke_on_all_ports() {
+    [[ $(as_operator revoke --json --reason loquet-setup "$1" 2>/dev/null | jq .covers_peers) == true ]]
+}
+
 # The cluster refuses a key that a member still uses, and closes the peer port only while all members are connected.
 send_node_revocations() {
     local subject status=0
     for subject in $(subjects_of node | except <(stored .covers_peers)); do
-        [[ $(as_operator revoke --json --reason loquet-setup "$subject" 2>/dev/null | jq .covers_peers) == true ]] || status=1
+        if ! revoke_on_all_ports "$subject"; then status=1; fi
     done
     return $status
 }
@@ -186,14 +233,35 @@ revocations_digest() {
     cat - "$pki/"{.revoked,revoked.pem,.confirmed} <<<"${settings[cluster]:-}" | short_digest
 }
 
+has_unsent_changes() {
+    [ "$(revocations_digest)" != "${settings[committed]:-}" ]
+}
+
+run_offboards() {
+    [ ${#offboarded[@]} -gt 0 ]
+}
+
+run_revokes() {
+    ((${#revoked[@]} + ${#revoked_tokens[@]} + ${#offboarded[@]} > 0))
+}
+
+# A repeated --offboard changes no file, but is sent again, because loquet unrevoke may have lifted the name.
+needs_commit() {
+    if [ -z "$subjects" ]; then return 1; fi
+    if has_unsent_changes; then return 0; fi
+    run_offboards && has_leader
+}
+
 commit_revocations() {
     local listing n_left_out
-    [[ -n $subjects && ($(revocations_digest) != "${settings[committed]:-}" || ${#offboarded[@]} -gt 0 && -n $members) ]] || return 0
-    if [ -z "$members" ]; then
+    if ! needs_commit; then
+        return 0
+    elif ! has_leader; then
         uncommitted="no leader responded"
-    elif [ "$level" -lt 4 ]; then
-        [ $((${#revoked[@]} + ${#revoked_tokens[@]} + ${#offboarded[@]})) -eq 0 ] ||
+    elif ! cluster_stores_revocations; then
+        if run_revokes; then
             warn "below feature level 4, each node refuses only what its own bundle revokes: repeat this after loquet cluster raise"
+        fi
     elif ! listing=$(as_operator revocations --json 2>/dev/null); then
         uncommitted="loquet revocations failed"
     elif send_revocations; then
@@ -204,18 +272,22 @@ commit_revocations() {
             write_state
             echo "the cluster has stored the revocations, so they also bind nodes that are down"
         fi
-        [ "$n_left_out" -eq 0 ] || warn "the cluster has stored this run's revocations, but has no room for $n_left_out earlier one(s)," \
-            "which bind a node only through its bundle. To make room, install the bundles on all nodes and run loquet-setup again"
+        if [ "$n_left_out" -gt 0 ]; then
+            warn "the cluster has stored this run's revocations, but has no room for $n_left_out earlier one(s)," \
+                "which bind a node only through its bundle. To make room, install the bundles on all nodes and run loquet-setup again"
+        fi
     fi
-    [ -z "$uncommitted" ] || warn "until the next run, each node refuses only what its own bundle revokes: $uncommitted"
+    if [ -n "$uncommitted" ]; then
+        warn "until the next run, each node refuses only what its own bundle revokes: $uncommitted"
+    fi
 }
 
 report_access() {
     local name rules token
     for name in "${revoked[@]}"; do
-        [[ " ${offboarded[*]} " != *" $name "* ]] || continue
-        if [ -e "$pki/$name/cert.pem" ]; then
-            [ "$name" != prometheus ] || echo "give Prometheus its new files, which are in $dir/prometheus"
+        if is_being_offboarded "$name"; then continue; fi
+        if has_certificate "$name"; then
+            if [ "$name" = prometheus ]; then echo "give Prometheus its new files, which are in $dir/prometheus"; fi
             if has_token "$name" && ! loses_token "$name"; then
                 echo "$name keeps its bearer token; to replace it, use --revoke-token $name --token $name"
             fi
@@ -227,23 +299,40 @@ report_access() {
     done
     for name in "${offboarded[@]}"; do
         echo "offboarded $name: the certificates and token that $dir has recorded for it are revoked, and its ACL rules are removed"
-        [[ " ${unstored[*]} " != *" $name "* ]] ||
+        if is_shared_with_node "$name"; then
             warn "a node has the name $name too, so the cluster does not revoke the name itself, nor credentials from elsewhere that have it"
+        fi
         echo "its locks remain until their leases end, or until you run: loquet force-release --holder $name"
     done
     for name in "${added[@]}"; do
-        ! is_refused "$name" || warn "the cluster refuses the name $name: to lift that, use --reinstate $name"
+        if is_refused "$name"; then warn "the cluster refuses the name $name: to lift that, use --reinstate $name"; fi
     done
 }
 
-# Fails if a revocation of this run may have missed a credential. A revoked name covers certificates that are not on record.
-check_completeness() {
-    local name by_record=()
-    [[ -z $uncommitted || ${#offboarded[@]} -eq 0 ]] || die 1 "the offboarding is not complete: fix the cause, then run this command again"
+# A name in the cluster's list also covers certificates that are not on record.
+is_revoked_by_name() {
+    is_revoked "$1" && cluster_stores_revocations && ! is_shared_with_node "$1"
+}
+
+run_retires_nodes() {
+    [[ " ${changes[*]} " =~ \ (replace|remove)\  ]]
+}
+
+# Succeeds if a revocation of this run covers only the certificates that are on record.
+run_relies_on_records() {
+    local name
     for name in "${revoked[@]}" "${offboarded[@]}"; do
-        is_revoked "$name" && [[ $level -ge 4 && " ${unstored[*]} " != *" $name "* ]] || by_record+=("$name")
+        if ! is_revoked_by_name "$name"; then return 0; fi
     done
-    if [[ ${#by_record[@]} -gt 0 || " ${changes[*]} " =~ \ (replace|remove)\  ]] && lacks_records; then
+    run_retires_nodes
+}
+
+# Fails if a revocation of this run may have missed a credential.
+check_completeness() {
+    if [ -n "$uncommitted" ] && run_offboards; then
+        die 1 "the offboarding is not complete: fix the cause, then run this command again"
+    fi
+    if run_relies_on_records && lacks_records; then
         die_of_records "the revocation is incomplete"
     fi
 }

@@ -18,7 +18,7 @@ plan() {
     elif [ "$(block_of "$work/loquetd.conf")" != "$(block_of "$etc/loquetd.conf")" ]; then
         property InvocationID >"$todo/restart"
     fi
-    ! differs tls/{ca.pem,rights,revoked.pem,tokens} || touch "$todo/reload"
+    if differs tls/{ca.pem,rights,revoked.pem,tokens}; then touch "$todo/reload"; fi
 }
 
 # control start|restart: waits until the server has started.

@@ -141,7 +141,14 @@ is_reserved() {
 }
 
 check_unreserved() {
-    ! is_reserved "${1%%=*}" || die 64 "the name '${1%%=*}' is reserved for a certificate that is created automatically: choose another"
+    if is_reserved "${1%%=*}"; then
+        die 64 "the name '${1%%=*}' is reserved for a certificate that is created automatically: choose another"
+    fi
+}
+
+# asks_for_reissue OPTION NAME: a reserved name gets a new certificate after --revoke anyway, but the user may also ask for it.
+asks_for_reissue() {
+    is_reserved "$2" && [[ $1 == --client || "$1 $2" =~ ^(--admin\ operator|--viewer\ prometheus)$ ]]
 }
 
 take_option() {
@@ -178,14 +185,19 @@ take_option() {
         if [ "$1" = --offboard ]; then offboarded+=("$2"); else reinstated+=("$2"); fi
         ;;
     *)
-        if is_reserved "$2" && [[ $1 == --client || "$1 $2" =~ ^(--admin\ operator|--viewer\ prometheus)$ ]]; then
+        if asks_for_reissue "$1" "$2"; then
             reissued+=("$2") && return
         fi
         check_unreserved "$2"
-        [ "$1" != --token ] || tokens+=("${2%%=*}") given[http]=${given[http]:-on}
+        if [ "$1" = --token ]; then tokens+=("${2%%=*}") given[http]=${given[http]:-on}; fi
         requests+=("${1/--token/--client}" "$2") added+=("${2%%=*}")
         ;;
     esac
+}
+
+# is_known_token WORD DIR
+is_known_token() {
+    [ ${#1} -ge 16 ] && grep -qsF "sha256:$(printf %s "$1" | sha256sum | cut -c1-64)" "$2/certificates/"{.tokens,.revoked}
 }
 
 # Refuses an argument that is one of the directory's bearer tokens, whatever its form.
@@ -197,16 +209,22 @@ refuse_known_tokens() {
     done
     for word in "${@#--*=}"; do
         word=${word#[\"\']} && word=${word%[\"\'.,]}
-        [[ ${#word} -lt 16 ]] || ! grep -qsF "sha256:$(printf %s "$word" | sha256sum | cut -c1-64)" "$folder/certificates/"{.tokens,.revoked} ||
+        if is_known_token "$word" "$folder"; then
             die 64 "an argument is a bearer token: give the name of its client instead"
+        fi
     done
+}
+
+# The second pattern is PEM text in base64.
+contains_secret() {
+    [[ $* =~ PRIVATE\ KEY-----|LS0tLS1CRUdJTi|lqt_[0-9a-f]{12} ]]
 }
 
 parse_arguments() {
     local name
-    # Messages quote the arguments. The second pattern is PEM text in base64.
-    [[ ! $* =~ PRIVATE\ KEY-----|LS0tLS1CRUdJTi|lqt_[0-9a-f]{12} ]] ||
+    if contains_secret "$@"; then # Other messages quote the arguments.
         die 64 "an argument contains a private key or a bearer token: give the name of its client instead"
+    fi
     refuse_known_tokens "$@"
     while [ $# -gt 0 ]; do
         case $1 in
@@ -228,10 +246,19 @@ parse_arguments() {
         shift
     done
     for name in "${reissued[@]}"; do
-        [[ " ${revoked[*]} " == *" $name "* ]] || check_unreserved "$name"
+        if ! is_being_revoked "$name"; then check_unreserved "$name"; fi
     done
     dir=$(realpath -m -- "$dir")
     [[ $dir != *[\"\\[:cntrl:]]* ]] || die 64 "the path of --dir must not contain quotes, backslashes or control characters"
+}
+
+serves_http() {
+    [ "${settings[http]}" != off ]
+}
+
+# Leaves the option in BASH_REMATCH[1].
+run_changes_ca() {
+    [[ " ${requests[*]} " =~ \ (--new-ca|--drop-old-ca)\  ]]
 }
 
 # Stores the given settings, and validates the requests that are passed on to certificates.sh.
@@ -241,8 +268,9 @@ apply_settings() {
         if [[ $name == *_quota ]]; then set_quota "$name" "${given[$name]}"; else settings[$name]=${given[$name]}; fi
     done
     [[ ${settings[http]} == off || ${settings[port]} -le 65532 ]] || die 64 "the HTTP API needs the port $((settings[port] + 3))"
-    [[ -z $renews || ! " ${requests[*]} " =~ \ (--new-ca|--drop-old-ca)\  ]] ||
+    if [ -n "$renews" ] && run_changes_ca; then
         die 64 "${BASH_REMATCH[1]} cannot be combined with a renewal: install each step on all nodes and clients before the next"
+    fi
     certificates --check "${requests[@]}"
     check_access_changes
 }
@@ -261,7 +289,7 @@ certificates() {
 # Succeeds if a name's certificate is missing, has used half of its lifetime, or is to be renewed anyway.
 is_due() {
     local dates start end
-    [ -z "$renews" ] || return 0
+    if [ -n "$renews" ]; then return 0; fi
     dates=$(x509 -noout -dates -in "$pki/$1/cert.pem" 2>/dev/null) || return 0
     { read -r start && read -r end; } < <(cut -d= -f2 <<<"$dates" | date -f - +%s)
     ((2 * EPOCHSECONDS >= start + end))
@@ -272,12 +300,20 @@ is_certified() {
     [[ $(<"$pki/.issued/node$1.for") == "node "@(DNS|IP):"${hosts[$1]}",* ]]
 }
 
+is_node_due() {
+    if is_certified "$1"; then is_due "node$1"; else return 0; fi
+}
+
+is_client() {
+    grep -qsx client "$pki/.issued/$1.for"
+}
+
 # Prints the names of all clients that have a certificate, including the ones that are created automatically.
 client_names() {
     local file name
     for file in "$pki"/*/cert.pem; do
         name=${file%/cert.pem} && name=${name##*/}
-        ! grep -qsx client "$pki/.issued/$name.for" || echo "$name"
+        if is_client "$name"; then echo "$name"; fi
     done
 }
 
@@ -285,7 +321,7 @@ client_names() {
 renew_clients() {
     local name due=()
     for name in $(client_names); do
-        is_due "$name" || continue
+        if ! is_due "$name"; then continue; fi
         if [ -e "$pki/$name/browser.p12" ]; then due+=(--browser "$name"); else due+=(--client "$name"); fi
         renewed+=("$name")
     done
@@ -297,18 +333,20 @@ renew_clients() {
 issue_own() {
     local id due=()
     for id in "${!hosts[@]}"; do
-        if [[ ! -e $pki/node$id/cert.pem ]] || { [ "$1" = due ] && { ! is_certified "$id" || is_due "node$id"; }; }; then
-            [ ! -e "$pki/node$id/cert.pem" ] || renewed+=("node$id")
+        if ! has_certificate "node$id"; then
+            due+=(--node "node$id=$(certified_hosts "$id")")
+        elif [ "$1" = due ] && is_node_due "$id"; then
+            renewed+=("node$id")
             due+=(--node "node$id=$(certified_hosts "$id")")
         fi
-        if [ ! -e "$pki/.issued/node$id-maintenance.for" ]; then
+        if ! has_recorded_purpose "node$id-maintenance"; then
             due+=(--client "node$id-maintenance=loquet/restart" --backup "node$id-maintenance")
-        elif [ ! -e "$pki/node$id-maintenance/cert.pem" ]; then
+        elif ! has_certificate "node$id-maintenance"; then
             due+=(--client "node$id-maintenance")
         fi
     done
-    [ -e "$pki/operator/cert.pem" ] || due+=(--admin operator)
-    [ -e "$pki/prometheus/cert.pem" ] || due+=(--viewer prometheus)
+    if ! has_certificate operator; then due+=(--admin operator); fi
+    if ! has_certificate prometheus; then due+=(--viewer prometheus); fi
     [ ${#due[@]} -eq 0 ] || certificates --renew "${due[@]}" >/dev/null
 }
 
@@ -322,14 +360,19 @@ retire_nodes() {
     done
 }
 
+is_node_name() {
+    [[ $1 =~ ^node[0-9]+$ ]]
+}
+
 update_certificates() {
     local name
     retire_nodes
     issue_own due
     prepare_ca_step
     for name in "${revoked[@]}"; do # A node's two keys are in one bundle, and are stolen together.
-        [[ ! $name =~ ^node[0-9]+$ || ! -e $pki/.issued/$name-maintenance.pem || " ${revoked[*]} " == *" $name-maintenance "* ]] ||
+        if is_node_name "$name" && has_recorded_certificates "$name-maintenance" && ! is_being_revoked "$name-maintenance"; then
             requests+=(--revoke "$name-maintenance")
+        fi
     done
     if [ ${#requests[@]} -gt 0 ]; then
         certificates "${requests[@]}"
@@ -357,6 +400,15 @@ install_bundles() {
 
 # ---- Main.
 
+has_written_bundles() {
+    [ -e "$dir/bundles" ]
+}
+
+# certificates.sh would replace a missing CA, ACL or revocation list with a new one.
+has_essential_files() {
+    [[ -e $pki/ca.pem && -e $pki/ca.key && -e $pki/rights && -e $pki/revoked.pem ]]
+}
+
 declare -A given=() settings=([lifetime]=365d [lock_quota]=100000 [connection_quota]=2000 [port]=7311 [http]=off [serial]=0)
 dir=loquet-cluster ssh_user='' renews='' given_hosts=() changes=() requests=() renewed=()
 switches_ca='' overwrites='' imported='' added=() revoked=() tokens=() revoked_tokens=() offboarded=() reinstated=() reissued=()
@@ -376,13 +428,14 @@ fi
 exec 9<"$dir" && flock 9
 if [ -e "$dir/cluster" ]; then
     load_state
-    [ "${given[lifetime]:-${settings[lifetime]}}" = "${settings[lifetime]}" ] || renews=yes
+    if [ "${given[lifetime]:-${settings[lifetime]}}" != "${settings[lifetime]}" ]; then renews=yes; fi
     apply_settings
 else
     create_state
 fi
-[[ ! -e $dir/bundles || -e $pki/ca.pem && -e $pki/ca.key && -e $pki/rights && -e $pki/revoked.pem ]] ||
+if has_written_bundles && ! has_essential_files; then
     die 1 "$pki lacks ca.pem, ca.key, rights or revoked.pem: restore the directory from a backup"
+fi
 
 check_ca
 renew_clients
