@@ -37,6 +37,7 @@ export LC_ALL=C TZ=UTC
 export SSL_CERT_FILE=/dev/null # openssl would spend most of each call loading the system's CAs, which play no part here
 
 die() {
+    # setup/setup.sh reports the text after "certificates: " as its own error.
     printf 'certificates: %s\n' "${2//[^[:print:]]/?}" >&2
     exit "$1"
 }
@@ -257,6 +258,7 @@ make_certificate() {
     openssl x509 -checkend 0 -in "$signer/ca.pem" >/dev/null || die 1 "the CA in $signer has expired: replace it with --new-ca"
     sign "$name" "$lifetime_s" "$extensions" -cert "$signer/ca.pem" -keyfile "$signer/ca.key"
     record "$name"
+    # is_client and is_certified in setup/setup.sh parse this file.
     echo "$purpose" >"$dir/.issued/$name.for"
     mkdir -p "$dir/$name"
     rm -f "$dir/$name/cert.pem" "$dir/$name/browser.p12"
@@ -288,6 +290,7 @@ allow() {
     local rule="${rights[$1]} $2 ${3:-*}"
     if [ -z "$3" ] && ! is_new "$2"; then
         unchanged+=("$1 $2")
+        # setup/setup.sh passes on the lines that start with "permissions of ".
         if [[ " ${keyed[*]} " == *" $2 "* ]]; then
             echo "permissions of $2 come only from its options with =KEY"
         else
@@ -295,6 +298,7 @@ allow() {
         fi
     elif ! grep -qxF "$rule" "$dir/rights"; then
         [ -z "$(tail -c 1 "$dir/rights")" ] || echo >>"$dir/rights"
+        # setup/setup.sh passes on the lines that start with "new rule: ".
         printf '%s\n' "$rule" | tee -a "$dir/rights" | sed 's/^/new rule: /'
     fi
 }
@@ -302,6 +306,7 @@ allow() {
 # check_permission KIND NAME: warns if no rule gives NAME what that kind of client is for.
 check_permission() {
     local -A implied_by=([see]='see|lock|admin|backup' [lock]='lock|admin' [admin]=admin)
+    # setup/setup.sh passes on the lines that start with "certificates: warning: ".
     [ -n "$(rules_for "$2" | grep -E "^(${implied_by[${rights[$1]}]}) " || true)" ] ||
         echo "certificates: warning: $2 lacks the permission ${rights[$1]}, because only a new name gets all keys: give $2=KEY" >&2
 }
@@ -309,6 +314,7 @@ check_permission() {
 revoke() {
     cat "$dir/.issued/$1.pem" >>"$dir/revoked.pem"
     rm -f "$dir/$1/"{cert.pem,key.pem,browser.p12,browser.password}
+    # setup/setup.sh passes on the lines that start with "revoked ".
     echo "revoked $1: the certificates that $dir has recorded for it"
 }
 

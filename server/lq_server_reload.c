@@ -63,6 +63,7 @@ static void respond(const struct lq_reload *reload, const char *error)
     if (error[0] != '\0') {
         (void)snprintf(text, sizeof text, "the reload failed: %s", error);
     } else if (pending->n > 0) {
+        /* deploy/setup/service.sh tells this from a failed reload by the word "restart". */
         (void)snprintf(text, sizeof text, "reloaded, but these options need a restart: %s", keys);
     }
     lq_reload_request_finish(reload->requester_fd, text);

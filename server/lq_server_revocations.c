@@ -216,6 +216,7 @@ static enum lq_change_result change_in_cluster(struct lq_server *server,
     member = change->action == LQ_REVOCATION_ADD && !server->config->durable
                  ? find_member(server, &change->revocation)
                  : 0;
+    /* deploy/setup/revocations.sh looks for "would lock out node" in this message. */
     if (member != 0) {
         return refuse(ret_why,
                       "this would lock out node %" PRIu32

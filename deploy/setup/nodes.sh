@@ -267,6 +267,7 @@ certified_hosts() {
 }
 
 # Prints the command that finishes a node's pending change, if it has one.
+# install-node.sh recognizes a move by the word "update", and print_next_steps sorts by the second word.
 next_step_of() {
     local kind member peer
     read -r kind member _ <<<"${pending[$1]:-}"

@@ -35,6 +35,7 @@ static bool is_linked(const struct lq_node_view *view, uint32_t node)
     return node == view->node;
 }
 
+/* deploy/setup/reset-node.sh takes ": ready" in this text to mean that the cluster works. */
 static void describe_node(const struct lq_node_view *view, char ret_text[LQ_SD_NOTIFY_TEXT])
 {
     unsigned n_voters = 0, n_linked = 0;
@@ -62,6 +63,7 @@ static void describe(const struct lq_node_view *view, char ret_text[LQ_SD_NOTIFY
     } else if (view->node != 0) {
         describe_node(view, ret_text);
     } else if (view->is_ready) {
+        /* deploy/setup/reset-node.sh looks for ": ready". */
         (void)snprintf(ret_text, LQ_SD_NOTIFY_TEXT, "standalone server: ready");
     } else {
         (void)snprintf(ret_text, LQ_SD_NOTIFY_TEXT, "standalone server: not ready: %s",

@@ -19,6 +19,7 @@
 #define IDENTITY_TEXT 128 /* buffer size for the file's text, including the NUL */
 #define MAGIC         "loquet-data "
 
+/* install-node.sh and reset-node.sh in deploy/setup parse this text too. */
 static void format(char ret_text[IDENTITY_TEXT], uint64_t cluster, uint32_t node)
 {
     (void)snprintf(ret_text, IDENTITY_TEXT, MAGIC "%d\ncluster %016" PRIx64 "\nnode %" PRIu32 "\n",

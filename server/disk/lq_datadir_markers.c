@@ -97,6 +97,7 @@ bool lq_datadir_write_creation(struct lq_datadir *dir, const struct lq_datadir_c
 
 #define REJOIN_TEXT_MAX 128
 
+/* deploy/setup/install-node.sh parses this text too. */
 static void format_rejoin(const struct lq_datadir_rejoin *rejoin, char ret_text[REJOIN_TEXT_MAX])
 {
     (void)snprintf(ret_text, REJOIN_TEXT_MAX,

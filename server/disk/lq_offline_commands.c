@@ -145,6 +145,7 @@ static void print_probes(const struct lq_offline_options *options,
 
 static void print_durable_steps(const struct lq_offline_options *options, FILE *out)
 {
+    /* deploy/setup/reset-node.sh omits everything from "What to do next" on. */
     (void)fprintf(out,
                   "What to do next:\n"
                   "1. %s\n"
@@ -170,6 +171,7 @@ static void print_next_steps(const struct lq_offline_options *options,
         print_durable_steps(options, out);
         return;
     }
+    /* deploy/setup/reset-node.sh omits everything from "What to do next" on. */
     (void)fprintf(
         out,
         "What to do next:\n"

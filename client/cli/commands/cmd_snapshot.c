@@ -55,6 +55,7 @@ static json_t *object_of(const struct lq_cli *cli, const char *result, const cha
 
 /* ---- `loquet snapshot inspect` */
 
+/* deploy/setup/reset-node.sh parses the lines from "cluster:" to "last token:", in this order. */
 static enum lq_exit print_summary(const char *path, const struct lq_backup *backup)
 {
     lq_out_line("file: %s", path);
