@@ -437,6 +437,7 @@ if has_written_bundles && ! has_essential_files; then
     die 1 "$pki lacks ca.pem, ca.key, rights or revoked.pem: restore the directory from a backup"
 fi
 
+# deploy/setup/README.md explains the order of these steps.
 check_ca
 renew_clients
 query_cluster
