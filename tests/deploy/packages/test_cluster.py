@@ -51,6 +51,7 @@ class Cluster(ClusterCase):
     def check_permissions(self):
         self.first.until("systemctl status loquetd | grep 'ready, with a quorum (3 of 3'")
         follow(self.desk, "Add a client")
+        follow(self.desk, "Add a client", 1)
         self.assertIn("lacks the right", self.desk.sh(AS_REPORTS + "loquet run payroll -- true", 79))
         for user, readable in (("loquet", "tls"), ("loquet-admin", "maintenance"), ("nobody", None)):
             found = self.first.sh("cd / && runuser -u %s -- find /etc/loquet/bundle/ -name key.pem -readable 2>/dev/null" % user, None)

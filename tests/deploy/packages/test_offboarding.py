@@ -14,6 +14,7 @@ class Offboarding(ClusterCase):
         self.desk.sh("apt install --no-install-recommends curl\n" + manual.commands("Create a three-node cluster"))
         self.desk.until("loquet status")
         follow(self.desk, "Add a client")
+        follow(self.desk, "Add a client", 1)
         self.start_job()
         self.onboard()
         self.first.sh("systemctl start loquet-backup && systemctl stop loquet-backup.timer")
@@ -37,6 +38,7 @@ class Offboarding(ClusterCase):
 
     def onboard(self):
         follow(self.desk, "Use bearer tokens over HTTP")
+        follow(self.desk, "Use bearer tokens over HTTP", 1)
         self.desk.sh("cp -r loquet-cluster/certificates/billing team")
         for node in self.nodes:
             self.desk.sh(ACQUIRE % node.host)
@@ -50,6 +52,7 @@ class Offboarding(ClusterCase):
         self.assertIn("the installation failed on 10.0.0.3:", follow(self.desk, "Offboard a client", status=1))
         down.boot()
         self.assertLockedOut()
+        self.assertIn("billing", follow(self.desk, "Offboard a client", 1))
         down.sh("grep billing /etc/loquet/bundle/tls/tokens")
         self.assertIn("http_tokens differs between node 3 and node 1", self.desk.sh("loquet status"))
 

@@ -42,7 +42,8 @@ class Unattended(ClusterCase):
         secret = self.desk.sh("sed -n 2,3p loquet-cluster/certificates/ca.key | tr -d '\\n'")
         for node in self.nodes:
             self.assertNotIn(secret, node.sh("find /etc/loquet /tmp /root -type f ! -name '*.deb' -exec cat {} + | tr -d '\\n'"))
-        self.assertIn("one at a time", follow(self.desk, "Add a client"))
+        follow(self.desk, "Add a client")
+        self.assertIn("one at a time", follow(self.desk, "Add a client", 1))
 
     def start_job(self):
         """Switches to short-lived certificates. The manual's cron job then runs in a loop, whenever /run/due exists."""

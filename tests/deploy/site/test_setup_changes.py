@@ -13,6 +13,7 @@ from tests.deploy.site.lqshell import isolated, run, until
 from tests.deploy.site.test_setup import ACCESS, HOSTS, SETUP, contents
 from tests.support import lqmanual
 
+REVOCATION = "docs/revocation.md"
 PKI = "loquet-cluster/certificates"
 INSTALL = f"ssh {HOSTS[0]} loquet-install-node <loquet-cluster/bundles/{HOSTS[0]}.tar"
 CURL = ("curl -s -o /dev/null -w '%{{http_code}}' --cacert {0}/ca.pem -H \"Authorization: Bearer $(cat {0}/token)\" "
@@ -34,6 +35,38 @@ class Access(RunningCase):
         for host in hosts:
             self.shell.type(f"loquet acquire --config {folder}/loquet.conf --endpoints {host} billing/a", 79)
             self.assertIn(self.shell.type(CURL.format(folder, host)), ("401", "403"))
+
+    def assertPrints(self, block, status=0):
+        """Runs a block of one command and one line of output."""
+        self.assertEqual(self.shell.type(*block.commands, status).splitlines(), block.text.splitlines()[-1:])
+
+    @lqmanual.covers(ACCESS, "Change the permissions of a client")
+    @lqmanual.covers(REVOCATION, "Revoke by hand", "Offboard a client", "Free the locks of a revoked client", "Reinstate a client")
+    @isolated
+    def test_the_tasks_in_the_manual(self):
+        self.create("--client reports --client 'billing=billing/*'", HOSTS[:1])
+        browser = lqmanual.block(ACCESS, "Connect probes, Prometheus and browsers", "loquet-setup")
+        self.assertIn("desk/browser.p12", self.shell.type(*browser.commands))
+        install, denied = lqmanual.section(ACCESS, "Change the permissions of a client").blocks
+        self.shell.type(f"sed -i 's/^lock reports [*]$/lock reports nightly-*/' {PKI}/rights")
+        self.shell.type(*install.commands)
+        self.reload()
+        self.assertPrints(denied, 79)
+
+        revoke, listing, unrevoke = lqmanual.section(REVOCATION, "Revoke by hand").blocks
+        self.assertPrints(revoke)
+        self.assertIn("billing", self.shell.type(*listing.commands))
+        self.assertPrints(unrevoke)
+
+        self.shell.type(f"loquet acquire --config {PKI}/billing/loquet.conf --wait 30 --lease 10m billing/a")
+        offboard, check = lqmanual.commands_under(REVOCATION, "Offboard a client")
+        self.shell.type(offboard)
+        self.assertIn("billing", self.shell.type(check))
+        locks, release = lqmanual.commands_under(REVOCATION, "Free the locks of a revoked client")
+        self.assertIn("billing/a", self.shell.type(locks))
+        self.shell.agree(release)
+        self.assertIn(lqmanual.span(REVOCATION, "Free the locks of a revoked client", "no lock"), self.shell.type(locks))
+        self.assertIn("reinstated billing", self.shell.type(*lqmanual.commands_under(REVOCATION, "Reinstate a client")))
 
     @isolated
     def test_offboarding_binds_a_node_with_old_files_and_a_restored_cluster(self):
@@ -78,18 +111,22 @@ class Access(RunningCase):
         self.assertIn(self.shell.type(CURL.format("billing", HOSTS[0])), ("401", "403"))
         self.assertEqual(self.shell.type(CURL.format(PKI + "/billing", HOSTS[0])), "200")
 
-    @lqmanual.covers("docs/revocation.md", "Replace a stolen credential")
+    @lqmanual.covers(REVOCATION, "Replace a stolen credential")
     @isolated
     def test_replacing_a_token_names_the_certificate_beside_it(self):
         self.create("--token 'billing=billing/*'", HOSTS[:1])
         said = self.shell.type("loquet-setup --revoke-token billing --token billing --ssh root")
         self.assertIn("--revoke billing --client billing", said)
         self.reload()
-        self.shell.type(f"cp -r {PKI}/billing .")
-        said = self.shell.type(*lqmanual.commands_under("docs/revocation.md", "Replace a stolen credential"))
+        copy, replace, old_certificate, old_token = lqmanual.section(REVOCATION, "Replace a stolen credential").blocks
+        self.shell.type(*copy.commands)
+        said = self.shell.type(*replace.commands)
+        self.assertIn(lqmanual.span(REVOCATION, "Replace a stolen credential", "the cluster"), said)
         self.assertNotRegex(said, "keeps its|may match nothing")
         self.reload()
-        self.assertLockedOut("billing", HOSTS[:1])
+        self.assertPrints(old_certificate, 79)
+        self.assertPrints(old_token, 22)
+        self.assertLockedOut("old-billing", HOSTS[:1])
         self.assertEqual(self.shell.type(CURL.format(PKI + "/billing", HOSTS[0])), "200")
 
     @isolated

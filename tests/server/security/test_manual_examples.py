@@ -15,7 +15,7 @@ from tests.support.lqprograms import ROOT
 from tests.support.lqwait import wait_until
 
 RIGHTS = lqmanual.block("docs/access.md", "Control access with an ACL").text
-IMPORT = lqmanual.block("docs/access.md", "Connect probes, Prometheus and browsers").text
+IMPORT = lqmanual.block("docs/access.md", "Connect probes, Prometheus and browsers", "mkdir").text
 CONF = lqmanual.block("docs/tls.md", "Set up mTLS").text
 TASKS = re.findall(r"^#   \w.*?  +(--.*\n)", (ROOT / "deploy/certificates.sh").read_text(), re.M)
 MAKE, RENEW, REVOKE, *NEW_CA = ("deploy/certificates.sh " + arguments for arguments in TASKS)
@@ -100,7 +100,7 @@ class Manual(ManualCase):
 class Browsers(ManualCase):
     def setUp(self):
         super().setUp()
-        self.shell("deploy/certificates.sh --browser desk\n" + IMPORT.replace("loquet-cluster/", ""))
+        self.shell("deploy/certificates.sh --browser desk\ncd certificates/desk\n" + IMPORT)
         self.server = self.single(flags=self.configured("n1"))
         self.grant(self.to(self.server, self.files("worker")), b"jobs/seen", lease=255)
 
