@@ -1,4 +1,4 @@
-"""Runs the recipes of docs/jobs.md, and cancels them and those of the other guides as their platforms do."""
+"""Runs the recipes for cron, systemd, Kubernetes and CI, and cancels them and those of the other guides as their platforms do."""
 
 import os
 import pathlib
@@ -13,10 +13,12 @@ from tests.clients.cli.clicase import KILL, TERM, ScriptCase, children, program
 from tests.clients.cli.systemd_host import SERVICE, SystemdCase
 from tests.support import lqmanual
 
-PAGE, FENCING = "docs/jobs.md", "docs/fencing.md"
-FIRST_EXAMPLE = lqmanual.block(PAGE, "Lock cron jobs, services and CI pipelines").text
-ONE_STEP, ACQUIRE, RENEW, RELEASE = lqmanual.recipes(PAGE, "Several steps of a CI pipeline")
-CRON_JOB = lqmanual.block(PAGE, "A Kubernetes CronJob", "apiVersion").text
+PAGE, CI, KUBERNETES, RUN, FENCING = "docs/jobs.md", "docs/ci.md", "docs/kubernetes-jobs.md", "docs/run.md", "docs/fencing.md"
+FIRST_EXAMPLE = lqmanual.block(PAGE, "Lock cron jobs and systemd services").text
+ONE_STEP = lqmanual.block(CI, "One step of a CI pipeline").text
+WORKFLOW = yaml.safe_load(lqmanual.block(CI, "Several steps of a CI pipeline").text)
+ACQUIRE, MIGRATE, DEPLOY, VERIFY, RELEASE = (step["run"] for step in WORKFLOW["jobs"]["deploy"]["steps"] if "run" in step)
+CRON_JOB = lqmanual.block(KUBERNETES, "Create the CronJob", "apiVersion").text
 MANIFESTS = lqmanual.ROOT / "deploy/kubernetes"
 INT = signal.SIGINT
 # A job that survives INT and TERM, and stops once the file `stop` exists.
@@ -88,7 +90,7 @@ class Scripts(ScriptCase):
         self.script("deploy", SLOW_TO_STOP)
         self.cancel_waiting("deploy/production", lambda: self.step(ACQUIRE), lambda run: run.send_signal(INT))
         self.assertEqual(self.step(ACQUIRE).end()[0], 0)
-        self.cancel_working("deploy/production", lambda: self.step(RENEW + "exec ./deploy"), lambda run: run.send_signal(INT))
+        self.cancel_working("deploy/production", lambda: self.step(DEPLOY), lambda run: run.send_signal(INT))
 
     def test_stopping_a_candidate(self):
         _, *words = lqmanual.block("docs/elections.md", "Run candidates").text.split()
@@ -110,10 +112,34 @@ class Scripts(ScriptCase):
         self.assertEqual(self.shell(FIRST_EXAMPLE).end(), (3, "nightly\n", ""))
         self.assertFalse(self.is_held("nightly"))
 
+    def test_longer_leases(self):
+        self.script("backup.sh", "loquet who nightly")
+        self.assertRegex(self.shell(lqmanual.block(PAGE, "When the only server reboots").text).end()[1], " (9|10) min")
+        self.assertRegex(self.shell(lqmanual.block(RUN, "Let a job survive an outage").text).end()[1], " [45] min")
+
+    def test_a_scripts_program_cleans_up_after_a_loss(self):
+        self.script("backup.sh", f"echo $LOQUET_TOKEN >token; {SERVICE} 0.7 notes; true")
+        run = self.shell(lqmanual.block(RUN, "Keep the command from being killed").text)
+        self.until(self.noted, "the job runs")
+        self.assertEqual(self.shell("loquet release nightly $(cat token)").end()[0], 0)
+        self.assertSays(run.end(), 76, lqmanual.span(RUN, "Lock loss", "loquet:"))
+        self.assertEqual(self.noted(), ["up", "TERM", "drained"])
+
+    def test_a_program_that_stops_its_own_children(self):
+        """tests/clients/jobs runs the real restic."""
+        self.script("restic", f"SERVICE_JOB=1 exec {SERVICE} 0.2 notes")
+        run = self.shell("PATH=.:$PATH exec " + lqmanual.block(RUN, "Signals").text)
+        self.until(self.noted, "the job runs")
+        run.terminate()
+        self.assertEqual((run.end(), self.noted()), ((0, "", ""), ["up", "TERM", "drained"]))
+
     def test_cron(self):
         self.script("nightly", "echo ran")
         hosts = [self.cron(installed_in=folder) for folder in ("/usr/local/bin", "/usr/local/bin", "/usr/bin")]
         self.assertEqual(sorted(host.end(20) for host in hosts), [(0, "", ""), (0, "", ""), (0, "ran\n", "")])
+        who, header, _ = lqmanual.block(PAGE, "Check which host ran the job").text.splitlines()
+        self.assertRegex(self.shell(who.removeprefix("$ ")).end()[1], " +".join(header.split()) + r"\n\S+/\d+ nightly ")
+        self.assertSays(self.cron({"10m": "23h"}).end(), 64, "max_lease")
         self.server.kill()
         self.assertSays(self.cron({"5s": "0.2s"}).end(), 69)
 
@@ -136,9 +162,20 @@ class Scripts(ScriptCase):
         step = self.shell(ACQUIRE)
         self.assertIn("position 1, held by", step.stderr.readline())
         connection.release(b"deploy/production", token)
-        self.assertEqual([step.end()[0], self.shell(RENEW).end()[0]], [0, 0])
+        self.assertEqual(step.end()[0], 0)
+        steps = {"migrate": MIGRATE, "deploy": DEPLOY, "verify": VERIFY}
+        for name, text in steps.items():
+            self.script(name, f"echo {name} >>notes")
+            self.assertEqual(self.step(text).end()[0], 0)
         self.assertTrue(self.is_held("deploy/production"))
-        self.assertEqual([self.shell(RELEASE).end()[0], self.shell(RENEW).end()[0]], [0, 76])
+        self.assertEqual([self.step(text).end()[0] for text in (RELEASE, *steps.values())], [0, 76, 76, 76])
+        self.assertEqual(self.noted(), list(steps))
+
+    def test_several_ci_steps_with_a_pool(self):
+        option = lqmanual.span(CI, "Take one of several environments", "--pool")
+        self.script("deploy", lqmanual.span(CI, "Take one of several environments", "cut") + " >notes")
+        steps = (ACQUIRE.replace("acquire", f"acquire {option}"), DEPLOY, RELEASE)
+        self.assertEqual(([self.step(text).end()[0] for text in steps], self.noted()), ([0, 0, 0], ["staging-1"]))
 
     def container(self):
         manifest = yaml.safe_load(CRON_JOB)
@@ -169,7 +206,7 @@ class Scripts(ScriptCase):
     @needs_namespaces
     def test_cron_job_whose_command_stops_its_own_children(self):
         self.script("nightly", f"SERVICE_JOB=1 exec {SERVICE} 0.2 {self.folder}/notes")
-        pod = self.pod(options=lqmanual.span(PAGE, "A Kubernetes CronJob", "--forward-to,").replace(",", ""))
+        pod = self.pod(options=lqmanual.span(KUBERNETES, "When Kubernetes stops the pod", "--forward-to,").replace(",", ""))
         self.until(self.noted, "the job runs")
         os.kill(children(pod.pid)[0], TERM)
         self.assertEqual((pod.end(), self.noted()), ((0, "", ""), ["up", "TERM", "drained"]))
@@ -193,7 +230,7 @@ class Units(SystemdCase):
     def setUp(self):
         super().setUp()
         units = lqmanual.recipes(PAGE, "A systemd timer") + lqmanual.recipes(PAGE, "A systemd service")
-        self.units = {text.split()[1]: text for text in units}
+        self.units = {text.split()[1]: text for text in units if text.startswith("#")}
         for name, text in self.units.items():
             self.host.add_unit(name, text)
 
@@ -201,7 +238,7 @@ class Units(SystemdCase):
         self.host.write("/srv/app/nightly", "#!/bin/sh\necho ran >>/run/notes")
         self.host.add_unit("nightly.timer", self.units["nightly.timer"].replace("[Timer]", "[Timer]\nOnActiveSec=0"))
         self.host.add_unit("other-host.service", self.units["nightly.service"])
-        self.host.sh("systemctl enable --now nightly.timer")
+        self.assertIn("nightly.service", self.host.sh(lqmanual.block(PAGE, "A systemd timer", "systemctl").text))
         self.host.until("test -s /run/notes")
         self.assertEqual(self.host.sh("systemctl start other-host; cat /run/notes"), "ran")
         self.assertEqual(self.host.show("Result", "nightly"), "success")
@@ -235,7 +272,7 @@ class Units(SystemdCase):
     def test_service(self):
         self.host.write("/srv/app/scheduler", "#!/bin/sh\nSERVICE_JOB=1 exec /srv/app/service 0.2")
         self.host.add_unit("other-host.service", self.units["scheduler.service"])
-        self.host.sh("systemctl enable --now scheduler")
+        self.host.sh(lqmanual.block(PAGE, "A systemd service", "systemctl").text)
         self.host.until("grep -q up /run/notes")
         self.host.sh("systemctl start other-host; systemctl reload scheduler")
         self.host.until("grep -q HUP /run/notes && /usr/local/bin/loquet who scheduler | grep '1 waits'")

@@ -12,7 +12,7 @@ from tests.deploy.site.lqshell import isolated, run, until
 from tests.support import lqmanual
 from tests.support.lqmanual import covers
 
-JOBS = "docs/jobs.md"
+JOBS = "docs/kubernetes-jobs.md"
 # Works until it is stopped if the name of its Job begins with "long". Like many programs, it exits with 0 on TERM.
 WORK = r"""#include <signal.h>
 #include <stdio.h>
@@ -40,7 +40,7 @@ class CronJobCase(KubernetesCase):
         self.refresh_files()
         for number in range(3):
             self.shell.type(f"kubectl -n locks exec loquet-{number} -- loquetd --reload 1")
-        dockerfile = lqmanual.block(JOBS, "A Kubernetes CronJob", "COPY").text
+        dockerfile = lqmanual.block(JOBS, "Prepare the image and the certificate").text
         image = self.kubelet.images["registry.example.org/billing"] = Image().copied_by(dockerfile)
         (image.root / "srv/app").mkdir(parents=True)
         run("gcc", "-static", "-o", image.root / "srv/app/nightly", "-xc", "-", input=WORK)
@@ -79,7 +79,7 @@ class CronJob(CronJobCase):
         self.api.do("POST", f"{pod.path}/eviction", {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod.name}})
 
     def release(self):
-        self.shell.type(f"{LOQUET} force-release --yes billing/nightly")
+        self.follow(JOBS, "Run the job again")
 
     def tick(self, *jobs):
         for job in jobs:
@@ -89,15 +89,19 @@ class CronJob(CronJobCase):
         return outcomes
 
     @covers(PAGE, "Add a client to existing secrets")
+    @covers(JOBS, "Create the CronJob", "Run the job again")
     @isolated
     def test_jobs_report_what_was_done(self):
         self.install()
         self.assertNotRegex(self.shell.attempt(f"{LOQUET} status")[1], r"\.timer|systemctl|journalctl")
-        recipe = lqmanual.block(JOBS, "A Kubernetes CronJob", "apiVersion").text
+        recipe = lqmanual.block(JOBS, "Create the CronJob", "apiVersion").text
+        pathlib.Path("nightly.yaml").write_text(recipe)
+        self.assertIn(lqmanual.span(JOBS, "Create the CronJob", "job.batch/"), self.follow(JOBS, "Create the CronJob"))
+        self.release()
         self.apply(recipe)
         self.interrupt("long-killed", lambda pod: os.kill(pod.container.pid, signal.SIGKILL))
         self.interrupt("long-evicted", self.evict)
         self.assertEqual(self.tick("a", "b", "c"), [["Complete", "began", "finished"], ["Failed"], ["Failed"]])
-        option = lqmanual.span(JOBS, "A Kubernetes CronJob", "-E,")
+        option = lqmanual.span(JOBS, "Run the CronJob in several clusters", "-E,")
         self.apply(recipe.replace(" run,", f" run, {option},"))
         self.assertEqual(self.tick("d", "e", "f"), [["Complete"], ["Complete"], ["Complete", "began", "finished"]])
