@@ -30,11 +30,11 @@ ROWS = {
     "Connect timeout": "DIAL_TIMEOUT",
     "TLS handshake timeout": "HANDSHAKE_TIMEOUT",
     "Endpoints": "ENDPOINTS_MAX",
-    "Addresses per host name (C: in all)": "ADDRESSES_MAX",
+    "Addresses per host name (in C, for all names together)": "ADDRESSES_MAX",
     "Keys in one call": "KEYS_MAX",
-    "Locks that get [early notice](elections.md#replace-a-leader) of a loss": "EARLY_NOTICES_MAX",
-    "Pending releases": "PENDING_RELEASES_MAX",
-    "Pending abandons": "ABANDONS_MAX",
+    "Locks for which the client [notices a forced release at once](elections.md#replace-a-leader)": "EARLY_NOTICES_MAX",
+    "Releases that are being retried in the background": "PENDING_RELEASES_MAX",
+    "Acquires with an unknown outcome that are being withdrawn in the background": "ABANDONS_MAX",
     "Events queued for a slow hook": "EVENTS_MAX",
 }
 

@@ -85,7 +85,7 @@ endif()
 foreach(file ${files})
     loquet_unit_test(${file})
 endforeach()
-target_compile_definitions(test_client_renewal_plan PRIVATE LQ_LEASES_PATH="${PROJECT_SOURCE_DIR}/docs/leases.md")
+target_compile_definitions(test_client_renewal_plan PRIVATE LQ_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 target_link_libraries(test_holder_name PRIVATE lq_unistring)
 target_link_libraries(test_snapfile PRIVATE PkgConfig::LZ4 PkgConfig::XXHASH)
 target_sources(test_client_random PRIVATE support/client_fake_servers.c support/client_model_renewals.c

@@ -82,16 +82,17 @@ LQ_TEST(work_starts_only_with_time_for_a_slow_renewal_and_a_busy_client)
     ck_assert(!lq_renewal_plan_may_start(&plan, 5000, plan.lease_term_ms - 5000 / 4 - 200));
 }
 
-/* Returns the text of "When renewals fail" from `start` on. The next call overwrites it. */
-static char *manual_from(const char *start)
+/* Returns the text of a page from the first `start` after `heading`.
+ * The next call overwrites it. */
+static char *manual_from(const char *path, const char *heading, const char *start)
 {
     static char page[1 << 16];
-    FILE *file = fopen(LQ_LEASES_PATH, "re");
+    FILE *file = fopen(path, "re");
 
     ck_assert_ptr_nonnull(file);
     page[fread(page, 1, sizeof page - 1, file)] = '\0';
     ck_assert_int_eq(fclose(file), 0);
-    char *section = strstr(page, "## When renewals fail");
+    char *section = strstr(page, heading);
     ck_assert_ptr_nonnull(section);
     char *found = strstr(section, start);
     ck_assert_ptr_nonnull(found);
@@ -119,7 +120,7 @@ static struct lq_renewal_plan plan_for(uint32_t lease_ms)
 
 LQ_TEST(the_manual_draws_the_schedule)
 {
-    char *at = manual_from("```text");
+    char *at = manual_from(LQ_SOURCE_DIR "/docs/how-locks-work.md", "## Losing a lock", "```text");
     struct lq_renewal_plan plan = plan_for(30000);
 
     ck_assert_uint_eq(next_ms(&at), 0);
@@ -129,9 +130,20 @@ LQ_TEST(the_manual_draws_the_schedule)
     ck_assert_uint_eq(next_ms(&at), 30000);
 }
 
+LQ_TEST(the_manual_draws_the_schedule_of_the_library)
+{
+    char *at = manual_from(LQ_SOURCE_DIR "/docs/how-locks-work.md", "## In a library", "\nC, ");
+    struct lq_renewal_plan plan = plan_for(30000);
+
+    ck_assert_uint_eq(next_ms(&at), 0);
+    ck_assert_uint_eq(next_ms(&at), plan.renew_ms);
+    ck_assert_uint_eq(next_ms(&at), lq_renewal_plan_kill_ms(30000, plan.ends_ms));
+    ck_assert_uint_eq(next_ms(&at), plan.ends_ms);
+}
+
 LQ_TEST(the_manual_lists_the_schedule_in_whole_seconds)
 {
-    char *at = manual_from("| --- |");
+    char *at = manual_from(LQ_SOURCE_DIR "/docs/leases.md", "## When renewals fail", "| --- |");
     uint32_t stop_ms;
 
     do {

@@ -1,0 +1,44 @@
+"""Runs the examples of the pages that explain locks, leases and the libraries, and compares their output."""
+
+import re
+import sys
+
+from tests.deploy.site.lqshell import Case, Shell, isolated, run
+from tests.deploy.site.test_tutorial import HELD, normalize
+from tests.support import lqmanual
+from tests.support.lqmanual import ROOT, covers
+
+PAGE = "docs/how-locks-work.md"
+
+
+class LockBasics(Case):
+    @covers(PAGE, "Keys and holders", "Waiting for a lock", "Fencing tokens")
+    @covers("docs/leases.md", "Set the lease")
+    @isolated
+    def test_the_examples_print_what_the_pages_show(self):
+        self.shell = Shell(PAGE)
+        self.shell.type("loquetd --log-level warn &")
+        self.shell.until("loquet ping")
+        self.take_turns()
+        self.assertShown(lqmanual.block(PAGE, "Fencing tokens"))
+        self.assertShown(lqmanual.block("docs/leases.md", "Set the lease"))
+        self.use_the_library()
+
+    def assertShown(self, block, status=0):
+        (command,) = block.commands
+        self.assertEqual(normalize(self.shell.type(command, status)), normalize(block.text.partition("\n")[2]))
+
+    def take_turns(self):
+        self.shell.filled["sleep 120"] = "sh -c 'touch started; until loquet show report | grep -q POSITION; do sleep 0.1; done' &"
+        self.shell.block("Keys and holders", "loquet run")
+        self.shell.until("test -e started")
+        self.assertShown(lqmanual.block(PAGE, "Keys and holders", "$ loquet who"))
+        refused, waiting = lqmanual.section(PAGE, "Waiting for a lock").blocks
+        self.assertShown(refused, HELD)
+        self.assertShown(waiting)
+
+    def use_the_library(self):
+        """The comment after each print is its output."""
+        program = "".join(block.text for block in lqmanual.all_blocks("docs/clients.md") if block.language == "python")
+        printed = run("env", f"PYTHONPATH={ROOT}/client/python/src", sys.executable, "-Bc", program)
+        self.assertEqual(printed.splitlines(), re.findall(r"print\(.*\)  # (.*)", program))
