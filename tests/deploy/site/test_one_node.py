@@ -5,6 +5,7 @@ import subprocess
 
 from tests.deploy.site import test_advice
 from tests.deploy.site.lqshell import PATIENCE_S, isolated, until
+from tests.deploy.site.shown_output import assert_shown
 from tests.deploy.site.test_setup import HOSTS, PAGE
 from tests.support import lqmanual
 from tests.support.lqmanual import covers
@@ -117,7 +118,31 @@ class OneNode(test_advice.AdviceCase):
         self.shell.section("From a durable server")
         self.lose_the_first()
 
-    @covers(PAGE, "Secure the durable server")
+    @covers(PAGE, "With only one machine", "Check the node")
+    @isolated
+    def test_a_node_is_installed_without_ssh(self):
+        self.prepare()
+        self.shell.filled = {"sudo loquet-install-node": f"loquet-install-node --prefix $PWD/hosts/{FIRST}"}
+        setup, install, init = lqmanual.commands_under(PAGE, "With only one machine")
+        self.shell.type(setup)
+        self.shell.type(install)
+        self.start(FIRST)
+        self.assertIn("done: created cluster", self.shell.type(init))
+        assert_shown(PAGE, "Check the node", self.shell.section("Check the node"))
+
+    @covers(PAGE, "Check that locks survive")
+    @isolated
+    def test_a_durable_server_restarts_with_its_locks(self):
+        self.create_durable()
+        self.shell.filled = {"systemctl restart loquetd": "loquet ping"}  # systemctl returns once the ports are open
+        acquire, restart, who = lqmanual.commands_under(PAGE, "Check that locks survive")
+        self.shell.type(acquire)
+        self.stop(FIRST)
+        self.start_durable()
+        self.shell.until(restart)
+        self.assertIn("tester", self.shell.type(who))
+
+    @covers(PAGE, "Secure the durable server", "Check a client's access")
     @covers(GROWING, "Certificates for the new nodes")
     @isolated
     def test_a_durable_server_is_secured_with_its_locks(self):
@@ -130,8 +155,8 @@ class OneNode(test_advice.AdviceCase):
         self.shell.section("Secure the durable server")
         self.shell.filled = {}
         self.start_durable()
-        self.shell.until(f"loquet run --endpoints {FIRST} --ca certificates/ca.pem --cert certificates/worker/cert.pem "
-                         "--key certificates/worker/key.pem job -- true")
+        self.shell.type("cp -r certificates/worker .")
+        self.assertIn("one at a time", self.shell.section("Check a client's access"))
         self.shell.type(f"! loquet who kept && export LOQUET_CONFIG={etc}/loquet/loquet.conf && loquet snapshot save backup")
         self.assertKept()
         self.grow_with_certificates(etc)

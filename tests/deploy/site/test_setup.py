@@ -10,6 +10,7 @@ import subprocess
 import tarfile
 
 from tests.deploy.site.lqshell import Case, Shell, isolated, run, until
+from tests.deploy.site.shown_output import assert_shown
 from tests.support import lqmanual
 from tests.support.lqmanual import ROOT, covers
 
@@ -65,6 +66,7 @@ class SetupCase(Case):
 
 
 class Cluster(SetupCase):
+    @covers(PAGE, "Check the cluster")
     @covers(MEMBERSHIP, "Move a node", "Replace a dead node")
     @isolated
     def test_a_job_keeps_its_lock(self):
@@ -75,7 +77,9 @@ class Cluster(SetupCase):
         for host, command in zip(HOSTS, install[1:], strict=True):
             self.assertIn(init, self.shell.type(command))
             self.start(host)
-        self.shell.type(init)
+        self.assertIn("done: created cluster", self.shell.type(init))
+        self.shell.until("loquet status")
+        assert_shown(PAGE, "Check the cluster", self.shell.section("Check the cluster"))
         self.start_job()
         for step in (self.check_privileges, self.rotate, self.move, self.replace):
             step()
