@@ -4,6 +4,7 @@ import pathlib
 import re
 
 from tests.deploy.site.lqshell import Case, Shell, isolated
+from tests.deploy.site.shown_output import assert_shown
 from tests.support import lqmanual
 from tests.support.lqmanual import covers, span
 
@@ -50,24 +51,28 @@ class Symptoms(Case):
     @isolated
     def test_a_held_lock(self):
         self.standalone("--lock-quota 1")
-        self.shell.type("loquet acquire --name web-3 --lease 10m nightly")
+        self.shell.type("loquet renew --lease 4m nightly $(loquet acquire --name web-3 --lease 4m nightly)")
         self.assertIn(span(PAGE, BUSY, "has reached its lock quota (lock_quota)"), self.shell.type("loquet acquire other", status=75))
         self.assertIn("100% of its lock_quota", self.shell.type("loquet status"))
         for column in (span(PAGE, "A lock is stuck", "RENEWED"), span(PAGE, "A lock is stuck", "LEFT")):
             self.assertIn(column, self.shell.section(BUSY))
-        self.shell.agree(*lqmanual.commands_under(PAGE, "A lock is stuck"))
+        show, release = lqmanual.commands_under(PAGE, "A lock is stuck")
+        assert_shown(PAGE, "A lock is stuck", self.shell.type(show))
+        self.shell.agree(release)
         self.assertIn("web-3 hangs", self.shell.type("loquet why nightly"))
 
+    @covers(PAGE, "Deadlocks")
     @isolated
     def test_a_deadlock(self):
         self.standalone()
         for own, other in ("ab", "ba"):
             inner = f"until loquet who {other} >/dev/null; do sleep 0.1; done; loquet run --name job-{own} --wait 60 {other} -- true"
             self.shell.type(f"loquet run --name job-{own} {own} -- sh -c '{inner}' & {own}=$!")
-        waiting = span(PAGE, "A lock is stuck", "loquet locks --waiting")
+        waiting, show_a, show_b = lqmanual.commands_under(PAGE, "Deadlocks")
         self.shell.until(f"test $({waiting} | grep -c job-) = 2")
-        self.assertRegex(self.shell.type("loquet show a"), "(?s)job-a.*job-b")
-        self.assertRegex(self.shell.type("loquet show b"), "(?s)job-b.*job-a")
+        self.assertEqual(self.shell.type(waiting).count("job-"), 2)
+        self.assertRegex(self.shell.type(show_a), "(?s)job-a.*job-b")
+        self.assertRegex(self.shell.type(show_b), "(?s)job-b.*job-a")
         self.shell.type("kill $a && wait $b")
 
     @covers(PAGE, NO_CONNECTION)
@@ -75,7 +80,7 @@ class Symptoms(Case):
     def test_no_connection(self):
         self.standalone()
         (ping,) = lqmanual.commands_under(PAGE, NO_CONNECTION)
-        self.shell.type(ping)
+        assert_shown(PAGE, NO_CONNECTION, self.shell.type(ping))
         self.assertIn(span(PAGE, NO_CONNECTION, "Connection refused"), self.shell.type(f"LOQUET_ENDPOINTS=127.0.0.2 {ping}", status=69))
         said = self.shell.type(f"LOQUET_ENDPOINTS=127.0.0.1:7313 {ping}", status=69)
         self.assertIn(span(PAGE, NO_CONNECTION, "does not speak the protocol"), said)
@@ -110,7 +115,7 @@ class Symptoms(Case):
         self.create()
         self.shell.type("kill $node1; wait $node1")
         self.shell.filled = {"/etc/loquet/loquetd.conf": "1.conf", "/var/lib/loquet": "data1"}
-        self.assertIn("verdict: good", self.shell.section("A node refuses to start"))
+        assert_shown(PAGE, "A node refuses to start", self.shell.section("A node refuses to start"))
         check, inspect = lqmanual.commands_under(PAGE, "A node refuses to start")
         with min(pathlib.Path("data1").glob("segment-*")).open("r+b") as segment:
             segment.write(b"damage")
