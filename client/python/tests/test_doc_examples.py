@@ -14,9 +14,20 @@ from support import TIMEOUT, Case
 from tests.support.lqmanual import ROOT, all_blocks, block
 
 EXAMPLES = DOCUMENTED | {path.stem: path.read_text() for path in ROOT.glob("client/python/examples/*.py")}
+EXAMPLES["unit_test"] += "test_held_and_lost()"
+EXAMPLES["generator"] += """
+import asyncio
+async def main():
+    async with loquet.AsyncClient() as client:
+        print(*[batch async for batch in batches(client)])
+asyncio.run(main())
+"""
+SECURE = block("docs/python.md", "Connect to a secure cluster", "client").text  # tests/deploy/site/test_setup_libraries.py runs it
 OUTPUTS = {"take_a_lock": r"working with token \d+", "exports": r"exporting orders with token \d+",
            "errors": r"'deploy' is held by .*", "asyncio": r"worked with token \d+\ncleaned up",
-           "gpus": "training on gpu0,gpu1\nstill held",
+           "gpus": "training on gpu0,gpu1\nstill held", "try_lock": "cleaning up", "loss": r"(importing batch \d\n){3}",
+           "max_hold": re.escape(block("docs/python.md", "Limit how long a lock is held", "lock").text),
+           "generator": "0 1 2", "unit_test": "",
            "fake_server": "held: False", "several_keys": r"tokens: \{'accounts/a': \d+, 'accounts/b': \d+\}"}
 
 
@@ -43,7 +54,7 @@ class Page(Case):
 
     def test_short_examples(self):
         self.assertEqual(set(EXAMPLES), {*OUTPUTS, "worker", "leader", "follower", "test_exports"})
-        self.assertCountEqual(python_in("docs/python.md"), DOCUMENTED.values())
+        self.assertCountEqual(python_in("docs/python.md"), [*DOCUMENTED.values(), SECURE])
         self.assertEqual(python_in("client/python/README.md"), [EXAMPLES["take_a_lock"]])
         for title, output in OUTPUTS.items():
             with self.subTest(title):
