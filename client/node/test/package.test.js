@@ -12,7 +12,9 @@ const cwd = folder();
 const read = (path) => fs.readFileSync(path, 'utf8');
 const blocks = (page, kind) => read(`${ROOT}/${page}`).split(`\`\`\`${kind}\n`).slice(1)
   .map((rest) => rest.split('```')[0]);
-const examples = new Map(blocks('docs/node.md', 'js').map((text) => [/^\/\/ (\S+)/.exec(text)[1], text]));
+// tests/deploy/site/test_setup_libraries.py runs the example for a secure cluster.
+const programs = blocks('docs/node.md', 'js').filter((text) => !text.includes('/etc/shop/'));
+const examples = new Map(programs.map((text) => [/^\/\/ (\S+)/.exec(text)[1], text]));
 for (const name of fs.readdirSync(`${__dirname}/../examples`)) examples.set(name, read(`${__dirname}/../examples/${name}`));
 const unrun = new Set(examples.keys());
 
@@ -70,6 +72,9 @@ test('the types compile; block.mjs runs compiled, and as it is where Node.js can
 
 for (const [name, output] of Object.entries({
   'orders.mjs': /^working with token \d+\n$/,
+  'cleanup.mjs': /^cleaning up\n$/,
+  'import.mjs': /^(importing batch \d\n){3}$/,
+  'locks.test.mjs': /^(#|ℹ) pass 1$/m,
   'loss.mjs': /^lock 'import' may no longer be held: no renewal was confirmed in time: this process was blocked for \d/,
   'events.mjs': /^acquired orders \d+ ms\nreleased orders \d+ ms\n$/,
   'report.test.mjs': /^(#|ℹ) pass 2$/m,
@@ -77,6 +82,10 @@ for (const [name, output] of Object.entries({
   'gpus.mjs': /^training on gpu0,gpu1\nstill held: true\n$/,
   'handover.mjs': /^released by the worker: true\n$/,
 })) test(name, async (t) => assert.match(await run(t, name, (await serve(t)).endpoints).succeeds(), output));
+
+test('sync.mjs', async (t) => {
+  assert.deepEqual([await run(t, 'sync.mjs', (await serve(t)).endpoints).succeeds()], blocks('docs/node.md', 'text'));
+});
 
 test('errors.cjs', async (t) => {
   const output = await run(t, 'errors.cjs', (await serve(t)).endpoints).succeeds();
