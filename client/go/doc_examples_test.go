@@ -1,8 +1,9 @@
-// Tests the install commands and the program of docs/go.md, and the programs in the folder examples.
+// Tests the install commands and the code of docs/go.md, and the programs in the folder examples.
 
 package loquet
 
 import (
+	"fmt"
 	"go/format"
 	"io"
 	"os"
@@ -12,6 +13,28 @@ import (
 	"strings"
 	"testing"
 )
+
+// functionsTest begins a test file, to which the page's functions are appended. %s is the output that the page shows.
+const functionsTest = `package example
+
+import ("context"; "errors"; "fmt"; "testing"; "time"; "loquet"; "loquet/loquettest")
+
+func Example() {
+	ctx := context.Background()
+	client, _ := loquet.New(loquet.Config{})
+	client.Acquire(ctx, "deploy")
+	fmt.Println(cleanUp(ctx, client), errors.Is(deploy(ctx, client), loquet.ErrHeld), importBatches(ctx, client))
+	fmt.Println(syncFiles(ctx, client))
+	// Output:
+	// cleaning up
+	// another deployment is running
+	// importing batch 0
+	// importing batch 1
+	// importing batch 2
+	// <nil> true <nil>
+	// %s
+}
+`
 
 // A user is the fixture for the examples in docs/go.md: a separate module in which to build them, and a server.
 type user struct {
@@ -46,8 +69,17 @@ func TestDocumentationExamples(t *testing.T) {
 	page, err := os.ReadFile("../../docs/go.md")
 	ok(t, err)
 	u.run(t, `go mod init example; cp -r "$SOURCE"/client/go/examples/* .`, "")
+	var functions, shown string
 	for _, block := range regexp.MustCompile("(?s)```(\\w*)\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
-		if block[1] == "bash" { // tests/clients/apps/test_install.py runs it
+		if block[1] == "bash" || strings.Contains(block[2], "/etc/shop/") {
+			continue // tests/clients/apps/test_install.py or tests/deploy/site/test_setup_libraries.py runs it
+		}
+		if block[1] == "text" {
+			shown += block[2]
+			continue
+		}
+		if strings.HasPrefix(block[2], "func ") {
+			functions += block[2]
 			continue
 		}
 		if block[1] == "sh" {
@@ -61,6 +93,7 @@ func TestDocumentationExamples(t *testing.T) {
 		ok(t, os.Mkdir(filepath.Join(u.dir, name), 0o700))
 		ok(t, os.WriteFile(filepath.Join(u.dir, name, "main.go"), []byte(block[2]), 0o600))
 	}
+	ok(t, os.WriteFile(filepath.Join(u.dir, "testing/page_test.go"), []byte(fmt.Sprintf(functionsTest, shown)+functions), 0o600))
 	u.run(t, "go mod tidy; go doc -all loquet", `func \(c \*Client\) Acquire`)
 	u.run(t, "go build -o bin/ ./...; go mod vendor; go list -deps ./report", "(?m)^loquet$")
 	examples, err := os.ReadDir("examples")
