@@ -13,14 +13,16 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Builds the program of docs/java.md and Features.java as a modular Maven project outside the source tree, with the installed jar. */
+/** Builds the examples of docs/java.md and Features.java as a modular Maven project outside the source tree, with the installed jar. */
 class ManualIT {
     private static final String VERSION = System.getProperty("loquet.version");
     private static final String REPOSITORY = System.getProperty("loquet.repository");
     private static final String JAR = REPOSITORY + "/loquet/loquet-client/" + VERSION + "/loquet-client-" + VERSION;
     private static final List<String> OUTPUT = List.of("working with token \\d+", "locked [accounts/a, accounts/b]",
             "reporting with token \\d+", "exported with token \\d+", "training on gpu0", "still held: true",
-            "leading with token \\d+", "the leader is at db-1.example:5432", "acquired: false", "held: false");
+            "leading with token \\d+", "the leader is at db-1.example:5432", "acquired: false", "held: false",
+            "working with token \\d+", "cleaning up", "another deployment is running", "importing batch 0", "importing batch 1",
+            "importing batch 2", "lock 'sync' .*");
     private static final String POM = """
             <project>
               <modelVersion>4.0.0</modelVersion>
@@ -32,7 +34,12 @@ class ManualIT {
             """;
     private static final String SNIPPETS = """
             package example;
-            public class Snippets { public static void main(String[] args) throws Exception { Orders.main(args); Features.main(args); } }
+            import java.time.Duration; import java.util.Optional; import loquet.*; import loquet.testing.FakeServer;
+            public class Snippets { public static void main(String[] args) throws Exception {
+                Orders.main(args);
+                Features.main(args);
+                try (LoquetClient client = LoquetClient.create(); LoquetLock held = client.lock("deploy")) { %s }
+            } }
             """;
 
     @TempDir
@@ -53,13 +60,18 @@ class ManualIT {
         Files.writeString(sources.resolve("Orders.java"), "package example;\n" + program);
         Files.writeString(sources.resolve("Features.java"),
                 "package example;\n" + Files.readString(Support.ROOT.resolve("client/java/examples/Features.java")));
-        Files.writeString(sources.resolve("Snippets.java"), SNIPPETS);
+        // ScopeTest runs the example for Reactor, and tests/deploy/site/test_setup_libraries.py the one for a secure cluster.
+        List<String> statements = blocks("java").stream()
+                .filter(text -> !text.equals(program) && !text.startsWith("Mono") && !text.contains("/etc/shop/")).toList();
+        Files.writeString(sources.resolve("Snippets.java"), SNIPPETS.formatted(String.join("", statements)));
         Support.run(project, Map.of("MAVEN_OPTS", "-XX:TieredStopAtLevel=1"),
                 "mvn", "--batch-mode", "--offline", "--quiet", "-Dmaven.repo.local=" + REPOSITORY, "compiler:compile");
         try (RealServer server = new RealServer()) {
             String output = Support.run(project, Map.of("LOQUET_ENDPOINTS", server.endpoint()), Support.JAVA, "-XX:TieredStopAtLevel=1",
-                    "-Djava.util.logging.config.file=/dev/null", "-p", "target/classes:" + JAR + ".jar", "-m", "example/example.Snippets");
+                    "-ea", "-Djava.util.logging.config.file=/dev/null",
+                    "-p", "target/classes:" + JAR + ".jar", "-m", "example/example.Snippets");
             assertLinesMatch(OUTPUT, output.lines().toList());
+            Support.assertContains(blocks("text").get(0), output);
         }
     }
 
