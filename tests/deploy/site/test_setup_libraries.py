@@ -16,6 +16,13 @@ EXAMPLES = {
     "orders.go": lqmanual.block("docs/go.md", "Take a lock"),
     "Orders.java": lqmanual.block("docs/java.md", "Take a lock"),
 }
+# Each of these replaces the line that creates the example's client.
+SETTINGS_IN_CODE = {
+    "orders.py": lqmanual.block("docs/python.md", HEADING, "client"),
+    "orders.mjs": lqmanual.block("docs/node.md", HEADING, "const client"),
+    "orders.go": lqmanual.block("docs/go.md", HEADING, "client"),
+    "Orders.java": lqmanual.block("docs/java.md", HEADING, "LoquetClient"),
+}
 BUILD = (
     "mkdir node_modules && ln -s $client/node node_modules/loquet",
     "go mod init orders && go mod edit -require loquet@v0.0.0 -replace loquet=$client/go && CGO_ENABLED=0 go build orders.go",
@@ -32,6 +39,22 @@ class Libraries(SetupCase):
         self.shell.type("client=$PWD/client")
         for command in BUILD:
             self.shell.type(command, seconds=400)
+
+    def check_programs(self):
+        for program in PROGRAMS:
+            self.assertRegex(self.shell.type(program), r"with token \d+\n")
+
+    def check_library_pages(self, unset):
+        for (name, block), program in zip(SETTINGS_IN_CODE.items(), PROGRAMS, strict=True):
+            for command in (unset, *lqmanual.commands_under(block.page, HEADING)):
+                self.shell.type(command)
+            self.assertRegex(self.shell.type(program), r"with token \d+\n")
+            code = block.text.replace("/etc/shop/loquet", "shop").replace("Path.of", "java.nio.file.Path.of")
+            declaration = code.partition("=")[0]
+            pathlib.Path(name).write_text(re.sub(declaration + "=.*", code, EXAMPLES[name].text))
+        self.shell.type("CGO_ENABLED=0 go build orders.go && javac -cp classes -d classes Orders.java", seconds=400)
+        self.shell.type(unset)
+        self.check_programs()
 
     @covers(PAGE, HEADING)
     @isolated
@@ -51,5 +74,5 @@ class Libraries(SetupCase):
         for commands in (exports, ["export " + printed]):
             for command in ("unset " + " ".join(names), *commands):
                 self.shell.type(command)
-            for program in PROGRAMS:
-                self.assertRegex(self.shell.type(program), r"with token \d+\n")
+            self.check_programs()
+        self.check_library_pages("unset " + " ".join(names))
