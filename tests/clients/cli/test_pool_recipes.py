@@ -9,12 +9,13 @@ import signal
 import time
 
 from tests.clients.cli.clicase import ScriptCase, members
-from tests.support.lqmanual import recipes
+from tests.support.lqmanual import block, recipes
 
 PAGE = "docs/pools.md"
 ONE_GPU, TWO_GPUS, WHO = recipes(PAGE, "GPUs on several machines")
 (DEVICE,) = recipes(PAGE, "Test devices beside a shared daemon")
-GROW, DRAIN = recipes(PAGE, "Change the list")
+(GROW,) = recipes(PAGE, "Change the list")
+(DRAIN,) = recipes(PAGE, "Drain a pool for maintenance")
 UNTIL_DONE = "until [ -e done ]; do sleep 0.05; done"
 
 
@@ -93,6 +94,17 @@ class Recipes(ScriptCase):
         self.cancel(recipe, "worker-ids", os.killpg, signal.SIGINT, n=4)
         self.cancel(recipe, "worker-ids", os.kill, signal.SIGTERM, n=4)
 
+    def test_the_simplest_pool(self):
+        train, show_item = recipes(PAGE, "Give each job its own GPU")
+        self.script("train", 'echo "$LOQUET_ITEM" >>running; ' + UNTIL_DONE)
+        jobs = [self.shell(train)]
+        self.running(1)
+        self.assertEqual(self.shell(show_item).end(), (0, block(PAGE, "Give each job its own GPU", "1").text, ""))
+        jobs += [self.shell(train) for _ in range(4)]
+        self.assertEqual(self.running(4), list("0123"))
+        self.assertEqual(self.shell(show_item).end()[0], 75)
+        self.finish(jobs)
+
     def test_gpus_on_two_machines(self):
         jobs = [self.shell("export TEST_HOST=%s; %s" % (host, ONE_GPU)) for host in "aab"]
         self.assertEqual(self.running(3), ["a 0", "a 1", "b 0"])
@@ -120,12 +132,13 @@ class Recipes(ScriptCase):
 
     def test_a_broken_device(self):
         reserve, unreserve = recipes(PAGE, "Take a broken device out of use")
+        self.environment["TEST_HOST"] = "lab1"
         self.script("train", 'echo "$CUDA_VISIBLE_DEVICES"')
         self.assertEqual(self.shell(ONE_GPU).end(), (0, "0\n", ""))
-        self.assertEqual(self.shell(reserve).end()[0], 0)
+        self.assertEqual(self.shell(reserve).end()[:2], (0, block(PAGE, "Take a broken device out of use", "reserved").text))
         self.assertEqual(self.shell(ONE_GPU).end(), (0, "1\n", ""))
         self.assertIn("fan failed", self.shell("loquet locks").end()[1])
-        self.assertEqual(self.shell(unreserve).end()[0], 0)
+        self.assertEqual(self.shell(unreserve).end()[:2], (0, block(PAGE, "Take a broken device out of use", "unreserved").text))
         self.assertEqual(self.shell(ONE_GPU).end(), (0, "0\n", ""))
 
     def test_a_broken_device_in_a_file(self):
@@ -137,7 +150,7 @@ class Recipes(ScriptCase):
     def test_a_freeze(self):
         freeze, thaw = recipes(PAGE, "Freeze deployments")
         self.script("deploy", "echo deployed")
-        self.assertEqual(self.shell(freeze).end()[0], 0)
+        self.assertEqual(self.shell(freeze).end()[:2], (0, block(PAGE, "Freeze deployments", "reserved").text))
         self.assertSays(self.loquet("run", "deploy/production", "true"), 75, "is reserved by", "until the audit ends")
         deployment = self.shell(recipes("docs/jobs.md", "Several steps of a CI pipeline")[0])
         self.assertIn("until the audit ends", next(line for line in deployment.stderr if "reserved" in line))
@@ -155,6 +168,18 @@ class Recipes(ScriptCase):
         self.assertIn("slot 0 is 'new'", job.stderr.readline())
         self.output("release", "devices/a", grant)
         self.assertEqual(job.end(), (0, "new\n", ""))
+
+    def test_replacing_a_reserved_device(self):
+        who, unreserve, reserve = recipes(PAGE, "Remove or replace an item in the middle")
+        for item in ("phone-a", "phone-b"):
+            self.ask("reserve", "devices/a", "--item", item, "--pool", "phone-b,phone-a,phone-c", "--reason", "broken")
+        self.file("devices.txt").write_text("phone-b\nnew\nphone-c\n")
+        self.assertEqual(self.shell(who).end()[1].count("is reserved"), 2)
+        self.assertEqual(self.shell(unreserve).end()[0], 0)
+        job, client = self.shell(DEVICE), self.connect()
+        self.until(lambda: client.look(b"devices/a").waiters == 1, "it waits")
+        self.assertEqual(self.shell(reserve).end()[0], 0)
+        self.assertEqual(job.end()[:2], (0, "new\n"))
 
     def test_draining(self):
         self.script("update-drivers", "echo updated >>running")
