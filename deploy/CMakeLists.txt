@@ -1,6 +1,6 @@
 # Installs the setup tools, as the component "tools". The Debian packages lay them out differently.
 set(folder lib/loquet-tools)
-file(GLOB scripts setup/*.sh)
+file(GLOB scripts CONFIGURE_DEPENDS setup/*.sh)
 install(PROGRAMS ${scripts} DESTINATION ${folder}/setup COMPONENT tools)
 install(FILES prometheus/alerts.yml prometheus/dashboard.json DESTINATION ${folder}/prometheus COMPONENT tools)
 
