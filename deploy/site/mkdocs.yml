@@ -107,4 +107,5 @@ nav:
       - testing.md
       - CONTRIBUTING.md
       - decisions/index.md
+      - source/deploy/setup/index.md
       - source/deploy/site/index.md

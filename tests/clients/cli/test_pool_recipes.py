@@ -152,7 +152,7 @@ class Recipes(ScriptCase):
         self.script("deploy", "echo deployed")
         self.assertEqual(self.shell(freeze).end()[:2], (0, block(PAGE, "Freeze deployments", "reserved").text))
         self.assertSays(self.loquet("run", "deploy/production", "true"), 75, "is reserved by", "until the audit ends")
-        deployment = self.shell(recipes("docs/jobs.md", "Several steps of a CI pipeline")[0])
+        deployment = self.shell(recipes("docs/ci.md", "One step of a CI pipeline")[0])
         self.assertIn("until the audit ends", next(line for line in deployment.stderr if "reserved" in line))
         self.assertEqual(self.shell(thaw).end()[0], 0)
         self.assertEqual(deployment.end()[:2], (0, "deployed\n"))
