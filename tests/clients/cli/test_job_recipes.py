@@ -112,6 +112,16 @@ class Scripts(ScriptCase):
         self.assertEqual(self.shell(FIRST_EXAMPLE).end(), (3, "nightly\n", ""))
         self.assertFalse(self.is_held("nightly"))
 
+    def test_several_jobs_at_once(self):
+        self.script("export.sh", "echo up >>notes; until [ -e done ]; do sleep 0.05; done")
+        jobs, client = [self.shell(lqmanual.block(RUN, "Allow several jobs at once").text) for _ in range(4)], self.connect()
+        self.until(lambda: len(self.noted()) == 3 and client.look(b"exports").waiters == 1, "three jobs run, and one waits")
+        self.shell("touch done").end()
+        self.assertEqual(([job.end()[0] for job in jobs], len(self.noted())), ([0] * 4, 4))
+
+    def test_several_locks(self):
+        self.assertRegex(self.shell(lqmanual.block(RUN, "Hold several locks").text).end()[1], r"^orders: \d+, warehouse: \d+\n$")
+
     def test_longer_leases(self):
         self.script("backup.sh", "loquet who nightly")
         self.assertRegex(self.shell(lqmanual.block(PAGE, "When the only server reboots").text).end()[1], " (9|10) min")
