@@ -24,6 +24,7 @@ func Example() {
 	client, _ := loquet.New(loquet.Config{})
 	client.Acquire(ctx, "deploy")
 	fmt.Println(cleanUp(ctx, client), errors.Is(deploy(ctx, client), loquet.ErrHeld), importBatches(ctx, client))
+	fmt.Println(schedule(ctx, client))
 	fmt.Println(syncFiles(ctx, client))
 	// Output:
 	// cleaning up
@@ -32,6 +33,8 @@ func Example() {
 	// importing batch 1
 	// importing batch 2
 	// <nil> true <nil>
+	// leading
+	// <nil>
 	// %s
 }
 `

@@ -72,6 +72,7 @@ test('the types compile; block.mjs runs compiled, and as it is where Node.js can
 
 for (const [name, output] of Object.entries({
   'orders.mjs': /^working with token \d+\n$/,
+  'scheduler.mjs': /^leading with token \d+\n$/,
   'cleanup.mjs': /^cleaning up\n$/,
   'import.mjs': /^(importing batch \d\n){3}$/,
   'locks.test.mjs': /^(#|ℹ) pass 1$/m,

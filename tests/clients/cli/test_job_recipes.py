@@ -19,6 +19,7 @@ ONE_STEP = lqmanual.block(CI, "One step of a CI pipeline").text
 WORKFLOW = yaml.safe_load(lqmanual.block(CI, "Several steps of a CI pipeline").text)
 ACQUIRE, MIGRATE, DEPLOY, VERIFY, RELEASE = (step["run"] for step in WORKFLOW["jobs"]["deploy"]["steps"] if "run" in step)
 CRON_JOB = lqmanual.block(KUBERNETES, "Create the CronJob", "apiVersion").text
+SEMAPHORE, READ_WRITE = lqmanual.recipes(RUN, "Allow several jobs at once")
 MANIFESTS = lqmanual.ROOT / "deploy/kubernetes"
 INT = signal.SIGINT
 # A job that survives INT and TERM, and stops once the file `stop` exists.
@@ -114,10 +115,15 @@ class Scripts(ScriptCase):
 
     def test_several_jobs_at_once(self):
         self.script("export.sh", "echo up >>notes; until [ -e done ]; do sleep 0.05; done")
-        jobs, client = [self.shell(lqmanual.block(RUN, "Allow several jobs at once").text) for _ in range(4)], self.connect()
+        jobs, client = [self.shell(SEMAPHORE) for _ in range(4)], self.connect()
         self.until(lambda: len(self.noted()) == 3 and client.look(b"exports").waiters == 1, "three jobs run, and one waits")
         self.shell("touch done").end()
         self.assertEqual(([job.end()[0] for job in jobs], len(self.noted())), ([0] * 4, 4))
+
+    def test_several_readers_or_one_writer(self):
+        for name in ("read.sh", "write.sh"):
+            self.script(name, "loquet run --shared catalog true; echo $?")
+        self.assertEqual(self.shell(READ_WRITE).end()[1], "0\n75\n")
 
     def test_several_locks(self):
         self.assertRegex(self.shell(lqmanual.block(RUN, "Hold several locks").text).end()[1], r"^orders: \d+, warehouse: \d+\n$")
