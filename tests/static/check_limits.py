@@ -34,7 +34,7 @@ ROWS = {
     "Keys in one call": "KEYS_MAX",
     "Locks for which the client [notices a forced release at once](elections.md#replace-a-leader)": "EARLY_NOTICES_MAX",
     "Releases that are being retried in the background": "PENDING_RELEASES_MAX",
-    "Acquires with an unknown outcome whose possible lock is being freed in the background": "ABANDONS_MAX",
+    "Locks that are being freed in the background after an unknown outcome": "ABANDONS_MAX",
     "Events queued for a slow hook": "EVENTS_MAX",
 }
 
