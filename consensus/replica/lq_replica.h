@@ -395,7 +395,8 @@ bool lq_replica_want_snapshot(struct lq_replica *replica, uint64_t index,
                               struct lq_snapshot_name *ret_name);
 
 /* Reports a failed backup. The node verifies its snapshot file, and replaces it if it is damaged.
- * An idle node would otherwise hand out the same file for every backup. */
+ * An idle leader would otherwise hand out the same file for every backup. A follower cannot append
+ * entries, so its new snapshot waits for the next one. */
 void lq_replica_backup_failed(struct lq_replica *replica);
 
 /* ---- Status. */

@@ -167,10 +167,12 @@ static void delete_finished(struct lq_disk *disk, struct lq_disk_op *op)
     remove_file(disk, name);
 }
 
-static int open_finished(struct lq_disk *disk, const struct lq_snapshot_name *snapshot)
+/* A read from the start opens the file again, or its deletion would go unnoticed. */
+static int open_finished(struct lq_disk *disk, const struct lq_snapshot_name *snapshot,
+                         uint64_t offset)
 {
     char name[LQ_DATADIR_NAME];
-    if (disk->reading.fd >= 0 && is_same(&disk->reading.name, snapshot)) {
+    if (offset > 0 && disk->reading.fd >= 0 && is_same(&disk->reading.name, snapshot)) {
         return 0;
     }
     lq_file_close(&disk->reading.fd);
@@ -184,7 +186,7 @@ static int open_finished(struct lq_disk *disk, const struct lq_snapshot_name *sn
 static void read_finished(struct lq_disk *disk, struct lq_disk_op *op)
 {
     size_t len = 0;
-    int error = open_finished(disk, &op->effect.snapshot);
+    int error = open_finished(disk, &op->effect.snapshot, op->effect.offset);
     if (error == 0) {
         error = lq_file_read(disk->reading.fd, op->bytes, op->capacity, op->effect.offset, &len);
     }

@@ -225,6 +225,17 @@ LQ_TEST(finished_snapshots_are_read_in_chunks)
     expect_read(6, 0, 3, "the");
 }
 
+LQ_TEST(deleted_snapshot_is_noticed_by_the_next_transfer)
+{
+    write_snapshot_at(5, false, 0, "the fifth");
+    submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_FINISH, 5, false));
+    expect_result(LQ_DISK_SNAPSHOT_FINISHED);
+    expect_read(5, 0, 3, "the");
+    ck_assert_int_eq(unlink(path_of(snapshot_of(5, 1))), 0);
+    expect_read(5, 4, 100, "fifth");
+    expect_read(5, 0, 3, "");
+}
+
 /* After a snapshot file is replaced, reads return the new contents. */
 LQ_TEST(replaced_snapshot_is_reopened)
 {
