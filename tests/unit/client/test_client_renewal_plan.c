@@ -132,11 +132,14 @@ LQ_TEST(the_manual_draws_the_schedule)
 
 LQ_TEST(the_manual_draws_the_schedule_of_the_library)
 {
-    char *at = manual_from(LQ_SOURCE_DIR "/docs/how-locks-work.md", "## In a library", "\nC, ");
+    const char *page = LQ_SOURCE_DIR "/docs/how-locks-work.md";
+    char *at = manual_from(page, "## In a library", "```text");
     struct lq_renewal_plan plan = plan_for(30000);
 
     ck_assert_uint_eq(next_ms(&at), 0);
     ck_assert_uint_eq(next_ms(&at), plan.renew_ms);
+    at = manual_from(page, "\nThe C library", "With a lease of");
+    ck_assert_uint_eq(next_ms(&at), 30000);
     ck_assert_uint_eq(next_ms(&at), lq_renewal_plan_kill_ms(30000, plan.ends_ms));
     ck_assert_uint_eq(next_ms(&at), plan.ends_ms);
 }
