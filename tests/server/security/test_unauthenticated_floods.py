@@ -214,7 +214,9 @@ class Resources(FloodCase):
 class Overload(FloodCase):
     def test_a_lasting_queue_is_logged_once_and_served_newest_first(self):
         server = self.single()
+        server.freeze()  # a connection that is accepted before its ClientHello arrives can be queued behind the next one
         socks = self.flood(server.address, client_hello(), count=ACTIVE_HANDSHAKES)
+        server.thaw()
 
         def unanswered():
             poll = select.poll()
