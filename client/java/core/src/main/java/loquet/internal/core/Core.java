@@ -48,6 +48,8 @@ public final class Core {
     volatile boolean closing;
     /** The failure of the calls that closing ends or refuses. */
     Failure closure = Failure.CLOSED;
+    /** Whether an unexpected error has ended the core, whose state may therefore be inconsistent. */
+    boolean failed;
 
     private long nextId;
 
@@ -107,6 +109,7 @@ public final class Core {
 
     /** Closes the client at once after an unexpected error. {@code why} is the message of all further failures. */
     public void fail(String why) {
+        failed = true;
         closure = Failure.of(Failure.Kind.STOPPED, why);
         abort(why);
     }

@@ -117,10 +117,17 @@ public abstract class Operation<T> {
         failure = cause;
         scheduler.cancel(timer);
         core.operations.remove(this);
-        if (child != null) {
-            child.abandon();
+        try {
+            if (child != null) {
+                child.abandon();
+            }
+            cleanUp();
+        } catch (RuntimeException e) {
+            // The error that made the core fail may have interrupted any step. All calls and locks must end nevertheless.
+            if (!core.failed) {
+                throw e;
+            }
         }
-        cleanUp();
         done = true;
         if (waiter != null) {
             scheduler.post(waiter);

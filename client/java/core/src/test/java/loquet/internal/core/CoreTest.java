@@ -13,6 +13,7 @@ import loquet.KeyState;
 import loquet.internal.core.Failure.Kind;
 import loquet.internal.core.Scene.Sent;
 import loquet.internal.wire.Frame;
+import loquet.internal.wire.Op;
 import loquet.internal.wire.Protocol;
 import loquet.internal.wire.Reason;
 import org.junit.jupiter.api.Test;
@@ -274,5 +275,17 @@ class CoreTest {
         scene.event(watch, 7, -1, 1);
         scene.event(watch, 8, 1, 1);
         assertEquals(List.of("10 false", "-1 false", "1 true"), states.stream().map(each -> each.revision() + " " + each.reset()).toList());
+    }
+
+    @Test
+    void aHalfStartedOperationDoesNotKeepAFailedCoreFromReportingLosses() {
+        scene.hold(30_000, true);
+        IdempotentRequest halfStarted = new IdempotentRequest(core, Op.RENEW, 1, "job", 5);
+        core.operations.add(halfStarted); // Memory ran out before it had its first request.
+        Acquire waiter = acquire(60_000, 30_000);
+        scene.run(() -> core.fail("out of memory"));
+        assertTrue(halfStarted.isDone());
+        assertEquals(Kind.STOPPED, waiter.failure().kind());
+        assertEquals(1, scene.losses.size());
     }
 }
