@@ -122,7 +122,7 @@ class ProcessIT {
         }
     }
 
-    /** Fills the heap until the selector thread has run out of memory, and then frees it. */
+    /** Keeps the heap full until the selector thread has run out of memory, and then frees it. */
     static final class Exhausted {
         private static Object[] ballast;
 
@@ -136,18 +136,19 @@ class ProcessIT {
             Observation observation = client.election("later").observe();
             observation.next();
             Thread.sleep(1); // The first call may allocate.
-            for (int length = 1 << 16; length > 0; length /= 2) {
+            int length = 1 << 16;
+            while (!lock.driver.isStopped()) {
                 try {
-                    while (true) {
-                        Object[] next = new Object[length];
-                        next[0] = ballast;
-                        ballast = next;
-                    }
+                    Object[] next = new Object[length];
+                    next[0] = ballast;
+                    ballast = next;
                 } catch (OutOfMemoryError expected) {
-                    // Smaller arrays may still fit.
+                    // Smaller arrays may still fit, and the JVM may later free enough for a renewal.
+                    Thread.sleep(length == 1 ? 100 : 0);
+                    length = Math.max(length / 2, 1);
                 }
             }
-            Thread.sleep(2000); // A renewal is due within a second.
+            Thread.sleep(500); // The first attempts to end the locks find no memory either.
             ballast = null;
             loss.get(20, TimeUnit.SECONDS);
             System.out.println(waiter.handle((unused, error) -> error.getMessage()).get(20, TimeUnit.SECONDS));
@@ -178,7 +179,9 @@ class ProcessIT {
     @Test
     void runningOutOfMemoryEndsLocksAndCallsButNotTheClient() throws Exception {
         String reason = "the client has ended all its calls and locks after an unexpected error: java.lang.OutOfMemoryError";
-        assertEquals(reason + ": Java heap space\n1\n", run(Support.JAVA, Exhausted.class));
+        // The JDK wraps the error if it occurs while a lambda is being linked.
+        String output = run(Support.JAVA, Exhausted.class).replace("java.lang.InternalError: ", "");
+        assertEquals(reason + ": Java heap space\n1\n", output);
     }
 
     @Test

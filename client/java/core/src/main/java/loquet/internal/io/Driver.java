@@ -188,7 +188,7 @@ public final class Driver implements Executor {
         network.wakeUp();
     }
 
-    boolean isStopped() {
+    public boolean isStopped() {
         return stopped;
     }
 
