@@ -127,6 +127,7 @@ public abstract class Operation<T> {
             if (!core.failed) {
                 throw e;
             }
+            core.config.warnings().accept("a cleanup failed after an unexpected error: ", e.toString());
         }
         done = true;
         if (waiter != null) {

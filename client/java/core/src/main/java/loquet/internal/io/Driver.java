@@ -281,7 +281,7 @@ public final class Driver implements Executor {
             run(network::close);
             workers.close();
             return handOff();
-        } catch (OutOfMemoryError e) {
+        } catch (OutOfMemoryError | InternalError e) { // The JDK wraps the former in the latter while it links a lambda.
             return false;
         }
     }

@@ -58,7 +58,7 @@ final class Workers {
         if (!backlog.isEmpty() && starting.compareAndSet(false, true)) {
             try {
                 executor.execute(this::work);
-            } catch (OutOfMemoryError e) {
+            } catch (OutOfMemoryError | InternalError e) { // The JDK wraps the former in the latter while it links a lambda.
                 starting.set(false);
                 return false;
             }

@@ -287,5 +287,6 @@ class CoreTest {
         assertTrue(halfStarted.isDone());
         assertEquals(Kind.STOPPED, waiter.failure().kind());
         assertEquals(1, scene.losses.size());
+        assertContains("NullPointerException", scene.warnings.toString());
     }
 }
