@@ -129,7 +129,9 @@ class ProcessIT {
         public static void main(String[] arguments) throws Exception {
             Logger.getLogger("").setLevel(Level.OFF);
             LoquetClient client = LoquetClient.create();
-            LoquetLock lock = client.lock("job", LockOptions.defaults().withLease(Duration.ofSeconds(3)));
+            // Renewing this lock needs memory within a second. The next one has a lease that outlasts any garbage collection.
+            LoquetLock renewed = client.lock("renewed", LockOptions.defaults().withLease(Duration.ofSeconds(3)));
+            LoquetLock lock = client.lock("job", LockOptions.defaults().withLease(Duration.ofSeconds(60)));
             CompletableFuture<LockLostException> loss = new CompletableFuture<>();
             lock.onLost(loss::complete);
             CompletableFuture<?> waiter = client.lockAsync("job", LockOptions.defaults().withWait(Duration.ofDays(1)));
@@ -137,7 +139,7 @@ class ProcessIT {
             observation.next();
             Thread.sleep(1); // The first call may allocate.
             int length = 1 << 16;
-            while (!lock.driver.isStopped()) {
+            while (!renewed.driver.isStopped()) {
                 try {
                     Object[] next = new Object[length];
                     next[0] = ballast;
