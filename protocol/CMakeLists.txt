@@ -11,7 +11,7 @@ if(LOQUET_PROGRAMS)
 endif()
 
 set(common base/lq_buffer.c base/lq_check.c base/lq_heap.c base/lq_lease_clock.c base/lq_libc.c base/lq_mem.c lq_frame.c
-    lq_key.c lq_pool_digest.c)
+    lq_key.c lq_pool_digest.c lq_run_step.c)
 
 add_library(lq_protocol STATIC
     ${common} lq_command.c lq_entry.c lq_entry_decode.c lq_entry_header.c lq_feature_level.c lq_holder_name.c

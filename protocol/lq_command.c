@@ -1,8 +1,9 @@
-/* Validates the pool of a command that comes from a client, an operator or a peer. */
+/* Validates the pool or the run of a command that comes from a client, an operator or a peer. */
 #include "lq_command.h"
 
 #include "lq_limits.h"
 #include "lq_pool_digest.h"
+#include "lq_run_step.h"
 
 static bool has_valid_list(const struct lq_command *command)
 {
@@ -44,4 +45,10 @@ bool lq_command_is_valid_reservation(const struct lq_command *command)
     }
     return is_reserve && item.len > 0 && command->index < command->limit &&
            has_valid_list(command) && is_item_of_slot(command);
+}
+
+bool lq_command_is_valid_run(const struct lq_command *command)
+{
+    return command->wall_ms <= LQ_RUN_TIME_MAX_MS &&
+           lq_run_step_is_valid(command->value, command->value_len, command->key, command->key_len);
 }

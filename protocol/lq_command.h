@@ -63,6 +63,7 @@ enum lq_command_type {
     /* An operator reserves a key, or the item in `value`, or lifts that reservation. */
     LQ_COMMAND_RESERVE = 16,
     LQ_COMMAND_UNRESERVE = 17,
+    LQ_COMMAND_RUN = 18, /* reads or changes the record of a key's latest run */
 };
 
 /* Actions of a QUARANTINE command. During a quarantine, no lock is granted. The numeric values are
@@ -87,7 +88,8 @@ struct lq_command {
     bool has_list;      /* ACQUIRE with a pool: the client has sent `list`, or would if asked */
     uint16_t list_len;  /* length of `list`, at most LQ_LIST_BYTES_MAX; 0 if there is none */
     uint16_t key_len;   /* 1 to LQ_KEY_MAX; CANCEL, SUSPEND, QUARANTINE and ORIGIN_* have no key */
-    uint16_t limit;     /* ACQUIRE: maximum number of holders, including this one; 1 to 65535 */
+    /* 1 to 65535. ACQUIRE: maximum number of holders, including this one. RUN: of records. */
+    uint16_t limit;
     uint16_t index;     /* WHO: index of the holder; 0 is the oldest */
     uint16_t value_len; /* length of `value`, at most LQ_VALUE_MAX; 0 if there is none */
     /* ACQUIRE: how long to wait; 0 means do not queue. The submitting node enforces this timeout,
@@ -99,12 +101,12 @@ struct lq_command {
     struct lq_origin_id origin; /* the submitting node; unused in EXPIRE, ADMIT and QUARANTINE */
     uint64_t seq;    /* sequence number; the submitting node numbers its commands consecutively */
     uint64_t owner;  /* ACQUIRE: the client's correlation id */
-    uint64_t token;  /* the lock's token in RELEASE, renewals, EXPIRE and FORCE_RELEASE */
+    uint64_t token;  /* the lock's token in RELEASE, renewals, EXPIRE, FORCE_RELEASE and RUN */
     uint64_t target; /* CANCEL, SUSPEND: `seq` of the acquire to cancel */
     /* ACQUIRE with a claim: the digest of its pool (lq_slot.h), or 0. RESERVE of an item: the same, if
      * the operator gave the pool. `limit` is then its size, and `index` the item's slot. */
     uint64_t pool;
-    uint64_t wall_ms;      /* RESERVE: Unix time on the submitting node */
+    uint64_t wall_ms;      /* RESERVE, RUN: Unix time on the submitting node */
     struct lq_claim claim; /* ABANDON; optional in ACQUIRE */
     const uint8_t *key;    /* not owned */
     /* ACQUIRE, RELEASE, renewals, FORCE_RELEASE, ABANDON, RESERVE, UNRESERVE: the client's name
@@ -113,7 +115,8 @@ struct lq_command {
     /* FORCE_RELEASE, RESERVE: the operator's explanation, which RESERVE requires; not owned */
     const uint8_t *reason;
     /* ACQUIRE: arbitrary bytes that stay with the grant. RESERVE, UNRESERVE: a valid item, or for a
-     * pool without items the slot in decimal; none for the whole key. Not owned. */
+     * pool without items the slot in decimal; none for the whole key. RUN: a step
+     * (lq_run_step.h). Not owned. */
     const uint8_t *value;
     const uint8_t *list; /* optional with `pool`: its items (lq_pool_list_is_valid); not owned */
 };
@@ -124,8 +127,7 @@ static inline bool lq_command_is_from_origin(uint8_t type)
 {
     return (type >= LQ_COMMAND_ACQUIRE && type <= LQ_COMMAND_CANCEL) ||
            type == LQ_COMMAND_FORCE_RELEASE || type == LQ_COMMAND_WHO ||
-           type == LQ_COMMAND_EXTEND_ONLY ||
-           (type >= LQ_COMMAND_ABANDON && type <= LQ_COMMAND_UNRESERVE);
+           type == LQ_COMMAND_EXTEND_ONLY || (type >= LQ_COMMAND_ABANDON && type <= LQ_COMMAND_RUN);
 }
 
 /* Returns how many holders an ACQUIRE counts as. */
@@ -139,6 +141,9 @@ static inline uint8_t lq_command_count(const struct lq_command *command)
  * that of its slot. */
 bool lq_command_is_valid_pool_acquire(const struct lq_command *command);
 bool lq_command_is_valid_reservation(const struct lq_command *command);
+
+/* Checks the step, the key and the clock of an untrusted RUN. */
+bool lq_command_is_valid_run(const struct lq_command *command);
 
 static inline bool lq_command_is_reservation(uint8_t type)
 {

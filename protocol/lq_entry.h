@@ -22,6 +22,7 @@
  *               RESERVE                     wall_ms u64, digest u64, limit u16, index u16, list,
  *                                           name, reason, item, key
  *               UNRESERVE                   name, item, key
+ *               RUN                         wall_ms u64, limit u16, token u64, value, key
  *             or, with bit 7 of the type set, in its long form:
  *               ACQUIRE                     wait_ms u32, lease_ms u32, limit u16, owner u64,
  *                                           name, key
@@ -53,7 +54,8 @@
  * only if the short form cannot represent it. EXTEND_ONLY, QUARANTINE, values and version 3 require
  * feature level 3. Version 3 is written only if the leader has a lock quota. Its trailer has only
  * the overrides of the identities that acquire a lock in the entry. Claims, pools, ABANDON, SUSPEND
- * and CONFIRM require feature level 4. Counts, lists, RESERVE and UNRESERVE require feature level 5.
+ * and CONFIRM require feature level 4. Counts, lists, RESERVE and UNRESERVE require feature level 5,
+ * and RUN requires level 6.
  *
  * An origin segment (kind 1) holds the commands of one origin, numbered consecutively from
  * first_seq. The origin encodes the segment and sends it to the leader, which copies it into the

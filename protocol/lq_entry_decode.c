@@ -127,7 +127,7 @@ static void read_action(struct lq_reader *reader, struct lq_command *command)
     }
 }
 
-/* Reads a field that feature level 5 added. has_valid_pool checks these fields together. */
+/* Reads a field that feature level 5 added. has_valid_parts checks these fields together. */
 static void read_pool_field(struct lq_reader *reader, char field, struct lq_command *command)
 {
     uint8_t has_list;
@@ -158,8 +158,11 @@ static void read_pool_field(struct lq_reader *reader, char field, struct lq_comm
     }
 }
 
-static bool has_valid_pool(uint8_t type, const struct lq_command *command)
+static bool has_valid_parts(uint8_t type, const struct lq_command *command)
 {
+    if (type == LQ_COMMAND_RUN) {
+        return lq_command_is_valid_run(command);
+    }
     if (is_counted_form(type)) {
         return needs_counted_form(command) && lq_command_is_valid_pool_acquire(command);
     }
@@ -254,7 +257,8 @@ static bool read_command_as(uint8_t type, struct lq_commands *commands, struct l
             read_field(&reader, fields[i], command);
         }
     }
-    if (reader.failed || (is_long && !needs_long_form(command)) || !has_valid_pool(type, command)) {
+    if (reader.failed || (is_long && !needs_long_form(command)) ||
+        !has_valid_parts(type, command)) {
         /* Also reject a long form where the short form would do, so that each command has exactly
          * one valid encoding. */
         return false;

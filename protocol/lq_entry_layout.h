@@ -56,6 +56,8 @@ static inline const char *fields_of(uint8_t type)
         return "TPxBnrIk";
     case LQ_COMMAND_UNRESERVE:
         return "nIk";
+    case LQ_COMMAND_RUN:
+        return "Tmtvk";
     }
     return NULL;
 }
@@ -158,6 +160,9 @@ static inline uint8_t plain_type_of(uint8_t type)
 static inline uint8_t level_of(uint8_t type)
 {
     uint8_t plain = plain_type_of(type);
+    if (plain >= LQ_COMMAND_RUN) {
+        return LQ_LEVEL_RUNS;
+    }
     if (plain >= LQ_COMMAND_RESERVE || is_counted_form(type)) {
         return LQ_LEVEL_LISTS;
     }

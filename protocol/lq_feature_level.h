@@ -51,6 +51,8 @@
 #define LQ_LEVEL_LISTS        5 /* lists of items, pools of different sizes on one key, counts */
 #define LQ_LEVEL_RESERVATIONS 5 /* reserved keys and items */
 
+#define LQ_LEVEL_RUNS 6 /* the record of each key's latest run */
+
 /* A node has these features if it supports the level, even while a lower one is active. */
 #define LQ_LEVEL_HELLO_V2         2 /* the HELLO that lists earlier boots */
 #define LQ_LEVEL_ACTIVE_BOOTS     3 /* it records which boots may be in a log (lq_boot_history.h) */
@@ -62,7 +64,7 @@
 #define LQ_LEVEL_REPORTS          4 /* REPORT messages */
 
 /* The highest feature level that this build supports. */
-#define LQ_LEVEL_MAX 5
+#define LQ_LEVEL_MAX 6
 
 /* The highest valid `time_ms` of a level entry. */
 #define LQ_LEVEL_TIME_MAX_MS (UINT64_MAX / 2)

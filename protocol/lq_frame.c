@@ -58,6 +58,7 @@ static const struct layout requests[] = {
     {LQ_OP_CHECK, 17, BODY_KEY, "to"},
     {LQ_OP_POOL, 53, BODY_LIST_VALUE_KEY, "WLmoCpkKBV"},
     {LQ_OP_DETAILS, 4, BODY_KEY, "Dx"},
+    {LQ_OP_RUN, 19, BODY_VALUE_KEY, "toV"},
 };
 
 static const struct layout responses[] = {
@@ -81,6 +82,7 @@ static const struct layout responses[] = {
     {LQ_OP_POOL, 19, BODY_SLOTS_KEY, "toB"},
     {LQ_OP_MISMATCH, 11, BODY_TEXT_KEY, "oB"},
     {LQ_OP_DETAILS, 29, BODY_DETAILS_KEY, "xhmqdLRneB"},
+    {LQ_OP_RUN, 20, BODY_NAMED_VALUE_KEY, "oinV"},
 };
 
 /* The frame layouts of one direction: requests or responses. */
@@ -94,7 +96,7 @@ static const struct grammar response_grammar = {responses, sizeof responses / si
 
 static const struct layout *find(const struct grammar *grammar, uint8_t op)
 {
-#pragma GCC unroll 20
+#pragma GCC unroll 21
     for (size_t i = 0; i < grammar->n; i++) {
         if (grammar->layouts[i].op == op) {
             return &grammar->layouts[i];
@@ -427,7 +429,7 @@ const char *lq_wire_error_text(uint8_t code)
         return "no error";
     case LQ_WIRE_UNKNOWN_OP:
         return "unknown opcode: a request must start with A, R, K, C, P, I, S, L, W, X, V, O, U, "
-               "Q, Z, H, J or Y";
+               "Q, Z, H, J, Y or r";
     case LQ_WIRE_EMPTY_KEY:
         return "empty key: a key must have 1 to 1024 bytes";
     case LQ_WIRE_KEY_TOO_LONG:

@@ -60,6 +60,9 @@ enum lq_op {
     LQ_OP_MISMATCH =
         'M',             /* response to POOL: not granted, the key has a pool that does not agree */
     LQ_OP_DETAILS = 'Y', /* request and response: like WHO, with items and reservations */
+    /* Request and response: reads or changes the record of a key's latest run. lq_run_step.h
+     * describes their values. */
+    LQ_OP_RUN = 'r',
 };
 
 /* Returns true if a response with this opcode grants an acquire. */
@@ -189,21 +192,23 @@ struct lq_frame {
     uint32_t lease_ms;
     struct lq_claim claim; /* CLAIM and ABANDON requests */
     uint64_t held_ms;      /* WHO response: time since the grant, or LQ_HELD_UNKNOWN */
-    /* ACQUIRE, SHARE, TIMEOUT, BUSY, CANCEL, ABANDON, SLOT, CHECK, POOL, MISMATCH: the correlation id.
-     * PING: the nonce. WATCH, UNWATCH: the watch's id. FAILED: the owner, token or id of the failed request.
+    /* ACQUIRE, SHARE, TIMEOUT, BUSY, CANCEL, ABANDON, SLOT, CHECK, POOL, MISMATCH, RUN: the correlation
+     * id. PING: the nonce. WATCH, UNWATCH: the watch's id. FAILED: the owner, token or id of the failed request.
      * INSTANCE: the instance id, or 0 if there is none. */
     uint64_t owner;
-    /* The fencing token, in RELEASE, NOT_HELD, RENEW, EXTEND, EXTEND_ONLY, the CHECK request and grants.
+    /* The fencing token, in RELEASE, NOT_HELD, RENEW, EXTEND, EXTEND_ONLY, the CHECK and RUN
+     * requests, and grants.
      */
     uint64_t token;
-    uint64_t instance; /* WATCH response: the history in which `revision` is a position */
+    /* WATCH and RUN responses: the server's history, in which `revision` is a position. */
+    uint64_t instance;
     uint64_t revision; /* WATCH response */
     uint64_t pool;     /* CLAIM: the digest of the pool, or 0 */
-    /* WHO and WATCH responses: the holder's name (lq_holder_name.h); not owned. */
+    /* WHO, WATCH and RUN responses: the holder's name (lq_holder_name.h); not owned. */
     const uint8_t *name;
     /* The decoder checks only the lengths of the following parts. None is owned. */
     union {
-        const uint8_t *value;  /* VALUE request and WATCH response */
+        const uint8_t *value;  /* VALUE request, WATCH response and RUN */
         const uint8_t *reason; /* DETAILS response: why the key or item is reserved */
     };
     union {

@@ -19,7 +19,7 @@
 
 /* The highest enum lq_outcome_kind that an OUTCOMES or an OUTCOMES_2 message may carry. */
 #define OUTCOME_KIND_LAST   15
-#define OUTCOME_2_KIND_LAST 24
+#define OUTCOME_2_KIND_LAST 25
 
 #define NUMBERS_MAX 6
 #define FLAGS_MAX   3

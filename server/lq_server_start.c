@@ -128,6 +128,12 @@ static struct lq_backend *new_local(struct lq_server *server, const struct lq_co
 
 /* Creates the backend, standalone or replicated, and the hub. Logs an error and returns false on
  * failure. */
+static uint64_t wall_ms(void *context)
+{
+    (void)context;
+    return lq_clock_wall_us() / 1000;
+}
+
 static bool make_core(struct lq_server *server, const struct lq_config *config)
 {
     struct lq_hub_options hub = {.requests_max = config->max_requests,
@@ -138,6 +144,7 @@ static bool make_core(struct lq_server *server, const struct lq_config *config)
                                  .unread_total_max = config->max_unread_total_bytes,
                                  .unread_timeout_ms = config->unread_timeout_s * 1000,
                                  .name = config->name,
+                                 .wall_ms = wall_ms,
                                  .on_bad_frame = lq_log_rate_limit_bad_frame,
                                  .context = &server->notices,
                                  .on_denied = lq_client_conn_denied,

@@ -127,6 +127,10 @@ static void on_outcome(struct lq_local *local, const struct lq_outcome *outcome,
     case LQ_OUTCOME_RESERVATION:
         answer_with_cause(local, submitted, LQ_ANSWER_RESERVATION, outcome);
         break;
+    case LQ_OUTCOME_RUN:
+        lq_request_fill_run(submitted, local->table, outcome);
+        lq_local_answer(local, submitted, LQ_ANSWER_FOUND, 0);
+        break;
     case LQ_OUTCOME_RELEASED:
         lq_local_answer(local, submitted, LQ_ANSWER_RELEASED, 0);
         break;

@@ -71,7 +71,7 @@ void lq_local_hold_back(struct lq_local *local, struct lq_request *request)
 bool lq_local_must_refuse(const struct lq_local *local, const struct lq_request *request)
 {
     bool may_hold = request->token != 0 && local->backend.now_ms < local->quarantine_end_ms;
-    return request->op == LQ_OP_WHO ||
+    return request->op == LQ_OP_WHO || request->op == LQ_OP_RUN ||
            (request->op == LQ_OP_RENEW && may_hold && !request->has_invalid_lease &&
             lq_request_supports_failed(request));
 }

@@ -7,6 +7,7 @@
 #include "lq_feature_level.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
+#include "lq_run_step.h"
 #include "lq_session_hub_impl.h"
 
 #include <string.h>
@@ -49,6 +50,8 @@ static bool is_in_range(const struct lq_frame *frame)
         return frame->index <= LQ_HOLDER_INDEX_MAX && frame->kind <= LQ_DETAILS_RESERVATION;
     case LQ_OP_WATCH:
         return frame->mode <= LQ_WATCH_ONCE;
+    case LQ_OP_RUN:
+        return lq_run_step_is_valid(frame->value, frame->value_len, frame->key, frame->key_len);
     default:
         return true;
     }
@@ -108,6 +111,10 @@ struct lq_request *lq_request_new(struct lq_hub *hub, const struct lq_frame *fra
                                    .pool = frame->pool,
                                    .claim = frame->claim,
                                    .caller = lq_caller_hold(caller)};
+    if (frame->op == LQ_OP_RUN) {
+        request->wall_ms =
+            lq_earlier(hub->options.wall_ms(hub->options.context), LQ_RUN_TIME_MAX_MS);
+    }
     lq_deadline_init(&request->wait);
     lq_list_init(&request->in_session);
     lq_list_init(&request->same_owner);
@@ -229,8 +236,23 @@ static uint8_t command_type(const struct lq_request *request)
     }
 }
 
+static struct lq_command run_command(const struct lq_request *request)
+{
+    return (struct lq_command){.type = LQ_COMMAND_RUN,
+                               .wall_ms = request->wall_ms,
+                               .limit = LQ_RUNS_MAX,
+                               .token = request->token,
+                               .value_len = request->value_len,
+                               .value = request->key + request->key_len,
+                               .key_len = request->key_len,
+                               .key = request->key};
+}
+
 struct lq_command lq_request_command(const struct lq_request *request)
 {
+    if (request->op == LQ_OP_RUN) {
+        return run_command(request);
+    }
     const struct lq_caller *caller = request->op == LQ_OP_WHO ? NULL : request->caller;
     const struct lq_operator_request *operation =
         request->op == LQ_REQUEST_UNRESERVE ? NULL : request->operation;

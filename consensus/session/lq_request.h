@@ -56,7 +56,10 @@ struct lq_request {
     bool wants_reservation; /* DETAILS: `index` selects a reservation */
     uint64_t owner;
     uint64_t token;
-    uint64_t pool;
+    union {
+        uint64_t pool;
+        uint64_t wall_ms; /* RUN: Unix time at which this server received it */
+    };
     struct lq_claim claim;
 
     /* ---- Owned by the hub, which manages all client sessions. */
@@ -104,7 +107,7 @@ struct lq_request {
     bool is_followed;
     /* A request has at most one of these at a time. It is freed with the request. */
     union {
-        struct lq_who_result *found; /* the result of a WHO query */
+        struct lq_who_result *found; /* the result of a WHO query or a RUN */
         uint8_t *list;               /* the items of the pool, until the lock table has seen them */
         char *mismatch;              /* why the pool was refused */
         void *attachment;
@@ -175,6 +178,10 @@ struct lq_command lq_request_cancel_command(const struct lq_request *request);
 /* Fills `request->found` for a WHO query. Call right after its command has been applied with
  * LQ_OUTCOME_WHO, before any other command. */
 void lq_request_fill_holder(struct lq_request *request, const struct lq_table *table);
+
+/* Like lq_request_fill_holder, for LQ_OUTCOME_RUN. */
+void lq_request_fill_run(struct lq_request *request, const struct lq_table *table,
+                         const struct lq_outcome *outcome);
 
 /* Frees the request's list, if it has one. Call it when its acquire has been queued. */
 void lq_request_drop_list(struct lq_request *request);

@@ -98,7 +98,8 @@ static uint8_t answer_op(enum lq_answer_kind kind)
  * quarantine is reported as LQ_REASON_NO_LEADER. */
 static enum lq_wire_reason reason_of(const struct lq_request *request, enum lq_answer_kind kind)
 {
-    bool supports_quarantine = request->op == LQ_OP_WHO || request->session->supports_level_3;
+    bool supports_quarantine =
+        request->op == LQ_OP_WHO || request->op == LQ_OP_RUN || request->session->supports_level_3;
     return kind == LQ_ANSWER_SUPERSEDED                           ? LQ_REASON_SUPERSEDED
            : kind == LQ_ANSWER_TOO_LONG                           ? LQ_REASON_RANGE
            : kind == LQ_ANSWER_QUARANTINED && supports_quarantine ? LQ_REASON_QUARANTINE

@@ -1,13 +1,15 @@
-/* Holder queries (WHO and DETAILS) and token checks. The result is copied from the lock table when the
- * query's command is applied, and sent when the hub takes the answer. */
+/* Holder queries (WHO and DETAILS), token checks and runs. The result is copied from the lock table when
+ * the request's command is applied, and sent when the hub takes the answer. */
 #include "lq_request.h"
 
 #include "lq_holder_name.h"
 #include "lq_pool_digest.h"
 #include "lq_session_hub_impl.h"
 #include "lq_table_pools.h"
+#include "lq_table_runs.h"
 
 #include <stdio.h>
+#include <string.h>
 
 /* A reserved item takes at most this much of the name that describes it, to leave room for the reason.
  */
@@ -194,6 +196,27 @@ void lq_request_fill_holder(struct lq_request *request, const struct lq_table *t
     }
 }
 
+void lq_request_fill_run(struct lq_request *request, const struct lq_table *table,
+                         const struct lq_outcome *outcome)
+{
+    static const struct lq_run_record none;
+    const struct lq_run_record *record = lq_table_run(table, request->key, request->key_len);
+    struct lq_who_result *found;
+    record = record != NULL ? record : &none;
+    found = lq_malloc(sizeof *found + LQ_RUN_ANSWER_BYTES + record->name_len);
+    lq_run_answer_encode(&(struct lq_run_answer){.verdict = (uint8_t)outcome->cause,
+                                                 .wall_ms = request->wall_ms,
+                                                 .run = record->run},
+                         found->bytes);
+    found->frame = (struct lq_frame){
+        .owner = request->owner,
+        .value = found->bytes,
+        .value_len = LQ_RUN_ANSWER_BYTES,
+        .name = memcpy(found->bytes + LQ_RUN_ANSWER_BYTES, record->name, record->name_len),
+        .name_len = record->name_len};
+    request->found = found;
+}
+
 /* ---- Responding. */
 
 void lq_request_put_found(const struct lq_request *request)
@@ -203,6 +226,10 @@ void lq_request_put_found(const struct lq_request *request)
     frame.op = request->frame_op;
     frame.key = request->key;
     frame.key_len = request->key_len;
+    if (frame.op == LQ_OP_RUN) {
+        const struct lq_backend *backend = request->session->hub->backend;
+        frame.instance = backend->ops->applied(backend).instance;
+    }
     if (!request->session->supports_level_3) {
         frame.name_len = (uint8_t)lq_name_len_without_address(frame.name, frame.name_len);
     }

@@ -32,6 +32,7 @@ struct lq_hub_options {
     /* Optional callback for a session that is closed because of a malformed frame. `caller` may be
      * NULL; `error` is the code of the ERROR frame. */
     void (*on_bad_frame)(void *context, const struct lq_caller *caller, uint8_t error);
+    uint64_t (*wall_ms)(void *context); /* returns the Unix time, for RUN requests */
     void *context;
     /* Optional callback for a request that the ACL denies. `link` is the pointer that was passed to
      * lq_session_new. */

@@ -194,6 +194,8 @@ static inline uint8_t lq_op_level(uint8_t op)
     case LQ_OP_POOL:
     case LQ_OP_DETAILS:
         return LQ_LEVEL_LISTS;
+    case LQ_OP_RUN:
+        return LQ_LEVEL_RUNS;
     default:
         return LQ_LEVEL_BASE;
     }

@@ -135,6 +135,7 @@ static uint64_t request_id(const struct lq_frame *frame)
     case LQ_OP_ABANDON:
     case LQ_OP_WATCH:
     case LQ_OP_CHECK:
+    case LQ_OP_RUN:
         return frame->owner;
     case LQ_OP_WHO:
     case LQ_OP_DETAILS:

@@ -27,6 +27,7 @@ enum domain {
     DOMAIN_RECORD = 7,
     DOMAIN_LIST = 8,
     DOMAIN_RESERVATION = 9,
+    DOMAIN_RUN = 10,
 };
 
 #define FIELDS_MAX 128
@@ -212,6 +213,18 @@ uint64_t lq_digest_reservation(const struct lq_reservation *reservation)
     return end(bytes, &writer);
 }
 
+uint64_t lq_digest_run(const struct lq_run_record *record)
+{
+    uint8_t bytes[FIELDS_MAX];
+    struct lq_writer writer = begin(bytes, DOMAIN_RUN);
+    lq_write_u64(&writer, lq_digest_bytes(record->key, record->key_len));
+    lq_write_u64(&writer, lq_digest_bytes(record->name, record->name_len));
+    lq_write_u64(&writer, record->token);
+    lq_write_u64(&writer, record->began_ms);
+    lq_run_summary_write(&writer, &record->run);
+    return end(bytes, &writer);
+}
+
 uint64_t lq_digest_revocations(const struct lq_revocations *set)
 {
     struct lq_buffer bytes = {0};
@@ -283,7 +296,7 @@ uint64_t lq_table_digest(const struct lq_table *table)
     return table->is_standalone
                ? lq_table_digest_recomputed(table)
                : finish(table, table->digest + table->records.digest + table->revocations_digest +
-                                   table->pools_digest);
+                                   table->pools_digest + table->runs.digest);
 }
 
 /* Accumulator for recomputing the digest from the whole state. */
@@ -330,6 +343,9 @@ uint64_t lq_table_digest_recomputed(const struct lq_table *table)
     for (const struct lq_reservation *at = lq_table_next_reservation(table, NULL); at != NULL;
          at = lq_table_next_reservation(table, at)) {
         sum.digest += lq_digest_reservation(at);
+    }
+    for (size_t i = 0; i < table->runs.n; i++) {
+        sum.digest += lq_digest_run(table->runs.items[i]);
     }
     return finish(table, sum.digest);
 }

@@ -62,7 +62,12 @@
  *   pools        lists u16 | reservations u16
  *   list         key | size u16 | last_size u16 | items, each with an LF    next to be forgotten first
  *   reservation  key | name | reason | item | since_ms u64 | wall_ms u64       oldest first
- *                | digest u64 | size u16 | slot u16 */
+ *                | digest u64 | size u16 | slot u16
+ *
+ * From level 6 on, the records of runs follow the reservations. lq_run_step.h describes the summary:
+ *
+ *   runs   records u16
+ *   run    key: len u16, bytes | name: len u8, bytes | token u64 | began_ms u64 | summary   by key */
 #ifndef LQ_SNAPSHOT_H
 #define LQ_SNAPSHOT_H
 

@@ -183,6 +183,9 @@ void lq_snapshot_encode_start(const struct lq_table *table, struct lq_buffer *ou
     if (table->level >= LQ_LEVEL_LISTS) {
         lq_snapshot_encode_pools(table, out);
     }
+    if (table->level >= LQ_LEVEL_RUNS) {
+        lq_snapshot_encode_runs(table, out);
+    }
 }
 
 void lq_snapshot_encode_lock(const struct lq_table *table, uint8_t level,

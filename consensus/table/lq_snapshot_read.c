@@ -428,6 +428,18 @@ static bool read_pools(struct restore *restore)
     return true;
 }
 
+static bool read_runs(struct restore *restore)
+{
+    want(restore, PART_MAX);
+    for (uint16_t n = lq_read_u16(&restore->reader); n > 0; n--) {
+        want(restore, PART_MAX);
+        if (!lq_snapshot_read_run(restore->table, &restore->reader)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool read_parts(struct restore *restore)
 {
     struct lq_reader *reader = &restore->reader;
@@ -459,6 +471,9 @@ static bool read_parts(struct restore *restore)
         return false;
     }
     if (restore->table->level >= LQ_LEVEL_LISTS && !read_pools(restore)) {
+        return false;
+    }
+    if (restore->table->level >= LQ_LEVEL_RUNS && !read_runs(restore)) {
         return false;
     }
     if (header.n_locks > restore->stream.len / LQ_SNAPSHOT_LOCK) {

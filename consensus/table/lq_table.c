@@ -1,5 +1,5 @@
 /* Applies commands to the lock table, with one function per command (see also
- * lq_acquire.c, lq_claims.c and lq_reservations.c). The functions mirror the
+ * lq_acquire.c, lq_claims.c, lq_reservations.c and lq_runs.c). The functions mirror the
  * outcome tables in docs/protocol.md. */
 #include "lq_table.h"
 
@@ -223,13 +223,14 @@ static void admit(struct lq_apply *apply)
     }
 }
 
-/* Returns true if the quarantine blocks the command. Renewals and queries are blocked as well as
- * acquires, because a lock in a restored table may have changed hands since the backup. */
+/* Returns true if the quarantine blocks the command. Renewals, queries and runs are blocked as well
+ * as acquires, because a lock in a restored table may have changed hands since the backup. */
 static bool is_quarantined(const struct lq_apply *apply)
 {
     uint8_t type = apply->command->type;
     return apply->table->instance.is_quarantined &&
-           (type == LQ_COMMAND_ACQUIRE || type == LQ_COMMAND_WHO || lq_command_is_renewal(type));
+           (type == LQ_COMMAND_ACQUIRE || type == LQ_COMMAND_WHO || type == LQ_COMMAND_RUN ||
+            lq_command_is_renewal(type));
 }
 
 /* Applies a client's command exactly once, in the order in which the submitting node numbered it.
@@ -273,6 +274,9 @@ static void apply_from_origin(struct lq_apply *apply)
     case LQ_COMMAND_UNRESERVE:
         lq_unreserve(apply);
         break;
+    case LQ_COMMAND_RUN:
+        lq_runs_apply(apply);
+        break;
     case LQ_COMMAND_WHO:
         lq_apply_emit(apply, LQ_OUTCOME_WHO);
         break;
@@ -315,6 +319,9 @@ static bool is_well_formed(const struct lq_command *command, uint8_t level)
     case LQ_COMMAND_RESERVE:
     case LQ_COMMAND_UNRESERVE:
         return has_key && is_well_formed_reservation(command, level);
+    case LQ_COMMAND_RUN:
+        return has_key && level >= LQ_LEVEL_RUNS && command->limit >= 1 &&
+               lq_command_is_valid_run(command);
     case LQ_COMMAND_RENEW:
     case LQ_COMMAND_EXTEND_ONLY:
     case LQ_COMMAND_CONFIRM:
@@ -365,6 +372,7 @@ void lq_table_apply_hashed(struct lq_table *table, const struct lq_command *comm
     case LQ_COMMAND_ABANDON:
     case LQ_COMMAND_RESERVE:
     case LQ_COMMAND_UNRESERVE:
+    case LQ_COMMAND_RUN:
         apply_from_origin(&apply);
         break;
     case LQ_COMMAND_ADMIT:

@@ -7,6 +7,7 @@
  * - the held keys, each with its grants and a FIFO queue of waiters;
  * - the records of recent claims (lq_claims.h);
  * - the lists of pools and the reservations (lq_table_pools.h);
+ * - the record of each key's latest run (lq_table_runs.h);
  * - the revocations (lq_revocation.h), which the table only stores;
  * - the last fencing token and the cluster time;
  * - for each node, the latest incarnation that was allowed to submit commands (its "origin").
@@ -108,7 +109,7 @@ enum lq_outcome_kind {
      * The outcome's fields are set as for RENEWED. */
     LQ_OUTCOME_UNCHANGED = 19,
     /* The command was refused because the table is quarantined. This applies to ACQUIRE (even if
-     * already queued), RENEW, EXTEND_ONLY and WHO (a holder query). */
+     * already queued), RENEW, EXTEND_ONLY, WHO (a holder query) and RUN. */
     LQ_OUTCOME_QUARANTINED = 20,
     /* ACQUIRE: no effect, because its claim already had this attempt or a later one; or it was
      * queued, and a later attempt or an ABANDON removed it. */
@@ -118,6 +119,9 @@ enum lq_outcome_kind {
      * its number, and `lease_ms` its index among the grant's slots, from 1. */
     LQ_OUTCOME_SLOT = 23,
     LQ_OUTCOME_RESERVATION = 24, /* RESERVE, UNRESERVE: `cause` is an enum lq_reservation_result */
+    /* RUN: `cause` is an enum lq_run_verdict. Read the record with lq_table_run before the next
+     * command. */
+    LQ_OUTCOME_RUN = 25,
 };
 
 /* A result of applying a command. `origin` and `seq` identify the command that the outcome responds

@@ -64,6 +64,7 @@ static void free_remainder(struct lq_table *table)
     }
     lq_claims_done(table);
     lq_pool_states_done(table);
+    lq_run_records_done(&table->runs);
     lq_names_done(&table->names);
     lq_map_done(&table->waiters);
     lq_map_done(&table->by_token);

@@ -480,6 +480,7 @@ uint64_t lq_digest_grant(const struct lq_table *table, const struct lq_grant *gr
 uint64_t lq_digest_shared_lock(const struct lq_lock *lock);
 uint64_t lq_digest_waiter(const struct lq_table *table, const struct lq_waiter *waiter);
 uint64_t lq_digest_record(const struct lq_claim_record *record);
+uint64_t lq_digest_run(const struct lq_run_record *record);
 uint64_t lq_digest_revocations(const struct lq_revocations *set); /* 0 if it is empty */
 
 /* Returns a hash of `bytes` that is the same on every replica, unlike lq_key_hash. */
@@ -506,6 +507,11 @@ static inline void lq_digest_waiter_remove(struct lq_table *table, const struct 
 {
     table->digest -= table->is_standalone ? 0 : lq_digest_waiter(table, waiter);
 }
+
+/* ---- lq_runs.c */
+
+/* Applies a RUN command. */
+void lq_runs_apply(struct lq_apply *apply);
 
 /* ---- lq_cluster_instance.c */
 

@@ -15,6 +15,7 @@
 #include "lq_identity_usage_impl.h"
 #include "lq_list.h"
 #include "lq_map.h"
+#include "lq_run_records.h"
 #include "lq_table.h"
 #include "lq_table_pools.h"
 #include "lq_tree.h"
@@ -255,6 +256,7 @@ struct lq_table {
     uint64_t state_bytes;
     uint64_t n_ended; /* number of ended shared holders that await removal */
     struct lq_instance instance;
+    struct lq_run_records runs;
     struct lq_revocations revocations;
     uint64_t revocations_digest; /* see lq_digest_revocations */
     uint8_t *former_members;     /* owned storage for instance.former_members */

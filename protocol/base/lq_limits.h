@@ -40,6 +40,19 @@
 #define LQ_LISTS_BYTES_MAX  (8 << 20)
 #define LQ_RESERVATIONS_MAX 1000 /* as many as a holder query can index */
 
+/* Maximum number of keys with the record of a run. The records do not count toward max_state_bytes, and
+ * a snapshot copies them at once. A node writes this limit into each RUN command, so it can change
+ * without a new feature level. */
+#define LQ_RUNS_MAX 4096
+
+/* A full table may replace a record whose run began this long ago, which spares monthly jobs. The launch
+ * of a run may be LQ_RUN_SKEW_MS ahead of a node's clock. Both are part of the state machine. */
+#define LQ_RUN_KEPT_MS (40 * UINT64_C(86400000))
+#define LQ_RUN_SKEW_MS 300000
+
+/* The highest Unix time in a RUN frame, so that JSON can represent each exactly. */
+#define LQ_RUN_TIME_MAX_MS (UINT64_C(1) << 53)
+
 /* A waiter with a claim leaves its queue after half a lease of silence, but no sooner than this.
  * Clients ping once per second, so this allows for two late pings. */
 #define LQ_SILENCE_MIN_MS 3000

@@ -81,7 +81,7 @@ static void print_quarantine(const struct lq_disaster_recovery *recovered, FILE 
         " s after it starts (quarantine), because clients may still hold leases of up to %" PRIu64
         " s from the old cluster. A higher max_lease in the node's configuration "
         "extends the quarantine.\n",
-        LQ_LEVEL_MAX, seconds_of(recovered->quarantine_ms), seconds_of(recovered->lease_ms));
+        recovered->level, seconds_of(recovered->quarantine_ms), seconds_of(recovered->lease_ms));
     if (recovered->is_lease_assumed) {
         (void)fputs("WARNING: the recovered state does not include max_lease, so the default of 1h "
                     "is assumed. If the old cluster allowed longer leases, remove the new "

@@ -5,6 +5,7 @@
 #include "lq_key_state.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
+#include "lq_run_step.h"
 
 #include <string.h>
 
@@ -230,6 +231,8 @@ static uint8_t kind_of(uint8_t op)
         return LQ_OP_WATCH;
     case LQ_OP_CHECK:
         return LQ_OP_CHECK;
+    case LQ_OP_RUN:
+        return LQ_OP_RUN;
     case LQ_OP_UNWATCH:
     case LQ_OP_CANCEL:
     case LQ_OP_ERROR:
@@ -280,6 +283,9 @@ static bool is_valid_response(const struct lq_operation *request, const struct l
     }
     if (frame->op == LQ_OP_DETAILS) {
         return lq_key_state_has_valid_items(frame);
+    }
+    if (frame->op == LQ_OP_RUN) {
+        return lq_run_answer_decode(frame->value, frame->value_len, &(struct lq_run_answer){0});
     }
     if (frame->op == LQ_OP_RELEASE || frame->op == LQ_OP_RENEW) {
         return (frame->op == LQ_OP_RELEASE) == (request->op == LQ_OP_RELEASE);

@@ -93,6 +93,9 @@ enum lq_goal {
     LQ_GOAL_WHO,
     LQ_GOAL_WATCH, /* as a caller's request: reads the key's state once */
     LQ_GOAL_CHECK, /* ALIVE if the token holds the key, and NOT_HELD if it does not */
+    /* Sends the step in `value` (lq_run_step.h). If the result is ALIVE, `state` has a valid answer as
+     * its value, the instance, and the name in the key's record. Only the command line uses this. */
+    LQ_GOAL_RUN,
 };
 
 /* The most recent error of a request. lq_error_text.h turns it into a message. */
@@ -188,7 +191,7 @@ struct lq_request_params {
     enum lq_goal goal;
     const void *key; /* must satisfy lq_key_is_valid; unused for PING */
     size_t key_len;
-    uint64_t token;    /* RELEASE, RENEW, CHECK: the lock's fencing token */
+    uint64_t token;    /* RELEASE, RENEW, CHECK, RUN: the lock's fencing token */
     uint64_t instance; /* RELEASE: the cluster instance that granted the lock; 0 if unknown */
     /* RELEASE: the lease's conservative expiry, or 0. If the release begins before it, NOT_HELD for
      * a resent attempt counts as RELEASED. */
@@ -223,7 +226,7 @@ struct lq_request_params {
     bool is_campaign;             /* ACQUIRE: set by lq_campaign_prepare */
     struct lq_lock_set *lock_set; /* ACQUIRE: set by lq_lock_set_prepare */
     struct lq_key_state
-        *state; /* WATCH: receives the response, and must stay valid like `holder` */
+        *state; /* WATCH, RUN: receives the response, and must stay valid like `holder` */
     /* Output: where the core stores information about the lock's holder. The memory must stay valid
      * until the outcome is taken or the core is freed.
      * - WHO: the core stores the response here.

@@ -144,7 +144,7 @@ void lq_operation_renumber(struct lq_core *core, struct lq_operation *request)
     if (request->step == LQ_OP_WATCH) {
         request->nonce = ++core->nonce;
     } else if (request->step == LQ_OP_ABANDON || request->step == LQ_OP_CHECK ||
-               request->step == LQ_OP_ACQUIRE) {
+               request->step == LQ_OP_ACQUIRE || request->step == LQ_OP_RUN) {
         request->outcome.owner = ++core->owner;
     }
 }

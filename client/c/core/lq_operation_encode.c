@@ -11,6 +11,7 @@ uint64_t lq_operation_match_id(const struct lq_operation *request)
     case LQ_OP_ACQUIRE:
     case LQ_OP_ABANDON:
     case LQ_OP_CHECK:
+    case LQ_OP_RUN:
         return request->outcome.owner;
     case LQ_OP_RELEASE:
     case LQ_OP_RENEW:
@@ -55,6 +56,9 @@ unsigned lq_operation_required_level(const struct lq_operation *request)
     bool has_pool = is_acquiring && request->pool != NULL;
     bool has_value = is_acquiring && request->value_len > 0;
 
+    if (request->step == LQ_OP_RUN) {
+        return LQ_LEVEL_RUNS;
+    }
     if (request->is_reservation || has_count) {
         return LQ_LEVEL_LISTS;
     }
@@ -69,7 +73,8 @@ unsigned lq_operation_required_level(const struct lq_operation *request)
 
 bool lq_operation_needs_one_instance(const struct lq_operation *request)
 {
-    return request->step == LQ_OP_ACQUIRE || request->step == LQ_OP_CHECK;
+    return request->step == LQ_OP_ACQUIRE || request->step == LQ_OP_CHECK ||
+           request->step == LQ_OP_RUN;
 }
 
 bool lq_operation_is_claimed(const struct lq_operation *request)
@@ -181,7 +186,8 @@ static struct lq_frame frame_of(const struct lq_operation *request, uint64_t now
         .index = request->index,
         .mode = (uint8_t)request->mode,
         .value = request->value,
-        .value_len = request->step == LQ_OP_ACQUIRE ? request->value_len : 0,
+        .value_len =
+            request->step == LQ_OP_ACQUIRE || request->step == LQ_OP_RUN ? request->value_len : 0,
         .claim = lq_operation_is_attempt(request) ? lq_client_claim_next_attempt(&request->claim)
                                                   : request->claim.latest,
         .owner = has_nonce ? request->nonce : request->outcome.owner,

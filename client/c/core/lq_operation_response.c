@@ -373,6 +373,7 @@ void lq_operation_handle_response(struct lq_core *core, struct lq_operation *req
         handle_holder(core, request, frame, now_ms);
         break;
     case LQ_OP_WATCH:
+    case LQ_OP_RUN:
         lq_key_state_read(request->state, frame);
         succeed(core, request, LOQUET_ALIVE, now_ms);
         break;

@@ -29,6 +29,8 @@ static enum lq_op first_step(const struct lq_request_params *params)
         return LQ_OP_WATCH;
     case LQ_GOAL_CHECK:
         return LQ_OP_CHECK;
+    case LQ_GOAL_RUN:
+        return LQ_OP_RUN;
     }
     LQ_BUG("invalid request goal");
 }
@@ -80,6 +82,7 @@ static void init(struct lq_core *core, struct lq_operation *request,
                  const struct lq_request_params *params, enum lq_operation_role role)
 {
     bool acquire = params->goal == LQ_GOAL_ACQUIRE;
+    bool has_owner = acquire || params->goal == LQ_GOAL_CHECK || params->goal == LQ_GOAL_RUN;
     uint32_t limit_ms = params->wait_ms == 0 ? LQ_REQUEST_TIMEOUT_MS : params->wait_ms;
 
     *request = (struct lq_operation){
@@ -115,7 +118,7 @@ static void init(struct lq_core *core, struct lq_operation *request,
         .outcome = {.user = params->user,
                     .token = acquire ? 0 : params->token,
                     .instance = params->instance,
-                    .owner = acquire || params->goal == LQ_GOAL_CHECK ? ++core->owner : 0,
+                    .owner = has_owner ? ++core->owner : 0,
                     .slot = LQ_NO_SLOT,
                     .address = SIZE_MAX,
                     .interruption = {.address = SIZE_MAX}},

@@ -194,6 +194,8 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *ou
     case LQ_GOAL_CHECK:
         end_check(wait, outcome);
         break;
+    case LQ_GOAL_RUN:
+        LQ_BUG("the library sends no RUN");
     case LQ_GOAL_PING:
         wait->on_alive(wait->context, outcome->result, lq_time_now_us() - wait->began_us,
                        &wait->why);

@@ -357,6 +357,9 @@ static bool is_outcome_of(const struct lq_request *request, uint8_t kind)
     if (request->op == LQ_OP_ABANDON) {
         return kind == LQ_OUTCOME_ABANDONED;
     }
+    if (request->op == LQ_OP_RUN) {
+        return kind == LQ_OUTCOME_RUN || kind == LQ_OUTCOME_QUARANTINED;
+    }
     if (lq_request_is_reservation(request)) {
         return kind == LQ_OUTCOME_RESERVATION;
     }
@@ -414,6 +417,10 @@ void lq_proposer_outcome(struct lq_replica *replica, const struct lq_outcome *ou
     case LQ_OUTCOME_RESERVATION:
         finish_with_cause(replica, request, LQ_ANSWER_RESERVATION, outcome);
         break;
+    case LQ_OUTCOME_RUN:
+        lq_request_fill_run(request, replica->table, outcome);
+        finish(replica, request, LQ_ANSWER_FOUND, 0);
+        break;
     case LQ_OUTCOME_RELEASED:
         finish(replica, request, LQ_ANSWER_RELEASED, 0);
         break;
@@ -467,7 +474,7 @@ void lq_proposer_leader_outcome(struct lq_replica *replica, const struct lq_outc
 {
     const struct lq_request *request =
         outcome->kind == LQ_OUTCOME_BUSY ? find(&replica->proposer, outcome->seq) : NULL;
-    bool needs_local_table = outcome->kind == LQ_OUTCOME_WHO ||
+    bool needs_local_table = outcome->kind == LQ_OUTCOME_WHO || outcome->kind == LQ_OUTCOME_RUN ||
                              outcome->kind == LQ_OUTCOME_RESERVATION ||
                              (request != NULL && lq_request_needs_mismatch(request, outcome));
     if (!needs_local_table) {

@@ -216,7 +216,8 @@ static void quarantine(struct lq_disaster_recovery *result, const struct old_sta
     if (result->former.n > 0) {
         lq_members_encode(&result->former, &former);
     }
-    lq_table_raise_level(old->table, &(struct lq_level_entry){.level = LQ_LEVEL_MAX});
+    result->level = (uint8_t)lq_later(result->old_level, LQ_DISASTER_RECOVERY_LEVEL_MIN);
+    lq_table_raise_level(old->table, &(struct lq_level_entry){.level = result->level});
     lq_table_set_instance(
         old->table,
         &(struct lq_instance){.id = options->cluster,

@@ -29,8 +29,9 @@
  *   value that this node id has used, so the next start is a new incarnation.
  * - Locks stay held, and leases resume from the time of the last entry. Downtime does not count, so
  *   leases end late rather than early.
- * - The new cluster is at LQ_LEVEL_MAX. It stays in quarantine until every lease of the old
- *   cluster must have expired, and it probes the addresses of the old members (lq_quarantine.h). */
+ * - The new cluster keeps the old one's feature level, but has at least
+ *   LQ_DISASTER_RECOVERY_LEVEL_MIN. It stays in quarantine until every lease of the old cluster
+ *   must have expired, and it probes the addresses of the old members (lq_quarantine.h). */
 #ifndef LQ_DISASTER_RECOVERY_H
 #define LQ_DISASTER_RECOVERY_H
 
@@ -46,6 +47,10 @@
  * the counter, this amount is added instead. It is more tokens than a cluster issues in 10 days at
  * a million grants per second. */
 #define LQ_DISASTER_RECOVERY_TOKENS (UINT64_C(1) << 40)
+
+/* Recovery raises a lower feature level to this one, which has the quarantine. It raises no further,
+ * so that an incident does not end the operator's chance to roll back an upgrade. */
+#define LQ_DISASTER_RECOVERY_LEVEL_MIN 5
 
 /* The index of a durable server's first snapshot. One at index 1 would never be sent to a new
  * member. */
@@ -81,6 +86,7 @@ struct lq_disaster_recovery {
     uint64_t reservations;          /* likewise */
     uint64_t last_token;            /* the new cluster's fencing tokens are all greater than this */
     uint8_t old_level;              /* the old cluster's feature level (lq_feature_level.h) */
+    uint8_t level;                  /* that of a recovered or restored cluster */
     bool was_alone;                 /* the old cluster had no other member */
     uint64_t lease_ms; /* the longest lease that a client of the old cluster may hold */
     /* True if neither the files nor the operator supplied the old cluster's max_lease option. The
