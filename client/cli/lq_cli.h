@@ -16,6 +16,9 @@
 #define LQ_CLI_WAIT_MS  0
 #define LQ_CLI_LEASE_MS 30000
 
+/* Default --wait with --once-per, for a run that has not begun. It is at most the period. */
+#define LQ_CLI_ONCE_WAIT_MS 3600000
+
 /* Default --grace. */
 #define LQ_CLI_GRACE_MS 5000
 
@@ -89,6 +92,9 @@ struct lq_cli {
     const char *also[LOQUET_KEYS_MAX - 1]; /* the keys of --also */
     size_t n_also;
     uint32_t keep_ms;                  /* --keep-at-least, or 0 if not given */
+    uint32_t period_s;                 /* --once-per, or 0 if not given */
+    bool has_default_wait;             /* --once-per has chosen `wait_ms` */
+    bool takes_over;                   /* --take-over */
     uint32_t limit;                    /* --limit, or 0 if not given */
     bool is_shared;                    /* --shared */
     bool is_exclusive;                 /* --exclusive was given */
@@ -204,8 +210,8 @@ struct lq_cli_wording {
     const char *option, *help;
 };
 
-#define LQ_CLI_EXAMPLES_MAX 3
-#define LQ_CLI_NOTES_MAX    2
+#define LQ_CLI_EXAMPLES_MAX 4
+#define LQ_CLI_NOTES_MAX    3
 #define LQ_CLI_WORDINGS_MAX 2
 
 struct lq_cli_command {
@@ -249,6 +255,7 @@ enum lq_exit lq_cmd_release(const struct lq_cli *cli);
 enum lq_exit lq_cmd_renew(const struct lq_cli *cli);
 enum lq_exit lq_cmd_check(const struct lq_cli *cli);
 enum lq_exit lq_cmd_run(const struct lq_cli *cli);
+enum lq_exit lq_cmd_forget(const struct lq_cli *cli);
 enum lq_exit lq_cmd_who(const struct lq_cli *cli);
 enum lq_exit lq_cmd_watch(const struct lq_cli *cli);
 enum lq_exit lq_cmd_leader(const struct lq_cli *cli);

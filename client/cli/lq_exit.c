@@ -6,7 +6,8 @@ const struct lq_exit_row lq_exit_table[] = {
     {"65", "snapshot, fence: the file is corrupt or has the wrong format"},
     {"69", "unavailable: no server was reached, there is no leader, or the servers do not support "
            "the request yet; the request had no effect"},
-    {"70", "unknown outcome: the request may or may not have taken effect"},
+    {"70", "unknown outcome: the request may or may not have taken effect; run --once-per: this "
+           "period's run is not known to have succeeded"},
     {"71", "system error, such as running out of processes or memory"},
     {"73", "snapshot, fence: cannot read or write the file"},
     {"74", "the request succeeded but its output could not be written; a newly acquired lock was "
@@ -15,7 +16,8 @@ const struct lq_exit_row lq_exit_table[] = {
     {"76", "not held: the command's lock was lost, or the token does not hold it"},
     {"77", "status: the cluster has problems, which the output lists"},
     {"78", "refused: other clients use a different --pool, a change is impossible, or the "
-           "addresses belong to different servers"},
+           "addresses belong to different servers; run --once-per: a clock or the time zone is "
+           "wrong, or there is no room for a record"},
     {"79", "denied: a permission is missing from the ACL, a certificate was rejected, or only one "
            "side uses TLS; the request had no effect"},
     {"126", "run, fence: the command cannot be executed"},

@@ -65,8 +65,10 @@ enum lq_exit lq_cmd_run(const struct lq_cli *cli)
     struct lq_signals signals;
     struct lq_run run = {.cli = cli, .driver = &driver, .signals = &signals};
     struct lq_run_report report;
-    enum lq_exit code = lq_acquisition_open(cli, &driver, &signals);
+    bool is_once = cli->period_s != 0;
+    enum lq_exit code = is_once ? lq_once_init(&run.once, cli) : LQ_EXIT_OK;
 
+    code = code == LQ_EXIT_OK ? lq_acquisition_open(cli, &driver, &signals) : code;
     if (code != LQ_EXIT_OK) {
         return code;
     }
@@ -75,7 +77,8 @@ enum lq_exit lq_cmd_run(const struct lq_cli *cli)
         run.warning = NULL; /* the user has accepted that all processes outlive the lock */
     }
     run.had_children = lq_descendants_are_adopted() && lq_descendants_exist();
-    if (!lq_acquisition_run(cli, &driver, &signals, &run.locks, &code)) {
+    if (is_once ? !lq_once_acquire(&run, &code)
+                : !lq_acquisition_run(cli, &driver, &signals, &run.locks, &code)) {
         return code;
     }
     lq_min_hold_begin(&run.min_hold, cli->keep_ms, lq_time_now_ms(), run.locks.items[0].lease_ms);
@@ -93,7 +96,8 @@ enum lq_exit lq_cmd_run(const struct lq_cli *cli)
         return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "'%s' was not started: %s", run.argv[0],
                            lq_libc_error_text(error));
     }
-    code = lq_run_output_report(&run, &report);
+    code = report.is_declined ? lq_once_output(&run, &report.once)
+                              : lq_run_output_report(&run, &report);
     if (run.tty.fd >= 0) {
         lq_signals_end(&signals);
     }

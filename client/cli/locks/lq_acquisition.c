@@ -315,9 +315,23 @@ enum lq_exit lq_acquisition_open(const struct lq_cli *cli, struct lq_driver *dri
     return LQ_EXIT_OK;
 }
 
-bool lq_acquisition_run(const struct lq_cli *cli, struct lq_driver *driver,
+static struct lq_acquisition_failure failure_of(const struct acquisition *acquisition,
+                                                const struct lq_operation_outcome *outcome)
+{
+    bool has_ended = outcome->result == LOQUET_TIMEOUT || outcome->result == LOQUET_INDETERMINATE;
+    bool is_plain_key = acquisition->cli->n_also == 0 && acquisition->cli->pool == NULL;
+
+    if (has_ended && is_plain_key && acquisition->signal == 0) {
+        return (struct lq_acquisition_failure){.outcome = *outcome,
+                                               .blocker = acquisition->blocker};
+    }
+    return (struct lq_acquisition_failure){.is_reported = true,
+                                           .code = report_failure(acquisition, outcome)};
+}
+
+bool lq_acquisition_try(const struct lq_cli *cli, struct lq_driver *driver,
                         const struct lq_signals *signals, struct lq_held_locks *ret_locks,
-                        enum lq_exit *ret_code)
+                        struct lq_acquisition_failure *ret_failure)
 {
     struct acquisition acquisition = {.cli = cli,
                                       .driver = driver,
@@ -329,7 +343,8 @@ bool lq_acquisition_run(const struct lq_cli *cli, struct lq_driver *driver,
     uint8_t *list = NULL;
 
     if (acquisition.alarm_fd < 0) {
-        *ret_code = lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
+        ret_failure->is_reported = true;
+        ret_failure->code = lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
         return false;
     }
     if (cli->pool != NULL) {
@@ -354,6 +369,21 @@ bool lq_acquisition_run(const struct lq_cli *cli, struct lq_driver *driver,
         }
         lq_blocking_release_all(driver, ret_locks);
     }
-    *ret_code = report_failure(&acquisition, &outcome);
+    *ret_failure = failure_of(&acquisition, &outcome);
+    return false;
+}
+
+bool lq_acquisition_run(const struct lq_cli *cli, struct lq_driver *driver,
+                        const struct lq_signals *signals, struct lq_held_locks *ret_locks,
+                        enum lq_exit *ret_code)
+{
+    struct lq_acquisition_failure failure;
+
+    if (lq_acquisition_try(cli, driver, signals, ret_locks, &failure)) {
+        return true;
+    }
+    *ret_code = failure.is_reported
+                    ? failure.code
+                    : lq_error_exit_acquire(cli, driver, &failure.outcome, &failure.blocker);
     return false;
 }

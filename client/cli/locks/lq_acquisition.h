@@ -3,6 +3,7 @@
 #define LQ_ACQUISITION_H
 
 #include "lq_cli.h"
+#include "lq_error_exit.h"
 #include "lq_held_lock.h"
 #include "lq_poll_driver.h"
 #include "lq_signals.h"
@@ -18,5 +19,19 @@ enum lq_exit lq_acquisition_open(const struct lq_cli *cli, struct lq_driver *dri
 bool lq_acquisition_run(const struct lq_cli *cli, struct lq_driver *driver,
                         const struct lq_signals *signals, struct lq_held_locks *ret_locks,
                         enum lq_exit *ret_code);
+
+struct lq_acquisition_failure {
+    bool
+        is_reported; /* if so, only `code` is set; otherwise pass the rest to lq_error_exit_acquire */
+    enum lq_exit code;
+    struct lq_operation_outcome outcome;
+    struct lq_error_exit_blocker blocker;
+};
+
+/* Like lq_acquisition_run, but leaves it to the caller to report that the wait for a single key has
+ * ended, with a timeout or an unknown outcome. */
+bool lq_acquisition_try(const struct lq_cli *cli, struct lq_driver *driver,
+                        const struct lq_signals *signals, struct lq_held_locks *ret_locks,
+                        struct lq_acquisition_failure *ret_failure);
 
 #endif

@@ -349,6 +349,27 @@ static bool check_sharing(struct lq_cli *cli)
                             "another, and pass --pool to the inner one");
 }
 
+/* Validates --once-per, and chooses its default wait. */
+static bool check_once(struct lq_cli *cli)
+{
+    uint32_t period_ms = 1000 * cli->period_s;
+
+    if (cli->period_s == 0) {
+        return !cli->takes_over || usage_error(cli, "--take-over needs --once-per");
+    }
+    if (cli->n_also > 0 || cli->limit != 0 || cli->pool != NULL || cli->is_shared) {
+        return usage_error(cli,
+                           "--once-per needs one exclusive lock, so it cannot be combined with "
+                           "--also, --limit, --pool or --shared");
+    }
+    cli->has_default_wait = (cli->used & LQ_CLI_WAIT) == 0;
+    if (cli->has_default_wait) {
+        cli->wait_ms = period_ms < LQ_CLI_ONCE_WAIT_MS ? period_ms : LQ_CLI_ONCE_WAIT_MS;
+    }
+    return (cli->wait_ms <= period_ms && !cli->is_wait_endless) ||
+           usage_error(cli, "--wait cannot be longer than the period of --once-per");
+}
+
 /* Validates --count for the commands that acquire. */
 static bool check_count(struct lq_cli *cli)
 {
@@ -536,7 +557,7 @@ bool lq_args_parse(struct lq_cli *ret_cli, int argc, char **argv)
     if (cli->command == NULL) {
         return reject_no_command(cli, argc);
     }
-    if (!check_sharing(cli) || !check_count(cli)) {
+    if (!check_sharing(cli) || !check_count(cli) || !check_once(cli)) {
         return false;
     }
     if (cli->is_wait_endless && !cli->command->acquires) {

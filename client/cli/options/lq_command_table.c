@@ -102,13 +102,44 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "lock is held or reserved, loquet names the holder and exits with 75. If the lock\n"
                 "is lost, loquet terminates the command and exits with 76.\n"
                 "\n"
+                "For a job that several hosts schedule, pass --once-per. One host then runs it,\n"
+                "and exit code 0 means on every host that it has succeeded.\n"
+                "\n"
                 "As in flock, -c is --command, -E is --conflict-exit-code, -w and --timeout are\n"
                 "--wait, -n and --nonblock are --wait 0, -s is --shared, -x is --exclusive, and\n"
                 "-o and --close are --leave-daemons. Short options can be joined, as in -xn.\n"
                 "\n"
                 "To run for leader, pass --wait forever, and the address of this host as --value.\n"
                 "Others find it with loquet leader and loquet watch.\n",
-     .notes = {"Waiting:\n"
+     .notes = {"Once per period:\n"
+               "With --once-per, the command starts at most once per period. The period must\n"
+               "divide a day, so weekly and monthly jobs use 1d. Periods follow local time (TZ),\n"
+               "and begin 5 s early, or a twelfth of the period if that is less. A call belongs\n"
+               "to the period in which it was launched. The servers need feature level 6.\n"
+               "\n"
+               "Without --wait, a host waits an hour, or the period if that is less, for the run\n"
+               "to begin somewhere. It then waits for the run's end, for up to one period in\n"
+               "all. --wait is at most the period, and the configured wait does not apply.\n"
+               "\n"
+               "A host that does not start the command exits with one of these codes, which -E\n"
+               "does not change. The second column is the result in the JSON output.\n"
+               "  0   done        the run has succeeded\n"
+               "  70  unfinished  the run failed, or its host lost the lock\n"
+               "  70  too_late    the run of a later period has begun\n"
+               "  70  forgotten   the servers lost their state during the wait\n"
+               "  78  clock       this host's clock is over five minutes ahead of the server's\n"
+               "  78  time_zone   TZ names a time zone that this host does not know\n"
+               "  78  full        the servers have no room for the record of another key\n"
+               "\n"
+               "Outside a terminal, done prints nothing if the run was launched within five\n"
+               "minutes of this call. --quiet hides the messages for done, for a timeout, and\n"
+               "for a failure that another host has recorded.\n"
+               "\n"
+               "With --take-over, each host tries in turn until a success is recorded, so the\n"
+               "job must be safe to repeat. After a TERM or INT for loquet, a status of 0\n"
+               "counts as 128+n. If a success cannot be recorded within a minute, loquet warns\n"
+               "and exits with 0. See also loquet runs and loquet forget.\n",
+               "Waiting:\n"
                "Without --wait, loquet makes exactly one attempt. With a wait, it moves to\n"
                "another server if its own fails. If it ends without a grant after an attempt\n"
                "whose outcome is unknown, the exit code is 70.\n"
@@ -213,8 +244,11 @@ const struct lq_cli_command lq_cli_commands[] = {
                "            acquired\n"
                "  signaled  the signal, count and first five processes, for those that loquet\n"
                "            names as ended\n"
-               "  escapes   the warning that processes may escape, if it applies\n"},
-     .examples = {"loquet run --wait 10m nightly -- ./backup.sh",
+               "  escapes   the warning that processes may escape, if it applies\n"
+               "  run       for done, unfinished and too_late, the record of that run\n"
+               "  recorded  false if --once-per could not record the command's status\n"},
+     .examples = {"loquet run --wait 10m backup -- ./backup.sh",
+                  "loquet run --once-per 1d nightly -- ./nightly",
                   "loquet run --pool gpu0,gpu1 gpus -c './train --device \"$LOQUET_ITEM\"'",
                   "loquet run --wait forever --value web-3:8080 scheduler -- ./scheduler"},
      .wordings = {WAIT_FOR_LOCK, COUNT_OF_ITEMS},
@@ -258,6 +292,22 @@ const struct lq_cli_command lq_cli_commands[] = {
      .n_arguments = 2,
      .runs_command = true,
      .run = lq_cmd_fence},
+    {.name = "forget",
+     .usage = "KEY",
+     .summary = "Delete the record of a job's latest run",
+     .details = "Afterwards, loquet run --once-per starts the job again, even in the same period.\n"
+                "Use it to repeat a job, or to retire one. It holds the lock meanwhile, so it\n"
+                "needs the lock permission, and exits with 75 while the job is running. If the\n"
+                "key has no record, it says so and exits with 0.\n",
+     .notes = {"JSON:\n"
+               "  result  deleted or no_record\n"},
+     .examples = {"loquet forget nightly"},
+     .wordings = {{"wait", "how long to wait for the lock, up to a day (default: one attempt)"}},
+     .group = LQ_CLI_OPERATION,
+     .options = HOLDER | LQ_CLI_WAIT | LQ_CLI_LEASE,
+     .n_arguments = 1,
+     .has_key = true,
+     .run = lq_cmd_forget},
     {.name = "who",
      .usage = "KEY",
      .summary = "Show who holds a lock, without trying to acquire it",

@@ -353,7 +353,8 @@ enum lq_exit lq_settings_fill(struct lq_cli *cli)
     if (settings.has_lease && (cli->used & LQ_CLI_LEASE) == 0) {
         cli->lease_ms = settings.numbers.lease_ms;
     }
-    if (settings.has_wait && (cli->used & LQ_CLI_WAIT) == 0) {
+    bool has_own_wait = cli->period_s != 0 || cli->command->run == lq_cmd_forget;
+    if (settings.has_wait && (cli->used & LQ_CLI_WAIT) == 0 && !has_own_wait) {
         cli->wait_ms = settings.numbers.wait_ms;
         cli->is_wait_endless = settings.numbers.is_wait_endless;
     }

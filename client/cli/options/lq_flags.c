@@ -128,6 +128,18 @@ static const char *parse_value(struct lq_cli *cli, const char *value)
     return strlen(value) <= LOQUET_VALUE_MAX ? NULL : "expected at most 1024 bytes";
 }
 
+static const char *parse_period(struct lq_cli *cli, const char *value)
+{
+    uint64_t ms;
+
+    if (!lq_duration_parse(value, DAY_MS, &ms) || ms == 0 || ms % 1000 != 0 || DAY_MS % ms != 0) {
+        return "expected whole seconds that divide a day, such as 1d, 6h or 5m; weekly and monthly "
+               "jobs use 1d";
+    }
+    cli->period_s = (uint32_t)(ms / 1000);
+    return NULL;
+}
+
 static const char *parse_also(struct lq_cli *cli, const char *value)
 {
     if (cli->n_also == LOQUET_KEYS_MAX - 1) {
@@ -313,6 +325,12 @@ const struct lq_cli_option lq_cli_options[] = {
      LQ_CLI_VALUE, OWN(parse_value)},
     {"also", "KEY", "hold this key too; can be repeated, for up to 64 keys in all", LQ_CLI_RUN,
      OWN(parse_also)},
+    {"once-per", "PERIOD",
+     "start the command on only one host per period of local time, such as 1d, 1h or 5m; the "
+     "other hosts wait for its end, and exit with 0 only if it succeeded",
+     LQ_CLI_RUN, OWN(parse_period)},
+    {"take-over", NULL, "with --once-per, repeat a run that has failed or whose host has crashed",
+     LQ_CLI_RUN, SWITCH(takes_over)},
     {"keep-at-least", "TIME",
      "hold the lock for at least this long after the grant, even if the command exits sooner; at "
      "most the servers' max_lease",

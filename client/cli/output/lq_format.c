@@ -7,6 +7,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 
 #define KEY_COLUMNS   80
 #define ITEMS_COLUMNS 340 /* fits the UUIDs of eight GPUs */
@@ -107,6 +108,18 @@ struct lq_format lq_format_duration(uint64_t ms)
         lq_duration_approx(formatted.text, sizeof formatted.text, ms);
     }
     return formatted;
+}
+
+struct lq_format lq_format_date(uint64_t wall_ms)
+{
+    struct lq_format date = {"?"};
+    time_t at = (time_t)(wall_ms / 1000);
+    struct tm local;
+
+    if (localtime_r(&at, &local) != NULL) {
+        (void)strftime(date.text, sizeof date.text, "%Y-%m-%d %H:%M:%S", &local);
+    }
+    return date;
 }
 
 struct lq_format lq_format_lease(uint64_t ms)

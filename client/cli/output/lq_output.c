@@ -3,6 +3,7 @@
 
 #include "lq_check.h"
 #include "lq_duration.h"
+#include "lq_format.h"
 #include "lq_holder_format.h"
 #include "lq_libc.h"
 #include "lq_safe_text.h"
@@ -109,10 +110,8 @@ void lq_out_set_end(json_t *object, uint64_t ends_ms)
 
 void lq_out_lease_text(uint32_t lease_ms, uint64_t ends_ms, char *ret_text, size_t cap)
 {
-    time_t when = wall_time(ends_ms);
     uint64_t left = left_ms(ends_ms);
-    char lease[LQ_DURATION_TEXT_MAX], rest[LQ_DURATION_TEXT_MAX], text[32] = "?";
-    struct tm local;
+    char lease[LQ_DURATION_TEXT_MAX], rest[LQ_DURATION_TEXT_MAX];
 
     lq_duration_text(lease, sizeof lease, lease_ms);
     if (left <= LOQUET_LEASE_MAX * 1000) {
@@ -121,10 +120,8 @@ void lq_out_lease_text(uint32_t lease_ms, uint64_t ends_ms, char *ret_text, size
     } else {
         lq_duration_approx(rest, sizeof rest, left);
     }
-    if (localtime_r(&when, &local) != NULL) {
-        (void)strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S", &local);
-    }
-    (void)snprintf(ret_text, cap, "lease %s, ends %s (in %s)", lease, text, rest);
+    (void)snprintf(ret_text, cap, "lease %s, ends %.31s (in %s)", lease,
+                   lq_format_date(1000 * (uint64_t)wall_time(ends_ms)).text, rest);
 }
 
 /* JSON allows C1 controls and bidirectional characters in strings, but a terminal interprets them. An
@@ -176,10 +173,15 @@ void lq_out_warn(const char *format, ...)
     va_end(arguments);
 }
 
+bool lq_out_shows_notes(const struct lq_cli *cli)
+{
+    return !cli->json && (cli->verbose || isatty(STDERR_FILENO) == 1);
+}
+
 void lq_out_note(const struct lq_cli *cli, const char *format, ...)
 {
     va_list arguments;
-    if (cli->json || !(cli->verbose || isatty(STDERR_FILENO) == 1)) {
+    if (!lq_out_shows_notes(cli)) {
         return;
     }
     va_start(arguments, format);

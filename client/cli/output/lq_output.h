@@ -49,6 +49,9 @@ __attribute__((format(printf, 1, 2))) void lq_out_warn(const char *format, ...);
 __attribute__((format(printf, 2, 3))) void lq_out_note(const struct lq_cli *cli, const char *format,
                                                        ...);
 
+/* Returns true if lq_out_note prints anything. */
+bool lq_out_shows_notes(const struct lq_cli *cli);
+
 /* Returns true if a line on standard error would neither block nor fail. */
 bool lq_out_can_warn(void);
 

@@ -64,7 +64,8 @@ enum lq_exit lq_run_exit_code(const struct lq_run_report *report)
     }
     switch (report->end) {
     case LQ_RUN_EXITED:
-        return (enum lq_exit)report->number;
+        return report->stop_signal != 0 ? LQ_EXIT_SIGNAL + (enum lq_exit)report->stop_signal
+                                        : (enum lq_exit)report->number;
     case LQ_RUN_KILLED:
     case LQ_RUN_INTERRUPTED:
         return LQ_EXIT_SIGNAL + (enum lq_exit)report->number;

@@ -26,6 +26,7 @@
 #include "lq_descendants.h"
 #include "lq_held_lock.h"
 #include "lq_min_hold.h"
+#include "lq_once.h"
 #include "lq_poll_driver.h"
 #include "lq_signals.h"
 #include "lq_tty.h"
@@ -41,6 +42,7 @@ struct lq_run {
     struct lq_signals *signals;
     struct lq_held_locks locks;  /* each `lease_ms` is the value of --lease */
     struct lq_min_hold min_hold; /* --keep-at-least */
+    struct lq_once once;         /* --once-per */
     char **argv;                 /* the command, NULL-terminated */
     struct lq_tty tty;
     bool foreground; /* the command gets the terminal from the start */
@@ -91,6 +93,11 @@ struct lq_run_report {
     size_t subject;
     char why[320]; /* why that lock was lost or not released */
     struct lq_run_signaled signaled[LQ_RUN_CAUSES];
+    /* The remaining fields are for --once-per. */
+    bool is_declined;   /* the command was not started, and nothing but `once` describes the run */
+    bool is_unrecorded; /* no server confirmed the finish */
+    int stop_signal;    /* the TERM or INT after which the command exited with 0, or 0 */
+    struct lq_once_response once; /* what caused `is_declined` or `is_unrecorded` */
 };
 
 enum lq_run_kind {

@@ -60,6 +60,28 @@ static const char *not_found_hint(const struct lq_run *run)
     return may_list_keys(run) ? ". To hold several keys, use --also KEY" : "";
 }
 
+/* Formats the message for a status of 0 that --once-per has not recorded as a success. */
+static void describe_exit(const struct lq_run *run, const struct lq_run_report *report,
+                          char *ret_text, size_t cap)
+{
+    const char *key = run->locks.items[0].key;
+
+    if (report->stop_signal != 0) {
+        (void)snprintf(ret_text, cap,
+                       "the run of '%s' does not count as a success, because the command exited "
+                       "after signal %s",
+                       key, lq_signals_name(report->stop_signal));
+    } else if (report->is_unrecorded && report->number == 0) {
+        (void)snprintf(ret_text, cap,
+                       "'%s' succeeded, but no server confirmed that this was recorded: %s. Other "
+                       "hosts may report the run as unfinished, or repeat it with --take-over",
+                       key,
+                       report->once.is_answered
+                           ? "the key's record is gone, or is that of another attempt"
+                           : report->once.why.text);
+    }
+}
+
 /* Formats the message for an abnormal end of the run, or "" if the command ran normally. */
 static void describe_end(const struct lq_run *run, const struct lq_run_report *report,
                          char *ret_text, size_t cap)
@@ -94,6 +116,8 @@ static void describe_end(const struct lq_run *run, const struct lq_run_report *r
                        lq_signals_name(report->number));
         break;
     case LQ_RUN_EXITED:
+        describe_exit(run, report, ret_text, cap);
+        break;
     case LQ_RUN_KILLED:
     case LQ_RUN_NOT_STARTED:
         break;
@@ -321,6 +345,9 @@ static void print_json(const struct lq_run *run, const struct lq_run_report *rep
         lq_json_set_number(object, "status", (uint64_t)report->number);
     } else if (report->end == LQ_RUN_KILLED || report->end == LQ_RUN_INTERRUPTED) {
         lq_json_set_text(object, "signal", lq_signals_name(report->number));
+    }
+    if (report->is_unrecorded) {
+        lq_json_set(object, "recorded", json_false());
     }
     set_release(object, report, report->subject);
     if (run->cli->n_also > 0) {

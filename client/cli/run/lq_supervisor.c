@@ -87,12 +87,16 @@ static bool detect_expiry(struct lq_supervisor *supervisor, uint64_t now_ms)
 static void start(struct lq_supervisor *supervisor)
 {
     read_frontend_messages(supervisor);
-    if (supervisor->frontend_gone || supervisor->report.end == LQ_RUN_INTERRUPTED) {
+    if (supervisor->frontend_gone || supervisor->report.end == LQ_RUN_INTERRUPTED ||
+        supervisor->report.is_declined) {
         return;
     }
     if (supervisor->report.lost || detect_expiry(supervisor, lq_time_now_ms())) {
         supervisor->report.end = LQ_RUN_NOT_STARTED;
-    } else if (!lq_process_group_start(&supervisor->group, supervisor->run)) {
+        return;
+    }
+    LQ_CHECK(supervisor->has_begun || supervisor->run->cli->period_s == 0);
+    if (!lq_process_group_start(&supervisor->group, supervisor->run)) {
         supervisor->report.end = LQ_RUN_FORK_FAILED;
         supervisor->report.number = errno;
     } else {
@@ -261,13 +265,34 @@ static void await_usable_lease(struct lq_supervisor *supervisor)
     }
 }
 
+/* Asks whether the command may start, for --once-per. */
+static void await_begin(struct lq_supervisor *supervisor)
+{
+    read_frontend_messages(supervisor);
+    lq_supervisor_begin(supervisor);
+    while (supervisor->once_request != NULL) {
+        await_events(supervisor);
+        read_frontend_messages(supervisor);
+        lq_supervisor_step(supervisor);
+        lq_supervisor_take_losses(supervisor);
+        lq_supervisor_take_once(supervisor);
+    }
+    if (supervisor->has_begun) {
+        await_usable_lease(supervisor);
+    }
+}
+
 static void run_iteration(struct lq_supervisor *supervisor)
 {
     check_children(supervisor); /* first, so that no signal counts as delivered to a zombie */
     read_frontend_messages(supervisor);
     lq_supervisor_pass_signals(supervisor);
     lq_supervisor_step(supervisor);
-    lq_supervisor_take_releases(supervisor);
+    if (supervisor->once_request != NULL) {
+        lq_supervisor_take_once(supervisor);
+    } else {
+        lq_supervisor_take_releases(supervisor);
+    }
     lq_supervisor_take_losses(supervisor);
     if (supervisor->state != LQ_SUPERVISOR_RUNNING) {
         return;
@@ -276,7 +301,7 @@ static void run_iteration(struct lq_supervisor *supervisor)
         enforce_deadlines(supervisor);
     }
     if (supervisor->group.all_reaped || leaves_daemons(supervisor)) {
-        lq_supervisor_release(supervisor);
+        lq_supervisor_finish(supervisor);
     }
 }
 
@@ -299,11 +324,14 @@ void lq_supervisor_main(struct lq_run *run, int link_fd)
         _exit(LQ_EXIT_SYSTEM); /* the frontend detects the closed socket */
     }
     await_usable_lease(&supervisor);
+    if (run->cli->period_s != 0) {
+        await_begin(&supervisor);
+    }
     start(&supervisor);
     (void)lq_run_detach_stdio();
     lq_run_set_title(run, "lq-keeper", run->locks.items[run->locks.index_of[0]].key);
     if (supervisor.group.id == 0) {
-        lq_supervisor_release(&supervisor);
+        lq_supervisor_finish(&supervisor);
     }
     run_iteration(&supervisor);
     while (supervisor.state != LQ_SUPERVISOR_DONE) {

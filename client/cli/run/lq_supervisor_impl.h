@@ -4,6 +4,7 @@
  *
  *     lq_supervisor.c          the event loop: the frontend, the command, and when to terminate it
  *     lq_supervisor_detach.c   finishing releases after `loquet` has exited
+ *     lq_supervisor_once.c     recording the run, for --once-per
  *     lq_supervisor_release.c  releasing the locks
  *     lq_supervisor_lock.c     renewing and losing them
  *     lq_supervisor_signals.c  forwarding signals, and messages to the frontend */
@@ -22,6 +23,7 @@
 
 enum lq_supervisor_state {
     LQ_SUPERVISOR_RUNNING,   /* the process group is running or about to start */
+    LQ_SUPERVISOR_FINISHING, /* like RELEASING, but --once-per is still recording the status */
     LQ_SUPERVISOR_RELEASING, /* the process group has exited or never started */
     LQ_SUPERVISOR_DONE,
 };
@@ -53,6 +55,11 @@ struct lq_supervisor {
     bool is_canceled;                /* someone has asked the command to stop */
     uint64_t stall_ms, stall_end_ms; /* the latest stall since the last confirmed renewal */
     bool ending_leftover;
+    bool is_interrupted; /* the command was sent INT */
+    /* The remaining fields are for --once-per. */
+    struct lq_operation *once_request; /* the RUN request in progress, or NULL */
+    bool has_begun;                    /* the record has this attempt */
+    bool has_ended_in_time;            /* the command was gone before the lease was over */
 };
 
 /* ---- lq_supervisor_signals.c */
@@ -76,6 +83,10 @@ bool lq_supervisor_has_received(int number);
  * exited, because it may stop the witness to get its last reports. */
 bool lq_supervisor_is_canceled(struct lq_supervisor *supervisor);
 
+/* Returns TERM or INT if the command was sent that signal, and otherwise 0. Call this like
+ * lq_supervisor_is_canceled. */
+int lq_supervisor_stop_signal(struct lq_supervisor *supervisor);
+
 /* ---- lq_supervisor_lock.c */
 
 /* Starts to renew and watch the locks. */
@@ -87,7 +98,8 @@ void lq_supervisor_stop_renewing(struct lq_supervisor *supervisor);
 /* Advances the client driver and the renewals. */
 void lq_supervisor_step(struct lq_supervisor *supervisor);
 
-/* Handles the locks that a server has reported as lost. */
+/* These functions handle a lock that a server has reported as lost, and all that the core reports. */
+void lq_supervisor_take_not_held(struct lq_supervisor *supervisor, size_t index);
 void lq_supervisor_take_losses(struct lq_supervisor *supervisor);
 
 /* Writes why the lease of the weakest lock is over, with the last renewal error if there is one. */
@@ -107,6 +119,17 @@ void lq_supervisor_release(struct lq_supervisor *supervisor);
 
 /* Handles the outcomes of the requests that lq_supervisor_release submitted. */
 void lq_supervisor_take_releases(struct lq_supervisor *supervisor);
+
+/* ---- lq_supervisor_once.c */
+
+/* Asks whether the command may start. Once `once_request` is NULL again, `has_begun` is the answer. */
+void lq_supervisor_begin(struct lq_supervisor *supervisor);
+
+/* Records the exit code of an attempt that has begun, if any, and then calls lq_supervisor_release. */
+void lq_supervisor_finish(struct lq_supervisor *supervisor);
+
+/* Handles the outcome of `once_request`, if it has one. */
+void lq_supervisor_take_once(struct lq_supervisor *supervisor);
 
 /* ---- lq_supervisor_detach.c */
 

@@ -125,8 +125,9 @@ static void update_renewal(struct lq_supervisor *supervisor, size_t index, uint6
 static void update_renewals(struct lq_supervisor *supervisor)
 {
     bool is_resumed = supervisor->report.continued_unlocked && !supervisor->run->cli->no_renew;
-    bool is_renewing =
-        supervisor->state == LQ_SUPERVISOR_RUNNING && (!supervisor->report.lost || is_resumed);
+    bool is_holding =
+        supervisor->state == LQ_SUPERVISOR_RUNNING || supervisor->state == LQ_SUPERVISOR_FINISHING;
+    bool is_renewing = is_holding && (!supervisor->report.lost || is_resumed);
 
     for (size_t i = 0; is_renewing && i < supervisor->run->locks.n; i++) {
         update_renewal(supervisor, i, lq_time_now_ms());
@@ -256,7 +257,10 @@ void lq_supervisor_mark_lost(struct lq_supervisor *supervisor, size_t index, con
 {
     struct lq_run_report *report = &supervisor->report;
 
-    if (report->lost) {
+    /* An outage can delay the finish of --once-per beyond the lease, which harms no command. */
+    bool is_harmless = supervisor->has_ended_in_time &&
+                       lq_renewal_plan_is_lease_over(&supervisor->plan, lq_time_now_ms());
+    if (report->lost || is_harmless) {
         return;
     }
     report->lost = true;
@@ -282,13 +286,13 @@ void lq_supervisor_continue_unlocked(struct lq_supervisor *supervisor)
     lq_supervisor_notify(supervisor, LQ_RUN_LOST, 0);
 }
 
-static void handle_not_held(struct lq_supervisor *supervisor, size_t index)
+void lq_supervisor_take_not_held(struct lq_supervisor *supervisor, size_t index)
 {
     supervisor->locks[index].is_gone = true;
     lq_supervisor_mark_lost(supervisor, index,
                             "the server reports that this client no longer holds it");
-    if (supervisor->group.id == 0) {
-        return; /* the command will not start, whatever --on-lost says */
+    if (supervisor->group.id == 0 || supervisor->state == LQ_SUPERVISOR_FINISHING) {
+        return; /* the command will not start or is gone, whatever --on-lost says */
     }
     if (supervisor->run->cli->on_lost == LQ_CLI_KILL) {
         lq_renewal_plan_end(&supervisor->plan, lq_time_now_ms(), 0, LQ_SUPERVISOR_URGENT_MS);
@@ -304,7 +308,7 @@ void lq_supervisor_take_losses(struct lq_supervisor *supervisor)
 
     while ((lease = lq_core_take_lost(core_of(supervisor), lq_time_now_ms(), &loss)) != NULL) {
         if (loss == LOQUET_LOSS_CERTAIN) {
-            handle_not_held(supervisor, index_of(supervisor, lease));
+            lq_supervisor_take_not_held(supervisor, index_of(supervisor, lease));
         }
     }
     if (supervisor->report.continued_unlocked) {

@@ -29,8 +29,9 @@ static uint64_t last_by_ms(const struct lq_supervisor *supervisor, size_t index,
     if (is_lost(supervisor, index, now_ms)) {
         return now_ms + LOST_RELEASE_MS;
     }
-    /* Use a short timeout, because whoever sent the signal is waiting for loquet to exit. */
-    if (report->end == LQ_RUN_INTERRUPTED) {
+    /* Use a short timeout if whoever sent a signal is waiting for loquet to exit, or if the finish has
+     * already waited in vain. */
+    if (report->end == LQ_RUN_INTERRUPTED || report->is_unrecorded) {
         return now_ms + LQ_CLEANUP_RELEASE_MS;
     }
     /* The outage that cost one lock is about to cost the others. */

@@ -82,6 +82,9 @@ static void shorten_releases(struct lq_supervisor *supervisor)
     struct lq_core *core = supervisor->run->driver->cluster.core;
     uint64_t by_ms = lq_time_now_ms() + LQ_CANCEL_MARGIN_MS;
 
+    if (supervisor->once_request != NULL) {
+        lq_operation_limit_deadline(core, supervisor->once_request, by_ms);
+    }
     for (size_t i = 0; i < supervisor->run->locks.n; i++) {
         if (supervisor->locks[i].release != NULL) {
             lq_operation_limit_deadline(core, supervisor->locks[i].release, by_ms);
@@ -101,10 +104,11 @@ void lq_supervisor_take_signal(struct lq_supervisor *supervisor, struct lq_signa
     } else if (supervisor->group.id == 0) {
         supervisor->report.end = LQ_RUN_INTERRUPTED;
         supervisor->report.number = signal.number;
-    } else if (supervisor->state == LQ_SUPERVISOR_RELEASING && is_ending) {
+    } else if (supervisor->state != LQ_SUPERVISOR_RUNNING && is_ending) {
         shorten_releases(supervisor);
     } else {
         supervisor->term_passed_on |= signal.number == SIGTERM;
+        supervisor->is_interrupted |= signal.number == SIGINT;
         supervisor->is_canceled |= signal.number == SIGTERM || signal.number == SIGINT;
         lq_signal_queue_add(&supervisor->signals, signal, lq_time_now_ms());
         deliver_due(supervisor);
@@ -154,6 +158,7 @@ void lq_supervisor_pass_signals(struct lq_supervisor *supervisor)
             signal.number == SIGTERM && lq_process_is_ancestor(signal.sender);
         if (is_for_caller(supervisor, signal)) {
             supervisor->is_canceled = true;
+            supervisor->is_interrupted |= signal.number == SIGINT;
             lq_supervisor_notify(supervisor, LQ_RUN_INTERRUPT, signal.number);
         }
     }
@@ -172,4 +177,14 @@ bool lq_supervisor_is_canceled(struct lq_supervisor *supervisor)
         lq_supervisor_pass_signals(supervisor);
     }
     return supervisor->is_canceled;
+}
+
+int lq_supervisor_stop_signal(struct lq_supervisor *supervisor)
+{
+    (void)lq_supervisor_is_canceled(supervisor); /* reads the witness's last reports */
+    if (supervisor->term_passed_on || supervisor->frontend_gone ||
+        lq_supervisor_has_received(SIGTERM)) {
+        return SIGTERM;
+    }
+    return supervisor->is_interrupted || lq_supervisor_has_received(SIGINT) ? SIGINT : 0;
 }

@@ -1,0 +1,149 @@
+#include "lq_once.h"
+
+#include "lq_acquisition.h"
+#include "lq_blocking_request.h"
+#include "lq_check.h"
+#include "lq_operation.h"
+#include "lq_output.h"
+#include "lq_period.h"
+#include "lq_run.h"
+#include "lq_time.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+/* ---- Requests. */
+
+static struct lq_key_state received; /* where the core stores the response */
+
+struct lq_operation *lq_once_submit(struct lq_driver *driver, const struct lq_held_lock *held,
+                                    const struct lq_run_step *step, uint64_t by_ms)
+{
+    struct lq_request_params params = lq_blocking_params(LQ_GOAL_RUN, held, by_ms);
+    uint8_t bytes[LQ_RUN_STEP_BYTES];
+    struct lq_operation *request;
+    struct loquet_why unused;
+
+    lq_run_step_encode(step, bytes);
+    params.value = bytes;
+    params.value_len = sizeof bytes;
+    params.state = &received;
+    /* Without a lock, the acquire that follows does the waiting. */
+    params.reconnect_until_ms = held->lease_ms > 0 ? by_ms : 0;
+    request = lq_driver_submit(driver, &params, &unused);
+    LQ_CHECK(request != NULL); /* the key was validated */
+    return request;
+}
+
+struct lq_once_response lq_once_read(const struct lq_driver *driver,
+                                     const struct lq_operation_outcome *outcome)
+{
+    struct lq_once_response response = {.outcome = *outcome,
+                                        .is_answered = outcome->result == LOQUET_ALIVE};
+
+    lq_server_set_explain(&driver->cluster, outcome, &response.why);
+    if (response.is_answered) {
+        LQ_CHECK(lq_run_answer_decode(received.value, received.value_len, &response.answer));
+        response.instance = received.instance;
+        memcpy(response.name, received.holder.name, sizeof response.name);
+    }
+    return response;
+}
+
+struct lq_once_response lq_once_ask(struct lq_driver *driver, const struct lq_held_lock *held,
+                                    const struct lq_run_step *step,
+                                    const struct lq_signals *signals)
+{
+    struct pollfd pending = {.fd = signals->fd, .events = POLLIN};
+    struct lq_operation_outcome outcome = {.result = LOQUET_CLOSED, .address = SIZE_MAX};
+    struct lq_operation *request;
+    int alarm_fd = lq_alarm_open();
+
+    if (alarm_fd < 0) {
+        return (struct lq_once_response){.outcome = outcome, .why.text = "out of file descriptors"};
+    }
+    request = lq_once_submit(driver, held, step, lq_time_now_ms() + LQ_REQUEST_TIMEOUT_MS);
+    while (lq_driver_step(driver), !lq_driver_take(driver, &outcome)) {
+        if (poll(&pending, 1, 0) > 0) {
+            lq_operation_limit_deadline(driver->cluster.core, request, lq_time_now_ms());
+        }
+        lq_blocking_await(driver, signals->fd, alarm_fd);
+    }
+    (void)close(alarm_fd);
+    return lq_once_read(driver, &outcome);
+}
+
+/* ---- Before the command. */
+
+enum lq_exit lq_once_init(struct lq_once *ret_once, const struct lq_cli *cli)
+{
+    const char *zone = getenv("TZ");
+    struct timespec now; /* time() lags by up to a tick */
+
+    if (!lq_period_is_known_zone(zone)) {
+        return lq_out_fail(cli, "time_zone", LQ_EXIT_REFUSED,
+                           "'%s' was not started: the time zone '%.100s' in TZ is unknown, and "
+                           "--once-per follows local time. Correct its name, or install tzdata",
+                           cli->arguments[0], zone);
+    }
+    LQ_CHECK(clock_gettime(CLOCK_REALTIME, &now) == 0);
+    uint64_t now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+    *ret_once = (struct lq_once){.step = lq_period_step(cli->period_s, lq_later(now_ms, 1))};
+    ret_once->step.kind = cli->takes_over ? LQ_STEP_TAKE_OVER : LQ_STEP_BEGIN;
+    return LQ_EXIT_OK;
+}
+
+/* Asks without the lock. Returns true if that has ended the call, and then stores the exit code. Sets
+ * `has_begun` if the run has begun somewhere. */
+static bool is_settled(struct lq_run *run, bool *has_begun, enum lq_exit *ret_code)
+{
+    const char *key = run->cli->arguments[0];
+    struct lq_held_lock nobody = {.key_len = (uint32_t)strlen(key)};
+    struct lq_once_response response;
+
+    memcpy(nobody.key, key, nobody.key_len);
+    response = lq_once_ask(run->driver, &nobody, &run->once.step, run->signals);
+    if (lq_once_has_verdict(&response, LQ_VERDICT_NOT_HOLDER)) {
+        run->once.instance = run->once.instance != 0 ? run->once.instance : response.instance;
+        *has_begun = lq_run_is_in_window(&response.answer.run, &run->once.step);
+        return false;
+    }
+    if (!response.is_answered && response.outcome.result != LOQUET_INVALID) {
+        return false; /* an outage, which the acquire waits out or reports */
+    }
+    *ret_code = lq_once_output(run, &response);
+    return true;
+}
+
+bool lq_once_acquire(struct lq_run *run, enum lq_exit *ret_code)
+{
+    struct lq_cli cli = *run->cli;
+    uint32_t period_ms = 1000 * cli.period_s;
+    bool has_begun = false, is_extended = false;
+    struct lq_acquisition_failure failure;
+
+    if (is_settled(run, &has_begun, ret_code)) {
+        return false;
+    }
+    while (!lq_acquisition_try(&cli, run->driver, run->signals, &run->locks, &failure)) {
+        if (failure.is_reported) {
+            *ret_code = failure.code;
+            return false;
+        }
+        if (is_settled(run, &has_begun, ret_code)) {
+            return false;
+        }
+        uint64_t waited_ms = lq_time_now_ms() - cli.began_ms;
+        if (!has_begun || !cli.has_default_wait || is_extended || waited_ms >= period_ms) {
+            cli.wait_ms = is_extended ? period_ms : cli.wait_ms; /* for the message */
+            *ret_code =
+                lq_error_exit_acquire(&cli, run->driver, &failure.outcome, &failure.blocker);
+            return false;
+        }
+        cli.wait_ms = (uint32_t)(period_ms - waited_ms);
+        is_extended = true;
+    }
+    return true;
+}

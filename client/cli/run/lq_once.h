@@ -1,0 +1,69 @@
+/* `loquet run --once-per`. The hosts queue for the key as usual, and the record of its latest run tells
+ * each holder whether to start the command (docs/protocol.md, "Runs"):
+ *
+ *   1. Before the wait, and after one that has timed out, a query: a begin with token 0, which changes
+ *      nothing. It ends the call if the run has succeeded or cannot start.           lq_once_acquire
+ *   2. With the lock, a second query, which notices servers that have lost their state meanwhile.
+ *   3. The begin, the command, the finish with its exit code, and the release.  lq_supervisor_once.c
+ *
+ * Every step is idempotent, so the core resends it until its deadline. */
+#ifndef LQ_ONCE_H
+#define LQ_ONCE_H
+
+#include "lq_cli.h"
+#include "lq_held_lock.h"
+#include "lq_poll_driver.h"
+#include "lq_run_step.h"
+#include "lq_signals.h"
+
+struct lq_run;
+
+struct lq_once {
+    struct lq_run_step step; /* the begin */
+    uint64_t instance;       /* that of the servers before the wait, or 0 if none responded */
+};
+
+/* The end of a RUN request. It has no pointer that matters, so another process can report it. */
+struct lq_once_response {
+    struct lq_operation_outcome outcome;
+    struct loquet_why why;
+    bool is_answered; /* the remaining fields are valid */
+    struct lq_run_answer answer;
+    uint64_t instance;
+    char name[256];    /* of the holder in the record */
+    bool is_forgotten; /* set by the caller: the servers have lost their state during the wait */
+};
+
+static inline bool lq_once_has_verdict(const struct lq_once_response *response,
+                                       enum lq_run_verdict verdict)
+{
+    return response->is_answered && response->answer.verdict == verdict;
+}
+
+/* ---- lq_once.c */
+
+/* Computes the window of a call that is launched now. Returns LQ_EXIT_OK, or prints the error and
+ * returns its exit code. */
+enum lq_exit lq_once_init(struct lq_once *ret_once, const struct lq_cli *cli);
+
+/* Like lq_acquisition_run, for the `locks` of `run`. It also returns false if the record makes the lock
+ * unnecessary. */
+bool lq_once_acquire(struct lq_run *run, enum lq_exit *ret_code);
+
+/* Starts a request that ends by `by_ms`. Only one may be in flight. Pass its outcome to lq_once_read. */
+struct lq_operation *lq_once_submit(struct lq_driver *driver, const struct lq_held_lock *held,
+                                    const struct lq_run_step *step, uint64_t by_ms);
+struct lq_once_response lq_once_read(const struct lq_driver *driver,
+                                     const struct lq_operation_outcome *outcome);
+
+/* Submits a request and waits for its end. A signal ends the wait, and stays pending. */
+struct lq_once_response lq_once_ask(struct lq_driver *driver, const struct lq_held_lock *held,
+                                    const struct lq_run_step *step,
+                                    const struct lq_signals *signals);
+
+/* ---- lq_once_output.c */
+
+/* Reports why this host does not start the command, and returns the exit code, which may be 0. */
+enum lq_exit lq_once_output(const struct lq_run *run, const struct lq_once_response *response);
+
+#endif

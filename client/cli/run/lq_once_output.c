@@ -1,0 +1,165 @@
+/* Explains why a host with --once-per does not start its command. */
+#include "lq_error_exit.h"
+#include "lq_format.h"
+#include "lq_once.h"
+#include "lq_output.h"
+#include "lq_run.h"
+#include "lq_safe_text.h"
+
+#include <string.h>
+
+/* Hosts that share a schedule launch a run within this time. A success from outside it is worth a line,
+ * because it may be a test that has used up the period, or the period may be too long for the schedule. */
+#define SAME_TICK_MS 300000
+
+struct subject {
+    const struct lq_cli *cli;
+    const char *key;
+    const struct lq_run_step *step;
+    const struct lq_once_response *response;
+    const struct lq_run_summary *run;
+    struct lq_format date, host; /* of that run */
+};
+
+/* Returns the record as the field "run", or NULL without --json. */
+static json_t *run_field(const struct subject *subject)
+{
+    const struct lq_run_summary *run = subject->run;
+    json_t *fields, *object;
+
+    if (!subject->cli->json) {
+        return NULL;
+    }
+    fields = json_object();
+    object = json_object();
+    lq_json_set_text(object, "name", subject->response->name);
+    lq_json_set_number(object, "launched_ms", run->launched_ms);
+    lq_json_set_number(object, "attempts", run->attempts);
+    lq_json_set_number(object, "success_ms", run->success_ms);
+    if (run->status != LQ_RUN_NO_STATUS) {
+        lq_json_set_number(object, "exit", run->status);
+        lq_json_set_number(object, "duration_ms", run->duration_ms);
+    }
+    lq_json_set(fields, "run", object);
+    return fields;
+}
+
+static enum lq_exit report_done(const struct subject *subject)
+{
+    const struct lq_cli *cli = subject->cli;
+    uint64_t theirs_ms = subject->run->launched_ms, ours_ms = subject->step->launched_ms;
+    bool is_same_tick =
+        lq_later(theirs_ms, ours_ms) - lq_earlier(theirs_ms, ours_ms) <= SAME_TICK_MS;
+
+    if (!cli->json && (cli->quiet || (is_same_tick && !lq_out_shows_notes(cli)))) {
+        return LQ_EXIT_OK;
+    }
+    return lq_out_fail_more(cli, "done", LQ_EXIT_OK, run_field(subject),
+                            "'%s' is already done for this period: the run of %s succeeded on %s",
+                            subject->key, subject->date.text, subject->host.text);
+}
+
+static enum lq_exit report_unfinished(const struct subject *subject)
+{
+    const struct lq_cli *cli = subject->cli;
+    char end[sizeof subject->host.text + 80], quoted[LQ_TEXT_QUOTED_MAX];
+
+    if (subject->run->status == LQ_RUN_NO_STATUS) {
+        (void)snprintf(end, sizeof end, "began on %s, which lost the lock and reported no result",
+                       subject->host.text);
+    } else if (cli->quiet && !cli->json) {
+        return LQ_EXIT_UNKNOWN; /* the host that ran it has reported the failure */
+    } else {
+        (void)snprintf(end, sizeof end, "failed on %s with exit code %u", subject->host.text,
+                       subject->run->status);
+    }
+    lq_text_quote(quoted, subject->key, strlen(subject->key));
+    return lq_out_fail_more(cli, "unfinished", LQ_EXIT_UNKNOWN, run_field(subject),
+                            "'%s' is unfinished: the run of %s %s. To retry, add --take-over, or "
+                            "first run: loquet forget %s%s",
+                            subject->key, subject->date.text, end,
+                            subject->key[0] == '-' ? "-- " : "", quoted);
+}
+
+static enum lq_exit report_verdict(const struct subject *subject)
+{
+    const struct lq_cli *cli = subject->cli;
+    const struct lq_once_response *response = subject->response;
+    struct lq_format launch = lq_format_date(subject->step->launched_ms);
+
+    switch ((enum lq_run_verdict)response->answer.verdict) {
+    case LQ_VERDICT_SUCCEEDED:
+        return report_done(subject);
+    case LQ_VERDICT_UNFINISHED:
+        return report_unfinished(subject);
+    case LQ_VERDICT_LATER_RUN:
+        return lq_out_fail_more(
+            cli, "too_late", LQ_EXIT_UNKNOWN, run_field(subject),
+            "'%s' was not started for %s, because the later run of %s has begun "
+            "on %s. If this call was not delayed, check this host's clock",
+            subject->key, launch.text, subject->date.text, subject->host.text);
+    case LQ_VERDICT_CLOCKS_DIFFER:
+        return lq_out_fail(cli, "clock", LQ_EXIT_REFUSED,
+                           "'%s' was not started: this host's clock showed %s, but that of the "
+                           "server %s showed %s. Correct the clock that is wrong",
+                           subject->key, launch.text, response->why.endpoint,
+                           lq_format_date(response->answer.wall_ms).text);
+    case LQ_VERDICT_FULL:
+        return lq_out_fail(cli, "full", LQ_EXIT_REFUSED,
+                           "'%s' was not started: the servers have no room for the record of "
+                           "another key. Give each job one fixed key, and remove retired ones with "
+                           "loquet runs and loquet forget",
+                           subject->key);
+    case LQ_VERDICT_OK:
+    case LQ_VERDICT_NOT_HOLDER:
+    case LQ_VERDICT_NO_RECORD:
+        break;
+    }
+    return lq_out_fail(cli, "indeterminate", LQ_EXIT_UNKNOWN,
+                       "'%s' was not started: the response of %s does not fit the request",
+                       subject->key, response->why.endpoint);
+}
+
+static enum lq_exit report_unanswered(const struct lq_run *run,
+                                      const struct lq_once_response *response)
+{
+    const struct lq_operation_outcome *outcome = &response->outcome;
+    const char *key = run->cli->arguments[0];
+    char what[LOQUET_KEY_MAX + 80];
+
+    if (outcome->result == LOQUET_INVALID) {
+        (void)snprintf(what, sizeof what, "'%s' was not started%s", key,
+                       lq_error_exit_needs_upgrade(outcome) ? " with --once-per" : "");
+        return lq_error_exit_unsupported(run->cli, run->driver, outcome, what);
+    }
+    if (outcome->result == LOQUET_INDETERMINATE && outcome->token != 0) {
+        return lq_out_fail(
+            run->cli, "indeterminate", LQ_EXIT_UNKNOWN,
+            "'%s' was not started, but it is unknown whether its start was recorded: "
+            "%s. If it was, other hosts report the run as unfinished",
+            key, response->why.text);
+    }
+    return lq_out_fail(run->cli, "closed", LQ_EXIT_UNAVAILABLE, "'%s' was not started: %s", key,
+                       response->why.text);
+}
+
+enum lq_exit lq_once_output(const struct lq_run *run, const struct lq_once_response *response)
+{
+    const struct subject subject = {.cli = run->cli,
+                                    .key = run->cli->arguments[0],
+                                    .step = &run->once.step,
+                                    .response = response,
+                                    .run = &response->answer.run,
+                                    .date = lq_format_date(response->answer.run.launched_ms),
+                                    .host = lq_format_client(response->name, "an unknown host")};
+
+    if (response->is_forgotten) {
+        return lq_out_fail(
+            run->cli, "forgotten", LQ_EXIT_UNKNOWN,
+            "'%s' was not started: the servers were restarted or restored during the "
+            "wait, so it is unknown whether another host has run it. Check that, "
+            "before you repeat this call",
+            subject.key);
+    }
+    return response->is_answered ? report_verdict(&subject) : report_unanswered(run, response);
+}

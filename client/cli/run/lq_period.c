@@ -1,0 +1,121 @@
+#include "lq_period.h"
+
+#include "lq_check.h"
+
+#include <limits.h>
+#include <regex.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#define HOUR_S 3600
+#define DAY_S  ((time_t)86400)
+
+/* Periods begin this much early, or a twelfth of their length if that is less. Most jobs are due exactly
+ * when a period begins, and the scheduler's clock may be slightly ahead of this host's. */
+#define LEAD_MS 5000
+
+/* ---- Periods. A local time is a number of seconds since 1970 on the zone's calendar. */
+
+static time_t offset_at(time_t at)
+{
+    struct tm parts;
+
+    LQ_CHECK(localtime_r(&at, &parts) != NULL);
+    return parts.tm_gmtoff;
+}
+
+/* Returns when the zone's clocks first reach or pass a local time, which they may skip or repeat. */
+static time_t first_instant(time_t local)
+{
+    time_t before = offset_at(local - 2 * DAY_S), after = offset_at(local + 2 * DAY_S);
+    time_t at = local - (before > after ? before : after);
+
+    while (at + offset_at(at) < local) {
+        at++;
+    }
+    return at;
+}
+
+struct window {
+    time_t from, to;
+};
+
+/* A period of up to an hour follows the current offset, so an hour that is repeated has its own runs. A
+ * longer one stretches or shrinks instead. */
+static struct window window_at(time_t at, time_t period)
+{
+    time_t offset = offset_at(at), local = at + offset;
+    time_t start = local - (local % period + period) % period;
+
+    if (period <= HOUR_S) {
+        return (struct window){start - offset, start + period - offset};
+    }
+    while (first_instant(start + period) <= at) {
+        start += period; /* the clocks were set back across the start of this period */
+    }
+    return (struct window){first_instant(start), first_instant(start + period)};
+}
+
+struct lq_run_step lq_period_step(uint32_t period_s, uint64_t launched_ms)
+{
+    int64_t twelfth_ms = (int64_t)period_s * 1000 / 12;
+    int64_t lead_ms = twelfth_ms < LEAD_MS ? twelfth_ms : LEAD_MS;
+    struct window window;
+    int64_t from_ms;
+
+    LQ_CHECK(period_s > 0 && DAY_S % period_s == 0);
+    tzset();
+    window = window_at((time_t)(((int64_t)launched_ms + lead_ms) / 1000), (time_t)period_s);
+    from_ms = (int64_t)window.from * 1000 - lead_ms;
+    return (struct lq_run_step){.kind = LQ_STEP_BEGIN,
+                                .from_ms = from_ms > 0 ? (uint64_t)from_ms : 0,
+                                .to_ms = (uint64_t)((int64_t)window.to * 1000 - lead_ms),
+                                .launched_ms = launched_ms};
+}
+
+/* ---- The variable TZ. */
+
+#define RULE_NAME   "([A-Za-z]{3,}|<[-+A-Za-z0-9]{3,}>)"
+#define RULE_TIME   "[-+]?[0-9]{1,3}(:[0-9]{1,2}){0,2}"
+#define RULE_CHANGE ",(J?[0-9]{1,3}|M[0-9]{1,2}\\.[1-5]\\.[0-6])(/" RULE_TIME ")?"
+
+static bool is_posix_rule(const char *zone)
+{
+    regex_t rule;
+    bool is_match;
+
+    LQ_CHECK(regcomp(&rule,
+                     "^" RULE_NAME RULE_TIME "(" RULE_NAME "(" RULE_TIME
+                     ")?(" RULE_CHANGE RULE_CHANGE ")?)?$",
+                     REG_EXTENDED | REG_NOSUB) == 0);
+    is_match = regexec(&rule, zone, 0, NULL, 0) == 0;
+    regfree(&rule);
+    return is_match;
+}
+
+static bool is_zone_file(const char *zone)
+{
+    const char *folder = getenv("TZDIR");
+    char path[PATH_MAX], magic[4];
+    bool is_zone;
+    FILE *file;
+
+    folder = folder == NULL || folder[0] == '\0' ? "/usr/share/zoneinfo" : folder;
+    (void)snprintf(path, sizeof path, "%s/%s", zone[0] == '/' ? "" : folder, zone);
+    file = fopen(path, "re");
+    if (file == NULL) {
+        return false;
+    }
+    is_zone = fread(magic, sizeof magic, 1, file) == 1 && memcmp(magic, "TZif", sizeof magic) == 0;
+    (void)fclose(file);
+    return is_zone;
+}
+
+bool lq_period_is_known_zone(const char *zone)
+{
+    zone = zone == NULL ? "" : zone + (zone[0] == ':');
+    return zone[0] == '\0' || strcmp(zone, "UTC") == 0 || strcmp(zone, "Etc/UTC") == 0 ||
+           is_zone_file(zone) || is_posix_rule(zone);
+}
