@@ -188,7 +188,7 @@ static inline size_t lq_cli_count(const struct lq_cli *cli)
 /* The groups that most commands accept. The help of a command does not explain them again. */
 #define LQ_CLI_GLOBAL (LQ_CLI_COMMON | LQ_CLI_CONFIG | LQ_CLI_SERVER | LQ_CLI_ADMIN)
 
-/* The sections of `loquet --help`. */
+/* The sections of `loquet --help`. The last two share a heading. */
 enum lq_cli_group {
     LQ_CLI_UNLISTED,
     LQ_CLI_LOCKING,

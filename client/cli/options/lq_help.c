@@ -75,9 +75,9 @@ static void print_other_options(uint64_t set)
 
 /* ---- The overview. */
 
-static void print_group(FILE *stream, enum lq_cli_group group, const char *title)
+static void print_group(FILE *stream, enum lq_cli_group group, const char *heading)
 {
-    (void)fprintf(stream, "\n%s:\n", title);
+    (void)fputs(heading, stream);
     for (const struct lq_cli_command *command = lq_cli_commands; command->name != NULL; command++) {
         if (command->group == group) {
             lq_wrap_print(stream, command->summary, COMMAND_TEXT,
@@ -91,15 +91,15 @@ void lq_help_print_overview(FILE *stream)
     (void)fprintf(stream,
                   "usage: loquet COMMAND [OPTION]... [ARGUMENT]...\n"
                   "Distributed locks with queues, leases and fencing tokens, served by loquetd.\n");
-    print_group(stream, LQ_CLI_LOCKING, "Lock commands");
-    print_group(stream, LQ_CLI_INSPECTION, "Inspection commands");
-    print_group(stream, LQ_CLI_OPERATION, "Operator commands");
-    print_group(stream, LQ_CLI_CLUSTER, "Cluster and diagnostic commands");
+    print_group(stream, LQ_CLI_LOCKING, "\nLock commands:\n");
+    print_group(stream, LQ_CLI_INSPECTION, "\nInspection commands:\n");
+    print_group(stream, LQ_CLI_OPERATION, "\nOperator and cluster commands:\n");
+    print_group(stream, LQ_CLI_CLUSTER, "");
     print_brief_options(stream, LQ_CLI_GLOBAL);
     (void)fprintf(stream, "\n"
                           "Examples:\n"
-                          "  loquet run --wait 10m nightly -- ./backup.sh\n"
-                          "  loquet who nightly\n"
+                          "  loquet run --once-per 1d nightly -- ./backup.sh\n"
+                          "  loquet show nightly\n"
                           "\n"
                           "For details, run loquet help COMMAND, loquet help TOPIC or man loquet.\n"
                           "Topics:");

@@ -15,7 +15,7 @@ static const struct {
     {"lock", "acquire"},  {"unlock", "release"},   {"exec", "run"},      {"list", "locks"},
     {"ls", "locks"},      {"backup", "snapshot"},  {"health", "status"}, {"durations", "syntax"},
     {"flags", "options"}, {"ls", "list"},          {"rm", "remove"},     {"delete", "remove"},
-    {"ttl", "lease"},     {"server", "endpoints"}, {"cacert", "ca"},
+    {"ttl", "lease"},     {"server", "endpoints"}, {"cacert", "ca"},     {"force", "force-release"},
 };
 
 /* Like lq_nearest_offer, but a synonym counts as an exact match. */

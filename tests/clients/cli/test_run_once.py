@@ -1,0 +1,176 @@
+"""Tests the outcomes of `loquet run --once-per` and `loquet forget`, with a server that works."""
+
+import json
+import pathlib
+import signal
+import time
+
+from tests.clients.cli.clicase import KILL, TERM, children
+from tests.clients.cli.oncecase import JOB, OnceCase
+from tests.support import lqwire
+
+MINUTE, DAY = 60_000, 86_400_000
+SILENT = (0, "", "")
+
+
+class Outcomes(OnceCase):
+    def crash(self, run):
+        """Kills a host's processes, so that none can react to the death of another."""
+        victims = [run.pid, run.keeper(), *children(run.keeper())]
+        for number in signal.SIGSTOP, KILL:
+            self.start("-s", int(number), *victims, executable="kill").end()
+
+    def test_one_host_runs_and_the_others_wait_for_its_success(self):
+        first = self.call("a")
+        self.until_started("a")
+        others = [self.call("b"), self.call("c", "--take-over")]
+        self.until_queued(2)
+        self.let_exit()
+        self.assertEqual([run.end() for run in (first, *others)], [SILENT] * 3)
+        self.assertEqual(self.starts(), ["a"])
+        self.assertFalse(self.is_held("job"))
+        answer = self.report(code=0)
+        record = answer["run"]
+        self.assertEqual((answer["result"], record["name"], record["exit"], record["attempts"]), ("done", "127.0.0.1 a", 0, 1))
+        self.assertEqual(record["success_ms"], record["launched_ms"])
+
+    def test_late_host_needs_no_lock_and_a_plain_run_keeps_the_record(self):
+        self.let_exit()
+        self.assertEqual(self.call("a").end(), SILENT)
+        self.assertEqual(self.output("run", "job", "--", "echo", "by hand"), "by hand\n")
+        self.take("job")
+        self.assertEqual(self.call("b").end(), SILENT)
+        self.assertSays(self.call("b", "--verbose").end(), 0, "already done", "succeeded on a (127.0.0.1)")
+        self.assertEqual(self.starts(), ["a"])
+
+    def test_success_of_another_tick_is_named(self):
+        network = self.network()
+        network.shift = (0, 0, -6 * MINUTE)
+        self.let_exit()
+        self.assertEqual(self.call("a", network=network).end(), SILENT)
+        self.assertSays(self.call("b").end(), 0, "'job' is already done for this period", "on a (127.0.0.1)")
+        self.assertEqual(self.call("b", "--quiet").end(), SILENT)
+
+    def test_failure_is_reported_until_a_host_takes_over(self):
+        self.let_exit(3)
+        self.assertEqual(self.call("a").end(), (3, "", ""))
+        self.assertSays(self.call("b", "-E", 0).end(), 70, "failed on a (127.0.0.1) with exit code 3", "loquet forget job")
+        self.assertEqual(self.call("b", "--quiet").end(), (70, "", ""))
+        self.assertEqual(self.report("--quiet", code=70)["result"], "unfinished")
+        self.assertEqual(self.call("c", "--take-over").end(), (3, "", ""))
+        self.let_exit(0)
+        self.assertEqual(self.call("d", "--take-over").end(), SILENT)
+        self.assertEqual((self.report(code=0)["run"]["attempts"], self.starts()), (3, ["a", "c", "d"]))
+        self.assertFalse(self.is_held("job"))
+
+    def test_crash_is_reported_even_with_quiet_and_then_taken_over(self):
+        first = self.call("a", "--lease", 3)
+        self.until_started("a")
+        self.crash(first)
+        self.let_exit()
+        self.assertSays(self.call("b", "--quiet").end(), 70, "began on a (127.0.0.1)", "reported no result")
+        self.assertEqual(self.call("c", "--take-over").end(), SILENT)
+        self.assertEqual(self.starts(), ["a", "c"])
+
+    def test_command_that_cannot_start_is_a_failure(self):
+        self.assertEqual(self.loquet("run", "--once-per", "1d", "job", "--", "/no/such/program")[0], 127)
+        self.assertEqual(self.report(code=70)["run"]["exit"], 127)
+
+    def test_status_0_after_a_request_to_stop_is_no_success(self):
+        for number in TERM, signal.SIGINT, KILL:
+            with self.subTest(number):
+                pathlib.Path(self.folder, "starts").unlink(missing_ok=True)
+                run = self.call("a", "--take-over", job="trap 'exit 0' TERM INT; " + JOB)
+                self.until_started("a")
+                run.send_signal(number)
+                if number != KILL:
+                    self.assertIn("does not count as a success", run.end()[2])
+                    self.assertEqual(run.returncode, 128 + number)
+                self.assertEqual(self.report(code=70)["run"]["exit"], 128 + (TERM if number == KILL else number))
+
+    def test_no_success_is_recorded_after_a_loss(self):
+        run = self.call("a", "--on-lost", "warn")
+        self.until_started("a")
+        self.output("force-release", "--admin", self.server.admin_text(), "--yes", "job")
+        self.assertIn("was lost", run.stderr.readline())
+        self.let_exit()
+        self.assertEqual(run.end()[0], 76)
+        self.assertNotIn("exit", self.report(code=70)["run"])
+
+    def test_minimum_hold_is_kept_only_by_the_host_that_ran(self):
+        self.let_exit(3)
+        first = self.call("a", "--json", "--keep-at-least", "10m").end()
+        self.assertTrue(self.is_held("job"))
+        self.output("release", "job", json.loads(first[2])["token"])
+        self.assertEqual(self.call("b", "--keep-at-least", "10m").end()[0], 70)
+        self.assertFalse(self.is_held("job"))
+
+    def test_clock_that_is_ahead_or_behind(self):
+        network = self.network()
+        self.let_exit()
+        network.shift = (0, 0, 6 * MINUTE)
+        self.assertSays(self.call("a", "--quiet", "-E", 0, network=network).end(), 78, "clock", network.endpoint)
+        self.assertEqual(self.call("b").end(), SILENT)
+        network.shift = (-DAY,) * 3
+        self.assertSays(self.call("c", "--quiet", network=network).end(), 70, "later run", "on b (127.0.0.1)")
+        self.assertEqual(self.starts(), ["b"])
+
+    def test_full_table(self):
+        connection, now = self.connect(), int(time.time() * 1000)
+        for key in (b"%d" % number for number in range(4096)):
+            token = connection.acquire(key, 1).token
+            connection.send(lqwire.begin_run_frame(key, token, 1, now))
+            self.assertEqual(connection.receive().code, 0)
+            connection.release(key, token)
+        self.assertEqual(self.report(code=78)["result"], "full")
+        self.assertEqual(self.ask("forget", "7")["result"], "deleted")
+        self.assertEqual(self.report(code=1)["result"], "exited")
+
+    def test_forget(self):
+        config = pathlib.Path(self.folder, "loquet.conf")
+        config.write_text('wait = "forever"\n')
+        self.environment["LOQUET_CONFIG"] = str(config)
+        self.assertSays(self.loquet("forget", "job"), 0, "no record")
+        run = self.call("a")
+        self.until_started("a")
+        self.assertSays(self.loquet("forget", "job"), 75, "held by a")
+        self.let_exit()
+        self.assertEqual(run.end(), SILENT)
+        self.assertEqual(self.loquet("forget", "job"), SILENT)
+        self.assertEqual(self.ask("forget", "job")["result"], "no_record")
+        self.assertEqual(self.call("b").end(), SILENT)
+        self.assertEqual(self.starts(), ["a", "b"])
+
+    def test_configured_wait_does_not_apply(self):
+        config = pathlib.Path(self.folder, "loquet.conf")
+        config.write_text("wait = 0\n")
+        self.environment["LOQUET_CONFIG"] = str(config)
+        self.take("job")
+        self.assertSays(self.loquet("run", "--once-per", "1s", "job", "--", "true"), 75, "within 1 s")
+
+    def test_plain_run_sends_no_step(self):
+        network = self.network()
+        self.output("run", "--endpoints", network.endpoint, "job", "--", "true")
+        self.assertEqual(network.steps, [])
+
+
+class Usage(OnceCase):
+    serverless = True
+
+    def refuses(self, words, *message):
+        self.assertSays(self.loquet("run", *words.split(), "job", "--", "true"), 64, *message)
+
+    def test_periods(self):
+        for period in "7m", "2d", "7d", "0", "1500ms", "week", "-1h":
+            self.refuses("--once-per " + period, "divide a day", "weekly and monthly jobs use 1d")
+
+    def test_options(self):
+        self.refuses("--take-over", "needs --once-per")
+        for option in "--also x", "--limit 2", "--pool a,b", "--shared":
+            self.refuses("--once-per 1d " + option, "cannot be combined")
+        for wait in "--wait 61m", "-w 61m", "--wait forever":
+            self.refuses("--once-per 1h " + wait, "longer than the period")
+
+    def test_unknown_time_zone(self):
+        self.environment["TZ"] = "Europe/Atlantis"
+        self.assertSays(self.call("a").end(), 78, "Europe/Atlantis", "tzdata")

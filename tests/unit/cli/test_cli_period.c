@@ -1,0 +1,140 @@
+/* Tests the periods of --once-per. The zones are POSIX rules, so the tests need no tzdata. */
+#include "lq_period.h"
+#include "lq_test.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+#include <unistd.h>
+
+#define HOUR 3600
+#define DAY  86400
+
+#define PARIS     "CET-1CEST,M3.5.0,M10.5.0/3"           /* in 2026: March 29 and October 25 */
+#define HAVANA    "CST5CDT,M3.2.0/0,M11.1.0/1"           /* skips and repeats midnight */
+#define SANTIAGO  "<-04>4<-03>,M9.1.6/24,M4.1.6/24"      /* repeats the hour before midnight */
+#define LORD_HOWE "<+1030>-10:30<+11>-11,M10.1.0,M4.1.0" /* shifts by half an hour */
+
+static uint64_t utc_ms(const char *text)
+{
+    struct tm parts = {0};
+    ck_assert_ptr_nonnull(strptime(text, "%Y-%m-%d %H:%M:%S", &parts));
+    return 1000 * (uint64_t)timegm(&parts);
+}
+
+static struct lq_run_step step_at(const char *zone, uint32_t period_s, uint64_t at_ms)
+{
+    uint8_t bytes[LQ_RUN_STEP_BYTES];
+    struct lq_run_step step;
+
+    ck_assert_int_eq(setenv("TZ", zone, 1), 0);
+    step = lq_period_step(period_s, at_ms);
+    lq_run_step_encode(&step, bytes);
+    ck_assert(lq_run_step_decode(bytes, sizeof bytes, &step));
+    ck_assert_uint_eq(step.launched_ms, at_ms);
+    return step;
+}
+
+/* All times are in UTC. The window's bounds are given without their lead of 5 s. */
+static void expect(const char *zone, uint32_t period_s, const char *at, const char *from,
+                   const char *to)
+{
+    struct lq_run_step step = step_at(zone, period_s, utc_ms(at));
+    ck_assert_uint_eq(step.from_ms, utc_ms(from) - 5000);
+    ck_assert_uint_eq(step.to_ms, utc_ms(to) - 5000);
+}
+
+LQ_TEST(periods_follow_local_time)
+{
+    expect("UTC0", DAY, "2026-01-10 02:00:00", "2026-01-10 00:00:00", "2026-01-11 00:00:00");
+    expect("JST-9", DAY, "2026-01-10 16:00:00", "2026-01-10 15:00:00", "2026-01-11 15:00:00");
+    expect("PST8", DAY, "2026-01-10 02:00:00", "2026-01-09 08:00:00", "2026-01-10 08:00:00");
+    expect("IST-5:30", HOUR, "2026-01-10 02:00:00", "2026-01-10 01:30:00", "2026-01-10 02:30:00");
+}
+
+LQ_TEST(periods_begin_early)
+{
+    uint64_t midnight_ms = utc_ms("2026-01-10 00:00:00");
+    ck_assert_uint_eq(step_at("UTC0", DAY, midnight_ms - 5000).from_ms, midnight_ms - 5000);
+    ck_assert_uint_eq(step_at("UTC0", DAY, midnight_ms - 5001).to_ms, midnight_ms - 5000);
+    ck_assert_uint_eq(step_at("UTC0", 6, midnight_ms - 500).from_ms, midnight_ms - 500);
+    ck_assert_uint_eq(step_at("UTC0", 6, midnight_ms - 501).to_ms, midnight_ms - 500);
+}
+
+LQ_TEST(long_periods_stretch_and_shrink_with_daylight_saving)
+{
+    expect(PARIS, DAY, "2026-03-29 12:00:00", "2026-03-28 23:00:00", "2026-03-29 22:00:00");
+    expect(PARIS, DAY, "2026-10-25 12:00:00", "2026-10-24 22:00:00", "2026-10-25 23:00:00");
+    expect(PARIS, 2 * HOUR, "2026-03-29 01:00:00", "2026-03-29 01:00:00", "2026-03-29 02:00:00");
+    expect(PARIS, 2 * HOUR, "2026-10-25 01:30:00", "2026-10-25 00:00:00", "2026-10-25 03:00:00");
+    expect(HAVANA, DAY, "2026-11-01 05:30:00", "2026-11-01 04:00:00", "2026-11-02 05:00:00");
+}
+
+LQ_TEST(repeated_hour_counts_twice_for_short_periods)
+{
+    expect(PARIS, HOUR, "2026-10-25 00:30:00", "2026-10-25 00:00:00", "2026-10-25 01:00:00");
+    expect(PARIS, HOUR, "2026-10-25 01:30:00", "2026-10-25 01:00:00", "2026-10-25 02:00:00");
+}
+
+/* Otherwise two hosts could disagree on whether their calls belong together. */
+LQ_TEST(long_periods_partition_a_year)
+{
+    static const char *const zones[] = {PARIS, HAVANA, SANTIAGO, LORD_HOWE};
+    static const uint32_t periods[] = {80 * 60, 2 * HOUR, DAY};
+    uint64_t end_ms = utc_ms("2027-01-01 00:00:00");
+
+    for (size_t i = 0; i < 12; i++) {
+        uint32_t period_s = periods[i % 3];
+        struct lq_run_step step = step_at(zones[i / 3], period_s, utc_ms("2026-01-01 00:00:00"));
+        bool is_partition = true;
+        while (is_partition && step.to_ms < end_ms) {
+            uint64_t from_ms = step.to_ms;
+            step = lq_period_step(period_s, from_ms);
+            is_partition = step.from_ms == from_ms && step.to_ms > from_ms;
+            for (uint64_t back_ms = 1; back_ms < step.to_ms - from_ms; back_ms += 1700000) {
+                struct lq_run_step same = lq_period_step(period_s, step.to_ms - back_ms);
+                is_partition = is_partition && same.from_ms == from_ms && same.to_ms == step.to_ms;
+            }
+        }
+        ck_assert_msg(is_partition, "%s, %u s, at %llu", zones[i / 3], period_s,
+                      (unsigned long long)step.launched_ms);
+    }
+}
+
+LQ_TEST(host_without_a_clock_has_a_valid_window)
+{
+    ck_assert_uint_eq(step_at("JST-9", DAY, 1).from_ms, 0);
+    ck_assert_uint_eq(step_at("PST8", DAY, 1).to_ms, 8 * HOUR * 1000 - 5000);
+}
+
+LQ_TEST(zones_without_tzdata)
+{
+    static const char *const known[] = {"",     ":",       "UTC", ":UTC",   "Etc/UTC",
+                                        "UTC0", "EST5EDT", PARIS, SANTIAGO, LORD_HOWE};
+    static const char *const unknown[] = {
+        "Europe/Paris", ":Europe/Paris",    "CET", "Etc/GMT+5", "utc", "UTC ", "+2",
+        "UTC0\r",       "CET-1CEST,M3.5.0", "/",   "/dev/null"};
+
+    ck_assert_int_eq(setenv("TZDIR", "/dev/null", 1), 0);
+    ck_assert(lq_period_is_known_zone(NULL));
+    for (size_t i = 0; i < sizeof known / sizeof *known; i++) {
+        ck_assert_msg(lq_period_is_known_zone(known[i]), "%s", known[i]);
+    }
+    for (size_t i = 0; i < sizeof unknown / sizeof *unknown; i++) {
+        ck_assert_msg(!lq_period_is_known_zone(unknown[i]), "%s", unknown[i]);
+    }
+}
+
+LQ_TEST(zone_files)
+{
+    char path[] = ":/tmp/lq-zone_XXXXXX";
+    int fd = mkstemp(path + 1);
+    bool is_empty_known = lq_period_is_known_zone(path), are_all_known;
+
+    ck_assert_int_eq(write(fd, "TZif2", 5), 5);
+    ck_assert_int_eq(setenv("TZDIR", "/tmp", 1), 0);
+    are_all_known = lq_period_is_known_zone(path) && lq_period_is_known_zone(path + 1) &&
+                    lq_period_is_known_zone(path + 6);
+    ck_assert(close(fd) == 0 && unlink(path + 1) == 0);
+    ck_assert(!is_empty_known && are_all_known);
+}
