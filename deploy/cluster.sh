@@ -18,6 +18,8 @@
 #   page [NODE...]    print the web UI address of nodes (default: all)
 #   pid NODE          print the process ID of a node
 #   env               print the environment variables for `loquet`: eval "$(deploy/cluster.sh env)"
+#                     Unless the cluster has TLS, the shell then ignores your loquet.conf and forgets LOQUET_TLS*.
+#                     To undo the rest: unset LOQUET_CONFIG LOQUET_ENDPOINTS LOQUET_ADMIN
 #   logs [NODE]       print the log of a node (default: all)
 #   destroy           kill all nodes and delete their files, and also DIR if it is then empty
 #
@@ -85,6 +87,27 @@ pid_of() {
     pid=$(cat "$dir/node$1/pid" 2>/dev/null) || return 1
     grep -qzxF -- "--data-dir=$dir/node$1/data" "/proc/$pid/cmdline" 2>/dev/null && echo "$pid"
 }
+
+# Succeeds if a node may have a certificate. Its options can also come from the environment in which it was started.
+has_tls() {
+    local node pid files=("$dir"/node*/options)
+    for node in $(all_nodes); do
+        ! pid=$(pid_of "$node") || files+=("/proc/$pid"/{cmdline,environ})
+    done
+    grep -qszE '^(--(cert|config)(=|$)|LOQUETD_CERT=.)' "${files[@]}"
+}
+
+# Prints the commands that point loquet at this cluster. Only one with TLS can have a use for the user's own settings.
+print_environment() {
+    echo "export LOQUET_ENDPOINTS=$(list_of 2)"
+    echo "export LOQUET_ADMIN=$(list_of 4)"
+    has_tls || printf '%s\n' "export LOQUET_CONFIG=/dev/null" "unset LOQUET_TLS LOQUET_TLS_CA LOQUET_TLS_CERT LOQUET_TLS_KEY"
+}
+
+run_loquet() (
+    eval "$(print_environment)"
+    LOQUET_NAME='' exec "$loquet" "$@"
+)
 
 # ---- Defining a new cluster.
 
@@ -223,7 +246,7 @@ init_cluster() {
         pid_of "$node" >/dev/null || die "a new cluster needs all its nodes, and node $node is not running: run deploy/cluster.sh start"
     done
     # Accept exit status 78 (already initialized): an earlier start may have been interrupted after it ran init.
-    output=$("$loquet" cluster init --wait $ready_seconds --admin "$(list_of 4)" 2>&1) || [ $? -eq 78 ] || die "$output"
+    output=$(run_loquet cluster init --wait $ready_seconds --admin "$(list_of 4)" 2>&1) || [ $? -eq 78 ] || die "$output"
     rm "$dir/awaits-init"
 }
 
@@ -323,7 +346,7 @@ leader() {
             timeout 1 cat <&3
         } 2>/dev/null) || true
         # A node with mTLS rejects the plain request. Use loquet, which takes its certificate from the environment.
-        [[ $response != HTTP/1.?\ 403* ]] || response=$("$loquet" status --json --admin "$address") || true
+        [[ $response != HTTP/1.?\ 403* ]] || response=$(run_loquet status --json --admin "$address") || true
         if grep -q '"role": *"leader"' <<<"$response"; then
             echo "$node"
             return 0
@@ -396,16 +419,14 @@ stop) stop_nodes TERM "${nodes[@]}" ;;
 kill) stop_nodes KILL "${nodes[@]}" ;;
 freeze) signal_nodes STOP "${nodes[@]}" ;;
 thaw) signal_nodes CONT "${nodes[@]}" ;;
-status) "$loquet" status --admin "$(list_of 4)" ;;
+status) run_loquet status --admin "$(list_of 4)" ;;
 leader) leader ;;
 page) pages "${nodes[@]}" ;;
 pid) pid_of "${nodes[0]}" || die "node ${nodes[0]} is not running" ;;
-env)
-    echo "export LOQUET_ENDPOINTS=$(list_of 2)"
-    echo "export LOQUET_ADMIN=$(list_of 4)"
-    ;;
+env) print_environment ;;
 logs) show_logs "${nodes[@]}" ;;
 destroy)
+    [ "${LOQUET_ENDPOINTS:-}" != "$(list_of 2)" ] || echo "To make this shell forget the cluster: unset LOQUET_CONFIG LOQUET_ENDPOINTS LOQUET_ADMIN"
     mapfile -t nodes < <(all_nodes)
     stop_nodes KILL "${nodes[@]}"
     for node in "${nodes[@]}"; do

@@ -7,6 +7,7 @@ set -euo pipefail
 . "$(dirname "$0")/deps/environment.sh"
 
 cd "$top"
+ignore_client_settings
 preset=${LQ_PRESET:-quick}
 build=$builds/$preset
 export LOQUETD=${LOQUETD:-$build/server/loquetd} LOQUET=${LOQUET:-$build/client/cli/loquet}
@@ -114,9 +115,14 @@ printf -v script %q "$top/deploy/cluster.sh"
 cat <<EOF
 
     export PATH=$(printf %q "$build/server:$build/client/cli"):"\$PATH"
-    $script --port 7311 start
-    eval "\$($script env)"
-    loquet run inventory -- echo "one at a time"
+    $script --port 7311 start &&
+        eval "\$($script env)" &&
+        loquet run inventory -- echo "one at a time"
 
-'deploy/cluster.sh destroy' removes it. Next, read docs/tutorial.md, or docs/install.md for production.
+That makes this shell ignore your loquet.conf. To remove the cluster, and to use that file again:
+
+    $script destroy
+    unset LOQUET_CONFIG LOQUET_ENDPOINTS LOQUET_ADMIN
+
+Next, read docs/tutorial.md, or docs/install.md for production.
 EOF

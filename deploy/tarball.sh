@@ -36,7 +36,7 @@ write_readme() {
 Loquet $version, a distributed lock service, for Linux on $(uname -m) with glibc $glibc or later.
 
     bin/loquetd &
-    bin/loquet run --wait 10 inventory -- echo "one at a time"
+    env -i bin/loquet run --config /dev/null --wait 10 inventory -- echo "one at a time"
 
 The web UI is at http://127.0.0.1:7313/. All programs have --help.
 

@@ -45,6 +45,9 @@ def pytest_configure(config):
     lqleftovers.mark_descendants(is_worker=hasattr(config, "workerinput"))
     for variable in ("LOQUETD", "LOQUET"):  # for the scripts that tests run
         os.environ[variable] = lqprograms.path_of(variable)
+    os.environ["LOQUET_CONFIG"] = os.devnull  # The user's settings may name a real cluster. With LQ_TLS, the TLS files are our own.
+    for name in ("ENDPOINTS", "ADMIN", "NAME", "TLS", *(() if os.environ.get("LQ_TLS") else ("TLS_CA", "TLS_CERT", "TLS_KEY"))):
+        os.environ.pop(f"LOQUET_{name}", None)
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     for number in (signal.SIGINT, signal.SIGQUIT, signal.SIGHUP):
         if signal.getsignal(number) == signal.SIG_IGN:  # by nohup or "&". Children would inherit that, but not a handler.

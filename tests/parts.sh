@@ -6,6 +6,7 @@ set -euo pipefail
 # shellcheck source=deploy/deps/environment.sh
 . "$(dirname "$0")/../deploy/deps/environment.sh"
 cd "$top"
+ignore_client_settings
 # shellcheck source=tests/support/reports.sh
 . tests/support/reports.sh
 jobs=${LQ_JOBS:-2}

@@ -29,6 +29,12 @@ activate_deps() {
     ! has_conda_deps || . "$deps/env"
 }
 
+# Keeps the clients away from the user's own cluster, and from its certificates.
+ignore_client_settings() {
+    export LOQUET_CONFIG=/dev/null
+    unset LOQUET_{ENDPOINTS,ADMIN,NAME,TLS,TLS_CA,TLS_CERT,TLS_KEY}
+}
+
 # require_writable FOLDER: creates the folder, or exits with advice.
 require_writable() {
     mkdir -p "$1" 2>/dev/null && [ -w "$1" ] && return

@@ -42,8 +42,9 @@ def start_cluster(folder: str, cleanup: contextlib.ExitStack) -> str:
     cleanup.callback(run, script, "destroy")
     run(script, "start")
     for line in run(script, "env").splitlines():
-        name, value = line.removeprefix("export ").split("=")
-        os.environ[name] = value
+        for word in line.split()[1:]:  # after export or unset; loquet treats an empty variable as unset
+            name, _, value = word.partition("=")
+            os.environ[name] = value
     return run(script, "page", run(script, "leader"))
 
 

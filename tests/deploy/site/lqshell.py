@@ -6,6 +6,7 @@ import functools
 import os
 import select
 import shlex
+import socket
 import subprocess
 import tempfile
 import unittest
@@ -42,6 +43,8 @@ def run_inside(case):
 def prepare_sandbox(folder):
     run("mount", "-t", "tmpfs", "-o", "mode=755", "tmpfs", folder)
     os.chdir(folder)
+    if os.path.isdir("/etc/loquet"):  # this machine's own settings
+        run("mount", "-t", "tmpfs", "tmpfs", "/etc/loquet")
     os.mkdir("bin")
     os.symlink(LOQUETD, "bin/loquetd")
     os.symlink(LOQUET, "bin/loquet")
@@ -61,6 +64,19 @@ def isolated(test):
         case.assertFalse(list(wanted - typed), "the page has commands that this test did not run")
 
     return outside
+
+
+@contextlib.contextmanager
+def own_cluster_configured(shell):
+    """Gives the reader a file and variables for a secure cluster of their own. Fails if anything connects to that cluster."""
+    with socket.create_server(("127.0.0.1", 0)) as cluster:
+        address = "%s:%d" % cluster.getsockname()
+        settings = f'endpoints = "{address}"; admin = "{address}"; ca = "ca.pem"; json = true;'
+        shell.type(f"mkdir -p ~/.config/loquet && echo '{settings}' >~/.config/loquet/loquet.conf")
+        shell.type(f"export LOQUET_{{ENDPOINTS,ADMIN}}={address} LOQUET_NAME=reader LOQUET_TLS=1 LOQUET_TLS_{{CA,CERT,KEY}}=own.pem")
+        yield
+        assert not select.select([cluster], [], [], 0)[0], "a command has connected to the reader's own cluster"
+        shell.type("rm ~/.config/loquet/loquet.conf; unset LOQUET_{ENDPOINTS,ADMIN,NAME,TLS} LOQUET_TLS_{CA,CERT,KEY}")
 
 
 class Shell:

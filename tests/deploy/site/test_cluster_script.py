@@ -3,7 +3,8 @@
 import os
 import socket
 
-from tests.deploy.site.lqshell import LOQUET, LOQUETD, Case, Shell, isolated
+from tests.deploy.site.lqshell import LOQUET, LOQUETD, Case, Shell, isolated, own_cluster_configured
+from tests.support.lqprograms import ROOT
 
 CLUSTER = "deploy/cluster.sh --dir 'my cluster'"
 
@@ -42,6 +43,17 @@ class ClusterScript(Case):
         # 3 s is longer than create_delay_ms, so the empty nodes would have had time to create a cluster.
         shell.type(f"timeout 3 {CLUSTER} start", status=124)
         self.assertEqual(shell.type("loquet status", status=77).count("run loquet cluster init"), 3)
+
+    @isolated
+    def test_the_users_settings_affect_neither_it_nor_the_tests(self):
+        shell = Shell()
+        with own_cluster_configured(shell):
+            shell.type("export LOQUET_CLUSTER_DIR=~/chosen LOQUET_CLUSTER_OPTIONS=--name=chosen")
+            self.assertIn("chosen", shell.type("deploy/cluster.sh --nodes 1 start && test -d chosen && deploy/cluster.sh status"))
+            shell.type('(eval "$(deploy/cluster.sh env)" && loquet run key -- loquet locks)')
+            self.assertRegex(shell.type(f"'{ROOT}/tests/parts.sh' with_long env | grep ^LOQUET_ | sort"),
+                             r"\ALOQUET_CLUSTER_DIR=.*\nLOQUET_CLUSTER_OPTIONS=.*\nLOQUET_CONFIG=/dev/null\n\Z")
+            self.assertIn("unset LOQUET_CONFIG", shell.type('eval "$(deploy/cluster.sh env)" && deploy/cluster.sh destroy'))
 
     @isolated
     def test_stale_builds(self):

@@ -4,9 +4,10 @@ import os
 import pathlib
 import re
 import shutil
+import socket
 import sys
 
-from tests.deploy.site.lqshell import Case, Shell, isolated, run
+from tests.deploy.site.lqshell import Case, Shell, isolated, own_cluster_configured, run
 from tests.support import lqmanual
 from tests.support.lqmanual import ROOT, covers
 from tests.support.lqprograms import BUILD
@@ -53,20 +54,23 @@ def at_the_top_of_the_source(page):
 
 
 def run_the_example(case, shell):
-    path, server, client, curl, stop = lqmanual.commands_under(PAGE, "Example")
+    *settings, server, client, curl, stop, undo = lqmanual.commands_under(PAGE, "Example")
     shell.filled["$PWD/build"] = f"'{BUILD}'"
-    shell.type(path)
+    for command in settings:
+        shell.type(command)
     shell.filled["loquetd --http"] = "sleep 1 && exec loquetd --http"  # When both are pasted, the client may start first.
     shell.type(server)
     case.assertIn("one at a time\n", shell.type(client))
     program = lqmanual.block(PAGE, "Example", "import loquet").text
-    output = run(sys.executable, "-B", "-c", program, env={"PYTHONPATH": str(ROOT / "client/python/src")})
+    output = run(sys.executable, "-B", "-c", program, env={**shell.variables(), "PYTHONPATH": str(ROOT / "client/python/src")})
     case.assertRegex(output, r"^working with fencing token \d+\n$")
     shell.type("loquet who inventory", status=76)
     shell.type("loquet status")
     case.assertRegex(shell.type(curl), r'\{"token":"\d+"')
     case.assertIn('"error":"held"', shell.type(curl, status=22))
     shell.type(stop)
+    shell.type(undo)
+    case.assertNotIn("LOQUET_CONFIG", shell.variables())
 
 
 class Readme(Case):
@@ -81,22 +85,27 @@ class Readme(Case):
         # the host's linker cache.
         shell.filled = {"sudo ldconfig": "ldconfig -X -C ~/cache && mount --bind ~/cache /etc/ld.so.cache", "sudo ": ""}
         shell.filled["./tests/run.sh"] = "./tests/run.sh --list"
-        said = "".join(shell.type(command, seconds=500) for command in lqmanual.commands_under(PAGE, "Quick start"))
-        self.assertRegex(said, r"(?s)http://127\.0\.0\.1:\d+/.*\$ loquet locks\n.*web-1.*\$ loquet who .*\n.*web-2"
-                               r".*Running the backup with token")
-        self.assertLess(said.partition("Start a three-node")[2].partition("paste this")[0].count("\n"), 60)
-        advice = re.search(r"paste this:\n\n(.*?)\n\n", said, re.S)[1]
-        self.assertIn("one at a time\n", shell.type(f"(set -e; cd /; PATH=/usr/bin\n{advice})"))
-        shell.type('path=$PATH; eval "$(deploy/cluster.sh env)"')  # the advice ran in a subshell
-        for command in lqmanual.commands_under("docs/tutorial.md", "Clean up"):
-            shell.type(command)
-        run_the_example(self, shell)
+        with own_cluster_configured(shell):
+            self.take_the_tour(shell)
+        shell.type("path=$PATH")
+        with own_cluster_configured(shell):
+            run_the_example(self, shell)
         shell.type("PATH=$path")
         for command in lqmanual.commands_under(PAGE, "Build from source"):
             shell.type(command, seconds=500)
         shell.type("loquetd &")
         shell.until("loquet ping")
         self.build_a_program()
+
+    def take_the_tour(self, shell):
+        said = "".join(shell.type(command, seconds=500) for command in lqmanual.commands_under(PAGE, "Quick start"))
+        self.assertRegex(said, r"(?s)http://127\.0\.0\.1:\d+/.*\$ loquet locks\n.*web-1.*\$ loquet who .*\n.*web-2"
+                               r".*Running the backup with token")
+        self.assertLess(said.partition("Start a three-node")[2].partition("paste this")[0].count("\n"), 60)
+        start, stop = re.search(r"paste this:\n\n(.*?)\n\n.*?\n\n(.*?)\n\n", said, re.S).groups()
+        with socket.create_server(("127.0.0.1", 7311)):
+            self.assertRegex(shell.type(f"(cd /; PATH=/usr/bin\n{start})", 1), r"\Acluster: port 7311 is in use.*\n\Z")
+        self.assertIn("one at a time\n", shell.type(f"(set -e; cd /; PATH=/usr/bin\n{start}\n{stop}\ntest -z $LOQUET_CONFIG)"))
 
     @covers(BUILDING, "Install without root")
     @isolated

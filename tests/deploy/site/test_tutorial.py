@@ -3,7 +3,7 @@
 import pathlib
 import re
 
-from tests.deploy.site.lqshell import Case, Shell, isolated, until
+from tests.deploy.site.lqshell import Case, Shell, isolated, own_cluster_configured, until
 from tests.deploy.site.test_readme import at_the_top_of_the_source, run_the_example
 from tests.support import lqmanual
 from tests.support.lqmanual import covers
@@ -38,11 +38,13 @@ class Tutorial(Case):
         for command in lqmanual.commands_under(PAGE, "Build Loquet"):
             shell.type(command, seconds=500)
         run_the_example(self, shell)
-        self.acquire(shell)
-        self.wait_in_the_queue(shell)
-        self.use_a_semaphore(shell)
-        self.crash_a_durable_server(shell)
-        self.fail_over(shell)
+        with own_cluster_configured(shell):
+            self.acquire(shell)
+            self.wait_in_the_queue(shell)
+            self.use_a_semaphore(shell)
+            self.crash_a_durable_server(shell)
+            self.fail_over(shell)
+        self.assertNotIn("LOQUET_CONFIG", shell.variables())
         self.assertFalse(self.outputs, "the page shows output that this test did not compare")
 
     def assertShown(self, output):
@@ -52,7 +54,7 @@ class Tutorial(Case):
 
     def acquire(self, shell):
         shell.filled["loquetd --log"] = "sleep 1 && exec loquetd --log"  # When all is pasted, the client may start first.
-        shell.block("Acquire a lock", "loquetd")
+        shell.block("Acquire a lock", "export")
         self.assertShown(shell.block("Acquire a lock", "token="))
         (second,) = lqmanual.block(PAGE, "Acquire a lock", "loquet acquire --name bob").commands
         self.assertShown(shell.type(second, status=HELD))
@@ -79,7 +81,7 @@ class Tutorial(Case):
         second = Shell(PAGE)
         second.filled = shell.filled
         second.type(lqmanual.commands_under(PAGE, "Build Loquet")[-1])
-        self.assertIn("alice", second.type("loquet who report"))
+        self.assertIn("alice", second.type("loquet who --config /dev/null report"))
         shell.block("Survive a failover", "leader=")
         self.assertShown(shell.block("Survive a failover", "loquet who"))
         self.assertIn("3 of 3 answered", shell.block("Survive a failover", "./deploy/cluster.sh start"))
