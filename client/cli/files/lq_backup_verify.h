@@ -33,6 +33,10 @@ struct lq_backup {
  * On error, `*ret_backup` is undefined. */
 const char *lq_backup_read(const uint8_t *bytes, size_t len, struct lq_backup *ret_backup);
 
+/* The bytes that lq_backup_read_header needs at most: an LZ4 block of 256 KiB, and room for the
+ * members and the headers before it. */
+#define LQ_BACKUP_HEADER_MAX ((256 + 8) * 1024)
+
 /* Like lq_backup_read, but verifies only the header, and sets neither `len` nor `check`. Returns
  * false if the header cannot be read. */
 bool lq_backup_read_header(const uint8_t *bytes, size_t len, struct lq_backup *ret_backup);

@@ -89,9 +89,11 @@ static void check(struct run *run, const char *admin, const char *cluster_id)
 {
     struct lq_backup *backup = &run->fetched->backup;
     const char *problem = NULL;
+    int error = lq_retention_check(run->temp->fd, backup, &problem);
 
-    run->error = lq_retention_check(run->temp->fd, backup, &problem);
-    if (run->error != 0) {
+    if (error != 0) {
+        record_failure(run, UNWRITTEN, run->temp->path,
+                       "cannot read the file back to verify it: ", lq_libc_error_text(error));
         return;
     }
     if (problem == NULL &&

@@ -3,6 +3,7 @@
 
 #include "lq_atomic_file.h"
 #include "lq_check.h"
+#include "lq_snapshot_format.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -26,9 +27,22 @@
  * than the maximum value of --wait. */
 #define ABANDONED_S ((time_t)25 * 3600)
 
+#ifndef MADV_POPULATE_READ
+#define MADV_POPULATE_READ 22
+#endif
+
+/* Reads in the start of a mapped file. Touching a page that cannot be read would raise SIGBUS,
+ * which this call reports as EFAULT. Its other errors, as before Linux 5.14, say nothing about the
+ * file. */
+static bool can_read(void *bytes, size_t len)
+{
+    return madvise(bytes, len, MADV_POPULATE_READ) == 0 || errno != EFAULT;
+}
+
 int lq_retention_check(int fd, struct lq_backup *ret_backup, const char **ret_problem)
 {
     struct stat info;
+    bool is_readable;
     void *bytes;
 
     if (fstat(fd, &info) != 0) {
@@ -42,9 +56,15 @@ int lq_retention_check(int fd, struct lq_backup *ret_backup, const char **ret_pr
     if (bytes == MAP_FAILED) {
         return errno;
     }
-    *ret_problem = lq_backup_read(bytes, (size_t)info.st_size, ret_backup);
+    /* A file of another kind may be huge, and is rejected by its first bytes. */
+    is_readable = can_read(bytes, LQ_SNAPFILE_MAGIC_LEN) &&
+                  (memcmp(bytes, LQ_SNAPFILE_MAGIC_BYTES, LQ_SNAPFILE_MAGIC_LEN) != 0 ||
+                   can_read(bytes, (size_t)info.st_size));
+    if (is_readable) {
+        *ret_problem = lq_backup_read(bytes, (size_t)info.st_size, ret_backup);
+    }
     (void)munmap(bytes, (size_t)info.st_size);
-    return 0;
+    return is_readable ? 0 : EIO;
 }
 
 int lq_retention_name(const char *folder, char ret_path[PATH_MAX])
@@ -75,28 +95,28 @@ struct pruning {
     int error; /* the last errno value, or 0 */
 };
 
-/* Reads the header of a snapshot. The instance ID is "" if the file has none. Returns 0 or an errno
- * value. */
+/* Reads the header of a snapshot. The instance ID is "" if the file has none. Returns 0, EIO if
+ * reading fails, or the errno value of opening. */
 static int read_header(int folder_fd, const char *name, struct lq_backup *ret_backup)
 {
-    int fd = openat(folder_fd, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK), error = 0;
-    struct stat info;
-    void *bytes;
+    int fd = openat(folder_fd, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    static uint8_t bytes[LQ_BACKUP_HEADER_MAX];
+    size_t len = 0;
+    ssize_t n;
 
     ret_backup->instance_id[0] = '\0';
     if (fd < 0) {
         return errno;
     }
-    if (fstat(fd, &info) == 0 && info.st_size > 0) {
-        bytes = mmap(NULL, (size_t)info.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
-        error = bytes == MAP_FAILED ? errno : 0;
-        if (error == 0) {
-            (void)lq_backup_read_header(bytes, (size_t)info.st_size, ret_backup);
-            (void)munmap(bytes, (size_t)info.st_size);
-        }
+    while ((n = pread(fd, bytes + len, sizeof bytes - len, (off_t)len)) > 0) {
+        len += (size_t)n;
     }
     (void)close(fd);
-    return error;
+    if (n < 0) {
+        return EIO;
+    }
+    (void)lq_backup_read_header(bytes, len, ret_backup);
+    return 0;
 }
 
 bool lq_retention_may_replace(const char *path, const struct lq_backup *fresh)
@@ -171,14 +191,17 @@ int lq_retention_prune(const char *folder, const char *saved, uint32_t keep,
                               .saved = basename(saved),
                               .room = keep - 1};
     struct dirent **entries = NULL;
-    int n = 0;
+    int n = 0, error;
 
     if (pruning.fd < 0) {
         return errno;
     }
     /* The lock keeps two concurrent saves from removing each other's files. */
     (void)flock(pruning.fd, LOCK_EX);
-    if (read_header(pruning.fd, pruning.saved, &pruning.fresh) == 0) {
+    error = read_header(pruning.fd, pruning.saved, &pruning.fresh);
+    if (error == EIO) {
+        pruning.error = error;
+    } else if (error == 0) {
         n = scandirat(pruning.fd, ".", &entries, NULL, alphasort);
         pruning.error = n < 0 ? errno : 0;
     }

@@ -232,6 +232,23 @@ class Snapshot(CliCase):
         self.assertSays(self.save(), 0, "checksum", "another node")
         self.assertAsBefore()
 
+    def test_a_file_that_cannot_be_read(self):
+        def failing(injection, *words, only=()):
+            prefix = ["strace", "-fqq", "-o", os.devnull, *only, "-e", "inject=" + injection]
+            return self.loquet("snapshot", *words, prefix=prefix, env={**self.environment, "ASAN_OPTIONS": "detect_leaks=0"})
+
+        # On a full tmpfs, touching a hole in a mapped file raises SIGBUS, as a read error does.
+        script = 'mount -t tmpfs -o size=4k none /mnt && head -c 4k "$0" >/mnt/backup && truncate -s 1M /mnt/backup && exec "$@"'
+        full_disk = ["unshare", "--map-root-user", "--mount", "sh", "-c", script, self.file]
+        self.assertSays(self.loquet("snapshot", "inspect", "/mnt/backup", prefix=full_disk), 73, "cannot read", "Input/output error")
+        self.assertSays(failing("madvise:error=EFAULT", "save", self.file), 73, "nothing was saved", "Input/output error")
+        self.assertAsBefore()
+        self.assertIsNotNone(self.node.status()["backup_failed_ago_ms"])
+        self.assertEqual(failing("madvise:error=EINVAL", "inspect", self.file)[0], 0)  # before Linux 5.14
+        old = self.file.rename(pathlib.Path(self.folder, "loquet-20000101T000000.000Z.snapshot"))
+        self.assertEqual(failing("pread64:error=EIO", "save", "--keep", 1, self.folder, only=["-P", old])[0], 0)
+        self.assertTrue(old.exists(), "a backup that may be another cluster's was removed")
+
     def test_busy_nodes_are_retried_with_the_same_request(self):
         senders = self.senders(BUSY, BUSY, (200, self.good), BUSY, BUSY)
         self.assertEqual(self.save()[0], 0)
