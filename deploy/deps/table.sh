@@ -82,7 +82,10 @@ is_present() {
         ;;
     header:*) compiles "$1" 1 ;;
     python:*) test_python ;;
-    trust:*) [[ -s /etc/ssl/certs/ca-certificates.crt || -s /etc/pki/tls/certs/ca-bundle.crt || -s /etc/ssl/ca-bundle.pem ]] ;;
+    trust:*)
+        [[ -s /etc/ssl/certs/ca-certificates.crt || -s /etc/pki/tls/certs/ca-bundle.crt || -s /etc/ssl/ca-bundle.pem ||
+            -s /etc/ssl/cert.pem || -s /etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem ]]
+        ;;
     esac
 } </dev/null >/dev/null 2>&1
 

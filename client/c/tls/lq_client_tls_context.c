@@ -163,11 +163,12 @@ static bool has_default_trust_store(void)
  * tarball, may run on another. As with OpenSSL's own paths, an unusable file trusts nobody. */
 static bool trust_system_cas(SSL_CTX *context)
 {
-    static const char bundles[][40] = {
+    static const char bundles[][56] = {
         "/etc/ssl/certs/ca-certificates.crt", /* Debian, Ubuntu, Arch */
         "/etc/pki/tls/certs/ca-bundle.crt",   /* Red Hat, Amazon Linux */
         "/etc/ssl/ca-bundle.pem",             /* SUSE */
         "/etc/ssl/cert.pem",
+        "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", /* Fedora 44 */
     };
 
     if (has_default_trust_store()) {

@@ -4,9 +4,10 @@
 
 const { buffer: { Buffer }, crypto: { X509Certificate }, fs, path, tls } = require('./builtins').builtins();
 
-/** The system's trust store on Debian and Alpine, Red Hat, SUSE, and macOS and the BSDs. */
+/** The system's trust store on Debian and Alpine, Red Hat, SUSE, macOS and the BSDs, and Fedora 44. */
 const SYSTEM_BUNDLES = [
   '/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/certs/ca-bundle.crt', '/etc/ssl/ca-bundle.pem', '/etc/ssl/cert.pem',
+  '/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem',
 ];
 
 /** The DER encoding of OpenSSL's trust settings for "trusted to authenticate servers". */

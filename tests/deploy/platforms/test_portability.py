@@ -3,6 +3,7 @@
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -12,12 +13,18 @@ from tests.support import lqprograms
 TOP = pathlib.Path(__file__).resolve().parents[3]
 RELEASE = lqprograms.BUILD / "release"
 LOQUETD, LOQUET = RELEASE / "server/loquetd", RELEASE / "client/cli/loquet"
-BUNDLES = ("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem")
+BUNDLES = ("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem",
+           "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem")
 # Prints the exit status of a command that uses the lock protocol, and of one that uses libcurl.
 CONNECT = """
 "$0" --cert certificates/node/cert.pem --key certificates/node/key.pem &
 until "$1" locks --ca certificates/ca.pem &>/dev/null; do sleep 0.05; done
 for command in ping locks; do LOQUET_TLS=1 "$1" $command >&2; echo $?; done
+"""
+# Prints the exit status of the Node.js client, and of the search for a trust store in install-deps.sh.
+OTHER_USERS = f"""
+LOQUET_TLS=1 '{shutil.which("node")}' -e 'new (require(process.argv[1]).Client)().ping()' '{TOP}/client/node' >&2; echo $?
+. '{TOP}/deploy/deps/table.sh' && is_present ca-certificates; echo $?
 """
 
 
@@ -38,16 +45,16 @@ class Portability(unittest.TestCase):
             self.assertNotIn("GLIBC_ABI_", output("objdump", "-p", file), file)
         self.assertIn("GLIBC_2.34", output("objdump", "-T", LOQUET))
 
-    def connect(self, bundle, *options):
+    def connect(self, bundle, *options, script=CONNECT):
         """Returns the exit statuses on a system that lacks the paths of Debian's OpenSSL, and has the CA in `bundle`."""
         return output("bwrap", "--unshare-net", "--unshare-pid", "--die-with-parent", "--clearenv", "--ro-bind", "/", "/", "--dev", "/dev",
                       "--tmpfs", "/etc", "--tmpfs", "/usr/lib/ssl", "--ro-bind", "certificates/ca.pem", bundle, *options,
-                      "/bin/bash", "-c", CONNECT, LOQUETD, LOQUET, cwd=self.folder).split()  # fmt: skip
+                      "/bin/bash", "-c", script, LOQUETD, LOQUET, cwd=self.folder).split()  # fmt: skip
 
     def test_the_system_cas_of_other_distributions(self):
         output(TOP / "deploy/certificates.sh", "--node", "node=localhost", cwd=self.folder)
         for bundle in BUNDLES:
-            self.assertEqual(self.connect(bundle), ["0", "0"], bundle)
+            self.assertEqual(self.connect(bundle, script=CONNECT + OTHER_USERS), ["0"] * 4, bundle)
         self.assertEqual(self.connect("/etc/elsewhere.pem"), ["79", "79"])
         # A trust store that somebody has chosen is not extended.
         for choice in ("--setenv SSL_CERT_FILE /dev/null", "--setenv SSL_CERT_DIR /etc", "--dir /usr/lib/ssl/certs"):
