@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import tempfile
 import unittest
+import zipfile
 
 from tests.support import lqprograms
 
@@ -59,6 +60,18 @@ class Portability(unittest.TestCase):
         # A trust store that somebody has chosen is not extended.
         for choice in ("--setenv SSL_CERT_FILE /dev/null", "--setenv SSL_CERT_DIR /etc", "--dir /usr/lib/ssl/certs"):
             self.assertEqual(self.connect(BUNDLES[1], *choice.split()), ["79", "79"], choice)
+
+    def test_the_python_package_with_a_setuptools_that_ignores_pyproject_toml(self):
+        """That of Ubuntu 22.04 does."""
+        wheels = []
+        for name, ignored in (("new", ()), ("old", ("pyproject.toml",))):
+            ignore = shutil.ignore_patterns("build", "*.egg-info", "__pycache__", *ignored)
+            source = shutil.copytree(TOP / "client/python", self.folder / name, ignore=ignore)
+            output("/usr/bin/python3", "-c", "from setuptools import build_meta; build_meta.build_wheel('.')", cwd=source)
+            (wheel,) = source.glob("*.whl")
+            with zipfile.ZipFile(wheel) as archive:
+                wheels.append((wheel.name, sorted(archive.namelist())))
+        self.assertEqual(*wheels)
 
     @unittest.skipUnless((TOP / ".git").exists(), "needs a Git clone")
     def test_a_clone_on_windows_has_the_same_bytes(self):
