@@ -113,7 +113,10 @@ install_debian_groups() {
     local missing
     apt_install "${needed[@]}"
     mapfile -t missing < <(missing_of "${debian_packages[@]}")
-    [ ${#missing[@]} -eq 0 ] || die "these packages are missing, and installing them needs Debian 12 or 13, and root or sudo: ${missing[*]}"
+    [ ${#missing[@]} -gt 0 ] || return 0
+    log "these packages are missing, and installing them needs Debian 12 or 13, and root or sudo: ${missing[*]}"
+    [[ " ${groups[*]} " != *" packages "* ]] || log "on another system, use the tarball (docs/install.md#tarball), or build from source (docs/building.md)"
+    exit 1
 }
 
 find_absent() {

@@ -41,6 +41,13 @@ stage() {
         "$version" "${release:-unstable}" "$version" "$maintainer" "$(date -uR -d "@$seconds")" >debian/changelog
 }
 
+# Reports the log's last line every 10 s, until the input ends.
+show_progress() {
+    while read -r -t 10 || [ $? -gt 128 ]; do
+        echo "packages: still working after $SECONDS s: $(tail -1 "$out/build.log" | cut -c -100)" >&2
+    done
+}
+
 case $#:${1:-} in
 1:-h | 1:--help) usage && exit 0 ;;
 0: | 1:[!-]*) ;;
@@ -49,15 +56,16 @@ esac
 top=$(cd "$(dirname "$0")/.." && pwd)
 out=$(realpath -m "${1:-$top/build/packages}")
 if ! command -v dpkg-checkbuilddeps >/dev/null || ! dpkg-checkbuilddeps "$top/deploy/debian/control"; then
-    die "tools or libraries are missing: run deploy/install-deps.sh build packages"
+    die "tools or libraries are missing: on Debian 12 or 13, run deploy/install-deps.sh build packages." \
+        "On another system, use the tarball (docs/install.md#tarball)"
 fi
 mkdir -p "$out"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 stage
-# Reset PATH so that the build uses the system's Python and compiler.
-if ! PATH=/usr/sbin:/usr/bin:/sbin:/bin CCACHE_BASEDIR=$work dpkg-buildpackage --build=binary --no-sign --no-pre-clean \
-    >"$out/build.log" 2>&1; then
+# Reset PATH so that the build uses the system's Python and compiler. Only the subshell holds the pipe.
+if ! { PATH=/usr/sbin:/usr/bin:/sbin:/bin CCACHE_BASEDIR=$work dpkg-buildpackage --build=binary --no-sign --no-pre-clean \
+    >"$out/build.log" 2>&1 || exit; } | show_progress; then
     tail -30 "$out/build.log" >&2
     die "the build failed: see $out/build.log"
 fi

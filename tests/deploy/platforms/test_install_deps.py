@@ -100,6 +100,20 @@ class Machine(unittest.TestCase):
     def test_says_which_groups_need_debian(self):
         self.assertIn("only on Debian", self.install("build", "tarball", status=1))
 
+    def test_a_libraft_that_is_too_old_for_the_packages(self):
+        """As on Ubuntu 24.04."""
+        self.program("sudo", FORBIDDEN_SUDO)
+        self.program("apt-get", "exit 1")
+        self.program("dpkg", 'exec /usr/bin/dpkg "$@"')
+        self.program("dpkg-query", 'shift 3; for name; do echo "installed $name:all 0.22.0"; done')
+        self.assertRegex(self.install("build", "packages", status=1), r": libraft-dev>=0.22.1\n.*tarball")
+
+    def test_a_slow_build_of_the_packages_shows_its_progress(self):
+        stand_ins = {"BASH_FUNC_dpkg-checkbuilddeps%%": "() { :; }", "BASH_FUNC_dpkg-buildpackage%%": "() { echo Linking; sleep 11; false; }"}
+        done = subprocess.run([ROOT / "deploy/packages.sh", self.home], env={**os.environ, **stand_ins}, capture_output=True, text=True)
+        self.assertRegex(done.stderr, r"packages: still working after \d+ s: Linking\n(.*\n)*packages: the build failed")
+        self.assertEqual((done.returncode, done.stdout), (1, ""))
+
     def test_dnf_with_crb_and_epel(self):
         self.outdate("libsodium")
         self.program("sudo", PASSWORDLESS_SUDO)
