@@ -96,9 +96,8 @@ class Go(Deposits, GoCase):
     pass
 
 
-class DjangoTransaction(DjangoCase):
+class DjangoWithoutThreads(DjangoCase):
     workers = ["--workers", 2]
-    view = lqmanual.block("docs/transactions.md", "Django").text
 
     def test_retries_that_occupy_every_worker_do_not_outwait_it(self):
         with self.working() as (number, _):
