@@ -179,7 +179,7 @@ check_durable() {
         refuse "$etc/loquetd.conf sets durable, and the bundle's cluster would not have that server's locks. To keep them, add" \
             "certificates and nodes by hand: see docs/install.md and docs/growing.md. To give them up," \
             "stop loquetd, move its data away, remove durable" \
-            "and data_dir, and give loquet cluster init a --quarantine of the longest lease plus 1%"
+            "and data_dir, and give loquet cluster init a --quarantine of the longest lease or minimum hold (--keep-at-least) plus 1%"
 }
 
 # Refuses data that belongs to another cluster or node. Sets $has_data. An update of the installed bundle

@@ -7,7 +7,7 @@ check_standalone() {
     n_keys=$(loquet status --json --config /dev/null --admin 127.0.0.1 2>/dev/null |
         jq '.nodes[0].status | select(.role == "single").table.keys') || true
     [ "${n_keys:-0}" = 0 ] || refuse "the standalone server on this machine holds $n_keys lock(s). Stop it with systemctl stop loquetd," \
-        "and give loquet cluster init a --quarantine of the longest lease plus 1%"
+        "and give loquet cluster init a --quarantine of the longest lease or minimum hold (--keep-at-least) plus 1%"
 }
 
 # Records what the service needs before any file changes, so that a run after a failure still does it.

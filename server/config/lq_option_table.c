@@ -98,7 +98,8 @@ static const struct lq_option options[] = {
           "memory for the history of recent lock events that `loquet why` shows; at least 64K, or "
           "0 to disable it"),
     TEXT("data-dir", "DIR", LQ_OPTION_TEXT, LQ_GROUP_GENERAL, "", data_dir,
-         "data directory, created if missing. A durable server or cluster node stores its journal "
+         "data directory, created if missing. A relative path follows the working directory, even "
+         "in a configuration file. A durable server or cluster node stores its journal "
          "(write-ahead log) and snapshots here. A standalone server stores no locks, only its "
          "revocations and highest fencing token, so that tokens keep increasing even if the wall "
          "clock is set back"),
@@ -144,9 +145,9 @@ static const struct lq_option options[] = {
 
     TIME("quarantine", LQ_GROUP_GENERAL, "0", 0, LQ_QUARANTINE_MAX_MS / 1000, quarantine_s,
          "grant no locks for this long after a standalone server starts, because a restart loses "
-         "locks that clients may still be using; set it to your clients' longest lease plus 1%. "
-         "A cluster or durable server waits at least this long after it is created, restored or "
-         "recovered; use the same value on all nodes"),
+         "locks that clients may still be using; set it to your clients' longest lease or minimum "
+         "hold (--keep-at-least) plus 1%. A cluster or durable server waits at least this long "
+         "after it is created, restored or recovered; use the same value on all nodes"),
     NUMBER("sweep-ms", "MS", LQ_GROUP_STANDALONE, TEXT_OF(LQ_SWEEP_MS_DEFAULT), 1,
            1000 * SECONDS_MAX, sweep_ms,
            "interval at which expired locks without waiters are removed"),
