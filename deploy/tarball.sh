@@ -44,8 +44,9 @@ The programs need the files in ../lib. To install or upgrade them, symlink the p
 
     cp -r --remove-destination bin lib /usr/local/
 
-For a secure cluster, copy them on every node, run systemd-sysusers and systemctl daemon-reload there, and start with
-loquet-setup --help. The setup tools need bash, hostname, jq and openssl.
+To run the server as a service, copy them, and run systemd-sysusers and systemctl daemon-reload. For a single server, then
+create the file /etc/loquet/loquetd.conf, which may be empty, and run systemctl enable --now loquetd. For a secure cluster,
+start with loquet-setup --help instead. The setup tools need bash, hostname, jq and openssl.
 
 System updates do not update the bundled libraries. licenses/versions.tsv lists the Debian source package and version of each.
 EOF

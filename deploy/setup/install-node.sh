@@ -368,9 +368,9 @@ else
 fi
 [[ -n $prefix || $EUID -eq 0 ]] || die 1 "must run as root"
 for program in loquetd loquet openssl jq; do
-    command -v $program >/dev/null || die 1 "$program is not installed: install the packages loquetd and loquet"
+    command -v $program >/dev/null || die 1 "$program is not installed, or not in PATH: see docs/install.md"
 done
-[ -n "$prefix" ] || getent group loquet loquet-admin >/dev/null || die 1 "the groups loquet and loquet-admin must exist: install the packages"
+[ -n "$prefix" ] || getent group loquet loquet-admin >/dev/null || die 1 "the groups loquet and loquet-admin must exist: install the packages, or run systemd-sysusers"
 
 etc=$prefix/etc/loquet data=$prefix/var/lib/loquet installed=$prefix/etc/loquet/bundle todo=/run/loquet-install-node
 work=$(mktemp -d)

@@ -8,6 +8,7 @@ import subprocess
 import tempfile
 import unittest
 
+from tests.deploy.packages import machines, prepare
 from tests.support import lqmanual, lqprograms
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
@@ -66,7 +67,7 @@ class Tarball(unittest.TestCase):
             self.check_in(ROOTS / release, script, expected)
 
     def test_the_commands_of_the_manual(self):
-        build, use, _ = lqmanual.recipes("docs/install.md", "Tarball")
+        build, use = lqmanual.recipes("docs/install.md", "Tarball")
         self.assertEqual(build.strip(), "./deploy/tarball.sh")
         self.check(use, "one at a time")
 
@@ -80,6 +81,25 @@ class Tarball(unittest.TestCase):
     def test_the_setup_tools(self):
         """Runs on this system, because the minimal ones lack jq and openssl."""
         self.check_in("/", SETUP, "a secure cluster")
+
+    def test_a_durable_service_survives_a_power_failure(self):
+        class Machine(machines.Machine):
+            binds = [f"--bind-ro={self.folder}:/mnt"]
+
+            def set_up(self):
+                self.sh("tar -xf /mnt/loquet-*.tar.gz")
+
+        copy, _, start = lqmanual.recipes("docs/install.md", "Install without the packages")
+        prepare.bootstrap()
+        machine = Machine(self.enterContext(machines.Network()), 1)
+        machine.sh("umask 077; cd loquet-*/\n" + copy + lqmanual.span("docs/install.md", "Install without the packages", "ln -s"))
+        self.assertIn("standalone server: ready", machine.sh("umask 077\n" + start))
+        machine.sh(lqmanual.block("docs/install.md", "Make the server durable").text + "sync --file-system /")
+        token = machine.sh("loquet acquire --wait 60 --lease 1h held 2>/dev/null")
+        machine.lose_power()
+        machine.boot()
+        machine.until("loquet check held " + token)
+        machine.sh("systemctl is-active loquet-backup.timer && systemctl start loquet-backup")
 
     @unittest.skipUnless(IS_DEBIAN_12 and shutil.which("micromamba"), "needs Debian 12, and micromamba in PATH")
     def test_on_glibc_2_34(self):
