@@ -43,7 +43,7 @@ enum lq_exit lq_cmd_forget(const struct lq_cli *cli)
         return code;
     }
     response = lq_once_ask(&driver, &locks.items[0], &(struct lq_run_step){.kind = LQ_STEP_FORGET},
-                           &signals);
+                           LQ_REQUEST_TIMEOUT_MS, &signals);
     lq_blocking_release_all(&driver, &locks);
     if (response.is_answered) {
         return report(cli, &response);

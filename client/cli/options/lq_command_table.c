@@ -136,7 +136,10 @@ const struct lq_cli_command lq_cli_commands[] = {
                "for a failure that another host has recorded.\n"
                "\n"
                "With --take-over, each host tries in turn until a success is recorded, so the\n"
-               "job must be safe to repeat. After a TERM or INT for loquet, a status of 0\n"
+               "job must be safe to repeat. A failed attempt then ignores --keep-at-least.\n"
+               "\n"
+               "The status of the command's main process decides, even if loquet has to end\n"
+               "processes that it left running. After a TERM or INT for loquet, a status of 0\n"
                "counts as 128+n. If a success cannot be recorded within a minute, loquet warns\n"
                "and exits with 0. See also loquet runs and loquet forget.\n",
                "Waiting:\n"

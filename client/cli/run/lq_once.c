@@ -21,7 +21,8 @@ static struct lq_key_state received; /* where the core stores the response */
 struct lq_operation *lq_once_submit(struct lq_driver *driver, const struct lq_held_lock *held,
                                     const struct lq_run_step *step, uint64_t by_ms)
 {
-    struct lq_request_params params = lq_blocking_params(LQ_GOAL_RUN, held, by_ms);
+    struct lq_request_params params = lq_blocking_params(
+        LQ_GOAL_RUN, held, by_ms != 0 ? by_ms : lq_time_now_ms() + LQ_REQUEST_TIMEOUT_MS);
     uint8_t bytes[LQ_RUN_STEP_BYTES];
     struct lq_operation *request;
     struct loquet_why unused;
@@ -30,8 +31,7 @@ struct lq_operation *lq_once_submit(struct lq_driver *driver, const struct lq_he
     params.value = bytes;
     params.value_len = sizeof bytes;
     params.state = &received;
-    /* Without a lock, the acquire that follows does the waiting. */
-    params.reconnect_until_ms = held->lease_ms > 0 ? by_ms : 0;
+    params.reconnect_until_ms = by_ms;
     request = lq_driver_submit(driver, &params, &unused);
     LQ_CHECK(request != NULL); /* the key was validated */
     return request;
@@ -53,7 +53,7 @@ struct lq_once_response lq_once_read(const struct lq_driver *driver,
 }
 
 struct lq_once_response lq_once_ask(struct lq_driver *driver, const struct lq_held_lock *held,
-                                    const struct lq_run_step *step,
+                                    const struct lq_run_step *step, uint32_t outage_ms,
                                     const struct lq_signals *signals)
 {
     struct pollfd pending = {.fd = signals->fd, .events = POLLIN};
@@ -64,7 +64,7 @@ struct lq_once_response lq_once_ask(struct lq_driver *driver, const struct lq_he
     if (alarm_fd < 0) {
         return (struct lq_once_response){.outcome = outcome, .why.text = "out of file descriptors"};
     }
-    request = lq_once_submit(driver, held, step, lq_time_now_ms() + LQ_REQUEST_TIMEOUT_MS);
+    request = lq_once_submit(driver, held, step, outage_ms == 0 ? 0 : lq_time_now_ms() + outage_ms);
     while (lq_driver_step(driver), !lq_driver_take(driver, &outcome)) {
         if (poll(&pending, 1, 0) > 0) {
             lq_operation_limit_deadline(driver->cluster.core, request, lq_time_now_ms());
@@ -97,20 +97,24 @@ enum lq_exit lq_once_init(struct lq_once *ret_once, const struct lq_cli *cli)
 
 /* Asks without the lock. Returns true if that has ended the call, and then stores the exit code. Sets
  * `has_begun` if the run has begun somewhere. */
-static bool is_settled(struct lq_run *run, bool *has_begun, enum lq_exit *ret_code)
+static bool is_settled(struct lq_run *run, uint32_t outage_ms, bool *has_begun,
+                       enum lq_exit *ret_code)
 {
     const char *key = run->cli->arguments[0];
     struct lq_held_lock nobody = {.key_len = (uint32_t)strlen(key)};
     struct lq_once_response response;
 
     memcpy(nobody.key, key, nobody.key_len);
-    response = lq_once_ask(run->driver, &nobody, &run->once.step, run->signals);
+    response = lq_once_ask(run->driver, &nobody, &run->once.step, outage_ms, run->signals);
     if (lq_once_has_verdict(&response, LQ_VERDICT_NOT_HOLDER)) {
         run->once.instance = run->once.instance != 0 ? run->once.instance : response.instance;
         *has_begun = lq_run_is_in_window(&response.answer.run, &run->once.step);
-        return false;
-    }
-    if (!response.is_answered && response.outcome.result != LOQUET_INVALID) {
+        if (!*has_begun || response.answer.run.status == LQ_RUN_NO_STATUS || run->cli->takes_over) {
+            return false;
+        }
+        /* A begin would say the same, but a minimum hold or a reservation may outlast the wait. */
+        response.answer.verdict = LQ_VERDICT_UNFINISHED;
+    } else if (!response.is_answered && response.outcome.result != LOQUET_INVALID) {
         return false; /* an outage, which the acquire waits out or reports */
     }
     *ret_code = lq_once_output(run, &response);
@@ -124,19 +128,22 @@ bool lq_once_acquire(struct lq_run *run, enum lq_exit *ret_code)
     bool has_begun = false, is_extended = false;
     struct lq_acquisition_failure failure;
 
-    if (is_settled(run, &has_begun, ret_code)) {
+    if (is_settled(run, 0, &has_begun, ret_code)) {
         return false;
     }
     while (!lq_acquisition_try(&cli, run->driver, run->signals, &run->locks, &failure)) {
+        bool may_extend = cli.has_default_wait && !is_extended && cli.wait_ms < period_ms;
+        bool is_patient = may_extend && run->once.instance != 0;
+
         if (failure.is_reported) {
             *ret_code = failure.code;
             return false;
         }
-        if (is_settled(run, &has_begun, ret_code)) {
+        if (is_settled(run, is_patient ? LQ_ONCE_OUTAGE_MS : 0, &has_begun, ret_code)) {
             return false;
         }
         uint64_t waited_ms = lq_time_now_ms() - cli.began_ms;
-        if (!has_begun || !cli.has_default_wait || is_extended || waited_ms >= period_ms) {
+        if (!has_begun || !may_extend || waited_ms >= period_ms) {
             cli.wait_ms = is_extended ? period_ms : cli.wait_ms; /* for the message */
             *ret_code =
                 lq_error_exit_acquire(&cli, run->driver, &failure.outcome, &failure.blocker);

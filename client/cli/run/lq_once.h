@@ -2,7 +2,7 @@
  * each holder whether to start the command (docs/protocol.md, "Runs"):
  *
  *   1. Before the wait, and after one that has timed out, a query: a begin with token 0, which changes
- *      nothing. It ends the call if the run has succeeded or cannot start.           lq_once_acquire
+ *      nothing. It ends the call if the run has its result, or cannot start.         lq_once_acquire
  *   2. With the lock, a second query, which notices servers that have lost their state meanwhile.
  *   3. The begin, the command, the finish with its exit code, and the release.  lq_supervisor_once.c
  *
@@ -15,6 +15,9 @@
 #include "lq_poll_driver.h"
 #include "lq_run_step.h"
 #include "lq_signals.h"
+
+/* How long a request waits out an outage, if giving up would lose a success or end a long wait. */
+#define LQ_ONCE_OUTAGE_MS 60000
 
 struct lq_run;
 
@@ -50,15 +53,16 @@ enum lq_exit lq_once_init(struct lq_once *ret_once, const struct lq_cli *cli);
  * unnecessary. */
 bool lq_once_acquire(struct lq_run *run, enum lq_exit *ret_code);
 
-/* Starts a request that ends by `by_ms`. Only one may be in flight. Pass its outcome to lq_once_read. */
+/* Starts a request that reconnects until `by_ms`, or with 0 tries each server once. Only one may be in
+ * flight. Pass its outcome to lq_once_read. */
 struct lq_operation *lq_once_submit(struct lq_driver *driver, const struct lq_held_lock *held,
                                     const struct lq_run_step *step, uint64_t by_ms);
 struct lq_once_response lq_once_read(const struct lq_driver *driver,
                                      const struct lq_operation_outcome *outcome);
 
-/* Submits a request and waits for its end. A signal ends the wait, and stays pending. */
+/* Submits a request that reconnects for `outage_ms`, and waits for its end. A signal ends the wait, and stays pending. */
 struct lq_once_response lq_once_ask(struct lq_driver *driver, const struct lq_held_lock *held,
-                                    const struct lq_run_step *step,
+                                    const struct lq_run_step *step, uint32_t outage_ms,
                                     const struct lq_signals *signals);
 
 /* ---- lq_once_output.c */

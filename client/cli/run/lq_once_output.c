@@ -95,9 +95,11 @@ static enum lq_exit report_verdict(const struct subject *subject)
     case LQ_VERDICT_LATER_RUN:
         return lq_out_fail_more(
             cli, "too_late", LQ_EXIT_UNKNOWN, run_field(subject),
-            "'%s' was not started for %s, because the later run of %s has begun "
-            "on %s. If this call was not delayed, check this host's clock",
-            subject->key, launch.text, subject->date.text, subject->host.text);
+            "'%s' was not started for %s, because the later run of %s has begun on %s. %s",
+            subject->key, launch.text, subject->date.text, subject->host.text,
+            subject->run->launched_ms > response->answer.wall_ms
+                ? "That host's clock is ahead of the server's"
+                : "If this call was not delayed, check this host's clock");
     case LQ_VERDICT_CLOCKS_DIFFER:
         return lq_out_fail(cli, "clock", LQ_EXIT_REFUSED,
                            "'%s' was not started: this host's clock showed %s, but that of the "

@@ -68,8 +68,8 @@ static void describe_exit(const struct lq_run *run, const struct lq_run_report *
 
     if (report->stop_signal != 0) {
         (void)snprintf(ret_text, cap,
-                       "the run of '%s' does not count as a success, because the command exited "
-                       "after signal %s",
+                       "the run of '%s' does not count as a success, because signal %s arrived "
+                       "before it was over",
                        key, lq_signals_name(report->stop_signal));
     } else if (report->is_unrecorded && report->number == 0) {
         (void)snprintf(ret_text, cap,

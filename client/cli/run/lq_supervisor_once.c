@@ -4,9 +4,6 @@
 #include "lq_supervisor_impl.h"
 #include "lq_time.h"
 
-/* How long a success is resent. That needs no lock, so it may outlast the lease. */
-#define SUCCESS_MS 60000
-
 static struct lq_once_response take(struct lq_supervisor *supervisor,
                                     const struct lq_operation_outcome *outcome)
 {
@@ -83,7 +80,8 @@ void lq_supervisor_finish(struct lq_supervisor *supervisor)
     report->stop_signal = lq_run_exit_code(report) == LQ_EXIT_OK ? stop_signal : 0;
     step.kind = LQ_STEP_FINISH;
     step.status = (uint8_t)lq_run_exit_code(report);
-    limit_ms = step.status == 0 ? SUCCESS_MS : LQ_REQUEST_TIMEOUT_MS;
+    /* A finish needs no lock, so it may outlast the lease. */
+    limit_ms = step.status == 0 ? LQ_ONCE_OUTAGE_MS : LQ_REQUEST_TIMEOUT_MS;
     if (stop_signal != 0 || report->end == LQ_RUN_INTERRUPTED) {
         limit_ms = LQ_CLEANUP_RELEASE_MS; /* the sender is waiting for loquet to exit */
     }

@@ -71,7 +71,9 @@ void lq_supervisor_release(struct lq_supervisor *supervisor)
 {
     struct lq_run *run = supervisor->run;
     uint64_t now_ms = lq_time_now_ms();
-    uint32_t hold_ms = has_run(supervisor) && !supervisor->report.lost
+    bool awaits_takeover =
+        run->cli->takes_over && lq_run_exit_code(&supervisor->report) != LQ_EXIT_OK;
+    uint32_t hold_ms = has_run(supervisor) && !supervisor->report.lost && !awaits_takeover
                            ? lq_min_hold_left_ms(&run->min_hold, now_ms)
                            : 0;
     struct loquet_why unused;

@@ -97,12 +97,13 @@ class Outcomes(OnceCase):
         self.assertEqual(run.end()[0], 76)
         self.assertNotIn("exit", self.report(code=70)["run"])
 
-    def test_minimum_hold_is_kept_only_by_the_host_that_ran(self):
+    def test_minimum_hold_hides_no_failure_and_blocks_no_takeover(self):
         self.let_exit(3)
         first = self.call("a", "--json", "--keep-at-least", "10m").end()
         self.assertTrue(self.is_held("job"))
+        self.assertSays(self.call("b", "-E", 0, "--wait", 1).end(), 70, "exit code 3")
         self.output("release", "job", json.loads(first[2])["token"])
-        self.assertEqual(self.call("b", "--keep-at-least", "10m").end()[0], 70)
+        self.assertEqual(self.call("c", "--take-over", "--keep-at-least", "10m").end()[0], 3)
         self.assertFalse(self.is_held("job"))
 
     def test_clock_that_is_ahead_or_behind(self):
@@ -114,6 +115,13 @@ class Outcomes(OnceCase):
         network.shift = (-DAY,) * 3
         self.assertSays(self.call("c", "--quiet", network=network).end(), 70, "later run", "on b (127.0.0.1)")
         self.assertEqual(self.starts(), ["b"])
+
+    def test_later_run_of_a_fast_clock_is_blamed_on_that_clock(self):
+        network = self.network()
+        network.shift = (4 * MINUTE,) * 3
+        self.let_exit()
+        self.assertEqual(self.call("a", "--once-per", "1m", network=network).end(), SILENT)
+        self.assertSays(self.call("b", "--once-per", "1m").end(), 70, "That host's clock is ahead")
 
     def test_full_table(self):
         connection, now = self.connect(), int(time.time() * 1000)

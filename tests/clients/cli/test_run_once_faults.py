@@ -55,6 +55,28 @@ class Waits(OnceCase):
         self.let_exit()
         self.assertEqual(run.end(), SILENT)
 
+    def test_outage_at_the_end_of_the_hour_does_not_end_the_call(self):
+        connection, token = self.take("job")
+        self.call("a")
+        self.until_queued(1)
+        network = self.network(ShortWaits)
+        network.count = 0
+        run = self.call("b", network=network)
+        self.until_queued(2)
+        connection.release(b"job", token)
+        self.until_started("a")
+        network.count, network.dropped = 2, ("query",)
+        network.cut()  # the next attempt of its claim times out
+        self.until(lambda: network.steps.count("query") > 1, "it asks whether the run has begun")
+        refused = []
+        network.admits = refused.append
+        network.cut()
+        self.until(lambda: len(refused) > 10, "it keeps dialing, beyond one round", 30)
+        network.dropped, network.admits = (), lambda client: True
+        self.until(lambda: network.waits[-1] == 24, "it waits again")
+        self.let_exit()
+        self.assertEqual(run.end(), SILENT)
+
     def test_second_wait_is_the_last(self):
         self.call("a")
         self.until_started("a")
