@@ -109,7 +109,8 @@ class Machine(unittest.TestCase):
         self.assertRegex(self.install("build", "packages", status=1), r": libraft-dev>=0.22.1\n.*tarball")
 
     def test_a_slow_build_of_the_packages_shows_its_progress(self):
-        stand_ins = {"BASH_FUNC_dpkg-checkbuilddeps%%": "() { :; }", "BASH_FUNC_dpkg-buildpackage%%": "() { echo Linking; sleep 11; false; }"}
+        stand_ins = {"BASH_FUNC_dpkg-checkbuilddeps%%": "() { :; }",
+                     "BASH_FUNC_dpkg-buildpackage%%": "() { echo Linking; sleep 11; false; }"}
         done = subprocess.run([ROOT / "deploy/packages.sh", self.home], env={**os.environ, **stand_ins}, capture_output=True, text=True)
         self.assertRegex(done.stderr, r"packages: still working after \d+ s: Linking\n(.*\n)*packages: the build failed")
         self.assertEqual((done.returncode, done.stdout), (1, ""))

@@ -240,7 +240,8 @@ class Php(ShellForClusters):
 
     def test_a_script_that_ends_during_the_work_releases_the_lock(self):
         forked = "if (pcntl_fork() === 0) exit; pcntl_wait($status); $renew(); echo 'still held';"
-        for work, said in (("echo 'left'; exit;", "left"), ("ini_set('memory_limit', '8M'); str_repeat('x', 1 << 30);", ""), (forked, "still held")):
+        fatal = "ini_set('memory_limit', '8M'); str_repeat('x', 1 << 30);"
+        for work, said in (("echo 'left'; exit;", "left"), (fatal, ""), (forked, "still held")):
             text = examples.change(self.example.replace(examples.ADDRESS, self.relay.node), r'echo "working.*', work)
             done = subprocess.run(examples.PHP_COMMAND, input=text, env=examples.ENVIRONMENT, capture_output=True, text=True, check=False)
             self.assertEqual((done.stdout, self.http().get("holders", "job").body["holders"]), (said, 0), done)
