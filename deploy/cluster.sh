@@ -18,7 +18,8 @@
 #   page [NODE...]    print the web UI address of nodes (default: all)
 #   pid NODE          print the process ID of a node
 #   env               print the environment variables for `loquet`: eval "$(deploy/cluster.sh env)"
-#                     Unless the cluster has TLS, the shell then ignores your loquet.conf and forgets LOQUET_TLS*.
+#                     Unless the nodes have --cert or --config, the shell then
+#                     ignores your loquet.conf and forgets LOQUET_TLS*.
 #                     To undo the rest: unset LOQUET_CONFIG LOQUET_ENDPOINTS LOQUET_ADMIN
 #   logs [NODE]       print the log of a node (default: all)
 #   destroy           kill all nodes and delete their files, and also DIR if it is then empty
@@ -88,13 +89,14 @@ pid_of() {
     grep -qzxF -- "--data-dir=$dir/node$1/data" "/proc/$pid/cmdline" 2>/dev/null && echo "$pid"
 }
 
-# Succeeds if a node may have a certificate. Its options can also come from the environment in which it was started.
+# Succeeds if a node may have a certificate. Its options can also come from the environment in which it was or will be started.
 has_tls() {
     local node pid files=("$dir"/node*/options)
     for node in $(all_nodes); do
         ! pid=$(pid_of "$node") || files+=("/proc/$pid"/{cmdline,environ})
     done
-    grep -qszE '^(--(cert|config)(=|$)|LOQUETD_CERT=.)' "${files[@]}"
+    [[ -n ${LOQUETD_CERT:-} || " ${LOQUET_CLUSTER_OPTIONS:-}" =~ \ --(cert|config)[=\ ] ]] ||
+        grep -qszE '^(--(cert|config)(=|$)|LOQUETD_CERT=.)' "${files[@]}"
 }
 
 # Prints the commands that point loquet at this cluster. Only one with TLS can have a use for the user's own settings.

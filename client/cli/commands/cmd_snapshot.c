@@ -286,9 +286,9 @@ static enum lq_exit report_saved(const struct lq_cli *cli, const char *path,
         lq_out_line("removed %s", lq_format_count(pruned.n_removed, "older snapshot").text);
     }
     if (pruned.n_foreign > 0) {
-        lq_out_line(
-            "kept %s of other cluster instances: remove them when they are no longer needed",
-            lq_format_count(pruned.n_foreign, "snapshot").text);
+        lq_out_line("kept %s of other cluster instances, or unreadable: remove them when they are "
+                    "no longer needed",
+                    lq_format_count(pruned.n_foreign, "snapshot").text);
     }
     return lq_out_end();
 }

@@ -53,6 +53,7 @@ class ClusterScript(Case):
             shell.type('(eval "$(deploy/cluster.sh env)" && loquet run key -- loquet locks)')
             self.assertRegex(shell.type(f"'{ROOT}/tests/parts.sh' with_long env | grep ^LOQUET_ | sort"),
                              r"\ALOQUET_CLUSTER_DIR=.*\nLOQUET_CLUSTER_OPTIONS=.*\nLOQUET_CONFIG=/dev/null\n\Z")
+            self.assertNotIn("unset", shell.type("LOQUET_CLUSTER_OPTIONS='--cert node.pem' deploy/cluster.sh env"))
             self.assertIn("unset LOQUET_CONFIG", shell.type('eval "$(deploy/cluster.sh env)" && deploy/cluster.sh destroy'))
 
     @isolated
