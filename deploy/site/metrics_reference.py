@@ -5,20 +5,21 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from tests.support import lqadmin, lqcluster, lqpki
+from tests.support import lqadmin, lqcluster, lqpki, lqruns
 
 SOURCE = "the HELP and TYPE lines of /metrics"
 INTRODUCTION = """# Metrics reference
 
 [Metrics](../metrics.md) explains how to scrape and aggregate these."""
 # The values of these labels depend on the deployment, or are listed elsewhere.
-OPEN_LABELS = {"version", "cluster_id", "node", "instance_id", "peer", "which", "status", "code"}
+OPEN_LABELS = {"version", "cluster_id", "node", "instance_id", "peer", "which", "status", "code", "key"}
 
 
 def scrapes() -> Iterator[tuple[str, str, str]]:
     """Yields the heading, introduction and /metrics of each kind of server. Each kind adds metrics to those before it."""
     http = "--http=127.0.0.1:0"
-    with lqadmin.Single() as server:
+    with lqadmin.Single() as server, lqruns.Host(server.address) as host:
+        host.run("nightly")
         yield "Every server", "", server.ask("GET", "/metrics", timeout=lqadmin.PATIENCE)[1]
     with lqadmin.Single(http) as server:
         yield ("HTTP API", "These exist only with the [HTTP API](../http-api.md). Its connections and requests also count above.",

@@ -23,6 +23,7 @@
  *   lq_admin_force_release.c      forced release (in bulk: see lq_admin_grants.h)
  *   lq_admin_pools.c              reporting pools and reservations
  *   lq_admin_reserve.c            making and lifting reservations
+ *   lq_admin_runs.c               reporting the records of runs
  *   lq_admin_limits.c             usage of the limits and quotas, for the status and metrics
  *   lq_admin_snapshot.c           snapshot download, and the results of backups
  *   lq_admin_drift.c              settings that differ between nodes
@@ -231,7 +232,7 @@ enum lq_admin_access {
     LQ_ACCESS_SEE_ALL,
     LQ_ACCESS_SEE_KEY,
     LQ_ACCESS_SEE_PREFIX,  /* read permission on the `prefix` parameter */
-    LQ_ACCESS_SEE_ANY_KEY, /* read permission on at least one key, for routes that reveal no keys */
+    LQ_ACCESS_SEE_ANY_KEY, /* read permission on any key; the route must hide the other keys */
     LQ_ACCESS_OPEN,        /* no permission needed, not even TLS */
 };
 
@@ -296,7 +297,7 @@ struct lq_admin_job {
     struct lq_admin_response (*give_up)(const struct lq_admin_job *job);
     bool is_waiting;               /* the next step only polls for outcomes, and reads no locks */
     struct lq_admin_scan *scan;    /* for a scan of grants; owned by the job */
-    struct lq_listing_query query; /* for /v1/locks */
+    struct lq_listing_query query; /* for /v1/locks and /v1/runs */
     uint8_t key[LQ_KEY_MAX];
     size_t key_len;
     uint64_t token; /* for requests about one lock */

@@ -6,6 +6,7 @@
 #include "lq_identity_usage.h"
 #include "lq_session_quota.h"
 #include "lq_table_pools.h"
+#include "lq_table_runs.h"
 
 #define USERS_SHOWN 5
 
@@ -129,6 +130,7 @@ void lq_admin_set_limits(json_t *status, const struct lq_admin_request *request)
                 limit_of(lq_table_count_reservations(view->locks), LQ_RESERVATIONS_MAX));
     lq_json_set(limits, "pool_lists", limit_of(lists.n, LQ_LISTS_MAX));
     lq_json_set(limits, "pool_list_bytes", limit_of(lists.bytes, LQ_LISTS_BYTES_MAX));
+    lq_json_set(limits, "run_records", limit_of(lq_table_count_runs(view->locks), LQ_RUNS_MAX));
     for (enum lq_quota_kind kind = 0; kind < LQ_QUOTA_KINDS; kind++) {
         struct usage usage;
         measure(view, kind, &usage);

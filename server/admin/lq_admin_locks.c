@@ -2,6 +2,7 @@
  * openapi.yaml lists every field. */
 #include "lq_admin_grants.h"
 #include "lq_admin_pools.h"
+#include "lq_admin_runs.h"
 #include "lq_deadlines.h"
 
 #include <inttypes.h>
@@ -274,6 +275,7 @@ static struct lq_admin_response show(struct lq_admin_job *job, const struct lq_n
     lq_json_set(response.json, "queue", queue_of(job, view, now.time_ms));
     lq_admin_set_pool(response.json, job, view);
     lq_admin_set_reservations(response.json, job, view);
+    lq_admin_set_run(response.json, job, view);
     return response;
 }
 

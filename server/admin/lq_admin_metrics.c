@@ -1,6 +1,7 @@
-/* GET /metrics. No metric requires a scan of the lock table. The help texts are the source of
+/* GET /metrics. No metric requires a scan of the locks. The help texts are the source of
  * docs/reference/metrics.md. */
 #include "lq_admin_reports.h"
+#include "lq_admin_runs.h"
 #include "lq_feature_level.h"
 #include "lq_prometheus_text.h"
 #include "lq_sync_times.h"
@@ -322,6 +323,7 @@ struct lq_admin_response lq_admin_metrics(const struct lq_admin_request *request
     expose_server(&out, view);
     expose_process(&out, view);
     expose_table(&out, view);
+    lq_admin_expose_runs(&out, request);
     lq_admin_expose_usage(&out, view);
     expose_locks(&out, &view->monitor->counts);
     expose_clients(&out, &view->hub);

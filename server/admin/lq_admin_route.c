@@ -8,6 +8,7 @@
 #include "lq_admin_grants.h"
 #include "lq_admin_pools.h"
 #include "lq_admin_reports.h"
+#include "lq_admin_runs.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -30,6 +31,7 @@ static const struct route {
     {"GET", "/v1/lock", lq_admin_lock, ANY, LQ_ACCESS_SEE_KEY},
     {"GET", "/v1/pool", lq_admin_pool, ANY, LQ_ACCESS_SEE_KEY},
     {"GET", "/v1/reservations", lq_admin_reservations, ANY, LQ_ACCESS_SEE_PREFIX},
+    {"GET", "/v1/runs", lq_admin_runs, ANY, LQ_ACCESS_SEE_PREFIX},
     {"GET", "/v1/history", lq_admin_history, ANY, LQ_ACCESS_SEE_KEY},
     {"GET", "/v1/activity", lq_admin_activity, ANY, LQ_ACCESS_SEE_ANY_KEY},
     {"GET", "/v1/ping", lq_admin_ping, ANY, LQ_ACCESS_SEE_ANY_KEY},

@@ -1,6 +1,7 @@
 #include "lq_prometheus_text.h"
 
 #include "lq_check.h"
+#include "lq_limits.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -55,6 +56,26 @@ void lq_expose_sample(struct lq_prometheus_text *out, uint64_t value, const char
 void lq_expose_fraction(struct lq_prometheus_text *out, uint64_t millionths)
 {
     put(out, "%s ", out->name);
+    put_fraction(out, millionths);
+    put(out, "\n");
+}
+
+/* The format has escapes only for a backslash, a quote and a line feed, which no key contains. */
+void lq_expose_key_fraction(struct lq_prometheus_text *out, const uint8_t *key, size_t key_len,
+                            uint64_t millionths)
+{
+    uint8_t escaped[2 * LQ_KEY_MAX];
+    size_t len = 0;
+    LQ_CHECK(key_len <= LQ_KEY_MAX);
+    for (size_t i = 0; i < key_len; i++) {
+        if (key[i] == '\\' || key[i] == '"') {
+            escaped[len++] = '\\';
+        }
+        escaped[len++] = key[i];
+    }
+    put(out, "%s{key=\"", out->name);
+    lq_buffer_add(&out->text, escaped, len);
+    put(out, "\"} ");
     put_fraction(out, millionths);
     put(out, "\n");
 }

@@ -1,5 +1,5 @@
-/* Writes the Prometheus text format, version 0.0.4. Nothing is escaped: names, labels and help
- * texts come from the server's own code, never from a client. */
+/* Writes the Prometheus text format, version 0.0.4. Only lq_expose_key_fraction escapes. All other
+ * names, labels and help texts must come from the server's own code, never from a client. */
 #ifndef LQ_PROMETHEUS_TEXT_H
 #define LQ_PROMETHEUS_TEXT_H
 
@@ -23,6 +23,10 @@ lq_expose_sample(struct lq_prometheus_text *out, uint64_t value, const char *lab
 
 /* Writes a sample without labels, whose value is given in millionths. */
 void lq_expose_fraction(struct lq_prometheus_text *out, uint64_t millionths);
+
+/* The same with the label `key`. The key must be valid, and must not contain a NUL. */
+void lq_expose_key_fraction(struct lq_prometheus_text *out, const uint8_t *key, size_t key_len,
+                            uint64_t millionths);
 
 /* A histogram with `n` bounds and `n` + 1 counts. The bounds and the sum are in millionths. */
 struct lq_buckets {

@@ -298,6 +298,23 @@ paths:
                     items: {allOf: [{$ref: '#/components/schemas/KeyState'}, {$ref: '#/components/schemas/Reservation'}]}
         '503': {$ref: '#/components/responses/Busy'}
         default: {$ref: '#/components/responses/Refused'}
+  /v1/runs:
+    get:
+      tags: [Locks]
+      summary: List the latest runs
+      description: >-
+        Lists the latest run of each key that a job has used with `loquet run --once-per`. A page ends early at 32 KiB of keys.
+      x-permission: *see-prefix
+      parameters:
+        - {name: prefix, in: query, schema: {type: string}, description: *prefix}
+        - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 250, default: 50}, description: *limit}
+        - {name: after, in: query, schema: {type: string}, description: *after}
+      responses:
+        '200':
+          description: A page of runs, in the bytewise order of their keys.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Runs'}}}
+        '503': {$ref: '#/components/responses/Busy'}
+        default: {$ref: '#/components/responses/Refused'}
   /v1/lock/reserve:
     post:
       tags: [Locks]
@@ -751,6 +768,7 @@ components:
             reservations: {$ref: '#/components/schemas/Limit'}
             pool_lists: {$ref: '#/components/schemas/Limit'}
             pool_list_bytes: {$ref: '#/components/schemas/Limit'}
+            run_records: {$ref: '#/components/schemas/Limit'}
             lock_quota: &quota
               anyOf: [{$ref: '#/components/schemas/Usage'}, {type: 'null'}]
               description: The identity that is closest to its quota, or null if the option is not set.
@@ -1078,6 +1096,9 @@ components:
                 size: {type: integer, format: int64}
                 items: {type: [array, 'null'], items: {type: string}}
                 held: {type: integer, format: int64, description: The number of slots that are held.}
+            run:
+              anyOf: [{$ref: '#/components/schemas/Run'}, {type: 'null'}]
+              description: The key's latest run with `loquet run --once-per`, or null if the key has no record of one.
     Request:
       type: object
       properties:
@@ -1273,6 +1294,34 @@ components:
             holders:
               {type: integer, format: int64, description: Only after reserving. The number of clients that still hold that key or item.}
             holding: {type: array, items: {$ref: '#/components/schemas/Holder'}, description: Only after reserving. The first 50 of them.}
+    Run:
+      type: object
+      description: A run of a scheduled job. `state`, the client, `exit` and `duration_ms` describe its latest attempt.
+      properties:
+        state:
+          type: string
+          enum: [running, succeeded, failed, lost]
+          description: >-
+            `lost` means that the attempt has reported no exit code, and no longer holds the lock. If its host was only cut off, it
+            may still report one.
+        name: *name
+        remote_address: {type: string, description: *remote}
+        launched_ms: {type: integer, format: int64, description: "When `loquet` was started for the first attempt, in that host's Unix time."}
+        attempts: {type: integer, format: int64, description: More than 1 after a takeover.}
+        success_ms: {type: [integer, 'null'], format: int64, description: "`launched_ms` of the last run that succeeded, or null if none has."}
+        exit: {type: integer, format: int64, description: Only if the run has succeeded or failed. The command's exit code.}
+        duration_ms: {type: integer, format: int64, description: Only with `exit`. The cluster time from the attempt's start to its report.}
+    Runs:
+      type: object
+      properties:
+        as_of: {$ref: '#/components/schemas/AsOf'}
+        total: {type: integer, format: int64, description: The number of runs on all pages.}
+        next: {type: [string, 'null'], description: *next}
+        runs: {type: array, items: {$ref: '#/components/schemas/ListedRun'}}
+    ListedRun:
+      allOf:
+        - {$ref: '#/components/schemas/Run'}
+        - {type: object, properties: {key: {type: string}}}
     Revocation:
       type: object
       properties:

@@ -13,6 +13,7 @@
 #include "lq_local_backend.h"
 #include "lq_log.h"
 #include "lq_mem.h"
+#include "lq_table_runs.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -124,8 +125,33 @@ static struct lq_admin admin = {.user = {.conns_max = 1,
                                          .snapshot = fail_snapshot},
                                 .address.host = "loquet.example"};
 
-/* Handles the request against a lock table in which key "k" is held with token 1 and has one
- * waiter. */
+/* Begins a run of key "k" with token 1, in the window from 1 to 2 ms. */
+static void begin_run(void)
+{
+    uint8_t step[LQ_RUN_STEP_BYTES], bytes[64];
+    struct lq_frame frame = {.op = LQ_OP_RUN,
+                             .token = 1,
+                             .value = step,
+                             .value_len = sizeof step,
+                             .key = (const uint8_t *)"k",
+                             .key_len = 1};
+    lq_run_step_encode(
+        &(struct lq_run_step){.kind = LQ_STEP_BEGIN, .from_ms = 1, .to_ms = 2, .launched_ms = 1},
+        step);
+    lq_session_input(lq_session_new(view.sessions, NULL), bytes,
+                     lq_request_encode(&frame, bytes, sizeof bytes));
+    lq_hub_iterate(view.sessions, 1);
+    LQ_CHECK(lq_table_count_runs(view.locks) == 1);
+}
+
+static uint64_t wall_ms(void *context)
+{
+    (void)context;
+    return 1;
+}
+
+/* Handles the request against a lock table in which key "k" is held with token 1, and has one waiter
+ * and a run. */
 static struct lq_admin_response respond_with_locks(const struct lq_admin_request *request)
 {
     static const uint8_t acquire[] = "A\x09\x09owner-idk\n";
@@ -143,12 +169,14 @@ static struct lq_admin_response respond_with_locks(const struct lq_admin_request
     view.monitor = &monitor;
     view.locks = lq_local_table(backend);
     view.sessions = lq_hub_new(
-        &(struct lq_hub_options){.requests_max = 9, .unread_max = 999, .unread_total_max = 999},
+        &(struct lq_hub_options){
+            .requests_max = 9, .unread_max = 999, .unread_total_max = 999, .wall_ms = wall_ms},
         backend);
     for (int i = 0; i < 2; i++) {
         lq_session_input(lq_session_new(view.sessions, NULL), acquire, sizeof acquire - 1);
     }
     lq_hub_iterate(view.sessions, 1);
+    begin_run();
     view.table = lq_table_counts(view.locks);
     LQ_CHECK(view.table.waiters == 1);
     response = route(request);

@@ -7,7 +7,7 @@ import yaml
 
 from tests.server.integration.admin_openapi import API, OPERATIONS, ask, validate
 from tests.server.security.securecase import SecureCase
-from tests.support import lqadmin, lqpki, lqwire
+from tests.support import lqadmin, lqpki, lqruns, lqwire
 from tests.support.lqcluster import NO_CREATE_DELAY
 from tests.support.lqprograms import ROOT
 from tests.support.lqwait import wait_until
@@ -89,6 +89,11 @@ class Responses(SecureCase):
         self.assertTrue(self.get(server, "lock", key="gpus")["pool"])
         self.assertEqual(len(self.get(server, "pool", key="gpus", limit=2, offset=0)["slots"]), 2)
         self.assertEqual(self.get(server, "reservations", prefix="", limit=9, offset=0)["total"], 3)
+        with lqruns.Host(server.address, tls=server.tls) as host:
+            host.run("done")
+            host.run("lost", None)
+        self.assertEqual(len(self.get(server, "runs", prefix="", after="a", limit=2)["runs"]), 2)
+        self.assertTrue(self.get(server, "lock", key="done")["run"])
         self.get(server, "ping", nonce=1)
         self.get(server, "status")
 

@@ -1,10 +1,11 @@
 """What real servers answer at /metrics follows Prometheus' conventions, and is what docs/reference/metrics.md says."""
 
+import re
 import tempfile
 import unittest
 
 from tests.server.monitoring import metrics, promtool
-from tests.support import lqadmin, lqpki
+from tests.support import lqadmin, lqpki, lqruns
 from tests.support.lqcluster import Cluster, Node
 
 
@@ -12,6 +13,8 @@ class Served(unittest.TestCase):
     maxDiff = None
 
     def check(self, node, role, expected):
+        with lqruns.Host(node.address, tls=node.tls) as host:
+            host.run(role)
         text = metrics.scrape(node)
         promtool.run("check", "metrics", text=text)
         self.assertEqual(metrics.samples(text)[f'loquet_role{{role="{role}"}}'], "1")
@@ -22,6 +25,15 @@ class Served(unittest.TestCase):
         server.options.append("--admin=%s:%d" % server.admin)
         with server:
             self.check(server.wait_ready(), "single", metrics.documented(without=("Raft cluster", "TLS", "HTTP API")))
+
+    def test_any_key_is_a_valid_label(self):
+        keys = ['"', "\\", "\\n", 'a"} 1 # b', "\r\t\x1b\x7f", "%s%n", "\ufffd\u2028\U0010ffff", '"' * 1024]
+        with lqadmin.Single() as server, lqruns.Host(server.address) as host:
+            for key in keys:
+                host.run(key)
+            text = metrics.scrape(server)
+        promtool.run("check", "metrics", text=text)
+        self.assertEqual([re.sub(r"\\(.)", r"\1", label) for label in re.findall(r'\{key="(.*)"\} ', text)], sorted(keys))
 
     def test_with_a_certificate(self):
         ca = lqpki.Authority(self.enterContext(tempfile.TemporaryDirectory()))

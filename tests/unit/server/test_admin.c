@@ -174,7 +174,8 @@ LQ_TEST(status_reports_every_field)
         "'limit': 47}, 'max_state_bytes': {'used': 30, 'limit': 48}, 'max_connections': {"
         "'used': 38, 'limit': 49}, 'reservations': {'used': 0, 'limit': 1000}, "
         "'pool_lists': {'used': 0, 'limit': 16384}, 'pool_list_bytes': {'used': 0, "
-        "'limit': 8388608}, 'lock_quota': null, 'connection_quota': {'used': 0, "
+        "'limit': 8388608}, 'run_records': {'used': 0, 'limit': 4096}, "
+        "'lock_quota': null, 'connection_quota': {'used': 0, "
         "'limit': 50, 'identity': null}}, 'largest_users': {'locks': [], 'connections': []}, "
         "'requests': {'all': 32, 'granted': 33, 'timeouts': 34, 'busy': 35, 'errors': 36, "
         "'taken_back': 37}, 'watches': {'active': 51, 'events': 52, 'refused': 53}, 'disk': "
@@ -293,6 +294,10 @@ static const struct {
     {"GET /index.html", 404, NULL},
     {"POST /", 405, "GET, HEAD"},
     {"GET /v1/lock/release", 405, "POST"},
+    {"GET /v1/runs?limit=251", 400, NULL},
+    {"GET /v1/runs?after=%ff", 400, NULL},
+    {"GET /v1/runs?offset=1", 400, NULL},
+    {"POST /v1/runs", 405, "GET, HEAD"},
     {"GET /livez/", 404, NULL},
     {"GET /livezz", 404, NULL},
     {"GET /live", 404, NULL},

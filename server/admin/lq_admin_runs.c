@@ -1,0 +1,118 @@
+/* GET /v1/runs, the run in GET /v1/lock, and the metrics of runs. openapi.yaml lists every field. A run
+ * is shown without its token, as in the protocol. */
+#include "lq_admin_runs.h"
+
+#include "lq_table_runs.h"
+
+#include <string.h>
+
+/* ---- One run. */
+
+static const char *state_of(const struct lq_run_record *record, const struct lq_node_view *view)
+{
+    struct lq_holder holder;
+    if (record->run.status != LQ_RUN_NO_STATUS) {
+        return record->run.status == 0 ? "succeeded" : "failed";
+    }
+    /* A grant stays in the table for a while after its lease has ended. */
+    return lq_table_grant(view->locks, record->key, record->key_len, record->token, &holder) &&
+                   holder.end_ms > lq_admin_now(view).time_ms
+               ? "running"
+               : "lost";
+}
+
+/* Adds the fields of a run to `object`, and returns it. */
+static json_t *describe(json_t *object, const struct lq_run_record *record,
+                        const struct lq_node_view *view)
+{
+    const struct lq_run_summary *run = &record->run;
+    lq_json_set_text(object, "state", state_of(record, view));
+    lq_admin_set_client(object, record->name, record->name_len);
+    lq_json_set_number(object, "launched_ms", run->launched_ms);
+    lq_json_set_number(object, "attempts", run->attempts);
+    lq_json_set_number(object, "success_ms", run->success_ms == 0 ? LQ_NEVER : run->success_ms);
+    if (run->status != LQ_RUN_NO_STATUS) {
+        lq_json_set_number(object, "exit", run->status);
+        lq_json_set_number(object, "duration_ms", run->duration_ms);
+    }
+    return object;
+}
+
+void lq_admin_set_run(json_t *object, const struct lq_admin_job *job,
+                      const struct lq_node_view *view)
+{
+    const struct lq_run_record *record = lq_table_run(view->locks, job->key, job->key_len);
+    lq_json_set(object, "run",
+                record == NULL ? json_null() : describe(json_object(), record, view));
+}
+
+/* ---- Listing runs. */
+
+/* Returns the index of the first record that is not less than `key` followed by `byte`. No record's key
+ * has the bytes 0 or 0xff, so 0 finds the one after `key`, and 0xff the one after all with that prefix. */
+static size_t index_after(const struct lq_table *table, const uint8_t *key, size_t len,
+                          uint8_t byte)
+{
+    uint8_t bound[LQ_KEY_MAX + 1];
+    memcpy(bound, key, len);
+    bound[len] = byte;
+    return lq_table_run_index(table, bound, len + 1);
+}
+
+/* The job's key is the cursor, which may lie outside the prefix that the ACL has allowed. */
+static struct lq_admin_response list(struct lq_admin_job *job, const struct lq_node_view *view)
+{
+    const struct lq_listing_query *wanted = &job->query;
+    size_t first = lq_table_run_index(view->locks, wanted->prefix, wanted->prefix_len);
+    size_t end = index_after(view->locks, wanted->prefix, wanted->prefix_len, 0xff);
+    size_t at = lq_later(first, index_after(view->locks, job->key, job->key_len, 0));
+    struct lq_admin_response response = lq_admin_response_as_of(view, lq_admin_now(view));
+    json_t *rows = json_array(), *row = NULL;
+    for (size_t bytes = 0;
+         at < end && json_array_size(rows) < wanted->limit && bytes < LQ_PAGE_BYTES; at++) {
+        const struct lq_run_record *record = lq_table_run_at(view->locks, at);
+        row = json_object();
+        lq_admin_set_bytes(row, "key", record->key, record->key_len);
+        (void)json_array_append_new(rows, describe(row, record, view));
+        bytes += record->key_len;
+    }
+    lq_json_set_number(response.json, "total", end - first);
+    lq_json_set(response.json, "next",
+                at < end ? json_incref(json_object_get(row, "key")) : json_null());
+    lq_json_set(response.json, "runs", rows);
+    return response;
+}
+
+struct lq_admin_response lq_admin_runs(const struct lq_admin_request *request)
+{
+    struct lq_admin_query query = {.request = request};
+    struct lq_admin_job job = {.step = list};
+    job.query.prefix_len = lq_admin_query_text(&query, "prefix", job.query.prefix);
+    job.query.limit = lq_admin_query_limit(&query);
+    job.key_len = lq_admin_query_text(&query, "after", job.key);
+    return lq_admin_query_end(&query) ? lq_admin_defer(&job) : query.fault;
+}
+
+/* ---- Metrics. */
+
+void lq_admin_expose_runs(struct lq_prometheus_text *out, const struct lq_admin_request *request)
+{
+    const struct lq_table *table = request->view->locks;
+    struct lq_need see_all = {LQ_RIGHT_SEE, LQ_NEED_PREFIX, (const uint8_t *)"", 0};
+    bool may_see_all = lq_admin_allows(request->user->security, request->names, &see_all);
+    const struct lq_run_record *record;
+    lq_expose_gauge(out, "loquet_run_records", lq_table_count_runs(table),
+                    "Keys with the record of a run (loquet run --once-per), cluster-wide.");
+    lq_expose_gauge(out, "loquet_run_records_limit", LQ_RUNS_MAX,
+                    "Maximum number of records of runs.");
+    lq_expose(out, "gauge", "loquet_run_success_time_seconds",
+              "Launch time of the key's last successful run, in seconds since the Unix epoch, or 0 "
+              "if there was none, cluster-wide. Only for the keys that the caller may see.");
+    for (size_t i = 0; (record = lq_table_run_at(table, i)) != NULL; i++) {
+        struct lq_need see = {LQ_RIGHT_SEE, LQ_NEED_KEY, record->key, record->key_len};
+        if (may_see_all || lq_admin_allows(request->user->security, request->names, &see)) {
+            lq_expose_key_fraction(out, record->key, record->key_len,
+                                   1000 * record->run.success_ms);
+        }
+    }
+}

@@ -1,0 +1,100 @@
+"""The records of runs in the admin API and the metrics of a single server."""
+
+import json
+
+from tests.server.integration.admin_openapi import ask
+from tests.support import lqruns
+from tests.support.lqadmin import PATIENCE, Single
+from tests.support.lqcase import LoquetCase
+from tests.support.lqwait import wait_until
+
+GAUGE = 'loquet_run_success_time_seconds{key="%s"}'
+
+
+class RunsCase(LoquetCase):
+    starts_server = False
+
+    def setUp(self):
+        super().setUp()
+        self.server = self.enterContext(Single())
+        self.host = self.enterContext(lqruns.Host(self.server.address, "web1"))
+
+    def get(self, route, **parameters):
+        status, body = ask(self.server, "GET", f"/v1/{route}", **parameters)
+        self.assertEqual(status, 200, body)
+        return body
+
+    def run_of(self, key):
+        """Both routes must agree."""
+        run = self.get("lock", key=key)["run"]
+        self.assertEqual(self.get("runs", prefix=key)["runs"], [{"key": key, **run}] if run else [])
+        return run
+
+    def pages(self, **parameters):
+        pages = [self.server.see("runs", **parameters)]
+        while pages[-1]["next"] is not None:
+            pages.append(self.server.see("runs", **parameters | {"after": pages[-1]["next"]}))
+        return [[run["key"] for run in page["runs"]] for page in pages]
+
+
+class States(RunsCase):
+    def test_a_run_from_its_start_to_its_deletion(self):
+        self.assertIsNone(self.run_of("job"))
+        self.host.launched_ms = first = 1_700_000_000_250
+        self.host.begin("job")
+        run = {"state": "running", "name": "127.0.0.1 web1", "launched_ms": first, "attempts": 1, "success_ms": None}
+        self.assertEqual((self.run_of("job"), self.server.samples()[GAUGE % "job"]), (run, 0))
+        self.host.step("job", lqruns.FINISH)
+        run |= {"state": "succeeded", "success_ms": first, "exit": 0}
+        self.assertEqual(self.run_of("job"), run | {"duration_ms": self.run_of("job")["duration_ms"]})
+        self.host.let_go("job")
+        self.assertNotIn(str(self.host.tokens["job"]), json.dumps([self.get("lock", key="job"), self.get("runs")]))
+
+        self.host.launched_ms += 5000
+        self.host.run("job", None)
+        self.host.run("job", 255, lqruns.TAKE_OVER)
+        run |= {"state": "failed", "launched_ms": first + 5000, "attempts": 2, "exit": 255}
+        self.assertLessEqual(run.items(), self.run_of("job").items())
+        samples = self.server.samples()
+        self.assertEqual([samples[name] for name in (GAUGE % "job", "loquet_run_records", "loquet_run_records_limit")],
+                         [1_700_000_000.25, 1, 4096])
+        self.host.tokens["job"] = self.host.acquire(b"job", 1).token
+        self.host.step("job", lqruns.FORGET)
+        self.assertIsNone(self.run_of("job"))
+        self.assertNotIn(GAUGE % "job", self.server.samples())
+
+    def test_a_run_is_lost_while_another_client_holds_its_key_and_until_it_reports(self):
+        self.host.run("job", None)
+        self.assertEqual(self.connect().acquire(b"job", 1).op, "A")
+        self.assertEqual((self.run_of("job")["state"], self.run_of("job").keys() & {"exit", "duration_ms"}), ("lost", set()))
+        self.host.step("job", lqruns.FINISH)
+        self.assertEqual(self.run_of("job")["state"], "succeeded")
+
+    def test_a_run_is_lost_as_soon_as_its_lease_has_ended(self):
+        server = self.enterContext(Single("--sweep-ms=60000"))
+        self.enterContext(lqruns.Host(server.address)).begin("job", lease_ms=1000)
+        wait_until("the lease has ended", lambda: not any(holder["left_ms"] for holder in server.see("lock", key="job")["holding"]))
+        self.assertEqual(server.see("lock", key="job")["run"]["state"], "lost")
+
+
+class Listing(RunsCase):
+    def test_prefixes_and_cursors(self):
+        keys = ["a", "b", "b\x01", "b/1", "b/2", "b\U0010ffff", "c"]
+        for key in reversed(keys):
+            self.host.run(key)
+        self.assertEqual(self.pages(limit=3), [keys[:3], keys[3:6], keys[6:]])
+        self.assertEqual(self.pages(prefix="b", limit=1), [[key] for key in keys[1:6]])
+        for after, expected in ((" ", keys[1:6]), ("b\0", keys[2:6]), ("b/15", keys[4:6]), ("z", [])):
+            page = self.get("runs", prefix="b", after=after)
+            self.assertEqual(([run["key"] for run in page["runs"]], page["total"], page["next"]), (expected, 5, None), after)
+        self.assertEqual([self.get("runs", prefix=prefix)["total"] for prefix in ("", "b/", "b\0", "d", "b" * 1024)], [7, 2, 0, 0, 0])
+
+    def test_a_full_table_of_the_longest_keys(self):
+        keys = [f"{n:04}".ljust(1024, "\\") for n in range(4096)]
+        for key in keys:
+            self.host.begin(key)
+        pages = self.pages(limit=250)
+        self.assertEqual((sum(pages, []), max(map(len, pages))), (keys, 32))
+        self.assertEqual(self.get("status")["limits"]["run_records"], {"used": 4096, "limit": 4096})
+        text = self.server.ask("GET", "/metrics", timeout=PATIENCE)[1]
+        self.assertEqual([line for line in text.split("\n") if "{key=" in line], [GAUGE % key.replace("\\", "\\\\") + " 0" for key in keys])
