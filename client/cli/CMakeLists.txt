@@ -21,7 +21,7 @@ add_executable(loquet
     commands/cmd_fence.c commands/cmd_force_release.c commands/cmd_force_release_bulk.c commands/cmd_forget.c
     commands/cmd_help.c commands/cmd_leader.c
     commands/cmd_locks.c commands/cmd_member.c commands/cmd_ping.c commands/cmd_release.c commands/cmd_renew.c commands/cmd_reserve.c
-    commands/cmd_revocations.c commands/cmd_revoke.c commands/cmd_run.c commands/cmd_show.c commands/cmd_snapshot.c
+    commands/cmd_revocations.c commands/cmd_revoke.c commands/cmd_run.c commands/cmd_runs.c commands/cmd_show.c commands/cmd_snapshot.c
     commands/cmd_status.c commands/cmd_token.c commands/cmd_top.c commands/cmd_version.c commands/cmd_watch.c commands/cmd_who.c
     commands/cmd_why.c files/lq_atomic_file.c files/lq_fence_file.c files/lq_snapshot_download.c
     files/lq_snapshot_retention.c files/lq_snapshot_stream.c locks/lq_acquisition.c locks/lq_blocking_request.c

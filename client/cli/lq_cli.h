@@ -260,6 +260,7 @@ enum lq_exit lq_cmd_who(const struct lq_cli *cli);
 enum lq_exit lq_cmd_watch(const struct lq_cli *cli);
 enum lq_exit lq_cmd_leader(const struct lq_cli *cli);
 enum lq_exit lq_cmd_locks(const struct lq_cli *cli);
+enum lq_exit lq_cmd_runs(const struct lq_cli *cli);
 enum lq_exit lq_cmd_show(const struct lq_cli *cli);
 enum lq_exit lq_cmd_why(const struct lq_cli *cli);
 enum lq_exit lq_cmd_top(const struct lq_cli *cli);

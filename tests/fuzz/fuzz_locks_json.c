@@ -49,6 +49,9 @@ static void try_loss_reason(FILE *stream, const json_t *json)
     lq_lock_tables_holders(stream, lock.holding, lock.n_holding);
     lq_reservation_format_print(stream, lock.key.bytes, lock.reservations);
     lq_lock_tables_queue(stream, &lock);
+    if (lock.run.state != NULL) {
+        lq_lock_tables_run(stream, &lock.run);
+    }
     lq_lock_tables_events(stream, &history);
     facts.key = lock.key.bytes;
     facts.n_histories = 1;
@@ -84,6 +87,18 @@ static void try_bulk_release(FILE *stream, const json_t *json)
     }
 }
 
+static void try_runs(FILE *stream, const json_t *json)
+{
+    struct lq_query query = lq_query_of(LQ_LOCKS_JSON_RUNS, NULL);
+    const char *next;
+
+    if (lq_locks_json_runs(json, &next)) {
+        lq_lock_tables_runs(stream, json_object_get(json, "runs"));
+        lq_query_text(&query, "prefix", next);
+        lq_query_text(&query, "after", next);
+    }
+}
+
 static void check_text(const uint8_t *text, size_t len)
 {
     LQ_CHECK(lq_key_is_utf8(text, len));
@@ -104,6 +119,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     try_top_view(stream, json, len);
     try_loss_reason(stream, json);
     try_bulk_release(stream, json);
+    try_runs(stream, json);
     LQ_CHECK(fclose(stream) == 0);
     check_text((const uint8_t *)text, text_len);
     free(text);

@@ -35,6 +35,9 @@ static bool accept_response(struct lq_source *source, const struct lq_query *que
                    source->state == LQ_SOURCE_UNSUPPORTED) {
             lq_source_set_state(source, LQ_SOURCE_UNSUPPORTED,
                                 "runs a release before 0.4.0, which has only revocation files");
+        } else if (query->route == LQ_LOCKS_JSON_RUNS && source->state == LQ_SOURCE_UNSUPPORTED) {
+            lq_source_set_state(source, LQ_SOURCE_UNSUPPORTED,
+                                "runs a release before 0.12.0, which keeps no records of runs");
         }
         return false;
     }

@@ -27,6 +27,7 @@ static const struct limit {
     {.name = "reservations"},
     {.name = "pool_lists"},
     {"pool_list_bytes", .is_bytes = true},
+    {.name = "run_records"},
 };
 
 #define N_LIMITS (sizeof limits / sizeof *limits)

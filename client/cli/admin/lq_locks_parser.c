@@ -262,10 +262,49 @@ bool lq_locks_json_released(const json_t *json, struct lq_locks_json_released *r
     return ok && lq_json_is_text(json, "result", "released") == (ret_released->next[0] == '\0');
 }
 
+static struct lq_locks_json_run run_of(bool *ok, const json_t *object)
+{
+    struct lq_locks_json_run run = {.state = text_or_none(ok, object, "state"),
+                                    .name = text_or_none(ok, object, "name"),
+                                    .address = remote_address_of(object),
+                                    .launched_ms = number(ok, object, "launched_ms"),
+                                    .attempts = number(ok, object, "attempts"),
+                                    .success_ms = number_or_none(ok, object, "success_ms"),
+                                    .exit = number_or(ok, object, "exit", LQ_LOCKS_JSON_NONE),
+                                    .duration_ms =
+                                        number_or(ok, object, "duration_ms", LQ_LOCKS_JSON_NONE)};
+
+    need(ok, run.state[0] != '\0' && run.launched_ms <= LQ_RUN_TIME_MAX_MS);
+    need(ok, run.success_ms == LQ_LOCKS_JSON_NONE || run.success_ms <= LQ_RUN_TIME_MAX_MS);
+    return run;
+}
+
+bool lq_locks_json_runs(const json_t *json, const char **ret_next)
+{
+    const json_t *runs = json_object_get(json, "runs");
+    bool ok = true;
+
+    for (size_t i = 0; i < length(&ok, runs, LQ_LOCKS_JSON_ROWS_MAX); i++) {
+        (void)key_of(&ok, json_array_get(runs, i));
+        (void)run_of(&ok, json_array_get(runs, i));
+    }
+    *ret_next = text_or_none(&ok, json, "next");
+    return ok && strlen(*ret_next) <= LQ_KEY_MAX;
+}
+
+struct lq_locks_json_run lq_locks_json_run_at(const json_t *list, size_t i)
+{
+    bool unused = true;
+    struct lq_locks_json_run run = run_of(&unused, json_array_get(list, i));
+
+    run.key = key_of(&unused, json_array_get(list, i));
+    return run;
+}
+
 bool lq_locks_json_lock(const json_t *json, struct lq_locks_json_lock *ret_lock)
 {
     const json_t *holding = json_object_get(json, "holding");
-    const json_t *queue = json_object_get(json, "queue");
+    const json_t *queue = json_object_get(json, "queue"), *run = optional(json, "run");
     bool ok = lq_locks_json_reservations(json, &ret_lock->reservations);
 
     ret_lock->as_of = as_of(&ok, json);
@@ -274,6 +313,7 @@ bool lq_locks_json_lock(const json_t *json, struct lq_locks_json_lock *ret_lock)
     ret_lock->waiters = number(&ok, json, "waiters");
     ret_lock->limit = number_or_none(&ok, json, "limit");
     ret_lock->items = items_of(&ok, json_object_get(json, "pool"));
+    ret_lock->run = run == NULL ? (struct lq_locks_json_run){0} : run_of(&ok, run);
     ret_lock->n_holding = length(&ok, holding, LQ_LOCKS_JSON_ROWS_MAX);
     ret_lock->n_queue = length(&ok, queue, LQ_LOCKS_JSON_ROWS_MAX);
     for (size_t i = 0; i < ret_lock->n_holding; i++) {
@@ -513,6 +553,7 @@ bool lq_locks_json_check(enum lq_locks_json_route route, const json_t *json,
         struct lq_locks_json_activity activity;
         struct lq_locks_json_grants grants;
         struct lq_locks_json_reservations reservations;
+        const char *next;
     } any;
     bool ok = true;
 
@@ -534,6 +575,8 @@ bool lq_locks_json_check(enum lq_locks_json_route route, const json_t *json,
     case LQ_LOCKS_JSON_RESERVATIONS:
         return ok && lq_locks_json_reservations(json, &any.reservations) &&
                any.reservations.list != NULL;
+    case LQ_LOCKS_JSON_RUNS:
+        return ok && lq_locks_json_runs(json, &any.next);
     }
     return false;
 }

@@ -156,6 +156,23 @@ struct lq_locks_json_released {
 
 bool lq_locks_json_released(const json_t *json, struct lq_locks_json_released *ret_released);
 
+/* ---- GET /v1/runs */
+
+struct lq_locks_json_run {
+    const char *state; /* NULL if the key has no record; a later release may add words */
+    const char *name, *address;
+    uint64_t launched_ms, attempts;
+    uint64_t success_ms, exit, duration_ms; /* LQ_LOCKS_JSON_NONE if there is none */
+    struct lq_locks_json_key key;           /* only from GET /v1/runs */
+};
+
+/* Validates the list "runs". Returns the cursor for the next page, which is at most as long as a key,
+ * or "" on the last page. */
+bool lq_locks_json_runs(const json_t *json, const char **ret_next);
+
+/* Returns element `i` of a list that has been validated. */
+struct lq_locks_json_run lq_locks_json_run_at(const json_t *list, size_t i);
+
 /* ---- GET /v1/lock */
 
 struct lq_locks_json_lock {
@@ -165,6 +182,7 @@ struct lq_locks_json_lock {
     uint64_t limit; /* the maximum number of holders, or LQ_LOCKS_JSON_NONE */
     struct lq_locks_json_reservations reservations;
     const json_t *items; /* the names in the key's pool, or NULL if there are none */
+    struct lq_locks_json_run run;
     size_t n_holding, n_queue;
     struct lq_locks_json_holder holding[LQ_LOCKS_JSON_ROWS_MAX];
     struct lq_locks_json_waiter queue[LQ_LOCKS_JSON_ROWS_MAX];
@@ -270,6 +288,7 @@ enum lq_locks_json_route {
     LQ_LOCKS_JSON_GRANTS,
     LQ_LOCKS_JSON_REVOCATIONS,
     LQ_LOCKS_JSON_RESERVATIONS,
+    LQ_LOCKS_JSON_RUNS,
 };
 
 /* Validates a whole response for `route`, and returns only its "as_of" field. */

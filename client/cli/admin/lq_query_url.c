@@ -17,7 +17,8 @@ struct lq_query lq_query_of(enum lq_locks_json_route route, const char *key)
                                         [LQ_LOCKS_JSON_ACTIVITY] = "/v1/activity",
                                         [LQ_LOCKS_JSON_GRANTS] = "/v1/grants",
                                         [LQ_LOCKS_JSON_REVOCATIONS] = "/v1/revocations",
-                                        [LQ_LOCKS_JSON_RESERVATIONS] = "/v1/reservations"};
+                                        [LQ_LOCKS_JSON_RESERVATIONS] = "/v1/reservations",
+                                        [LQ_LOCKS_JSON_RUNS] = "/v1/runs"};
     struct lq_query query = {.route = route, .key = key};
 
     (void)snprintf(query.path, sizeof query.path, "%s", paths[route]);

@@ -4,8 +4,9 @@
 
 #include "lq_locks_parser.h"
 
-/* Fits a fully percent-encoded key, holder name, cursor and table id, plus a few numbers. */
-#define LQ_QUERY_MAX 5200
+/* Fits a fully percent-encoded key and a few numbers, with either a second key as the cursor, or a holder
+ * name, a cursor and a table id. */
+#define LQ_QUERY_MAX 6400
 
 struct lq_query {
     enum lq_locks_json_route route;

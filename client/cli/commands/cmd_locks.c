@@ -2,7 +2,6 @@
  * a million locks takes no more memory than one page. */
 #include "lq_check.h"
 #include "lq_format.h"
-#include "lq_key.h"
 #include "lq_lock_query_output.h"
 #include "lq_lock_tables.h"
 #include "lq_output.h"
@@ -268,20 +267,10 @@ static enum lq_exit list(struct listing *listing)
 enum lq_exit lq_cmd_locks(const struct lq_cli *cli)
 {
     static struct listing listing;
-    const char *prefix = cli->n_arguments > 0 ? cli->arguments[0] : "";
-    const char *warning = lq_text_key_warning(prefix);
+    const char *prefix = lq_report_check_prefix(cli);
     enum lq_exit code;
 
-    if (prefix[0] != '\0' && !lq_key_is_valid((const uint8_t *)prefix, strlen(prefix))) {
-        return lq_out_fail(
-            cli, "invalid", LQ_EXIT_USAGE,
-            "invalid prefix %s: a key is 1 to 1024 bytes of UTF-8 without line feeds",
-            lq_format_key(prefix).text);
-    }
-    if (warning != NULL) {
-        lq_out_note(cli, "loquet: the prefix '%s' %s", prefix, warning);
-    }
-    if (!lq_sources_init(&listing.sources, cli)) {
+    if (prefix == NULL || !lq_sources_init(&listing.sources, cli)) {
         return LQ_EXIT_USAGE;
     }
     listing.cli = cli;

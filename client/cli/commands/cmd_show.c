@@ -1,5 +1,5 @@
-/* `loquet show` prints the holders, wait queue and recent events of one key, all from the same
- * node. */
+/* `loquet show` prints the latest run, holders, wait queue and recent events of one key, all from
+ * the same node. */
 #include "lq_check.h"
 #include "lq_format.h"
 #include "lq_lock_query_output.h"
@@ -100,6 +100,10 @@ static void print_text(const struct view *view)
     }
     lq_reservation_format_print(stdout, view->cli->arguments[0], lock->reservations);
     (void)putchar('\n');
+    if (lock->run.state != NULL) {
+        lq_lock_tables_run(stdout, &lock->run);
+        (void)putchar('\n');
+    }
     lq_lock_tables_holders(stdout, lock->holding, lock->n_holding);
     end_list(view, lock->n_holding, lock->holders);
     lq_lock_tables_queue(stdout, lock);
@@ -113,8 +117,9 @@ static void print_text(const struct view *view)
 
 static enum lq_exit print_json(const struct view *view)
 {
-    static const char *const of_lock[] = {"key",   "holders", "limit",        "waiters",  "holding",
-                                          "queue", "pool",    "reservations", "reserved", NULL};
+    static const char *const of_lock[] = {"key",      "holders", "limit", "waiters",
+                                          "holding",  "queue",   "pool",  "reservations",
+                                          "reserved", "run",     NULL};
     static const char *const of_history[] = {"as_of",         "enabled", "more",   "reach_ms",
                                              "loss_reach_ms", "gaps",    "events", NULL};
     const char *unheld = view->lock.reservations.total > 0 ? "reserved" : "free";

@@ -395,13 +395,39 @@ const struct lq_cli_command lq_cli_commands[] = {
      .summary = "Show the holders, wait queue and recent events of a lock",
      .details = "Shows up to 10 of each, the items of a pool, and the reservations. Values are\n"
                 "shortened to 120 columns. The JSON result is held, reserved or free, and the\n"
-                "exit code is 0 for all three.\n",
+                "exit code is 0 for all three.\n"
+                "\n"
+                "If a job uses the key with loquet run --once-per, it also shows the latest run,\n"
+                "as loquet runs does, and when the last successful one was launched.\n",
      .examples = {"loquet show --rows 50 nightly"},
      .group = LQ_CLI_INSPECTION,
      .options = INSPECTOR | LQ_CLI_ROWS | LQ_CLI_OFFSET,
      .n_arguments = 1,
      .has_key = true,
      .run = lq_cmd_show},
+    {.name = "runs",
+     .usage = "[PREFIX]",
+     .summary = "List the latest run of each job that uses --once-per",
+     .details = "With PREFIX, which is not a glob, lists only keys that start with it. LAUNCHED\n"
+                "is when loquet was started for the run's first attempt, in local time. TOOK,\n"
+                "EXIT and HOST describe the latest attempt. The exit code is 0 even if a run has\n"
+                "failed. To delete a record, use loquet forget.\n",
+     .notes = {"States:\n"
+               "  running    its host holds the lock\n"
+               "  succeeded  the command exited with 0\n"
+               "  failed     the command exited with another code\n"
+               "  lost       its host has reported no exit code, and no longer holds the lock\n"
+               "\n"
+               "JSON has the list runs, with these fields:\n"
+               "  key, state, name, attempts\n"
+               "  launched_ms        the launch, in Unix time\n"
+               "  success_ms         the launch of the last run that succeeded, or null\n"
+               "  exit, duration_ms  only if the run has succeeded or failed\n"},
+     .examples = {"loquet runs reports/", "loquet runs --json"},
+     .group = LQ_CLI_INSPECTION,
+     .options = INSPECTOR,
+     .n_optional = 1,
+     .run = lq_cmd_runs},
     {.name = "why",
      .usage = "KEY [TOKEN]",
      .summary = "Explain why a lock was lost",

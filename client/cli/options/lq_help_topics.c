@@ -112,10 +112,10 @@ static const char configuration[] =
     "    | TLS fails at an endpoint  | Exit 79 | Exit 79        | Warn, use it   |\n"
     "    | No endpoint responds      | Exit 69 | Warn, guess    | Warn, use it   |\n"
     "\n"
-    "The lock commands are locks, show, why, top, force-release, reserve, unreserve\n"
-    "and revocations. They query all addresses in parallel. They prefer a ready node,\n"
-    "then one that saw the ping, then the leader. If no node is ready, they warn that\n"
-    "the data may be stale.\n"
+    "The lock commands are locks, show, runs, why, top, force-release, reserve,\n"
+    "unreserve and revocations. They query all addresses in parallel. They prefer a\n"
+    "ready node, then one that saw the ping, then the leader. If no node is ready,\n"
+    "they warn that the data may be stale.\n"
     "\n"
     "status, member list and snapshot save read the cluster. Their guess is the\n"
     "configured addresses, or else the hosts of endpoints with port 7311, or else a\n"
@@ -190,8 +190,8 @@ static const char json[] =
     "                           by, reason and ago_ms\n"
     "  reserved                 the total number of its reservations\n"
     "\n"
-    "locks, show, why, top, force-release, reserve and unreserve use the field names\n"
-    "of the admin API. The fields \"admin\" and \"as_of\" identify the node that\n"
+    "locks, show, runs, why, top, force-release, reserve and unreserve use the field\n"
+    "names of the admin API. The fields \"admin\" and \"as_of\" identify the node that\n"
     "responded, and \"outdated\" warns that its data may be stale.\n";
 
 const struct lq_help_topic lq_help_topics[] = {

@@ -4,13 +4,34 @@
 
 #include "lq_check.h"
 #include "lq_format.h"
+#include "lq_key.h"
 #include "lq_number.h"
 #include "lq_output.h"
+#include "lq_safe_text.h"
+
+#include <string.h>
 
 #define APPEND(failure, ...)                                                                       \
     lq_format_append((failure)->message, sizeof(failure)->message, __VA_ARGS__)
 
 #define NAMED_MAX 5 /* maximum number of addresses listed in a message */
+
+const char *lq_report_check_prefix(const struct lq_cli *cli)
+{
+    const char *prefix = cli->n_arguments > 0 ? cli->arguments[0] : "";
+    const char *warning = lq_text_key_warning(prefix);
+
+    if (prefix[0] != '\0' && !lq_key_is_valid((const uint8_t *)prefix, strlen(prefix))) {
+        (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
+                          "invalid prefix %s: a key is 1 to 1024 bytes of UTF-8 without line feeds",
+                          lq_format_key(prefix).text);
+        return NULL;
+    }
+    if (warning != NULL) {
+        lq_out_note(cli, "loquet: the prefix '%s' %s", prefix, warning);
+    }
+    return prefix;
+}
 
 /* ---- Failed queries. */
 

@@ -4,6 +4,10 @@
 
 #include "lq_best_node_query.h"
 
+/* Returns the command's optional argument PREFIX, or "", and warns if it is suspicious. If it is
+ * invalid, prints the usage error and returns NULL. */
+const char *lq_report_check_prefix(const struct lq_cli *cli);
+
 struct lq_report_failure {
     const char *result;
     enum lq_exit code;

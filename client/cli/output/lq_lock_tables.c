@@ -198,6 +198,70 @@ void lq_lock_tables_queue(FILE *stream, const struct lq_locks_json_lock *lock)
     }
 }
 
+/* ---- Runs. A listing omits the last column, and a single key the first. */
+
+static const struct lq_column run_columns[] = {
+    {"KEY", false}, {"LATEST RUN", false}, {"LAUNCHED", false}, {"TOOK", true},
+    {"EXIT", true}, {"ATTEMPTS", true},    {"HOST", false},     {"LAST SUCCESS", false}};
+
+/* Sets the cells from LATEST RUN to HOST. */
+static void set_run(char (*ret_cells)[LQ_CELL_MAX], const struct lq_locks_json_run *run)
+{
+    set(ret_cells[0], lq_format_text(run->state));
+    set(ret_cells[1], lq_format_date(run->launched_ms));
+    lq_columns_set(
+        ret_cells[2], "%s",
+        run->duration_ms == LQ_LOCKS_JSON_NONE ? "-" : lq_format_duration(run->duration_ms).text);
+    set(ret_cells[3], lq_format_number(run->exit));
+    set(ret_cells[4], lq_format_number(run->attempts));
+    set(ret_cells[5], lq_format_client_at(run->name, run->address, "?"));
+}
+
+/* Fills the first row with a listed run. */
+static void set_listed_run(char ret_key[LQ_TEXT_QUOTED_MAX], struct lq_locks_json_run run)
+{
+    lq_text_quote(ret_key, run.key.bytes, run.key.len);
+    lq_columns_set(rows[0].cells[0], "%s", lq_text_width(ret_key) <= KEY_COLUMNS ? ret_key : "");
+    set_run(rows[0].cells + 1, &run);
+}
+
+void lq_lock_tables_runs(FILE *stream, const json_t *runs)
+{
+    enum { N_COLUMNS = COUNT(run_columns) - 1 };
+    size_t widths[LQ_COLUMNS_MAX] = {0};
+    char key[LQ_TEXT_QUOTED_MAX];
+    const char *texts[N_COLUMNS] = {key};
+
+    if (json_array_size(runs) == 0) {
+        return;
+    }
+    for (size_t i = 1; i < N_COLUMNS; i++) {
+        texts[i] = rows[0].cells[i];
+    }
+    for (size_t i = 0; i < json_array_size(runs); i++) {
+        set_listed_run(key, lq_locks_json_run_at(runs, i));
+        lq_columns_widen(run_columns, N_COLUMNS, rows, 1, widths);
+    }
+    lq_columns_print_heads(stream, run_columns, N_COLUMNS, widths);
+    for (size_t i = 0; i < json_array_size(runs); i++) {
+        set_listed_run(key, lq_locks_json_run_at(runs, i));
+        lq_columns_print_line(stream, run_columns, N_COLUMNS, widths, texts);
+    }
+}
+
+void lq_lock_tables_run(FILE *stream, const struct lq_locks_json_run *run)
+{
+    struct lq_columns_layout layout = {run_columns + 1,
+                                       COUNT(run_columns) - 1 - (run->exit == 0),
+                                       {[5] = "host: ", [6] = "last success: "}};
+
+    set_run(rows[0].cells, run);
+    lq_columns_set(rows[0].cells[6], "%s",
+                   run->success_ms == LQ_LOCKS_JSON_NONE ? "none"
+                                                         : lq_format_date(run->success_ms).text);
+    lq_columns_print_fitted(stream, &layout, rows, 1);
+}
+
 /* ---- Events. */
 
 static void add_detail(char cell[LQ_CELL_MAX], const char *what, struct lq_format formatted)

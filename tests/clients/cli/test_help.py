@@ -11,7 +11,7 @@ from tests.clients.cli.help_text import commands_of, options_of, section, terms,
 
 COMMANDS = {"acquire", "release", "renew", "check", "run", "who", "ping", "status", "member", "transfer", "cluster",
             "bench", "token", "version", "locks", "show", "why", "top", "force-release", "snapshot", "fence", "leader",
-            "watch", "revoke", "unrevoke", "revocations", "reserve", "unreserve", "forget"}  # fmt: skip
+            "watch", "revoke", "unrevoke", "revocations", "reserve", "unreserve", "forget", "runs"}  # fmt: skip
 
 
 class HelpCase(CliCase):
