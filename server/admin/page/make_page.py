@@ -17,9 +17,11 @@ HERE = pathlib.Path(__file__).resolve().parent
 IMPORT = re.compile(r'^import (\{[\w\s,]+\}) from "\./(\w+)\.js";$', re.M)
 EXPORT = re.compile(r"^export ((?:async function|function|class|const) (\w+))", re.M)
 COMMENT = re.compile(r"^ *(?://[^\n]*|/\*.*?\*/)", re.M | re.S)
-# The page has to stay below 64 KiB, so it loses the blanks in imports, around CSS punctuation and around some operators, and
+# The page has to stay below 64 KiB, so it loses the blanks in imports, around punctuation and around some operators, and
 # needless line ends in scripts.
 OPERATOR_BLANKS = re.compile(r" (=>|===|!==) ")
+# Group 1 is left alone: a simple string, or else all from a quote or slash to the line's last one, which covers any template.
+SCRIPT_BLANKS = re.compile(r"""("[^"\\\n]*"|["'`/](?:.*["'`/])?)| *([=,:?&|(){}]) *""")
 CSS_BLANKS = re.compile(r"\s*([{};,>])\s*|(:) ")
 LINE_END = re.compile(r"^((?:(?!//).)*[{}\[(,;])\n", re.M)
 BYTES_PER_LINE = 16
@@ -63,7 +65,8 @@ def constant(name: str, text: str) -> str:
 
 def main(out: pathlib.Path) -> None:
     style = CSS_BLANKS.sub(r"\1\2", read("page.css"))
-    script = OPERATOR_BLANKS.sub(r"\1", LINE_END.sub(r"\1", "".join(modules("main").values())))
+    script = SCRIPT_BLANKS.sub(r"\1\2", "".join(modules("main").values()))
+    script = OPERATOR_BLANKS.sub(r"\1", LINE_END.sub(r"\1", script))
     html = inline(read("page.html"), '<link rel="stylesheet" href="page.css">', f"<style>{style}</style>")
     html = inline(html, '<script type="module" src="main.js">', f'<script type="module">{script}')
     policy = (
