@@ -16,7 +16,7 @@ interface Status {
   version: string; name: string; role: string; uptime_ms: number; connections: number;
   alone?: boolean; ready: boolean; not_ready: string; stopping: boolean; warnings: { code: string; message: string }[];
   limits: Record<"max_keys" | "max_waiters" | "max_state_bytes" | "max_connections" | "lock_quota" | "connection_quota" |
-    "reservations" | "pool_lists" | "pool_list_bytes", Usage | null>;
+    "reservations" | "pool_lists" | "pool_list_bytes" | "run_records", Usage | null>;
   largest_users: { locks: Usage[]; connections: Usage[] } | null;
   security: Security | null; caller?: Caller;
   // A single server has none of these.
@@ -41,8 +41,14 @@ interface Listed extends Counts { holder: Holder | null }
 interface Listing { as_of: AsOf; keys: number; waiters: number; next: string | null; locks: Listed[]; unheld: Listed[]; reserved: number }
 interface OneLock extends Counts {
   as_of: AsOf; holding: Holder[]; queue: Waiter[]; reserved: number; reservations: Reservation[];
-  pool: { size: number; items: string[] | null; held: number } | null;
+  pool: { size: number; items: string[] | null; held: number } | null; run: Run | null;
 }
+
+interface Run {
+  state: "running" | "succeeded" | "failed" | "lost"; name: string | null; remote_address?: string;
+  launched_ms: number; attempts: number; success_ms: number | null; exit?: number; duration_ms?: number;
+}
+interface Runs { total: number; next: string | null; runs: (Run & { key: string })[] }
 
 interface Reservation { item: string | null; slot: number | null; by: string | null; reason: string; ago_ms: number }
 interface Reservations { total: number; reservations: (Reservation & Counts)[] }

@@ -18,6 +18,7 @@ const LIMITS = [
   { option: "reservations", title: "Reservations" },
   { option: "pool_lists", title: "Pool lists" },
   { option: "pool_list_bytes", title: "Pool list memory" },
+  { option: "run_records", title: "Run records" },
 ];
 
 /**

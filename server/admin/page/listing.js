@@ -1,10 +1,11 @@
-// The lists of the overview: the longest queues, and the search over all locks and reservations.
+// The lists of the overview: the longest queues, and the search over all locks, reservations and runs.
 
 import { mayList, scopeOf } from "./access.js";
 import { Feed } from "./api.js";
 import { announce, byId, el, field, render, replace, set } from "./dom.js";
 import { releaseButton } from "./release.js";
 import { RESERVATION_COLUMNS, reservationCells } from "./reservations.js";
+import { pollRuns, resetRuns } from "./runs.js";
 import { count, duration, foreign, number } from "./text.js";
 import { asOf, client, failure, keyLink, leaseLeft, pager, slotsPhrase, table, valueOf } from "./widgets.js";
 
@@ -119,6 +120,7 @@ const restMs = searched => 1000 * Math.floor(searched / SEARCHED_PER_S);
 function pollLocks() {
   const { show } = search;
   const prefix = listedPrefix();
+  pollRuns(prefix);
   if (!mayList(prefix)) {
     locks.reset();
     pollReservations(0);
@@ -194,5 +196,6 @@ export const overview = {
   reset() {
     clearTimeout(typing);
     [queues, locks, reservations].forEach(feed => feed.reset());
+    resetRuns();
   },
 };

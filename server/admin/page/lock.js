@@ -1,4 +1,4 @@
-// One key: its reservations, its pool, its holders, its queue and its history.
+// One key: its reservations, its run, its pool, its holders, its queue and its history.
 
 import { maySee } from "./access.js";
 import { Feed } from "./api.js";
@@ -7,6 +7,7 @@ import { historyOf } from "./history.js";
 import { POOL_PAGE, openPool, resetPool, showPool } from "./pool.js";
 import { releaseButton } from "./release.js";
 import { RESERVATION_COLUMNS, reservationCells, reserveButton } from "./reservations.js";
+import { showRun } from "./runs.js";
 import { count, duration, foreign, number } from "./text.js";
 import { asOf, client, failure, hasSlot, leaseLeft, pager, slotsOf, table, valueOf } from "./widgets.js";
 
@@ -108,6 +109,7 @@ function showLock(lock) {
   const held = `Held as ${kind} by ${count(lock.holders, "client")}, with ${number(lock.waiters)} waiting. `;
   render("summary", lock.holders ? held : unheld, el("span.quiet", asOf(lock.as_of)));
   showReservations(lock);
+  showRun(lock.run);
   showPool(lock);
   showHolders(lock);
   if (pages.queue === pages.holders) {
@@ -147,6 +149,7 @@ export const lockView = {
     pages = { holders: 0, queue: 0 };
     replace("lock-title", el("code", foreign(key)));
     openPool(key);
+    showRun(null);
     byId("reserved-section").hidden = true;
     ["summary", "reserve-key", "holders-pages", "queue-pages"].forEach(id => replace(id));
     ["holders", "queue", "history"].forEach(id => replace(id, el("p.quiet", "Loading…")));

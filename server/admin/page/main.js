@@ -12,6 +12,7 @@ import { showLimits } from "./limits.js";
 import { overview } from "./listing.js";
 import { lockView } from "./lock.js";
 import { showLeaders, showNodes } from "./nodes.js";
+import { noteRuns } from "./runs.js";
 import { showUpkeep } from "./upkeep.js";
 import { failure } from "./widgets.js";
 
@@ -56,6 +57,7 @@ function takeStatus(answer) {
   showUpkeep(answer.body);
   showNodes(answer.body);
   showLimits(answer.body);
+  noteRuns(answer.body);
   activity.poll({});
   view.poll();
 }

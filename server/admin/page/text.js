@@ -56,3 +56,13 @@ export function duration(ms) {
  * @param {number} wallMs
  */
 export const clock = wallMs => new Date(wallMs).toTimeString().slice(0, 8);
+
+/**
+ * The day, as in ISO 8601, and under it the time of day, in the reader's zone.
+ * @param {number} wallMs
+ */
+export function date(wallMs) {
+  const at = new Date(wallMs);
+  const day = [at.getFullYear(), at.getMonth() + 1, at.getDate()].map(part => String(part).padStart(2, "0")).join("-");
+  return [day, el("small", clock(wallMs))];
+}

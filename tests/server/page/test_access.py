@@ -8,7 +8,7 @@ import urllib.request
 
 from tests.server.page.pagecase import Keys, PageCase
 from tests.server.page.reverse_proxy import Proxy
-from tests.support import lqpki, lqwire
+from tests.support import lqpki, lqruns, lqwire
 
 RULES = """admin ops *
 see viewer jobs/*
@@ -45,12 +45,16 @@ class Access(PageCase):
         self.node.tls = self.ca.client("ops").context()
         for key in ("jobs/frozen", "mail/frozen", "secret"):
             self.assertEqual(self.node.reserve(key, reason="freeze")[0], 200)
+        host = self.enterContext(lqruns.Host(self.node.client))
+        for key in ("jobs/nightly", "mail/nightly", "secret/nightly"):
+            host.run(key)
         proxy = self.sign_in("viewer")
         self.see("#caller", "Signed in as viewer")
         self.see_all("#scopes a", ["jobs/*", "mail/*", "payroll"])
         self.see_all("#locks td a", ["jobs/a"])
         self.see_all("#queues td a", ["jobs/a"])
         self.see_all("#reservations a", ["jobs/frozen"])
+        self.see_all("#runs a", ["jobs/nightly"])
         self.assertEqual(self.texts("#queues button, #reservations button"), [])
         self.click("#scopes a:nth-of-type(2)")
         self.see_all("#locks td a", ["mail/a"])
@@ -58,6 +62,7 @@ class Access(PageCase):
         self.see_all("#reservations button", ["Unreserve key…"])
         self.find("#prefix").send_keys(Keys.BACKSPACE * 2)
         self.see("#locks", "You lack the permission to list this prefix")
+        self.assertEqual(self.texts("#runs-section"), [])
         self.click("#scopes a:nth-of-type(3)")
         self.see("#holders", "ops")
         self.assertEqual(self.texts("#lock button"), [])

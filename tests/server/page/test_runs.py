@@ -1,0 +1,51 @@
+"""The latest runs of scheduled jobs, in the overview and in the view of a key."""
+
+from tests.server.page.pagecase import PageCase
+from tests.support import lqruns
+
+HOSTILE = "<img src=x onerror=alert(1)>\u202e"
+LAUNCHED_MS = 1_767_578_401_000  # 2026-01-05 02:00:01 UTC
+
+
+class Runs(PageCase):
+    def setUp(self):
+        super().setUp()
+        self.node = self.single()
+        self.host = self.enterContext(lqruns.Host(self.node.client, "<b>web1"))
+        self.host.launched_ms = LAUNCHED_MS
+        self.browser.execute_cdp_cmd("Emulation.setTimezoneOverride", {"timezoneId": "America/New_York"})
+
+    def test_the_list_appears_with_the_first_run_and_shows_each_state(self):
+        self.open(self.node)
+        self.see("#locks", "No locks are held")
+        self.assertEqual(self.texts("#runs-section"), [])
+        self.host.run("failing")
+        self.host.launched_ms += 86_400_000
+        self.host.run("failing", 3)
+        self.host.run("crashed", None)
+        self.host.begin("working")
+        self.host.run(HOSTILE)
+        self.see_all("#runs td a", [HOSTILE.replace("\u202e", "U+202E"), "crashed", "failing", "working"])
+        self.see_all("#runs .state", ["Succeeded", "Lost", "Failed", "Running"])
+        self.assertEqual(self.texts("#runs img, #runs b"), [])
+        self.see("#limits li", "Run records", "4 of 4,096")
+        self.assert_readable()
+        self.click("#runs tr:nth-child(3) a")
+        self.see("#run tbody tr", "Failed", "exit code 3", "after", "<b>web1", "2026-01-05\n21:00:01", "2026-01-04\n21:00:01")
+        self.assert_readable()
+        self.open(self.node, "#key=other")
+        self.see("#summary", "This key is free")
+        self.assertEqual(self.texts("#run-section"), [])
+
+    def test_the_list_has_pages_and_follows_the_search(self):
+        keys = [f"job/{n:02}" for n in range(25)]
+        for key in keys:
+            self.host.run(key)
+        self.open(self.node)
+        self.see_all("#runs td a", keys[:20])
+        self.click("#runs button:last-child")
+        self.see_all("#runs td a", keys[20:])
+        self.find("#prefix").send_keys("job/1")
+        self.see_all("#runs td a", keys[10:20])
+        self.find("#prefix").send_keys("x")
+        self.see_all("#runs-section", [])
