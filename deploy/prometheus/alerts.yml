@@ -369,6 +369,17 @@ groups:
             At the limit, which is fixed, further pools still work, but show no item names and cannot change while in use.
             Use `loquet locks` to look for leaked locks. Otherwise shorten the items, or give pools as sizes.
 
+      - alert: LoquetManyRunRecords
+        expr: max by (cluster) (loquet_run_records / loquet_run_records_limit) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.cluster }} uses more than 80% of its limit on the records of runs'
+          description: >-
+            At the limit, which is fixed, `loquet run --once-per` refuses to start a job with a new key, unless it can replace
+            a record that is over 40 days old. `loquet runs` lists the records. Usually a job has a date or an ID in its key.
+            Give it one fixed key, and delete obsolete records with `loquet forget`. See "Too many records" in docs/job-alerts.md.
+
   - name: loquet-clients
     rules:
       - alert: LoquetRefusingAcquires

@@ -268,6 +268,18 @@ LoquetManyPoolLists:
     1 loquet_pool_lists: 100x3 80x36
     1 loquet_pool_list_bytes: 1000x3 800x36
 
+LoquetManyRunRecords:
+  fires_at: 5
+  given:
+    1 loquet_run_records_limit: 4096x40
+    2 loquet_run_records_limit: 4096x40
+  fires:
+    1 loquet_run_records: 3277x40
+    2 loquet_run_records: 0+0x40 # a node that has yet to catch up
+  silent:
+    1 loquet_run_records: 4096x3 3276x36
+    2 loquet_run_records: 3276x40
+
 LoquetRefusingAcquires:
   fires_at: 11
   fires:

@@ -59,6 +59,7 @@ class Team(test_recorded.ClientCase):
             terms = [await client.campaign("shop/" + client.label).gives("ok") for client in clients]
             job = self.spawn("run", "--wait=30", "shop/job", "--", "sh", "-c", "echo in; exec cat")
             self.assertEqual(job.stdout.readline(), "in\n")
+            hosts = self.start_scheduled_job()
             top = self.spawn("top", f"--count={LIFETIME_S}", "--json", self.admin)
             self.use_applications()
             await self.use(clients, "before")
@@ -70,15 +71,25 @@ class Team(test_recorded.ClientCase):
             self.finish_applications()
             for client, term in zip(clients, terms):
                 await client.release(term).gives("ok")
-            for process in (job, top):
-                process.communicate()
-                self.assertEqual(process.returncode, 0)
+            self.assertEqual([host.poll() for host in hosts], [None] * 3)
+            for process in (job, top, *hosts):
+                self.assertEqual((process.communicate()[0].count("began"), process.returncode), (0, 0))
+
+    def start_scheduled_job(self):
+        """Returns three hosts. The first runs the job until its input ends, and the others wait for it."""
+        words = ("run", "--once-per=1d", "shop/nightly", "--", "sh", "-c", "echo began; exec cat")
+        with mock.patch.dict(os.environ, TZ=f"NOON{time.gmtime().tm_hour - 12}"):  # far from the end of the period
+            first = self.spawn(*words)
+            self.assertEqual(first.stdout.readline(), "began\n")
+            hosts = [first, self.spawn(*words), self.spawn(*words)]
+        wait_until("two hosts wait", lambda: json.loads(self.command("show", "shop/nightly", "--json", self.admin))["waiters"] == 2)
+        return hosts
 
     async def use(self, clients, when):
         await asyncio.gather(*(self.use_library(client, f"shop/{when}-{client.label}") for client in clients))
         self.command("run", "--wait=30", "--keep-at-least=1", "shop/" + when, "--", "true")
         self.command("run", "shop/job", "--", "true", status=75)
-        for words in (("locks", "shop/"), ("show", "shop/job"), ("why", "shop/job"), ("top", "--interval=0.1")):
+        for words in (("locks", "shop/"), ("runs", "shop/"), ("show", "shop/job"), ("why", "shop/job"), ("top", "--interval=0.1")):
             self.command(*words, self.admin)
 
     async def use_library(self, client, key):
