@@ -87,14 +87,14 @@ struct lq_cli {
     const char *shell_command;  /* --command, or NULL if not given */
     uint64_t began_ms;          /* program start time */
     uint32_t wait_ms, lease_ms;
-    bool is_wait_endless; /* --wait forever; `wait_ms` is then the wait of one attempt */
-    const char *value;    /* --value, or "" */
+    bool is_wait_endless;  /* --wait forever; `wait_ms` is then the wait of one attempt */
+    bool has_default_wait; /* --once-per has chosen `wait_ms` */
+    bool takes_over;       /* --take-over */
+    const char *value;     /* --value, or "" */
     const char *also[LOQUET_KEYS_MAX - 1]; /* the keys of --also */
     size_t n_also;
     uint32_t keep_ms;                  /* --keep-at-least, or 0 if not given */
     uint32_t period_s;                 /* --once-per, or 0 if not given */
-    bool has_default_wait;             /* --once-per has chosen `wait_ms` */
-    bool takes_over;                   /* --take-over */
     uint32_t limit;                    /* --limit, or 0 if not given */
     bool is_shared;                    /* --shared */
     bool is_exclusive;                 /* --exclusive was given */

@@ -35,7 +35,7 @@ static json_t *run_field(const struct subject *subject)
     lq_json_set_text(object, "name", subject->response->name);
     lq_json_set_number(object, "launched_ms", run->launched_ms);
     lq_json_set_number(object, "attempts", run->attempts);
-    lq_json_set_number(object, "success_ms", run->success_ms);
+    lq_json_set_number(object, "success_ms", run->success_ms == 0 ? LQ_NEVER : run->success_ms);
     if (run->status != LQ_RUN_NO_STATUS) {
         lq_json_set_number(object, "exit", run->status);
         lq_json_set_number(object, "duration_ms", run->duration_ms);

@@ -44,7 +44,7 @@ class Overview(HelpCase):
 
 class Commands(HelpCase):
     def test_each_command(self):
-        waiting = ("acquire", "run", "member", "transfer", "cluster", "snapshot", "fence", "revoke", "unrevoke")
+        waiting = ("acquire", "run", "member", "transfer", "cluster", "snapshot", "fence", "revoke", "unrevoke", "forget")
         for command in sorted(COMMANDS):
             with self.subTest(command):
                 text = self.page(command, "--help")
