@@ -45,6 +45,9 @@ type goldenFrame struct {
 func vectors(t *testing.T, direction string) (all []vector) {
 	paths, _ := filepath.Glob("../../tests/unit/golden/" + direction + "*.json")
 	for _, path := range paths {
+		if strings.HasSuffix(path, "_runs.json") { // only the command line sends runs
+			continue
+		}
 		var file struct{ Vectors []vector }
 		text, err := os.ReadFile(path)
 		ok(t, err)

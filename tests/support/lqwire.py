@@ -152,6 +152,12 @@ def check_frame(key, token, owner):
     return b"H" + struct.pack(">QQ", token, owner) + key + b"\n"
 
 
+def begin_run_frame(key, token, owner, launched_ms):
+    """r token(u64) owner(u64) value_len(u16) step key LF. The step is a begin, in a window of one millisecond."""
+    step = struct.pack(">BBQQQ", 1, 0, launched_ms, launched_ms + 1, launched_ms)
+    return b"r" + struct.pack(">QQH", token, owner, len(step)) + step + key + b"\n"
+
+
 def abandon_frame(key, owner, claim, attempt=1):
     """Z owner(u64) claim(16 bytes) attempt(u32) key LF"""
     return b"Z" + struct.pack(">Q16sI", owner, claim, attempt) + key + b"\n"
@@ -190,6 +196,7 @@ class Answer(NamedTuple):
     G: token, owner, slot, key    H: owner, held (0 or 1), left (ms), slot, key
     J: token, owner, slots, slot (the lowest), key    M: owner, text, key
     Y: those of W, and reservations, reason, slots, items
+    r: owner, instance, name, code (the verdict), value, key
     """
 
     op: str
@@ -249,7 +256,7 @@ def pong(nonce):
 
 def not_done(op, reason, number, key):
     """F: `number` is the owner of an acquire, the ID of a watch, the index of a question, the token of anything else."""
-    if op in "ASVQJZOH":
+    if op in "ASVQJZOHr":
         return Answer("F", failed=op, code=reason, owner=number, key=key)
     if op in "WY":
         return Answer("F", failed=op, code=reason, index=number, key=key)
@@ -261,9 +268,10 @@ class AnswerParser:
 
     # op byte -> size of the binary header with it; a byte of the header may be 0A, so it is consumed by its size
     HEADER_BYTES = {0x41: 17, 0x54: 9, 0x42: 9, 0x52: 9, 0x4E: 9, 0x4B: 9, 0x50: 9, 0x45: 2, 0x49: 3, 0x46: 11,
-                    0x57: 24, 0x44: 9, 0x4F: 30, 0x5A: 9, 0x47: 19, 0x48: 16, 0x4A: 19, 0x4D: 11, 0x59: 29}  # fmt: skip
+                    0x57: 24, 0x44: 9, 0x4F: 30, 0x5A: 9, 0x47: 19, 0x48: 16, 0x4A: 19, 0x4D: 11, 0x59: 29,
+                    0x72: 20}  # fmt: skip
     # op byte -> the lengths that end the header, of the parts that precede the key
-    PART_LENGTHS = {0x57: ">B", 0x4F: ">BH", 0x4A: ">H", 0x4D: ">H", 0x59: ">BBH"}
+    PART_LENGTHS = {0x57: ">B", 0x4F: ">BH", 0x4A: ">H", 0x4D: ">H", 0x59: ">BBH", 0x72: ">BH"}
 
     def __init__(self):
         self._buffer = bytearray()
@@ -331,6 +339,10 @@ class AnswerParser:
             return Answer("M", owner=number, text=header[11:], key=tail)
         if op == "Y":
             return AnswerParser._decode_details(header, tail)
+        if op == "r":
+            instance, name_len = struct.unpack_from(">QB", header, 9)
+            name, value = header[20 : 20 + name_len], header[20 + name_len :]
+            return Answer("r", owner=number, instance=instance, name=name, code=value[0], value=value, key=tail)
         if op == "H":
             held, left, slot = struct.unpack(">BIH", header[9:])
             return Answer("H", owner=number, held=held, left=left, slot=slot, key=tail)

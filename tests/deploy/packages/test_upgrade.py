@@ -28,7 +28,7 @@ class Upgrade(PackageCase):
         self.assertEqual(first.running_version(), field("loquetd", "Version"))
         self.assertEqual(follow(first, "Rolling upgrade", 1), "")
         follow(first, "Rolling upgrade", 2)
-        self.assertEqual(self.own_status(first)["level"]["active"], 5)
+        self.assertEqual(self.own_status(first)["level"]["active"], 6)
         self.assertGreater(self.token(first), token)
         self.assertEqual(first.sh("cat /etc/loquet/loquet{,d}.conf"), files)
         self.assertIn("remove bootstrap", first.sh("loquet status"))

@@ -19,6 +19,7 @@ HEADERS = {
     "S": b"S\x00\x00\x00\x00\x00\x00\x75\x30\x00\x01" + NUMBER,
     "L": b"L\x00\x00\x75\x30" + NUMBER,
     "W": b"W\x00\x00",
+    "r": b"r" + NUMBER + NUMBER + b"\x00\x1a\x04" + bytes(25),
 }
 
 FAULTY = {
@@ -41,7 +42,7 @@ class Causes(LoquetCase):
 
     def test_unknown_op(self):
         for byte in range(256):
-            if byte not in b"ARKCPISLWXVOUQZHJY":
+            if byte not in b"ARKCPISLWXVOUQZHJYr":
                 with self.subTest(byte=byte):
                     self.assertError(bytes((byte,)), lqwire.ERROR_UNKNOWN_OP)
 
