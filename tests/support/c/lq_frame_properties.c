@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-const struct lq_direction lq_requests = {"request", "ARKCPISLWXVOUQZHJY", lq_request_decode,
+const struct lq_direction lq_requests = {"request", "ARKCPISLWXVOUQZHJYr", lq_request_decode,
                                          lq_request_encode};
-const struct lq_direction lq_responses = {"answer", "ARTBNKPEIFWXDOZGHJMY", lq_response_decode,
+const struct lq_direction lq_responses = {"answer", "ARTBNKPEIFWXDOZGHJMYr", lq_response_decode,
                                           lq_response_encode};
 
 /* ---- Generating random frames. */
@@ -100,15 +100,15 @@ static void draw_slot(struct lq_rand *rand, struct lq_frame *frame)
     }
 }
 
-/* Sets the fields of a response that describes a holder: WHO, DETAILS or WATCH. */
+/* Sets the fields of a response that describes a holder: WHO, DETAILS, WATCH or RUN. */
 static void draw_holder(struct lq_rand *rand, struct lq_frame *frame)
 {
-    frame->holders = (uint16_t)draw_u64(rand);
+    frame->holders = frame->op == 'r' ? 0 : (uint16_t)draw_u64(rand);
     frame->name_len = (uint8_t)(lq_rand_below(rand, 3) == 0 ? 0 : strlen(client_name));
     frame->name = frame->name_len == 0 ? NULL : (const uint8_t *)client_name;
-    if (frame->op == 'O') {
+    if (frame->op == 'O' || frame->op == 'r') {
         frame->instance = draw_u64(rand);
-        frame->revision = draw_u64(rand);
+        frame->revision = frame->op == 'r' ? 0 : draw_u64(rand);
         draw_value(rand, frame);
         return;
     }
@@ -158,7 +158,7 @@ struct lq_frame lq_props_random_frame(const struct lq_direction *direction, stru
     if (op == 'W' || op == 'Y') {
         frame.index = (uint16_t)draw_u64(rand);
     }
-    if (strchr("WYO", op) != NULL && !is_request) {
+    if (strchr("WYOr", op) != NULL && !is_request) {
         draw_holder(rand, &frame);
     }
     if ((op == 'O' || op == 'Y') && is_request) {
@@ -167,7 +167,7 @@ struct lq_frame lq_props_random_frame(const struct lq_direction *direction, stru
     if (op == 'M' || (op == 'J' && !is_request)) {
         draw_list(rand, &frame, op == 'M' ? LQ_MISMATCH_TEXT_MAX : 2 * LQ_POOL_COUNT_MAX);
     }
-    if (op == 'V' || is_claim) {
+    if (op == 'V' || is_claim || (op == 'r' && is_request)) {
         draw_value(rand, &frame);
     }
     if (is_claim || (op == 'Z' && is_request)) {
@@ -176,10 +176,10 @@ struct lq_frame lq_props_random_frame(const struct lq_direction *direction, stru
     if (op == 'G' || (op == 'H' && !is_request)) {
         draw_slot(rand, &frame);
     }
-    if (strchr("ACPTBFSDVOUQZGHJM", op) != NULL) {
+    if (strchr("ACPTBFSDVOUQZGHJMr", op) != NULL) {
         frame.owner = draw_u64(rand);
     }
-    if (strchr(is_request ? "RKLXH" : "ARKNXGJ", op) != NULL) {
+    if (strchr(is_request ? "RKLXHr" : "ARKNXGJ", op) != NULL) {
         frame.token = draw_u64(rand);
     }
     if (op != 'P' && op != 'D') {

@@ -347,7 +347,7 @@ static void reset(uint64_t round)
     model.round_trip_ms = model.commit_ms = model.n_renewals = 0;
     model.n_outages = 0;
     model.outage_ms = 0;
-    model.level = 1 + (uint8_t)below(5);
+    model.level = 1 + (uint8_t)below(6);
     for (size_t i = 0; i < model.n_addresses; i++) { /* a 0.1.0 node keeps its cluster at level 1 */
         model.is_old[i] = model.level == 1 && chance(2);
     }

@@ -30,6 +30,7 @@ REQUESTS = {
     "H": (">cQQ", ("token", "owner"), "key"),
     "J": (">cIIHQ16sIQBB", ("wait_ms", "lease_ms", "limit", "owner", "claim", "attempt", "pool", "count", "has_list"), "key"),
     "Y": (">cBH", ("kind", "index"), "key"),
+    "r": (">cQQ", ("token", "owner"), "key"),
 }
 ANSWERS = {
     "A": (">cQQ", ("token", "owner"), "key"),
@@ -52,10 +53,13 @@ ANSWERS = {
     "J": (">cQQ", ("token", "owner"), "key"),
     "M": (">cQ", ("owner",), "key"),
     "Y": (">cHHHIQIH", ("index", "holders", "limit", "waiters", "held", "left", "reservations"), "key"),
+    "r": (">cQQ", ("owner", "instance"), "key"),
 }
 # The parts that precede the key. Their lengths end the header, in the same order.
-REQUEST_PARTS = {"V": ("value",), "Q": ("value",), "J": ("list", "value")}
-ANSWER_PARTS = {"W": ("name",), "O": ("name", "value"), "J": ("slots",), "M": ("text",), "Y": ("name", "reservation", "items")}
+REQUEST_PARTS = {"V": ("value",), "Q": ("value",), "J": ("list", "value"), "r": ("value",)}
+ANSWER_PARTS = {
+    "W": ("name",), "O": ("name", "value"), "J": ("slots",), "M": ("text",), "Y": ("name", "reservation", "items"), "r": ("name", "value"),
+}
 PART_MAXIMA = {"name": 255, "reservation": 255, "value": 1024, "list": 16384, "slots": 128, "text": 1024, "items": 16512}
 DIRECTIONS = {"request": REQUESTS, "answer": ANSWERS}
 missing = {direction: set(table) for direction, table in DIRECTIONS.items()}  # ops that no file had so far

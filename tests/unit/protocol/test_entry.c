@@ -560,3 +560,42 @@ LQ_TEST(the_longest_reservation_is_within_its_bound)
     ck_assert_uint_eq(out.len - LQ_SEGMENT_HEADER, LQ_COMMAND_BYTES(lq_command_len(&command)));
     lq_buffer_done(&out);
 }
+
+/* ---- Runs. */
+
+#define RUN    .type = LQ_COMMAND_RUN, .token = 9
+#define FINISH "\3\1\0\0\0\0\0\0\0\4\0\0\0\0\0\0\0\6\0\0\0\0\0\0\0\5"
+
+LQ_TEST(a_run_is_encoded_as_documented_and_needs_level_6)
+{
+    static const char wanted[] =
+        "\x12\0\0\0\0\0\0\0\7\x10\0\0\0\0\0\0\0\0\x09\0\x1a" FINISH "\0\1k";
+    struct lq_command command = {RUN, .wall_ms = 7, .limit = 4096, TEXT(value, FINISH),
+                                 TEXT(key, "k")};
+    struct lq_buffer out = segment_with(&command), again;
+    struct lq_commands commands;
+    ck_assert_uint_eq(out.len, LQ_SEGMENT_HEADER + sizeof wanted - 1);
+    ck_assert_mem_eq(out.bytes + LQ_SEGMENT_HEADER, wanted, sizeof wanted - 1);
+    ck_assert(lq_segment_open(&commands, out.bytes, out.len));
+    ck_assert_int_eq(lq_commands_next(&commands, &command), LQ_COMMANDS_ONE);
+    ck_assert_uint_eq(commands.level, 6);
+    again = segment_with(&command);
+    ck_assert_mem_eq(again.bytes, out.bytes, out.len);
+    lq_buffer_done(&again);
+    lq_buffer_done(&out);
+}
+
+static const struct lq_command malformed_runs[] = {
+    {RUN, .limit = 0, TEXT(value, FINISH), TEXT(key, "k")},
+    {RUN, .limit = 1, TEXT(value, "\3"), TEXT(key, "k")},
+    {RUN, .limit = 1, TEXT(value, FINISH "\0"), TEXT(key, "k")},
+    {RUN, .limit = 1, TEXT(value, FINISH), TEXT(key, "k\0")},
+    {RUN, .limit = 1, TEXT(value, FINISH), TEXT(key, "k"), .wall_ms = LQ_RUN_TIME_MAX_MS + 1},
+};
+
+LQ_TABLE_TEST(a_malformed_run_is_rejected, malformed_runs)
+{
+    struct lq_buffer out = segment_with(&malformed_runs[_i]);
+    ck_assert_uint_eq(level_of(&out), 0);
+    lq_buffer_done(&out);
+}

@@ -235,7 +235,7 @@ LQ_TEST(recovered_state_matches_the_old_log)
     back = lq_snapshot_restore(state.bytes, state.len, secret);
     lq_table_disaster_recovery(table, LQ_DISASTER_RECOVERY_TOKENS, 0);
     lq_table_forget_origins(table, (struct lq_origin_id){NODE, (uint64_t)BOOT << 32 | 1});
-    lq_table_raise_level(table, &(struct lq_level_entry){.level = LQ_LEVEL_MAX});
+    lq_table_raise_level(table, &(struct lq_level_entry){.level = 5});
     lq_table_set_instance(table, lq_table_instance(back));
     ck_assert_uint_eq(lq_table_digest(back), lq_table_digest(table));
     ck_assert_uint_eq(lq_table_counts(back).time_ms, 5000);

@@ -1,5 +1,6 @@
-/* Tests the quarantine length of a restored cluster, and the addresses that it probes. */
+/* Tests the quarantine length of a restored cluster, the addresses that it probes, and what it keeps. */
 #include "lq_limits.h"
+#include "lq_table_runs.h"
 #include "support/disaster_recovery_rig.h"
 
 #include <stdio.h>
@@ -189,4 +190,77 @@ LQ_LOOP_TEST(the_other_members_are_probed_unless_it_is_a_drill, 0, 2)
         ck_assert_str_eq(result.former.items[1].address, "three:1");
     }
     lq_recovery_free(recovery);
+}
+
+/* ---- The feature level and the runs. */
+
+static void assert_new_state(uint8_t level, size_t n_runs)
+{
+    struct lq_snapfile_head head;
+    struct lq_buffer state = {0};
+    struct lq_table *table;
+    uint64_t check;
+    ck_assert_int_eq(lq_snapfile_read(result.snapshot.bytes, result.snapshot.len, UINT64_MAX, &head,
+                                      &state, &check),
+                     LQ_SNAPFILE_OK);
+    table = lq_snapshot_restore(state.bytes, state.len, secret);
+    ck_assert_ptr_nonnull(table);
+    ck_assert_uint_eq(result.level, level);
+    ck_assert_uint_eq(lq_table_level(table), level);
+    ck_assert_uint_eq(lq_table_count_runs(table), n_runs);
+    lq_table_free(table);
+    lq_buffer_done(&state);
+}
+
+LQ_LOOP_TEST(a_restore_keeps_the_level_but_has_at_least_5, 1, LQ_LEVEL_MAX + 1)
+{
+    restore((uint8_t)_i, 0, "c", 0);
+    assert_new_state((uint8_t)(_i < 5 ? 5 : _i), 0);
+}
+
+LQ_LOOP_TEST(a_recovery_keeps_the_level_in_the_log, 5, LQ_LEVEL_MAX + 1)
+{
+    struct lq_buffer entry = {0};
+    lq_level_put(&entry, &(struct lq_level_entry){
+                             .level = (uint8_t)_i, .instance = 7, .max_lease_ms = HOUR_MS});
+    put_bytes(&old, LAST_INDEX + 1, LQ_ENTRY_LEVEL, &entry);
+    rig_flush(&old);
+    lq_buffer_done(&entry);
+    recover(&old.files, NULL, &result);
+    assert_new_state((uint8_t)_i, 0);
+}
+
+/* The holder of "a" begins a run, which is in the backup, or in the snapshot of the old disk. */
+LQ_LOOP_TEST(a_restore_and_a_recovery_keep_the_runs, 0, 2)
+{
+    uint8_t step[LQ_RUN_STEP_BYTES];
+    const struct lq_command begin = {.type = LQ_COMMAND_RUN,
+                                     .origin = one,
+                                     .seq = 4,
+                                     .limit = 1,
+                                     .token = 1,
+                                     .value = step,
+                                     .value_len = sizeof step,
+                                     .key = (const uint8_t *)"a",
+                                     .key_len = 1};
+    struct lq_table *table = table_at(LAST_INDEX);
+    struct lq_outcomes outcomes = {0};
+    struct lq_buffer file;
+    lq_run_step_encode(&(struct lq_run_step){LQ_STEP_BEGIN, 0, 5000, 6000, 5500}, step);
+    lq_table_raise_level(table, &(struct lq_level_entry){.level = 6, .instance = 7});
+    lq_table_apply(table, &begin, &(struct lq_stamp){.time_ms = 6000, .limits = table_limits},
+                   &outcomes);
+    file = file_of(
+        (struct lq_snapfile_head){
+            .cluster = CLUSTER, .index = LAST_INDEX, .term = LAST_TERM, .members_index = 1},
+        table);
+    if (_i == 0) {
+        restore_file(&file);
+    } else {
+        recover(&old.files, &file, &result);
+    }
+    assert_new_state(6, 1);
+    lq_buffer_done(&file);
+    lq_outcomes_done(&outcomes);
+    lq_table_free(table);
 }

@@ -121,6 +121,9 @@ LQ_TEST(only_releases_succeed_while_another_cluster_responds)
     lq_rig_send_text(client, "H 1 9 key");
     lq_nodes_advance(&nodes, 100);
     LQ_RECEIVES(client, "F H 6 9 key");
+    lq_rig_send_text(client, "r 1 9 begin 5500 key");
+    lq_nodes_advance(&nodes, 100);
+    LQ_RECEIVES(client, "F r 6 9 key");
     lq_rig_send_text(client,
                      "S 0 5000 1 4 free; W 0 key; L 0 1 key; X 5000 1 key; K 5 1 key; R 1 key");
     lq_nodes_advance(&nodes, 100);

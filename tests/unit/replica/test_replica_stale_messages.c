@@ -117,13 +117,14 @@ static const struct {
     {"X 5000 1 key", OF_RENEWAL | OF(UNCHANGED)},
     {"W 0 key", OF(WHO) | OF(QUARANTINED)},
     {"Z 7 a1 key", OF(ABANDONED)},
+    {"r 0 7 begin 1500 key", OF(RUN) | OF(QUARANTINED)},
 };
 
 LQ_TABLE_TEST(an_outcome_that_does_not_fit_the_request_is_ignored, outcomes)
 {
     struct lq_rig_client *client = submit_in_vain(outcomes[_i].request);
     const struct lq_message message = about_first_command(LQ_MESSAGE_OUTCOMES_2);
-    for (unsigned kind = 1; kind <= LQ_OUTCOME_RESERVATION; kind++) {
+    for (unsigned kind = 1; kind <= LQ_OUTCOME_RUN; kind++) {
         if ((outcomes[_i].possible >> kind & 1) == 0) {
             deliver(1, &message, (uint8_t)kind);
         }

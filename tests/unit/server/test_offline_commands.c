@@ -272,6 +272,7 @@ LQ_TEST(a_backup_is_restored)
 LQ_TEST(new_cluster_can_be_inspected)
 {
     ck_assert_int_eq(run_operation(lq_offline_recover, options_of(data_path)), 0);
+    assert_contains(output, "The new cluster is at feature level 5:");
     (void)snprintf(data_path, sizeof data_path, "%s", new_path);
     ck_assert_int_eq(inspect(false), 0);
     assert_contains(output, "level: 5\n");

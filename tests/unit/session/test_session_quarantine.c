@@ -67,7 +67,7 @@ LQ_TEST(quarantine_is_unavailable_not_held)
     lq_rig_send_text(b, "S 0 5000 1 5 k; S 1000 5000 1 6 k; L 5000 1 k");
     lq_rig_advance(rig, 0);
     lq_rig_advance(rig, 1001);
-    LQ_RECEIVES(a, "F A 6 1 k; F A 6 3 k; I 5 1 ; F A 6 2 k; I 5 1 ");
+    LQ_RECEIVES(a, "F A 6 1 k; F A 6 3 k; I 6 1 ; F A 6 2 k; I 6 1 ");
     LQ_RECEIVES(b, "F S 4 5 k; F L 4 1 k; F S 4 6 k");
     lq_rig_send_text(a, "K 5 1 k; X 5000 1 k; X 1 1 k; X 5000 0 k; R 1 k");
     lq_rig_run_until_idle(rig);

@@ -130,7 +130,7 @@ LQ_TEST(acquires_that_wait_for_a_quarantine_count_toward_the_memory_limit)
     (void)exchange(client, "P probe3");
     EXCHANGE(client, "V 9000 9000 1 1 four a; V 9000 9000 1 2 seven b", "F V 11 2 b");
     EXCHANGE(client, "V 9000 9000 1 3 four c; A 9 9 4 d", "F A 11 4 d");
-    EXCHANGE(client, "C 1 a", "F V 6 1 a; I 5 1 ");
+    EXCHANGE(client, "C 1 a", "F V 6 1 a; I 6 1 ");
     EXCHANGE(client, "A 9 9 5 e", "");
     lq_rig_advance(rig, 2100);
     EXCHANGE(client, "P 1", "A 1 3 c; A 2 5 e; P 1");

@@ -6,6 +6,7 @@
 #include "lq_frame.h"
 #include "lq_limits.h"
 #include "lq_pool_digest.h"
+#include "lq_run_step.h"
 #include "lq_test.h"
 #include "support/session_checker.h"
 
@@ -26,7 +27,7 @@
 /* Number of actions before the server is replaced by a new one. */
 #define EPISODE 400
 
-static const char ops[] = "ATBRKNPEIFWXDOZJMY";
+static const char ops[] = "ATBRKNPEIFWXDOZJMYr";
 static const char *const keys[] = {
     "k", "j",
     ("a rather longer key, for the second size of request, which begins beyond "
@@ -156,11 +157,26 @@ static void draw_pool(struct run *run, struct lq_frame *frame)
     frame->pool = lq_pool_list_digest(frame->list, 8, frame->limit);
 }
 
+/* The step is valid until the next call. Some steps are out of range. */
+static void draw_step(struct run *run, struct lq_frame *frame)
+{
+    static uint8_t bytes[LQ_RUN_STEP_BYTES];
+    struct lq_run_step step = {.kind = (uint8_t)below(run, 5)};
+    if (step.kind != LQ_STEP_FORGET) {
+        step.from_ms = step.launched_ms = below(run, 8);
+        step.to_ms = step.from_ms + 1;
+        step.status = (uint8_t)chance(run, 20);
+    }
+    lq_run_step_encode(&step, bytes);
+    frame->value = bytes;
+    frame->value_len = sizeof bytes;
+}
+
 static struct lq_frame draw_request(struct run *run)
 {
     const char *key = keys[below(run, run->n_keys)];
     struct lq_frame frame = {
-        .op = (uint8_t) "AAASSVRRRKLXCPPIWOOUQQQZHYJJJJ"[below(run, run->has_pools ? 30 : 26)],
+        .op = (uint8_t) "AAASSVRRRKLXCPPIWOOUQQQZHYrJJJJ"[below(run, run->has_pools ? 31 : 27)],
         .mode = (uint8_t)PICK(run, 0, 0, 0, 0, 1, 2, 3),
         .value = (const uint8_t *)"value",
         .value_len = (uint16_t)below(run, 6),
@@ -180,6 +196,9 @@ static struct lq_frame draw_request(struct run *run)
     frame.kind = (uint8_t)PICK(run, 0, 0, 1, 2);
     if (frame.op == LQ_OP_POOL) {
         draw_pool(run, &frame);
+    }
+    if (frame.op == LQ_OP_RUN) {
+        draw_step(run, &frame);
     }
     if (frame.op == LQ_OP_CANCEL && chance(run, 90)) {
         frame.owner -= frame.owner > 4 ? below(run, 4) : 0;

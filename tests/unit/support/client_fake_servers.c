@@ -404,6 +404,7 @@ void serve(int index, const struct lq_frame *frame)
     case LQ_OP_CHECK:
         serve_check(conn, frame);
         break;
+    case LQ_OP_RUN: /* only the command line sends it */
     case LQ_OP_SLOT:
     case LQ_OP_MISMATCH:
     case LQ_OP_TIMEOUT:

@@ -4,6 +4,7 @@
 #include "lq_check.h"
 #include "lq_frame.h"
 #include "lq_limits.h"
+#include "lq_run_step.h"
 #include "session_lock_invariants.h"
 #include "session_request_tracker.h"
 
@@ -190,6 +191,10 @@ static const char *check_outcome(struct lq_session_checker *watch, const struct 
     case LQ_OP_WATCH:
     case LQ_OP_UNWATCH:
         break;
+    case LQ_OP_RUN:
+        return lq_run_answer_decode(answer->value, answer->value_len, &(struct lq_run_answer){0})
+                   ? NULL
+                   : "invalid answer to a run";
     case LQ_OP_WHO:
     case LQ_OP_DETAILS: /* pools of different sizes may have more holders than the smallest has slots */
         return !watch->grants.has_pools && request->frame.kind == 0 &&

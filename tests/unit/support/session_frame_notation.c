@@ -70,6 +70,18 @@ static void pool(const char **at, struct lq_frame *frame)
     frame->list_len = items == word ? (uint16_t)len : 0;
 }
 
+/* Parses the arguments of RUN. Its step is valid until the next call. */
+static void run(const char **at, struct lq_frame *frame)
+{
+    static uint8_t step[LQ_RUN_STEP_BYTES];
+    frame->token = lq_words_number(at);
+    frame->owner = lq_words_number(at);
+    lq_words_step(at, step);
+    frame->value = step;
+    frame->value_len = sizeof step;
+    key(at, frame);
+}
+
 static struct lq_frame request_of(const char **at)
 {
     struct lq_frame frame = {.op = (uint8_t)*lq_words_next(at)};
@@ -145,6 +157,9 @@ static struct lq_frame request_of(const char **at)
         frame.owner = lq_words_number(at);
         key(at, &frame);
         break;
+    case LQ_OP_RUN:
+        run(at, &frame);
+        break;
     case LQ_OP_SLOT:
     case LQ_OP_MISMATCH:
     case LQ_OP_TIMEOUT:
@@ -192,7 +207,7 @@ static void rebase_token(uint64_t token_base, struct lq_frame *answer)
     bool is_about_token = answer->op == LQ_OP_FAILED && !lq_op_is_acquire(answer->failed_op) &&
                           answer->failed_op != LQ_OP_WHO && answer->failed_op != LQ_OP_WATCH &&
                           answer->failed_op != LQ_OP_ABANDON && answer->failed_op != LQ_OP_CHECK &&
-                          answer->failed_op != LQ_OP_DETAILS;
+                          answer->failed_op != LQ_OP_DETAILS && answer->failed_op != LQ_OP_RUN;
     if (answer->token > token_base) {
         answer->token -= token_base;
     }
@@ -263,6 +278,16 @@ static void write_holder(struct lq_rig_bytes *text, const struct lq_frame *answe
                 answer->key_len, (const char *)answer->key);
 }
 
+static void write_run(struct lq_rig_bytes *text, const struct lq_frame *frame)
+{
+    struct lq_run_answer answer;
+    LQ_CHECK(lq_run_answer_decode(frame->value, frame->value_len, &answer));
+    append_text(text, "r %" PRIu64 " %s, %" PRIu64 " %" PRIu64 " %u %u '%.*s' %.*s", frame->owner,
+                lq_words_of_verdict(answer.verdict), answer.run.launched_ms, answer.run.success_ms,
+                answer.run.attempts, answer.run.status, frame->name_len, (const char *)frame->name,
+                frame->key_len, (const char *)frame->key);
+}
+
 static void write_answer(struct lq_rig_bytes *text, const struct lq_frame *answer)
 {
     int len = answer->key_len;
@@ -324,6 +349,9 @@ static void write_answer(struct lq_rig_bytes *text, const struct lq_frame *answe
     case LQ_OP_WHO:
     case LQ_OP_DETAILS:
         write_holder(text, answer);
+        break;
+    case LQ_OP_RUN:
+        write_run(text, answer);
         break;
     case LQ_OP_WATCH:
         append_text(text, "O %" PRIu64 " %u '%.*s' '%.*s' %.*s", answer->owner, answer->holders,

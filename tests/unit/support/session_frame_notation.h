@@ -25,6 +25,8 @@
  * "reservations 'reason' slot=item,...".
  * A check is "H token owner key", and its response "H owner held left_ms slot key".
  * A watch is "O mode id key", its end "U id key", and an event "O id holders 'name' 'value' key".
+ * A run is "r token owner step key" (see lq_words_step), and its response
+ * "r owner verdict, launched_ms success_ms attempts status 'name' key".
  * "P probe" is the ping that enables INFO and FAILED responses. */
 #ifndef LQ_SESSION_FRAME_NOTATION_H
 #define LQ_SESSION_FRAME_NOTATION_H

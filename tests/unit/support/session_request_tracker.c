@@ -3,6 +3,7 @@
 
 #include "lq_check.h"
 #include "lq_pool_digest.h"
+#include "lq_run_step.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -90,7 +91,7 @@ static bool is_share(uint8_t op)
 static bool needs_level_2(uint8_t op)
 {
     return is_share(op) || is_extend(op) || op == LQ_OP_WHO || op == LQ_OP_WATCH ||
-           op == LQ_OP_ABANDON || op == LQ_OP_CHECK || op == LQ_OP_DETAILS;
+           op == LQ_OP_ABANDON || op == LQ_OP_CHECK || op == LQ_OP_DETAILS || op == LQ_OP_RUN;
 }
 
 /* Returns the number that identifies the request in a FAILED frame. */
@@ -100,7 +101,7 @@ static uint64_t request_id(const struct lq_frame *frame)
         return frame->index;
     }
     return frame->op == LQ_OP_ACQUIRE || frame->op == LQ_OP_ABANDON || frame->op == LQ_OP_CHECK ||
-                   is_share(frame->op)
+                   frame->op == LQ_OP_RUN || is_share(frame->op)
                ? frame->owner
                : frame->token;
 }
@@ -121,6 +122,9 @@ static bool is_out_of_range(const struct lq_frame *frame)
     if ((frame->op == LQ_OP_CLAIM || frame->op == LQ_OP_POOL || frame->op == LQ_OP_ABANDON) &&
         !lq_claim_is_valid(&frame->claim)) {
         return true;
+    }
+    if (frame->op == LQ_OP_RUN) {
+        return !lq_run_step_is_valid(frame->value, frame->value_len, frame->key, frame->key_len);
     }
     if (is_share(frame->op)) {
         return !is_lease || frame->wait_ms > 86400000 || frame->limit == 0 ||
@@ -209,9 +213,9 @@ static bool is_failed(const struct lq_pending_request *request, const struct lq_
     if (request->kind == LQ_OP_ABANDON && !request->is_invalid) {
         return false; /* several abandons may have one owner */
     }
-    if (request->kind == LQ_OP_DETAILS &&
+    if ((request->kind == LQ_OP_DETAILS || request->kind == LQ_OP_RUN) &&
         request->is_invalid != (answer->code == LQ_REASON_RANGE)) {
-        return false; /* queries of several kinds may have one index */
+        return false; /* several queries may have one index, and several runs one owner */
     }
     return (request->frame.op == answer->failed_op || (request->has_duplicate && is_acquire)) &&
            request_id(&request->frame) == answer->owner;
@@ -238,6 +242,7 @@ static bool is_answer_to(const struct lq_pending *pending, const struct lq_pendi
                request->frame.token == answer->token && has_key(pending, request, answer);
     case LQ_OP_ABANDON:
     case LQ_OP_CHECK:
+    case LQ_OP_RUN:
         return kind == answer->op && request->frame.owner == answer->owner &&
                has_key(pending, request, answer) && !request->is_invalid;
     case LQ_OP_PING:

@@ -21,6 +21,12 @@ static void *resized(void *memory, size_t count, size_t size)
     return moved;
 }
 
+static uint64_t wall_ms(void *context)
+{
+    (void)context;
+    return LQ_RIG_WALL_MS;
+}
+
 struct lq_rig_options lq_rig_defaults(void)
 {
     return (struct lq_rig_options){
@@ -30,6 +36,7 @@ struct lq_rig_options lq_rig_defaults(void)
                 .unread_max = UINT64_MAX,
                 .unread_total_max = UINT64_MAX,
                 .unread_timeout_ms = LQ_UNREAD_TIMEOUT_S_DEFAULT * UINT64_C(1000),
+                .wall_ms = wall_ms,
                 .secret = "owners hashed so"},
         .local = {.limits = {.keys = LQ_KEYS_DEFAULT,
                              .waiters_per_key = LQ_WAITERS_PER_KEY_DEFAULT,

@@ -15,6 +15,9 @@
 /* Start of virtual time, deliberately neither 0 nor a round number. */
 #define LQ_RIG_START_MS UINT64_C(1000007)
 
+/* The Unix time of every server, which does not advance. */
+#define LQ_RIG_WALL_MS UINT64_C(2000003)
+
 /* An unlimited send window. */
 #define LQ_RIG_OPEN_WINDOW UINT64_MAX
 

@@ -34,6 +34,12 @@ static inline void setup_level_4(void)
     lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 4, .instance = 1});
 }
 
+static inline void setup_level_6(void)
+{
+    setup_level_1();
+    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 6, .instance = 1});
+}
+
 static inline void teardown(void)
 {
     lq_table_rig_done(&rig);

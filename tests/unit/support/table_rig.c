@@ -25,7 +25,9 @@ void lq_table_rig_init(struct lq_table_rig *rig)
 {
     static const uint8_t secret[16] = {1, 2, 3};
     *rig = (struct lq_table_rig){.stamp = {.time_ms = 1000, .limits = lq_table_rig_no_limits()},
-                                 .reason = "broken"};
+                                 .reason = "broken",
+                                 .wall_ms = 1000000,
+                                 .runs_max = UINT16_MAX};
     rig->table = lq_table_new(secret, 1);
     lq_outcomes_init(&rig->outcomes);
     LQ_CHECK(strcmp(lq_table_rig_do(rig, "O 1; O 2"), "1/0 opened; 2/0 opened") == 0);
@@ -63,7 +65,7 @@ static void origin(struct lq_table_rig *rig, const char **at, struct lq_command 
 static enum lq_command_type type_of(char letter)
 {
     /* each command's script letter, in the order of enum lq_command_type */
-    static const char letters[] = "ARKCXOQFWD--ZUMVY";
+    static const char letters[] = "ARKCXOQFWD--ZUMVYN";
     const char *found = strchr(letters, strchr("STJ", letter) != NULL ? 'A'
                                         : letter == 'L'               ? 'K'
                                         : letter == 'G'               ? 'F'
@@ -157,6 +159,16 @@ static void numbers(const char **at, char letter, struct lq_command *command)
     }
 }
 
+static void run_arguments(struct lq_table_rig *rig, const char **at, struct lq_command *command)
+{
+    command->wall_ms = rig->wall_ms;
+    command->limit = rig->runs_max;
+    command->token = lq_words_number(at);
+    lq_words_step(at, rig->step);
+    command->value = rig->step;
+    command->value_len = sizeof rig->step;
+}
+
 static struct lq_command command_of(struct lq_table_rig *rig, const char **at)
 {
     char letter = *lq_words_next(at);
@@ -167,6 +179,8 @@ static struct lq_command command_of(struct lq_table_rig *rig, const char **at)
     }
     if (strchr("JVY", letter) != NULL) {
         pool_arguments(rig, at, &command);
+    } else if (type == LQ_COMMAND_RUN) {
+        run_arguments(rig, at, &command);
     } else {
         numbers(at, letter, &command);
     }
@@ -176,7 +190,7 @@ static struct lq_command command_of(struct lq_table_rig *rig, const char **at)
         key(at, &command);
     }
     if (type <= LQ_COMMAND_RENEW || type == LQ_COMMAND_FORCE_RELEASE ||
-        type == LQ_COMMAND_ABANDON || type >= LQ_COMMAND_RESERVE) {
+        type == LQ_COMMAND_ABANDON || lq_command_is_reservation(command.type)) {
         command.name = (const uint8_t *)rig->name;
         command.name_len = (uint8_t)strlen(rig->name);
     }
@@ -215,6 +229,9 @@ static const char *name_of(const struct lq_outcome *outcome)
     if (outcome->kind == LQ_OUTCOME_RESERVATION) {
         LQ_CHECK(outcome->cause <= LQ_RESERVATION_TOO_MANY);
         return results[outcome->cause];
+    }
+    if (outcome->kind == LQ_OUTCOME_RUN) {
+        return lq_words_of_verdict(outcome->cause);
     }
     LQ_CHECK(outcome->kind >= 1 && outcome->kind < sizeof names / sizeof *names);
     return names[outcome->kind];

@@ -41,6 +41,11 @@
  *     V origin item pool key                      reserve
  *     Y origin item key                           unreserve
  *
+ * This command needs feature level 6. It has `rig->wall_ms` and `rig->runs_max`, and its outcome is the
+ * verdict. See lq_words_step.
+ *
+ *     N origin token step key                     run
+ *
  * An origin is the node incarnation that submits a command. It can submit only while it is open. It
  * is written NODE[.INCARNATION][/SEQ]. The incarnation defaults to 1, and the sequence number to
  * the next unused one of that node. Each outcome is printed after the origin/seq of the command
@@ -49,6 +54,7 @@
 #ifndef LQ_TABLE_RIG_H
 #define LQ_TABLE_RIG_H
 
+#include "lq_run_step.h"
 #include "lq_table.h"
 
 #define LQ_TABLE_RIG_NODES 8
@@ -62,7 +68,9 @@ struct lq_table_rig {
     const uint8_t *value;
     uint16_t value_len;
     const char *reason;
-    uint8_t list[256];
+    uint8_t list[256], step[LQ_RUN_STEP_BYTES];
+    uint64_t wall_ms;
+    uint16_t runs_max;
     struct lq_command command; /* the last one */
     char text[4096];
 };

@@ -36,3 +36,31 @@ uint64_t lq_words_pool(const char **at)
     *at += 2;
     return lq_words_number(at);
 }
+
+void lq_words_step(const char **at, uint8_t ret_bytes[LQ_RUN_STEP_BYTES])
+{
+    static const char *const kinds[] = {"", "begin", "take-over", "finish", "forget"};
+    const char *word = lq_words_next(at);
+    struct lq_run_step step = {0};
+    while (strncmp(word, kinds[step.kind], (size_t)(*at - word)) != 0) {
+        step.kind++;
+        LQ_CHECK(step.kind <= LQ_STEP_FORGET);
+    }
+    if (step.kind != LQ_STEP_FORGET) {
+        step.launched_ms = lq_words_number(at);
+        step.from_ms = step.launched_ms - step.launched_ms % 1000;
+        step.to_ms = step.from_ms + 1000;
+    }
+    if (step.kind == LQ_STEP_FINISH) {
+        step.status = (uint8_t)lq_words_number(at);
+    }
+    lq_run_step_encode(&step, ret_bytes);
+}
+
+const char *lq_words_of_verdict(uint64_t verdict)
+{
+    static const char *const words[] = {"ok",         "succeeded",     "unfinished", "later run",
+                                        "not holder", "clocks differ", "full",       "no record"};
+    LQ_CHECK(verdict < sizeof words / sizeof *words);
+    return words[verdict];
+}

@@ -4,6 +4,7 @@
 #define WORD_PARSER_H
 
 #include "lq_claim.h"
+#include "lq_run_step.h"
 
 #include <stdint.h>
 
@@ -19,5 +20,12 @@ struct lq_claim lq_words_claim(const char **at);
 
 /* Parses the digest of a pool, such as "#7". Returns 0 if another word comes next. */
 uint64_t lq_words_pool(const char **at);
+
+/* Parses and encodes a step of a run: "begin LAUNCH", "take-over LAUNCH", "finish LAUNCH STATUS" or
+ * "forget". LAUNCH is a Unix time in ms, and the window is the whole second that contains it. */
+void lq_words_step(const char **at, uint8_t ret_bytes[LQ_RUN_STEP_BYTES]);
+
+/* Returns the word for an enum lq_run_verdict. */
+const char *lq_words_of_verdict(uint64_t verdict);
 
 #endif

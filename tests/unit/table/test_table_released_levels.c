@@ -4,6 +4,7 @@
  * sequence. Never update them: a change of behavior needs a new level. */
 #include "lq_pool_digest.h"
 #include "lq_snapshot.h"
+#include "lq_table_runs.h"
 #include "lq_test.h"
 
 #include <stdio.h>
@@ -100,6 +101,22 @@ static const struct known level_5[CHECKPOINTS] = {
      7156},
 };
 
+/* The results of release 0.12.0. */
+static const struct known level_6[CHECKPOINTS] = {
+    {UINT64_C(0xb27f9472d76aae9d), UINT64_C(0x7cfbb04764383433), UINT64_C(0x639acd7e0d1fc61e),
+     5766},
+    {UINT64_C(0xd3605caf01b1fc5f), UINT64_C(0x5913ff9d2567867c), UINT64_C(0x9bb30b1bd6c27201),
+     6749},
+    {UINT64_C(0xf08c3d7ee1506bbc), UINT64_C(0xca2f0ea57bf7c51f), UINT64_C(0x0bd203845586a0a1),
+     6043},
+    {UINT64_C(0xc7938de13469385e), UINT64_C(0xb2f0fa9e41d0939a), UINT64_C(0x026eaf21266086e0),
+     5266},
+    {UINT64_C(0xc3646d02470b25ac), UINT64_C(0xf4909fba1a4805fe), UINT64_C(0x3e013f5b5bf1158b),
+     7253},
+    {UINT64_C(0xa3621e037619acf5), UINT64_C(0x1cf272634af1d754), UINT64_C(0x3a8fd82356130d24),
+     6215},
+};
+
 /* Generator of the command sequence, which must depend on nothing outside this file. */
 struct history {
     struct lq_table *table;
@@ -108,6 +125,7 @@ struct history {
     uint64_t random, incarnation[NODES + 1], seq[NODES + 1];
     uint64_t seen; /* hash of all outcomes so far */
     struct lq_claim claims[KEYS][CLAIMS];
+    unsigned verdicts; /* a bit for each that has occurred */
     uint8_t level;
 };
 
@@ -144,6 +162,10 @@ static void apply(struct history *history, const struct lq_command *command)
             mix(&history->seen, origin.n_claimed); /* decides when a leader closes the origin */
             mix(&history->seen, outcome->slot);
             mix(&history->seen, lq_table_digest(history->table));
+        }
+        if (outcome->kind == LQ_OUTCOME_RUN) {
+            mix(&history->seen, outcome->cause);
+            history->verdicts |= 1U << outcome->cause;
         }
     }
 }
@@ -323,6 +345,44 @@ static void change_reservation(struct history *history, struct lq_command comman
     apply(history, &command);
 }
 
+/* Sends a step, mostly with the token that it needs. A window lasts ten minutes, and some clocks are
+ * ten minutes wrong. */
+static void change_run(struct history *history, struct lq_command command, uint32_t node)
+{
+    static const uint8_t kinds[] = {LQ_STEP_BEGIN,     LQ_STEP_BEGIN,     LQ_STEP_BEGIN,
+                                    LQ_STEP_TAKE_OVER, LQ_STEP_TAKE_OVER, LQ_STEP_FINISH,
+                                    LQ_STEP_FINISH,    LQ_STEP_FORGET};
+    const struct lq_run_record *record = lq_table_run(history->table, command.key, command.key_len);
+    struct lq_run_step run = {.kind = kinds[draw(history, sizeof kinds)]};
+    uint8_t bytes[LQ_RUN_STEP_BYTES];
+    struct lq_holder holder;
+    command.type = LQ_COMMAND_RUN;
+    command.origin = (struct lq_origin_id){.node = node, .incarnation = history->incarnation[node]};
+    command.seq = ++history->seq[node];
+    command.limit = (uint16_t)(5 + draw(history, 3));
+    command.wall_ms = UINT64_C(1700000000000) + history->stamp.time_ms;
+    command.wall_ms += draw(history, 20) == 0 ? 600000 : 0;
+    if (run.kind != LQ_STEP_FORGET) {
+        run.launched_ms = command.wall_ms;
+        run.launched_ms += draw(history, 5) > 0 ? 0 : draw(history, 1200000) - 600000;
+        run.from_ms = run.launched_ms - run.launched_ms % 600000;
+        run.to_ms = run.from_ms + 600000;
+    }
+    if (run.kind == LQ_STEP_FINISH) {
+        run.status = (uint8_t)draw(history, 3);
+        command.token = record != NULL && draw(history, 5) > 0 ? record->token : command.token;
+    } else if (lq_table_holder(history->table, command.key, command.key_len, 0, &holder)) {
+        command.token = holder.token;
+    }
+    lq_run_step_encode(&run, bytes);
+    command.value = bytes;
+    command.value_len = sizeof bytes;
+    apply(history, &command);
+    if (draw(history, 500) == 0) { /* 20 days pass, so that records become old enough to replace */
+        history->stamp.time_ms += 1728000000;
+    }
+}
+
 static void change_revocation(struct history *history)
 {
     struct lq_revocation_change change = {.action = LQ_REVOCATION_ADD};
@@ -408,6 +468,8 @@ static void step(struct history *history)
         change_revocation(history);
     } else if (history->level >= 5 && what < 25) {
         change_reservation(history, command, node, number);
+    } else if (history->level >= 6 && what < 50) {
+        change_run(history, command, node);
     } else {
         request(history, command, node, number);
     }
@@ -449,10 +511,10 @@ static void begin(struct history *history, uint8_t level)
 
 LQ_FIXTURE(.timeout_s = 60);
 
-LQ_LOOP_TEST(matches_the_release, 1, 6)
+LQ_LOOP_TEST(matches_the_release, 1, 7)
 {
-    static const struct known *const releases[] = {NULL,    level_1, level_2,
-                                                   level_3, level_4, level_5};
+    static const struct known *const releases[] = {NULL,    level_1, level_2, level_3,
+                                                   level_4, level_5, level_6};
     const struct known *known = releases[_i];
     struct history history;
     begin(&history, (uint8_t)_i);
@@ -470,6 +532,7 @@ LQ_LOOP_TEST(matches_the_release, 1, 6)
         ck_assert_uint_eq(is.snapshot_len, known[at].snapshot_len);
         ck_assert_uint_eq(is.snapshot, known[at].snapshot);
     }
+    ck_assert_uint_eq(history.verdicts, _i >= 6 ? 0xFF : 0);
     lq_outcomes_done(&history.outcomes);
     lq_table_free(history.table);
 }

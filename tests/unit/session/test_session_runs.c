@@ -1,0 +1,122 @@
+/* Tests of runs in sessions. test_session_rights.c tests the right that they need. */
+#include "lq_run_step.h"
+#include "lq_test.h"
+#include "support/session_scripted_backend.h"
+
+static void ask(struct lq_rig_client *client, const char *requests, const char *responses)
+{
+    lq_rig_send_text(client, "%s", requests);
+    lq_rig_run_until_idle(rig);
+    LQ_RECEIVES(client, responses);
+}
+
+LQ_FIXTURE(LQ_THREE_CLIENTS);
+
+LQ_TEST(each_response_has_the_record_after_its_own_step)
+{
+    ask(a, "I web; A 0 5 1 k; r 0 2 begin 5500 k; r 1 3 begin 5500 k; r 1 4 finish 5500 9 k; R 1 k",
+        "A 1 1 k; r 2 not holder, 0 0 0 0 '' k; r 3 ok, 5500 0 1 256 '? web' k; "
+        "r 4 ok, 5500 0 1 9 '? web' k; R 1 k");
+    ask(b, "A 0 5 1 k; r 2 2 begin 5600 k; r 2 3 take-over 5600 k; r 2 4 finish 5600 0 k",
+        "A 2 1 k; r 2 unfinished, 5500 0 1 9 '? web' k; r 3 ok, 5500 0 2 256 '' k; "
+        "r 4 ok, 5500 5500 2 0 '' k");
+    ask(c, "r 0 1 begin 5700 k", "r 1 succeeded, 5500 5500 2 0 '' k");
+    ask(b, "r 2 5 forget k; r 2 6 forget k", "r 5 ok, 0 0 0 0 '' k; r 6 no record, 0 0 0 0 '' k");
+}
+
+LQ_TEST(the_server_adds_its_clock_and_its_instance)
+{
+    struct lq_frame frame;
+    struct lq_run_answer answer;
+    ask(a, "r 0 1 begin 2300003 k; r 0 2 begin 2300004 k",
+        "r 1 not holder, 0 0 0 0 '' k; r 2 clocks differ, 0 0 0 0 '' k");
+    lq_rig_send_text(a, "r 0 3 forget k");
+    lq_rig_run_until_idle(rig);
+    ck_assert(lq_rig_next(a, &frame));
+    ck_assert(lq_run_answer_decode(frame.value, frame.value_len, &answer));
+    ck_assert_uint_eq(answer.wall_ms, LQ_RIG_WALL_MS);
+    ck_assert_uint_eq(frame.instance, 77);
+}
+
+LQ_TEST(a_record_outlives_the_connection_and_the_lease)
+{
+    ask(a, "A 0 5 1 k; r 1 2 begin 5500 k", "A 1 1 k; r 2 ok, 5500 0 1 256 '' k");
+    lq_rig_break(a);
+    lq_rig_advance(rig, 60000);
+    ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
+    ask(b, "r 1 3 finish 5500 0 k", "r 3 ok, 5500 5500 1 0 '' k");
+}
+
+LQ_TEST(a_server_keeps_4096_records)
+{
+    for (int i = 1; i <= 4096; i++) {
+        lq_rig_send_text(a, "A 0 5 1 k%d; r %d 2 begin 5500 k%d", i, i, i);
+    }
+    lq_rig_run_until_idle(rig);
+    ck_assert_uint_eq(lq_rig_recv_count(a, LQ_OP_RUN), 4096);
+    ask(a, "r 0 1 begin 5500 k4096; A 0 5 2 k; r 4097 3 begin 5500 k",
+        "r 1 not holder, 5500 0 1 256 '' k4096; A 4097 2 k; r 3 full, 0 0 0 0 '' k");
+}
+
+static const struct {
+    struct lq_run_step step;
+    uint16_t step_len, key_len; /* of the key "k\0" */
+} out_of_range[] = {
+    {{LQ_STEP_BEGIN, 0, 5000, 6000, 6000}, LQ_RUN_STEP_BYTES, 1},
+    {{LQ_STEP_BEGIN, 0, 5000, 6000, 5500}, 0, 1},
+    {{LQ_STEP_BEGIN, 0, 5000, 6000, 5500}, LQ_RUN_STEP_BYTES + 1, 1},
+    {{LQ_STEP_BEGIN, 0, 5000, 6000, 5500}, LQ_RUN_STEP_BYTES, 2},
+    {{LQ_STEP_FORGET, 0, 0, 0, 0}, LQ_RUN_STEP_BYTES, 2},
+};
+
+LQ_TABLE_TEST(an_invalid_step_or_a_nul_in_the_key_is_out_of_range, out_of_range)
+{
+    uint8_t step[LQ_RUN_STEP_BYTES + 1] = {0}, bytes[64];
+    struct lq_frame frame = {.op = LQ_OP_RUN,
+                             .owner = 7,
+                             .value = step,
+                             .value_len = out_of_range[_i].step_len,
+                             .key = (const uint8_t *)"k",
+                             .key_len = out_of_range[_i].key_len};
+    lq_run_step_encode(&out_of_range[_i].step, step);
+    lq_rig_send(a, bytes, lq_request_encode(&frame, bytes, sizeof bytes));
+    ask(a, "P 1", "F r 2 7 k; P 1");
+}
+
+/* ---- Servers with other options. */
+
+LQ_FIXTURE(.teardown = lq_three_clients_teardown);
+
+LQ_TEST(the_quarantine_of_a_standalone_server_refuses_every_step)
+{
+    struct lq_rig_options options = lq_rig_defaults();
+    options.local.quarantine_s = 3;
+    lq_three_clients_begin(&options);
+    ask(a, "r 0 1 begin 5500 k; r 1 2 take-over 5500 k; r 1 3 finish 5500 0 k; r 1 4 forget k",
+        "F r 6 1 k; F r 6 2 k; F r 6 3 k; F r 6 4 k");
+    lq_rig_advance(rig, 3002);
+    ask(a, "r 0 5 begin 5500 k", "r 5 not holder, 0 0 0 0 '' k");
+}
+
+static uint64_t far_future(void *context)
+{
+    (void)context;
+    return UINT64_MAX;
+}
+
+LQ_TEST(a_clock_beyond_the_range_of_the_protocol_still_yields_a_valid_answer)
+{
+    struct lq_rig_options options = lq_rig_defaults();
+    options.hub.wall_ms = far_future;
+    lq_three_clients_begin(&options);
+    ask(a, "r 0 1 begin 5500 k", "r 1 not holder, 0 0 0 0 '' k");
+}
+
+LQ_FIXTURE(.setup = lq_script_setup, .teardown = lq_script_teardown);
+
+LQ_LOOP_TEST(a_run_needs_level_6, 1, 7)
+{
+    lq_script.backend.level = (uint8_t)_i;
+    ask(a, "r 1 7 begin 5500 k", _i < 6 ? "F r 3 7 k" : "");
+    ck_assert_uint_eq(lq_script.n_submitted, _i == 6);
+}
