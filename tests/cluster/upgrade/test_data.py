@@ -2,7 +2,7 @@
 
 import os
 
-from tests.cluster.upgrade.upgradecase import RELEASES, SINCE_0_2_0, TODAY, V0_5_0, Held, for_releases
+from tests.cluster.upgrade.upgradecase import RELEASES, SINCE_0_2_0, TODAY, V0_5_0, V0_6_0, Held, for_releases
 from tests.support import lqserver, lqwire
 from tests.support.lqwait import wait_until
 
@@ -43,11 +43,19 @@ class DurableData:
         standalone.program = self.release.loquetd
         standalone.start().kill()
 
-    def test_the_release_opens_it(self):
+    def test_a_new_durable_server_has_todays_level(self):
         node = self.cluster[1]
         node.program = TODAY.loquetd
-        held = [Held(node.configure_durable().start().wait_ready(), 100)]
+        node.configure_durable().start().wait_ready()
         self.assertEqual(self.command(self.release, "status").returncode, 0)
+        self.runs_once("nightly", node, node)
+
+    def test_the_release_opens_it_until_the_raise(self):
+        node = self.cluster[1]
+        node.program = (V0_6_0 if self.release is V0_5_0 else self.release).loquetd
+        held = [Held(node.configure_durable().start().wait_ready(), 100)]
+        self.become(node, TODAY)
+        self.refuses_runs(node)
         as_released = node.configure if self.release is V0_5_0 else node.configure_durable  # 0.5.0 can only run it as a node
         for version, configure in ((self.release, as_released), (TODAY, node.configure_durable)):
             self.become(configure(), version)
@@ -55,6 +63,12 @@ class DurableData:
                 self.assertEqual(each.renew(node), [])
             held.append(Held(node, 100))
             self.assertGreater(min(held[-1].tokens.values()), max(held[-2].tokens.values()))
+        self.raise_level()
+        self.runs_once("nightly", node, node)
+        node.stop()
+        status, _, err = self.run_released(as_released())
+        self.assertNotIn(status, (0, None), err)
+        self.assertIn("later release of loquetd", err)
 
 
 @for_releases(SINCE_0_2_0)
@@ -151,7 +165,7 @@ class Level2Data:
             self.check_locks(lagging.start().wait_ready(), locks)
 
     def test_backup_is_restored(self):
-        """Either command line saves it from the released cluster, and today's server restores it."""
+        """Either command line saves it from the released cluster, and today's server restores it. A release of level 5 can run that."""
         locks = self.take_locks()
         for node in self.nodes():
             self.check_locks(node, locks)
@@ -171,3 +185,7 @@ class Level2Data:
             done = TODAY.run("cluster", "end-quarantine", "--admin", "%s:%d" % node.admin, nodes=[node])
             self.assertEqual(done.returncode, 0, done.stderr)
             self.check_locks(node.wait_ready(), locks)
+            self.refuses_runs(node)
+            if self.release.level >= 5:
+                self.become(node, self.release)
+                self.check_locks(node, locks)

@@ -1,6 +1,7 @@
 """A cluster that stays mixed, and clients of one version in front of servers of the other."""
 
 import itertools
+import os
 
 from tests.cluster.upgrade.upgradecase import BELOW_LEVEL_3, BELOW_TODAYS_LEVEL, RELEASES, TODAY, V0_1_0, Held, for_releases
 from tests.support import lqwire
@@ -124,3 +125,17 @@ class CommandLines:
         for node in self.nodes():
             self.become(node, TODAY)
         self.check(self.release)
+        self.raise_level()
+        self.runs_once("job", *self.nodes())
+        self.check(self.release)
+        if self.release.level >= 2:
+            self.check_admin_commands()
+
+    def check_admin_commands(self):
+        """The key and the backup have the record of a run, which the release does not know."""
+        backup = os.path.join(self.cluster.folder, "backup")
+        for words in (("show", "job"), ("why", "job"), ("locks",), ("snapshot", "save", backup)):
+            done = self.command(self.release, *words)
+            self.assertEqual(done.returncode, 0, (words, done.stdout, done.stderr))
+        done = self.release.run("snapshot", "inspect", backup, nodes=self.nodes())
+        self.assertEqual(done.returncode, 0, done.stderr)

@@ -5,7 +5,7 @@ import hashlib
 import os
 
 from tests.cluster.upgrade.upgradecase import BELOW_TODAYS_LEVEL, RELEASES, TODAY, Held, for_releases
-from tests.support import lqserver, lqwire
+from tests.support import lqwire
 
 HOUR_MS = 3600 * 1000
 
@@ -53,8 +53,10 @@ class Raised:
             if node is not self.nodes()[-1]:
                 self.assertEqual(self.command(TODAY, "cluster", "raise").returncode, 78)
             self.works(self.release, node)
+            self.refuses_runs(*self.nodes())
         self.raise_level()
         load.wait_flowing()
+        self.runs_once("nightly", *self.nodes())
         for node in self.nodes():
             self.speaks_new_frames(node)
             self.works(self.release, node)
@@ -73,21 +75,17 @@ class Raised:
         status, _, err = self.run_released(node)
         self.assertNotIn(status, (0, None), err)
         self.assertIn("level=error", err)
+        if self.release.level >= 2:
+            self.assertIn("later release of loquetd", err)
         self.assertEqual(contents(node.data_dir), before)
         node.start().wait_ready()
         self.assertEqual(held.release(node), [])
-
-    def run_released(self, node):
-        os.environ["LOQUETD"] = self.release.loquetd
-        try:
-            return lqserver.run_to_exit(*node.options)
-        finally:
-            os.environ["LOQUETD"] = TODAY.loquetd
 
     def test_a_late_standby(self):
         """Of the released version: the others refuse it. As today's it is let in."""
         self.upgrade()
         self.raise_level()
+        self.runs_once("nightly", self.nodes()[0])
         late = self.cluster.add_node(4)
         leader = self.cluster.wait_for_leader()
         late.configure("--cluster-id=%s" % leader.status()["cluster_id"])
@@ -105,6 +103,8 @@ class Raised:
         late.program = TODAY.loquetd
         late.start().wait_ready()
         self.speaks_new_frames(late)
+        done = self.once_per_day("nightly", late)
+        self.assertEqual((done.returncode, done.stdout), (0, ""), done.stderr)
 
 
 @for_releases(BELOW_TODAYS_LEVEL)

@@ -35,6 +35,8 @@ class RollingSteps:
         held = Held(self.nodes()[0], HELD)
         for version in versions:
             self.roll(version, leader_first)
+            if self.release.level < 6:  # The next step shows that the request has left nothing in the log.
+                self.refuses_runs(*self.nodes())
             self.assertEqual(held.renew(self.nodes()[1]), [])
         self.assertEqual(held.release(self.nodes()[2]), [])
         for node in self.nodes():

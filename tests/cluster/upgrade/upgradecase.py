@@ -14,8 +14,10 @@ import os
 import re
 import subprocess
 import sys
+import time
 from pathlib import Path
 from typing import NamedTuple
+from unittest import mock
 
 from tests.support.lqcluster import NO_CREATE_DELAY  # noqa: F401  (for the tests)
 
@@ -76,7 +78,7 @@ TODAY = _today()
 RELEASES = (V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0, V0_9_0, V0_10_0, V0_11_0)
 SINCE_0_2_0 = RELEASES[1:]
 BELOW_LEVEL_3 = RELEASES[:2]
-BELOW_TODAYS_LEVEL = [release for release in RELEASES if release.level < TODAY.level]
+BELOW_TODAYS_LEVEL = list({release.level: release for release in RELEASES if release.level < TODAY.level}.values())  # the last of each
 
 
 def for_releases(releases):
@@ -129,6 +131,7 @@ class UpgradeCase(ClusterCase):
         lqprograms.require(self.release.loquetd, "tests/parts.sh released")
         lqprograms.find("LOQUETD")
         self._names = itertools.count()
+        self._zone = "NOON%+d" % (time.gmtime().tm_hour - 12)  # in which no day ends during the test
         super().setUp()
 
     def prepare(self, node):
@@ -170,6 +173,11 @@ class UpgradeCase(ClusterCase):
             load.healed(fault)
             load.wait_flowing()
 
+    def run_released(self, node):
+        """Runs the release's server with the node's options until it exits."""
+        with mock.patch.dict(os.environ, LOQUETD=self.release.loquetd):
+            return lqserver.run_to_exit(*node.options)
+
     def load(self, mix, nodes=None, **options):
         """Clients at work; ends with the test."""
         options.setdefault("rate", RATE)
@@ -191,3 +199,22 @@ class UpgradeCase(ClusterCase):
         for node in nodes:
             done = version.run("run", "--wait", "10", "job-%d" % next(self._names), "--", "echo", "done", nodes=[node])
             self.assertEqual((done.returncode, done.stdout), (0, "done\n"), done.stderr)
+
+    def once_per_day(self, key, *nodes):
+        with mock.patch.dict(os.environ, TZ=self._zone):
+            return TODAY.run("run", "--once-per", "1d", key, "--", "echo", "done", nodes=nodes)
+
+    def refuses_runs(self, *nodes):
+        """Each node names the cure. The key is held, so a command that waited for the lock first would time out."""
+        held = Held(nodes[0], 1)
+        for node in nodes:
+            done = self.once_per_day(next(iter(held.tokens)).decode(), node)
+            self.assertEqual((done.returncode, done.stdout), (69, ""), done.stderr)
+            self.assertIn("loquet cluster raise", done.stderr)
+        self.assertEqual(held.release(nodes[0]), [])
+
+    def runs_once(self, key, *nodes):
+        """A job that is started at each node in turn runs only at the first."""
+        for index, node in enumerate(nodes):
+            done = self.once_per_day(key, node)
+            self.assertEqual((done.returncode, done.stdout), (0, "" if index else "done\n"), done.stderr)
