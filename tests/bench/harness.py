@@ -43,7 +43,7 @@ CONNECTED = {"64 connections": Shape(64), "64 on one connection": Shape(1, 64)}
 Warmup = tuple[tuple[Shape, float], ...]
 WARMUPS: dict[str, Warmup] = {
     "zookeeper": ((Shape(64, 1, "all nodes"), 12.5), (Shape(16, 64), 12.5)),
-    **dict.fromkeys(("loquet", "without_claims", "floor", *BASELINES), ((PIPELINED, 2),)),
+    **dict.fromkeys(("loquet", "without_claims", "with_runs", "floor", *BASELINES), ((PIPELINED, 2),)),
 }
 DEFAULT_WARMUP = ((Shape(64), 2),)
 
@@ -119,6 +119,7 @@ class Harness:
             "etcd-durable": lambda folder: clusters.Etcd(folder, self.options.etcd, size=1), "redis-durable": clusters.DurableRedis,
             "loquet-distant": clusters.DistantLoquet, "etcd-distant": lambda folder: clusters.DistantEtcd(folder, self.options.etcd),
             "baseline-distant": lambda folder: clusters.DistantLoquet(folder, program=self.options.baseline),
+            "with_runs": clusters.LoquetWithRuns,
         }[system]  # fmt: skip
         with self.folder() as folder, create(folder, *options) as cluster:
             yield cluster

@@ -46,7 +46,7 @@ class Measure(unittest.TestCase):
         self.assertRegex(text, r"\| 1 client, follower (\| [\d.]+ / failed ){3}\|\n")
         self.assertRegex(text, r"\| Python \| [\d,.]+ / [\d,.]+ \|  \| [\d,.]+ / [\d,.]+ \| \d+ \| 1 / 1 \|")
         self.assertRegex(readme.read_text(), r"\nMeasured with .*Loquet \d+\.\d+\.\d+ on \d+ cores of \w")
-        self.assertRegex(text, r"(\| [\d.]+, (64 connections|pipelined)[, \w]* \| \d+\.\d\d \| too few rounds \| \d+\.\d\d \|\n){6}")
+        self.assertRegex(text, r"(\| [\d.]+, (64 connections|pipelined)[, \w]* \| \d+\.\d\d \| too few rounds \| \d+\.\d\d \|\n){8}")
         self.assertRegex(text, r"\| Python \| \d+ / \d+ \| [\d.]+ / [\d.]+ \| [\d.]+ / [\d.]+ \|\n")
         self.assertRegex(text, r"\| 2 s, Loquet (\| [\d,.]+ ){3}\| \d+ \+ \d+ \|\n")
 

@@ -1,6 +1,7 @@
 """This build's three-node cluster against those of the previous release and of a fixed baseline.
 
 The fixed baseline shows whether small losses have added up. It lacks claims, so this build also runs without them.
+It also runs with a full table of run records, which every snapshot copies.
 """
 
 from collections.abc import Iterator
@@ -27,6 +28,7 @@ class Comparison(NamedTuple):
 
 COMPARISONS = (
     Comparison("loquet", "baseline", has_same_requests=True),
+    Comparison("with_runs", "baseline", has_same_requests=True, note=", with 4096 run records"),
     Comparison("loquet", "fixed_baseline", has_same_requests=False),
     Comparison("without_claims", "fixed_baseline", has_same_requests=True, note=", without claims"),
 )
@@ -34,7 +36,7 @@ COMPARISONS = (
 
 def measure(harness: Harness) -> dict:
     """Every round gets new clusters, because the interval needs independent rounds. Compared systems run back to back."""
-    systems = ("baseline", "loquet", "fixed_baseline", "without_claims") if harness.selected("baseline") else ()
+    systems = ("with_runs", "baseline", "loquet", "fixed_baseline", "without_claims") if harness.selected("baseline") else ()
     versions = {system: version_of(getattr(harness.options, system)) for system in systems if system in BASELINES}
     plan = {"%s/%s" % (system, load): harness.variants(system, [shape], 2) for load, shape in LOADS.items() for system in systems}
     data = harness.alternate(plan, 15, between_rounds=harness.stop)
