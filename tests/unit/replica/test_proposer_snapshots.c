@@ -41,6 +41,26 @@ static void heal_with_a_snapshot(void)
 
 LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
 
+/* The step took effect, so it must not be refused like a query. */
+LQ_TEST(an_installed_snapshot_leaves_the_outcome_of_a_run_unknown)
+{
+    struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
+    lq_rig_send_text(client, "A 0 100 7 key");
+    lq_nodes_advance(&nodes, 50);
+    LQ_RECEIVES(client, "A 1 7 key");
+    cut_inbound(true);
+    lq_rig_send_text(client, "r 1 8 begin 5500 key");
+    lq_nodes_advance(&nodes, 20);
+    log_much(lq_nodes_connect(&nodes, 3));
+    heal_with_a_snapshot();
+    LQ_RECEIVES(client, "");
+    ck_assert_int_eq(client->end, LQ_RIG_ABORTED);
+    client = lq_nodes_connect(&nodes, 2);
+    lq_rig_send_text(client, "r 0 9 begin 5500 key");
+    lq_nodes_advance(&nodes, 50);
+    LQ_RECEIVES(client, "r 9 not holder, 5500 0 1 256 '' key");
+}
+
 LQ_TEST(an_installed_snapshot_resolves_pending_requests)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3);

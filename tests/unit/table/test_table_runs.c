@@ -178,7 +178,7 @@ static const struct {
 } holders[] = {
     {"A 1 0 30 7 j; A 1 0 30 7 k", "ok"},
     {"A 1 0 30 7 j; T 1 a1 0 1 k", "ok"},
-    {"S 1 0 30000 5 7 k; S 2 9000 30000 1 8 k; R 1 1 k", "ok"}, /* stored as a sharer */
+    {"S 1 0 30000 5 7 k; S 2 9000 30000 1 8 k; R 1 1 k", "ok"},
     {"A 1 0 30 7 k; A 1 0 30 7 j", "not holder"},
     {"A 1 0 30 7 k; A 2 9 30 8 k", "not holder"},
     {"A 1 0 30 7 j; A 1 0 30 7 k; F 2 k", "not holder"},
@@ -197,6 +197,17 @@ LQ_TABLE_TEST(only_an_exclusive_holder_without_a_pool_begins_or_forgets, holders
     ck_assert_uint_eq(lq_table_count_runs(rig.table), strcmp(holders[_i].verdict, "ok") == 0);
     SAYS("N 2 2 forget k", holders[_i].verdict);
     HAS("k", "none");
+}
+
+/* Readers that expire together are removed one by one, and the writer joins those that are left. */
+LQ_TEST(an_exclusive_holder_that_is_stored_as_a_sharer_counts)
+{
+    SAYS("S 1 0 1000 5 7 k; S 1 0 1000 5 8 k; A 2 9 30 9 k", "queued");
+    AFTER(1001, "X 1 k", "expired; 2/1 granted 3");
+    ck_assert_uint_eq(lq_table_counts(rig.table).sharers, 2);
+    SAYS("N 2 2 begin 5500 k", "not holder");
+    SAYS("N 2 3 begin 5500 k", "ok");
+    SAYS("N 2 3 forget k", "ok");
 }
 
 /* Without a waiter, an expired grant stays in the table for a while. */
