@@ -126,14 +126,14 @@ static struct lq_backend *new_local(struct lq_server *server, const struct lq_co
     return lq_local_new(&options, lq_clock_ms());
 }
 
-/* Creates the backend, standalone or replicated, and the hub. Logs an error and returns false on
- * failure. */
 static uint64_t wall_ms(void *context)
 {
     (void)context;
     return lq_clock_wall_us() / 1000;
 }
 
+/* Creates the backend, standalone or replicated, and the hub. Logs an error and returns false on
+ * failure. */
 static bool make_core(struct lq_server *server, const struct lq_config *config)
 {
     struct lq_hub_options hub = {.requests_max = config->max_requests,

@@ -122,6 +122,15 @@ static void print_reservations(const struct lq_disaster_recovery *recovered, FIL
     }
 }
 
+static void print_runs(const struct lq_disaster_recovery *recovered, FILE *out)
+{
+    if (recovered->old_level >= LQ_LEVEL_RUNS) {
+        (void)fputs("Any later run of loquet run --once-per is forgotten, so a host that calls it "
+                    "in the same period repeats the job. Check loquet runs.\n",
+                    out);
+    }
+}
+
 static void print_probes(const struct lq_offline_options *options,
                          const struct lq_disaster_recovery *recovered, FILE *out)
 {
@@ -166,6 +175,7 @@ static void print_next_steps(const struct lq_offline_options *options,
     print_quarantine(recovered, out);
     print_revocations(recovered, out);
     print_reservations(recovered, out);
+    print_runs(recovered, out);
     print_probes(options, recovered, out);
     if (options->is_durable) {
         print_durable_steps(options, out);

@@ -8,24 +8,11 @@ from tests.support import lqwire
 BEGIN, TAKE_OVER, FINISH, FORGET = 1, 2, 3, 4
 
 
-class Parser(lqwire.AnswerParser):
-    HEADER_BYTES = {**lqwire.AnswerParser.HEADER_BYTES, ord("r"): 20}
-    PART_LENGTHS = {**lqwire.AnswerParser.PART_LENGTHS, ord("r"): ">BH"}
-
-    @staticmethod
-    def _decode(header, tail):
-        """The `code` of an r is its verdict."""
-        if header[0] == ord("r"):
-            return lqwire.Answer("r", code=header[20 + header[17]], key=tail)
-        return lqwire.AnswerParser._decode(header, tail)
-
-
 class Host(lqwire.Connection):
     """Its runs are launched at `launched_ms`, each in a window of one millisecond."""
 
     def __init__(self, address, name=None, **options):
         super().__init__(address, **options)
-        self._parser = Parser()
         self.launched_ms = int(1000 * time.time())
         self.tokens = {}
         if name is not None:

@@ -8,7 +8,6 @@ import time
 from tests.clients.cli.clicase import CliCase
 from tests.support.lqproxy import Proxy
 
-BEGIN, TAKE_OVER, FINISH, FORGET = 1, 2, 3, 4
 RUN = re.compile(rb"r(?P<token>.{8}).{8}\x00\x1a(?P<kind>[\x01-\x04]).(?P<times>.{24})job\n", re.S)
 # $1 is the host. The job lasts until the file `status` has its exit code.
 JOB = 'echo "$1" >>starts; until [ -s status ]; do sleep 0.02; done; exit "$(cat status)"'

@@ -3,11 +3,10 @@
 import json
 import pathlib
 import signal
-import time
 
 from tests.clients.cli.clicase import KILL, TERM, children
 from tests.clients.cli.oncecase import JOB, OnceCase
-from tests.support import lqwire
+from tests.support import lqruns
 
 MINUTE, DAY = 60_000, 86_400_000
 SILENT = (0, "", "")
@@ -124,12 +123,9 @@ class Outcomes(OnceCase):
         self.assertSays(self.call("b", "--once-per", "1m").end(), 70, "That host's clock is ahead")
 
     def test_full_table(self):
-        connection, now = self.connect(), int(time.time() * 1000)
-        for key in (b"%d" % number for number in range(4096)):
-            token = connection.acquire(key, 1).token
-            connection.send(lqwire.begin_run_frame(key, token, 1, now))
-            self.assertEqual(connection.receive().code, 0)
-            connection.release(key, token)
+        with lqruns.Host(self.server.address) as host:
+            for number in range(4096):
+                host.run(str(number))
         self.assertEqual(self.report(code=78)["result"], "full")
         self.assertEqual(self.ask("forget", "7")["result"], "deleted")
         self.assertEqual(self.report(code=1)["result"], "exited")

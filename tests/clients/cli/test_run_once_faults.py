@@ -5,8 +5,9 @@ import re
 import struct
 
 from tests.clients.cli.clicase import TERM
-from tests.clients.cli.oncecase import BEGIN, FINISH, Network, OnceCase
+from tests.clients.cli.oncecase import Network, OnceCase
 from tests.support.lqadmin import Single
+from tests.support.lqruns import BEGIN, FINISH
 
 SILENT = (0, "", "")
 CLAIM = re.compile(rb"Q(?P<wait>.{4})\x00\x00\x75\x30\x00\x01.{38}job\n", re.S)

@@ -314,6 +314,7 @@ class Replicated(RevocationCase):
         node = self.nodes.add_node(4).configure()
         result = run_loquetd("--restore", self.folder / "backup", "--to", node.data_dir, "--node-id=4", "--peer=" + node.peer_text)
         self.assertIn("Revocations in the recovered state: 1. WARNING: any later revocation is gone", result.stdout + result.stderr)
+        self.assertIn("Any later run of loquet run --once-per is forgotten", result.stdout + result.stderr)
         self.assertIn("Reservations in the recovered state: 0. WARNING: any later reservation is gone", result.stdout + result.stderr)
         self.servers = [node.start()]
         self.assertBillingLockedOut(node)

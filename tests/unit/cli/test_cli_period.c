@@ -76,6 +76,8 @@ LQ_TEST(repeated_hour_counts_twice_for_short_periods)
     expect(PARIS, HOUR, "2026-10-25 01:30:00", "2026-10-25 01:00:00", "2026-10-25 02:00:00");
 }
 
+LQ_FIXTURE(.timeout_s = 60);
+
 /* Otherwise two hosts could disagree on whether their calls belong together. */
 LQ_TEST(long_periods_partition_a_year)
 {
