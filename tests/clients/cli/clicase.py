@@ -31,6 +31,11 @@ def program():
     return lqprograms.find("LOQUET")
 
 
+def zone_at_noon():
+    """A value for TZ in which it is about noon, so that no day ends during a test."""
+    return "NOON%+d" % (time.gmtime().tm_hour - 12)
+
+
 def boottime():
     return time.clock_gettime(time.CLOCK_BOOTTIME)
 
@@ -277,6 +282,7 @@ class ScriptCase(CliCase):
     def setUp(self):
         super().setUp()
         self.environment["PATH"] = os.path.dirname(program()) + ":" + os.environ["PATH"]
+        self.environment["TZ"] = zone_at_noon()
 
     def script(self, name, text):
         path = pathlib.Path(self.folder, name)

@@ -3,9 +3,8 @@
 import pathlib
 import re
 import struct
-import time
 
-from tests.clients.cli.clicase import CliCase
+from tests.clients.cli.clicase import CliCase, zone_at_noon
 from tests.support.lqproxy import Proxy
 
 RUN = re.compile(rb"r(?P<token>.{8}).{8}\x00\x1a(?P<kind>[\x01-\x04]).(?P<times>.{24})job\n", re.S)
@@ -39,7 +38,7 @@ class Network(Proxy):
 class OnceCase(CliCase):
     def setUp(self):
         super().setUp()
-        self.environment["TZ"] = "NOON%+d" % (time.gmtime().tm_hour - 12)  # so that no test meets midnight
+        self.environment["TZ"] = zone_at_noon()
 
     def call(self, host, *options, network=None, job=JOB):
         endpoints = ("--endpoints", network.endpoint) if network else ()

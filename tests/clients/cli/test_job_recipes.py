@@ -9,12 +9,15 @@ import unittest
 
 import yaml
 
-from tests.clients.cli.clicase import KILL, TERM, ScriptCase, children, program
+from tests.clients.cli.clicase import KILL, TERM, ScriptCase, children, name_of, program, zone_at_noon
 from tests.clients.cli.systemd_host import SERVICE, SystemdCase
+from tests.deploy.site.shown_output import normalize
 from tests.support import lqmanual
 
 PAGE, CI, KUBERNETES, RUN, FENCING = "docs/jobs.md", "docs/ci.md", "docs/kubernetes-jobs.md", "docs/run.md", "docs/fencing.md"
-FIRST_EXAMPLE = lqmanual.block(PAGE, "Lock cron jobs and systemd services").text
+*CRON_SETTINGS, CRON_LINE = lqmanual.block(PAGE, "cron").text.splitlines()
+MINIMUM_HOLD = lqmanual.block(PAGE, "Use a minimum hold on older servers").text
+NO_OVERLAP = lqmanual.block(PAGE, "Keep jobs from overlapping").text
 ONE_STEP = lqmanual.block(CI, "One step of a CI pipeline").text
 WORKFLOW = yaml.safe_load(lqmanual.block(CI, "Several steps of a CI pipeline").text)
 ACQUIRE, MIGRATE, DEPLOY, VERIFY, RELEASE = (step["run"] for step in WORKFLOW["jobs"]["deploy"]["steps"] if "run" in step)
@@ -32,12 +35,11 @@ class Scripts(ScriptCase):
     def shell(self, text):
         return super().shell(text.replace("/srv/app", self.folder))
 
-    def cron(self, changes=None, installed_in="/usr/local/bin"):
+    def cron(self, changes=None, installed_in="/usr/local/bin", line=CRON_LINE):
         """Starts the crontab's command in cron's environment, with loquet installed in one directory."""
-        *settings, line = lqmanual.block(PAGE, "cron").text.splitlines()
-        environment = {"PATH": "/usr/bin:/bin", "SHELL": "/bin/sh", **dict(each.split("=", 1) for each in settings)}
+        environment = {"PATH": "/usr/bin:/bin", "SHELL": "/bin/sh", **dict(each.split("=", 1) for each in CRON_SETTINGS)}
         environment["PATH"] = environment["PATH"].replace(installed_in, f"{os.path.dirname(program())}:{installed_in}")
-        environment.update((name, value) for name, value in self.environment.items() if name.startswith("LOQUET_"))
+        environment.update((name, value) for name, value in self.environment.items() if name.startswith(("LOQUET_", "TZ")))
         command = line.split(None, 5)[5].split("%")[0]
         for old, new in {**(changes or {}), "/srv/app": self.folder}.items():  # last: its random name may contain "1m"
             self.assertIn(old, command)
@@ -74,12 +76,14 @@ class Scripts(ScriptCase):
         self.cancel_waiting(key, start, cancel)
         self.cancel_working(key, start, cancel)
 
-    def test_ctrl_c_in_the_first_example(self):
-        self.cancel_both("nightly", "backup.sh", lambda: self.step(FIRST_EXAMPLE), lambda run: os.killpg(run.pid, INT))
+    def test_ctrl_c_in_a_job_that_must_not_overlap(self):
+        self.cancel_both("nightly", "backup.sh", lambda: self.step(NO_OVERLAP), lambda run: os.killpg(run.pid, INT))
         self.assertFalse(self.is_held("nightly"))
 
     def test_killing_a_cron_job(self):
-        self.cancel_both("nightly", "nightly", lambda: self.cron({"5s": "50s"}), lambda run: run.terminate())
+        """Some shells replace themselves with the line's command, and others stay as its parent."""
+        self.cancel_both("nightly", "nightly", self.cron,
+                         lambda run: os.kill(run.pid if name_of(run.pid) == "loquet" else children(run.pid)[0], TERM))
 
     def test_canceling_one_ci_step(self):
         """GitHub Actions signals the shell, in the end with KILL. GitLab signals its process group."""
@@ -108,9 +112,9 @@ class Scripts(ScriptCase):
             self.cancel_working("report", lambda line=found.text: self.step(line), lambda run: os.killpg(run.pid, INT))
             self.assertFalse(self.is_held("report") or pathlib.Path(self.folder, "report.txt").exists())
 
-    def test_the_first_example(self):
+    def test_a_job_that_must_not_overlap(self):
         self.script("backup.sh", 'test "$LOQUET_TOKEN" -gt 0 && echo "$LOQUET_KEY"; exit 3')
-        self.assertEqual(self.shell(FIRST_EXAMPLE).end(), (3, "nightly\n", ""))
+        self.assertEqual(self.shell(NO_OVERLAP).end(), (3, "nightly\n", ""))
         self.assertFalse(self.is_held("nightly"))
 
     def test_several_jobs_at_once(self):
@@ -153,18 +157,44 @@ class Scripts(ScriptCase):
         self.script("nightly", "echo ran")
         hosts = [self.cron(installed_in=folder) for folder in ("/usr/local/bin", "/usr/local/bin", "/usr/bin")]
         self.assertEqual(sorted(host.end(20) for host in hosts), [(0, "", ""), (0, "", ""), (0, "ran\n", "")])
-        who, header, _ = lqmanual.block(PAGE, "Check which host ran the job").text.splitlines()
-        self.assertRegex(self.shell(who.removeprefix("$ ")).end()[1], " +".join(header.split()) + r"\n\S+/\d+ nightly ")
-        self.assertSays(self.cron({"10m": "23h"}).end(), 64, "max_lease")
-        self.server.kill()
-        self.assertSays(self.cron({"5s": "0.2s"}).end(), 69)
+        self.assertEqual(self.shell(lqmanual.block(PAGE, "Run the job again").text).end(), (0, "", ""))
+        self.assertEqual(self.cron().end(), (0, "ran\n", ""))
 
-    def test_cron_reports_a_hung_job_and_runs_the_next(self):
+    def test_the_other_pages_lead_with_the_same_line(self):
+        self.assertEqual(lqmanual.block("README.md", "Loquet").text.strip(), CRON_LINE)
+        command = " ".join(self.container()["command"]).removeprefix("/opt/loquet/bin/")
+        self.assertEqual(lqmanual.block(KUBERNETES, "Lock a Kubernetes CronJob").text.strip(), command)
+
+    def test_check_which_host_ran_the_job(self):
+        self.script("nightly", "true")
+        self.environment.update(LOQUET_NAME="web-1/7349 nightly", LOQUET_ADMIN="%s:%d" % self.server.admin)
+        self.assertEqual(self.cron().end()[0], 0)
+        command, shown = lqmanual.block(PAGE, "Check which host ran the job").text.split("\n", 1)
+        self.assertIn(normalize(shown.removesuffix("...\n")), normalize(self.shell(command.removeprefix("$ ")).end()[1]))
+        self.assertRegex(self.shell(lqmanual.span(PAGE, "Check which host ran the job", "loquet runs")).end()[1], "nightly +succeeded")
+
+    def test_cron_reports_a_hung_job_and_frees_the_key(self):
         self.script("nightly", "trap '' TERM; sleep 60")
-        for _ in range(2):
-            status, _, err = self.cron({"10m": "1s", "1m": "0.1s", "6h": "0.3s"}).end()
-            self.assertNotEqual(status, 0)
-            self.assertIn("sending signal TERM", err)
+        status, _, err = self.cron({"1m": "0.1s", "6h": "0.3s"}).end()
+        self.assertNotEqual(status, 0)
+        self.assertIn("sending signal TERM", err)
+        self.assertSays(self.cron().end(), 70, "is unfinished")
+
+    def test_cron_with_a_minimum_hold(self):
+        self.script("nightly", "echo ran")
+        self.assertEqual([self.cron({"5s": "0.2s"}, line=MINIMUM_HOLD).end() for _ in range(2)], [(0, "ran\n", ""), (0, "", "")])
+        self.assertSays(self.cron({"10m": "23h"}, line=MINIMUM_HOLD).end(), 64, "max_lease")
+        self.server.kill()
+        self.assertSays(self.cron({"5s": "0.2s"}, line=MINIMUM_HOLD).end(), 69)
+
+    def test_hosts_at_adjacent_steps_of_the_conversion_run_the_job_once(self):
+        option = lqmanual.span(PAGE, "Use a minimum hold on older servers", "--once-per 1d")
+        old = MINIMUM_HOLD.replace("5s", "0.2s")
+        halfway = old.replace(" run ", f" run {option} ")
+        self.script("nightly", "echo ran")
+        for number, lines in enumerate(((old, halfway), (halfway, old), (halfway, CRON_LINE), (CRON_LINE, halfway))):
+            outcomes = [self.cron({" nightly ": f" job{number} "}, line=line).end() for line in lines]
+            self.assertEqual(outcomes, [(0, "ran\n", ""), (0, "", "")], lines)
 
     def test_one_ci_step(self):
         self.script("deploy", "sleep 60 >/dev/null 2>&1 & echo $!")
@@ -197,14 +227,16 @@ class Scripts(ScriptCase):
         manifest = yaml.safe_load(CRON_JOB)
         return manifest["spec"]["jobTemplate"]["spec"]["template"]["spec"]["containers"][0]
 
-    def pod(self, wait="30s", options=""):
+    def pod(self, options=""):
         """Starts the CronJob's command as PID 1. tests/deploy/containers runs the whole CronJob."""
-        command = " ".join(self.container()["command"]).replace("/opt/loquet/bin/", "").replace("--wait 2m", f"--wait {wait}")
-        command = command.replace(" run ", f" run {options} ")
+        command = " ".join(self.container()["command"]).replace("/opt/loquet/bin/", "").replace(" run ", f" run {options} ")
         return self.start("-rpf", "--mount-proc", "--kill-child", *command.replace("/srv/app", self.folder).split(), executable="unshare")
 
+    def test_cron_job_gives_loquet_the_schedules_time_zone(self):
+        self.assertIn({"name": "TZ", "value": yaml.safe_load(CRON_JOB)["spec"]["timeZone"]}, self.container()["env"])
+
     def test_cron_job_names_the_keys_of_the_charts_secrets(self):
-        for variable in self.container()["env"][1:]:
+        for variable in self.container()["env"][2:]:
             name, path = variable["name"], variable["value"]
             self.assertIn(f"{name}, value: {path}", (MANIFESTS / "base/admin.yaml").read_text())
             issued = re.search(name + r".*# with cert-manager: (.*)", CRON_JOB)[1]
@@ -217,7 +249,8 @@ class Scripts(ScriptCase):
         first = self.pod()
         self.until(self.noted, "the job runs")
         os.kill(children(first.pid)[0], TERM)
-        self.assertEqual((first.end(), self.noted()), ((0, "", ""), ["up", "TERM", "drained"]))
+        self.assertSays(first.end(), 143, "does not count as a success")
+        self.assertEqual(self.noted(), ["up", "TERM", "drained"])
 
     @needs_namespaces
     def test_cron_job_whose_command_stops_its_own_children(self):
@@ -225,20 +258,21 @@ class Scripts(ScriptCase):
         pod = self.pod(options=lqmanual.span(KUBERNETES, "When Kubernetes stops the pod", "--forward-to,").replace(",", ""))
         self.until(self.noted, "the job runs")
         os.kill(children(pod.pid)[0], TERM)
-        self.assertEqual((pod.end(), self.noted()), ((0, "", ""), ["up", "TERM", "drained"]))
+        self.assertEqual((pod.end()[0], self.noted()), (143, ["up", "TERM", "drained"]))
 
     @needs_namespaces
     def test_cron_job_runs_a_short_job_once(self):
         self.script("nightly", "echo ran")
-        self.assertEqual([self.pod("1s").end()[:2] for _ in range(2)], [(0, "ran\n"), (75, "")])
+        self.assertEqual([self.pod().end()[:2] for _ in range(2)], [(0, "ran\n"), (0, "")])
 
     @needs_namespaces
     def test_no_pod_reports_success_for_a_killed_cron_job(self):
         self.script("nightly", f"echo up >>{self.folder}/notes; exec sleep 60")
-        first = self.pod()
+        first = self.pod("--lease 3s")
         self.until(self.noted, "the job runs")
         os.kill(children(first.pid)[0], KILL)
-        self.assertNotIn(0, [first.end()[0], self.pod("1s").end()[0]])
+        self.assertNotEqual(first.end()[0], 0)
+        self.assertSays(self.pod().end(), 70, "is unfinished")
         self.assertEqual(self.noted(), ["up"])
 
 
@@ -246,7 +280,7 @@ class Units(SystemdCase):
     def setUp(self):
         super().setUp()
         units = lqmanual.recipes(PAGE, "A systemd timer") + lqmanual.recipes(PAGE, "A systemd service")
-        self.units = {text.split()[1]: text for text in units if text.startswith("#")}
+        self.units = {text.split()[1]: text.replace("TZ=UTC", f"TZ={zone_at_noon()}") for text in units if text.startswith("#")}
         for name, text in self.units.items():
             self.host.add_unit(name, text)
 
@@ -261,19 +295,30 @@ class Units(SystemdCase):
 
     def test_the_timer_fires_once_a_night_across_time_zones_and_clock_changes(self):
         calendar = re.search("OnCalendar=(.*)", self.units["nightly.timer"])[1]
+        self.assertIn(f"Environment=TZ={calendar.split()[-1]}\n", lqmanual.block(PAGE, "A systemd timer", "# nightly.service").text)
         command = f"systemd-analyze calendar --base-time='2027-03-26 12:00 UTC' --iterations=3 '{calendar}'"
         times = self.host.sh(f"TZ=CET-1CEST,M3.5.0,M10.5.0/3 {command}; TZ=EST5 {command}")
         self.assertEqual(sorted(day for day, _ in set(re.findall(r"2027-03-(\d+) (\S+) UTC", times))), ["27", "28", "29"])
 
     def test_stopping_the_timers_job(self):
         self.host.write("/srv/app/nightly", "#!/bin/sh\nexec /srv/app/service 0.2")
-        self.host.add_unit("other-host.service", self.units["nightly.service"].replace("5s", "50s"))
+        self.host.add_unit("other-host.service", self.units["nightly.service"])
         self.host.sh("systemctl start --no-block nightly")
         self.host.until("grep -q up /run/notes")
         self.host.sh("systemctl start --no-block other-host")
         self.host.until("/usr/local/bin/loquet who nightly | grep '1 waits'")
         self.assertNotIn("1 waits", self.host.sh("systemctl stop other-host; /usr/local/bin/loquet who nightly"))
         self.assertEqual(self.host.sh("systemctl stop nightly; cat /run/notes").split(), ["up", "TERM", "drained"])
+        self.host.sh("systemctl start other-host", status=1)
+        self.assertEqual(self.host.show("ExecMainStatus", "other-host"), "70")
+
+    def test_a_unit_names_the_run_for_the_database(self):
+        """tests/clients/jobs runs the transaction with the real psql."""
+        line = lqmanual.block("docs/job-takeover.md", "Name the run without cron", "ExecStart").text
+        self.host.write("/srv/app/psql", '#!/bin/sh\necho "$@" >/run/notes')
+        self.host.add_unit("nightly.service", re.sub("ExecStart=.*", "Environment=PATH=/srv/app:/usr/local/bin:/usr/bin",
+                                                     self.units["nightly.service"]) + line)
+        self.assertRegex(self.host.sh("systemctl start nightly; cat /run/notes"), r" run=\d{4}-\d\d-\d\d -f ")
 
     def test_jobs_stop_before_the_server_on_their_machine(self):
         for unit in ("nightly", "scheduler"):

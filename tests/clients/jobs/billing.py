@@ -5,7 +5,7 @@ from tests.support import lqmanual
 from tests.support.lqpostgres import Postgres
 
 PAGE = "docs/job-takeover.md"
-TABLE, UNLESS_DONE = lqmanual.recipes(PAGE, "Record finished runs")
+TABLE = lqmanual.block(PAGE, "Commit the work exactly once", "CREATE").text
 TRANSACTION = lqmanual.block(PAGE, "Commit the work exactly once", "\\set").text
 SCHEMA = """CREATE TABLE accounts AS SELECT 0 AS balance, 1 AS daily_fee;
 CREATE TABLE gate ();

@@ -1,22 +1,23 @@
 """A cluster, and hosts that run the manual's jobs. Only for @isolated tests, whose processes and mounts end with them."""
 
+import contextlib
 import itertools
 import json
 import os
 import pathlib
 import signal
 import subprocess
-import time
 
-from tests.clients.cli.clicase import children
-from tests.clients.jobs.billing import PAGE, UNLESS_DONE, Billing
+from tests.clients.cli.clicase import children, zone_at_noon
+from tests.clients.jobs.billing import PAGE, Billing
 from tests.deploy.site.lqshell import Case, run, until
 from tests.support import lqcluster, lqmanual, lqprograms
 
-*SETTINGS, TAKEOVER = lqmanual.block(PAGE, "Take over with cron", "PATH").text.splitlines()
+TAKEOVER = lqmanual.block(PAGE, "Take over with cron").text
+SILENT = (0, "")
 # Notes its host, and exits with the status that the test gives it.
 WORK = """#!/bin/sh
-echo $HOST >>began
+cd /srv/app; echo $HOST >>began
 for i in $(seq 3000); do [ -s $HOST.verdict ] && exit $(cat $HOST.verdict); sleep 0.1; done; exit 99"""
 # Keeps what cron would mail, and the exit status.
 CRON_SHELL = """#!/bin/sh
@@ -42,9 +43,12 @@ def changed(text, old, new):
 
 
 def freeze(pid):
-    os.kill(pid, signal.SIGSTOP)
-    for child in children(pid):
-        freeze(child)
+    """Stops a process and its descendants, some of which may be exiting."""
+    with contextlib.suppress(ProcessLookupError, FileNotFoundError):
+        os.kill(pid, signal.SIGSTOP)
+        for task in os.listdir(f"/proc/{pid}/task"):
+            for child in read(f"/proc/{pid}/task/{task}/children").split():
+                freeze(int(child))
 
 
 class Host(subprocess.Popen):
@@ -83,16 +87,15 @@ class JobCase(Case):
         self.cluster = self.enterContext(lqcluster.Cluster(parent=os.getcwd()))
         run("mount", "-t", "tmpfs", "tmpfs", "/srv")
         os.symlink(os.getcwd(), "/srv/app")
-        pathlib.Path("hosts").write_text("127.0.0.1 localhost db.example.org pushgateway.example.org\n")
+        pathlib.Path("hosts").write_text("127.0.0.1 localhost db.example.org\n")
         run("mount", "--bind", "hosts", "/etc/hosts")
         pathlib.Path("loquet.conf").write_text("lease = 10\n")
         self.variables = {}
         self.export(LOQUET_CONFIG="/srv/app/loquet.conf",
                     LOQUET_ENDPOINTS=",".join("%s:%d" % node.client for node in self.cluster.running()),
                     LOQUET_ADMIN=",".join("%s:%d" % node.admin for node in self.cluster.running()),
-                    TZ=f"NOON{time.gmtime().tm_hour - 12}")  # The date must not change during a test.
+                    TZ=zone_at_noon())
         script("nightly", WORK)
-        script("unless-done", UNLESS_DONE)
         script("cron-shell", CRON_SHELL)
 
     def begin_with_database(self):
@@ -104,10 +107,10 @@ class JobCase(Case):
         self.variables.update(variables)
         os.environ.update(variables)
 
-    def cron(self, line=TAKEOVER):
-        """Starts a host whose cron daemon runs the line as soon as it has started."""
+    def cron(self, crontab=TAKEOVER):
+        """Starts a host whose cron daemon runs the crontab's job as soon as it has started."""
         lqprograms.require("/usr/sbin/cron", "deploy/install-deps.sh recipes")
-        lines = ["SHELL=/srv/app/cron-shell", *map("=".join, self.variables.items()), *SETTINGS, changed(line, "0 2 * * *", "@reboot")]
+        lines = ["SHELL=/srv/app/cron-shell", *map("=".join, self.variables.items()), changed(crontab, "0 2 * * *", "@reboot")]
         return Host("bash", "-ec", CRON, "\n".join(lines))
 
     def began(self):

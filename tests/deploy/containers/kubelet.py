@@ -198,8 +198,6 @@ class Pod:
     def finish_job(self):
         self.report(True)
         until(f"{self.name} has ended or is deleted", lambda: self.is_deleted or not self.container.runs())
-        if self.container.runs() and (hooks := self.wanted.get("lifecycle")):
-            time.sleep(hooks["preStop"]["sleep"]["seconds"])
         phase = "Failed" if self.container.stop(self.spec["terminationGracePeriodSeconds"]) else "Succeeded"
         self.set_status({"phase": phase, "conditions": None})
 

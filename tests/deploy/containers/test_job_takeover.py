@@ -4,17 +4,23 @@ import os
 import re
 import signal
 
-from tests.clients.jobs.billing import TRANSACTION, UNLESS_DONE, Billing
+from tests.clients.jobs.billing import TRANSACTION, Billing
 from tests.clients.jobs.jobcase import changed, script
 from tests.deploy.containers.network import GATEWAY
-from tests.deploy.containers.test_kubernetes_cron_job import CronJobCase
+from tests.deploy.containers.test_kubernetes_cron_job import MANIFEST, CronJobCase
 from tests.deploy.site.lqshell import isolated, run, until
 from tests.support import lqmanual
 from tests.support.lqproxy import Proxy
 
 PAGE = "docs/job-takeover.md"
-RECIPE = changed(lqmanual.block(PAGE, "Take over in Kubernetes").text, " run,", " run, --lease, 10s,")
-EXACTLY_ONCE = re.sub(r"args: .*", lqmanual.span(PAGE, "Commit the work exactly once", "args:"), RECIPE)
+OPTION = lqmanual.span(PAGE, "Take over in Kubernetes", "--take-over,")
+RETRIES = lqmanual.span(PAGE, "Take over in Kubernetes", "backoffLimit")
+COMMAND = lqmanual.span(PAGE, "Name the run without cron", "psql,")
+VARIABLE = lqmanual.block(PAGE, "Name the run without cron", "- {name").text
+ENV = "              env:\n"
+RECIPE = changed(changed(MANIFEST, " run,", f" run, {OPTION}"), "backoffLimit: 0", RETRIES)
+RECIPE = changed(RECIPE, ENV, f"              envFrom: [{{secretRef: {{name: billing-database}}}}]\n{ENV}")
+EXACTLY_ONCE = changed(changed(RECIPE, "/srv/app/nightly", COMMAND), ENV, f"{ENV}                {VARIABLE}")
 # Safe to repeat, and waits at the gate.
 WORK = "#!/bin/sh\necho work began; psql -qc 'UPDATE accounts SET daily_fee = 1' && echo work finished"
 
@@ -27,11 +33,11 @@ class Takeover(CronJobCase):
         run(*"kubectl -n finance create secret generic billing-database".split(), *(f"--from-literal={each}" for each in settings))
         image = self.kubelet.images["registry.example.org/billing"]
         image.environment["PATH"] = "/bin"
-        for program in ("/bin/sh", "/usr/bin/timeout", self.database.tools / "psql"):
+        for program in ("/bin/sh", self.database.tools / "psql"):
             run("install", "-D", "-t", image.root / "bin", program)
             for library in re.findall(r"/(\S+) \(", run("ldd", program)):
                 run("install", "-D", f"/{library}", image.root / library)
-        for name, text in (("unless-done", UNLESS_DONE), ("nightly", WORK), ("nightly.sql", TRANSACTION)):
+        for name, text in (("nightly", WORK), ("nightly.sql", TRANSACTION)):
             script(image.root / "srv/app" / name, text)
 
     def outcome_after_a_kill(self, job):
@@ -54,6 +60,7 @@ class Takeover(CronJobCase):
         self.shell.type("kubectl -n finance delete job first")
         self.start("first")  # as another cluster would
         self.assertCountEqual(self.outcome("first"), outcome)
+        self.forget()
         self.apply(EXACTLY_ONCE)
         self.assertEqual(self.outcome_after_a_kill("second"), ["Complete"])
-        self.assertEqual((self.database.runs(), self.database.charges()), (["first", "second"], 1))
+        self.assertEqual((self.database.runs(), self.database.charges()), (["second"], 1))

@@ -4,8 +4,9 @@ import os
 import pathlib
 import re
 import signal
-import time
 
+from tests.clients.cli.clicase import zone_at_noon
+from tests.clients.jobs.jobcase import changed
 from tests.deploy.containers.kubernetes_case import LOQUET, PAGE, KubernetesCase
 from tests.deploy.containers.runtime import Image
 from tests.deploy.site.lqshell import isolated, run, until
@@ -13,6 +14,7 @@ from tests.support import lqmanual
 from tests.support.lqmanual import covers
 
 JOBS = "docs/kubernetes-jobs.md"
+MANIFEST = lqmanual.block(JOBS, "Create the CronJob", "apiVersion").text
 # Works until it is stopped if the name of its Job begins with "long". Like many programs, it exits with 0 on TERM.
 WORK = r"""#include <signal.h>
 #include <stdio.h>
@@ -46,7 +48,8 @@ class CronJobCase(KubernetesCase):
         run("gcc", "-static", "-o", image.root / "srv/app/nightly", "-xc", "-", input=WORK)
 
     def apply(self, recipe):
-        run("kubectl", "--warnings-as-errors", "-n", "finance", "apply", "-f", "-", input=recipe.replace("--wait, 2m", "--wait, 3s"))
+        recipe = changed(changed(recipe, " run,", " run, --lease, 10s,"), "TZ, value: Etc/UTC", f"TZ, value: {zone_at_noon()}")
+        run("kubectl", "--warnings-as-errors", "-n", "finance", "apply", "-f", "-", input=recipe)
 
     def start(self, job):
         self.shell.type(f"kubectl -n finance create job {job} --from=cronjob/nightly")
@@ -61,6 +64,9 @@ class CronJobCase(KubernetesCase):
 
         return [*until(f"the Job {job} has ended", ending), *self.work(job)]
 
+    def forget(self):
+        self.follow(JOBS, "Run the job again")
+
 
 class CronJob(CronJobCase):
     def interrupt(self, job, how):
@@ -72,21 +78,11 @@ class CronJob(CronJobCase):
         self.assertEqual(self.outcome(job), ["Failed", "began"])
         self.start(f"after-{job}")
         self.assertEqual(self.outcome(f"after-{job}"), ["Failed"])
-        self.release()
+        self.assertIn("is unfinished", next(pathlib.Path().glob(f"after-{job}-*.log")).read_text())
+        self.forget()
 
     def evict(self, pod):
-        time.sleep(3)  # The Job controller works in batches. One that is still due from the start would see the eviction early.
         self.api.do("POST", f"{pod.path}/eviction", {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod.name}})
-
-    def release(self):
-        self.follow(JOBS, "Run the job again")
-
-    def tick(self, *jobs):
-        for job in jobs:
-            self.start(job)
-        outcomes = sorted(map(self.outcome, jobs))
-        self.release()
-        return outcomes
 
     @covers(PAGE, "Add a client to existing secrets")
     @covers(JOBS, "Create the CronJob", "Run the job again")
@@ -94,14 +90,12 @@ class CronJob(CronJobCase):
     def test_jobs_report_what_was_done(self):
         self.install()
         self.assertNotRegex(self.shell.attempt(f"{LOQUET} status")[1], r"\.timer|systemctl|journalctl")
-        recipe = lqmanual.block(JOBS, "Create the CronJob", "apiVersion").text
-        pathlib.Path("nightly.yaml").write_text(recipe)
+        pathlib.Path("nightly.yaml").write_text(MANIFEST)
         self.assertIn(lqmanual.span(JOBS, "Create the CronJob", "job.batch/"), self.follow(JOBS, "Create the CronJob"))
-        self.release()
-        self.apply(recipe)
+        self.forget()
+        self.apply(MANIFEST)
         self.interrupt("long-killed", lambda pod: os.kill(pod.container.pid, signal.SIGKILL))
         self.interrupt("long-evicted", self.evict)
-        self.assertEqual(self.tick("a", "b", "c"), [["Complete", "began", "finished"], ["Failed"], ["Failed"]])
-        option = lqmanual.span(JOBS, "Run the CronJob in several clusters", "-E,")
-        self.apply(recipe.replace(" run,", f" run, {option},"))
-        self.assertEqual(self.tick("d", "e", "f"), [["Complete"], ["Complete"], ["Complete", "began", "finished"]])
+        for job in "abc":  # as three clusters would
+            self.start(job)
+        self.assertEqual(sorted(map(self.outcome, "abc")), [["Complete"], ["Complete"], ["Complete", "began", "finished"]])

@@ -3,6 +3,8 @@
 import re
 import sys
 
+from tests.clients.cli.clicase import zone_at_noon
+from tests.deploy.site import shown_output
 from tests.deploy.site.lqshell import Case, Shell, isolated, run
 from tests.deploy.site.test_tutorial import HELD, normalize
 from tests.support import lqmanual
@@ -12,7 +14,7 @@ PAGE = "docs/how-locks-work.md"
 
 
 class LockBasics(Case):
-    @covers(PAGE, "Keys and holders", "Waiting for a lock", "Fencing tokens")
+    @covers(PAGE, "Keys and holders", "Waiting for a lock", "Running a job once", "Fencing tokens")
     @covers("docs/leases.md", "Set the lease")
     @isolated
     def test_the_examples_print_what_the_pages_show(self):
@@ -20,6 +22,7 @@ class LockBasics(Case):
         self.shell.type("loquetd --log-level warn &")
         self.shell.until("loquet ping")
         self.take_turns()
+        self.run_once()
         self.assertShown(lqmanual.block(PAGE, "Fencing tokens"))
         self.assertShown(lqmanual.block("docs/leases.md", "Set the lease"))
         self.use_the_library()
@@ -36,6 +39,14 @@ class LockBasics(Case):
         refused, waiting = lqmanual.section(PAGE, "Waiting for a lock").blocks
         self.assertShown(refused, HELD)
         self.assertShown(waiting)
+
+    def run_once(self):
+        """--verbose prints the message that a reader gets on a terminal."""
+        block = lqmanual.block(PAGE, "Running a job once")
+        self.shell.type(f"export TZ={zone_at_noon()}")
+        self.shell.filled["host-b --once-per"] = "host-b --verbose --once-per"
+        session = "".join(f"$ {command}\n{self.shell.type(command)}" for command in block.commands)
+        self.assertEqual(shown_output.normalize(session), shown_output.normalize(block.text))
 
     def use_the_library(self):
         """The comment after each print is its output."""

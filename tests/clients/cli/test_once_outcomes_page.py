@@ -1,0 +1,54 @@
+"""Provokes the outcomes in the manual's table for `loquet run --once-per`, and compares their codes, messages and results."""
+
+import json
+import time
+
+from tests.clients.cli.oncecase import OnceCase
+from tests.support import lqmanual, lqwire
+from tests.support.lqadmin import Single
+
+ROWS = {result.strip("`"): (int(code), words.strip("`")) for code, words, result, _ in lqmanual.rows("docs/run.md", "Once per period")}
+DAY_MS = 86400_000
+
+
+class Outcomes(OnceCase):
+    def assertListed(self, run, result):
+        status, _, err = run.end()
+        report, (code, words) = json.loads(err), ROWS[result]
+        self.assertEqual((status, report["result"]), (code, result))
+        self.assertIn(words, report["message"])
+
+    def test_troubleshooting_has_every_message(self):
+        spans = lqmanual.section("docs/troubleshooting.md", "A scheduled job did not run").spans
+        self.assertEqual([words for _, words in ROWS.values() if words not in spans], [])
+
+    def test_a_recorded_run(self):
+        self.call("a", job="false").end()
+        self.assertListed(self.call("b", "--json"), "unfinished")
+        self.call("b", "--take-over", job="true").end()
+        self.assertListed(self.call("c", "--json"), "done")
+
+    def test_wrong_times(self):
+        network = self.network()
+        self.call("a", job="true").end()
+        for result, shift_ms in (("too_late", -DAY_MS), ("clock", DAY_MS)):
+            network.shift = (shift_ms,) * 3
+            self.assertListed(self.call("b", "--json", network=network), result)
+        self.environment["TZ"] = "Europe/Nowhere"
+        self.assertListed(self.call("b", "--json"), "time_zone")
+
+    def test_a_server_that_lost_its_state(self):
+        network = self.network()
+        self.take("job")
+        run = self.call("a", "--json", network=network)
+        self.until_queued(1)
+        network.target = self.enterContext(Single()).address
+        network.cut()
+        self.assertListed(run, "forgotten")
+
+    def test_a_full_table(self):
+        connection, now_ms = self.connect(), int(time.time() * 1000)
+        for key in (b"%d" % number for number in range(4096)):
+            connection.send(lqwire.begin_run_frame(key, connection.acquire(key, 1).token, 1, now_ms))
+            connection.receive()
+        self.assertListed(self.call("a", "--json"), "full")
