@@ -27,7 +27,7 @@ foreach(name sim_checks sim_availability_checks sim_watch_checks)
 endforeach()
 
 # Tests that the real lock table and the checker's reference model agree on every command.
-add_executable(test_table_model test_table_model.c table_gen.c ${model_files})
+add_executable(test_table_model test_table_model.c table_gen.c table_gen_runs.c ${model_files})
 target_include_directories(test_table_model PRIVATE ../unit/support)
 target_link_libraries(test_table_model PRIVATE lq_table lq_test)
 loquet_add_test(table table_model)

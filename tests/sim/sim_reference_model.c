@@ -278,6 +278,9 @@ static void from_origin(struct sim_model *model, struct sim_model_lock *lock,
         sim_model_outcome(model, LQ_OUTCOME_WHO, command->origin, command->seq);
     } else if (lq_command_is_reservation(command->type)) {
         change_reservation(model, lock, command);
+    } else if (command->type == LQ_COMMAND_RUN) {
+        enum lq_run_verdict verdict = sim_model_run_step(model, lock, command);
+        sim_model_outcome(model, LQ_OUTCOME_RUN, command->origin, command->seq)->cause = verdict;
     } else {
         release(model, lock, command);
     }

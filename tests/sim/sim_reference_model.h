@@ -100,6 +100,18 @@ struct sim_model_reservation {
     uint64_t since_ms, wall_ms;
 };
 
+#define SIM_RUN_SKEW_MS (UINT64_C(5) * 60 * 1000)
+#define SIM_RUN_KEPT_MS (UINT64_C(40) * 24 * 3600 * 1000)
+
+/* The record of a key's latest run. All fields are 0 if there is none. */
+struct sim_model_run {
+    bool exists, has_status;
+    uint8_t status;
+    uint32_t attempts;
+    size_t name; /* index into sim_model.names */
+    uint64_t launched_ms, success_ms, token, began_ms, duration_ms;
+};
+
 struct sim_model_lock {
     size_t key_len;
     bool is_counted;                  /* toward the number of keys and the state size */
@@ -119,6 +131,7 @@ struct sim_model_lock {
     uint16_t last_size; /* of the last pool that was accepted, if it is a prefix of the list */
     struct sim_model_reservation *reservations; /* that of the whole key first, then by slot */
     size_t n_reservations;
+    struct sim_model_run run;
 };
 
 enum sim_model_limit {
@@ -141,13 +154,14 @@ struct sim_model_node {
 };
 
 struct sim_model {
-    bool is_level_2, is_level_3, is_level_4,
-        is_level_5; /* whether the feature level is at least that */
+    /* whether the feature level is at least that */
+    bool is_level_2, is_level_3, is_level_4, is_level_5, is_level_6;
     struct sim_model_lock locks[SIM_KEYS];
     struct sim_model_node nodes[SIM_MODEL_NODES];
     uint64_t last_token, last_arrival, time_ms;
     uint64_t n_keys, n_waiters, bytes;
-    struct sim_model_name *names; /* client names, indexed from 1 */
+    uint64_t n_runs, n_replaced_runs; /* records that exist, and that made room for another key */
+    struct sim_model_name *names;     /* client names, indexed from 1 */
     size_t n_names;
     struct lq_outcome *outcomes; /* outcomes of the last command */
     size_t n_outcomes, cap_outcomes;

@@ -3,6 +3,7 @@
 #ifndef SIM_REFERENCE_MODEL_IMPL_H
 #define SIM_REFERENCE_MODEL_IMPL_H
 
+#include "lq_run_step.h"
 #include "lq_table_pools.h"
 #include "sim_reference_model.h"
 
@@ -117,5 +118,10 @@ void sim_model_supersede(struct sim_model *model, struct sim_model_lock *lock,
 
 void sim_model_abandon(struct sim_model *model, struct sim_model_lock *lock,
                        const struct lq_command *command);
+
+/* ---- sim_reference_model_runs.c */
+
+enum lq_run_verdict sim_model_run_step(struct sim_model *model, struct sim_model_lock *lock,
+                                       const struct lq_command *command);
 
 #endif

@@ -15,7 +15,7 @@ static const uint32_t keys[TABLE_GEN_KEYS] = {1, 2, 10, 100, 101, 7, 15, 255};
 
 void table_gen_init(struct table_gen *gen, uint64_t seed)
 {
-    *gen = (struct table_gen){.rand = lq_rand_of(seed, 1)};
+    *gen = (struct table_gen){.rand = lq_rand_of(seed, 1), .wall_ms = UINT64_C(1800000000000)};
     for (size_t key = 0; key < TABLE_GEN_KEYS; key++) {
         gen->key_len[key] = sim_key_name(keys[key], gen->keys[key]);
     }
@@ -153,8 +153,8 @@ static uint64_t draw_target(struct table_gen *gen, const struct lq_command *comm
 }
 
 /* Picks a random command type among those that the model's feature level supports. WHO and ADMIT
- * need level 2, EXTEND_ONLY needs level 3, the commands for claims level 4, and reservations
- * level 5. */
+ * need level 2, EXTEND_ONLY needs level 3, the commands for claims level 4, reservations level 5,
+ * and RUN level 6. */
 static enum lq_command_type draw_type(struct table_gen *gen)
 {
     static const uint8_t shares[] = {
@@ -163,8 +163,10 @@ static enum lq_command_type draw_type(struct table_gen *gen)
         [LQ_COMMAND_ORIGIN_CLOSE] = 1, [LQ_COMMAND_FORCE_RELEASE] = 3, [LQ_COMMAND_WHO] = 1,
         [LQ_COMMAND_ADMIT] = 9,        [LQ_COMMAND_EXTEND_ONLY] = 8,   [LQ_COMMAND_ABANDON] = 7,
         [LQ_COMMAND_SUSPEND] = 8,      [LQ_COMMAND_CONFIRM] = 4,       [LQ_COMMAND_RESERVE] = 5,
-        [LQ_COMMAND_UNRESERVE] = 7};
-    uint64_t what = below(gen, gen->model.is_level_5   ? 149
+        [LQ_COMMAND_UNRESERVE] = 7,    [LQ_COMMAND_RUN] = 150};
+    uint64_t what = below(gen, gen->is_scheduled       ? 299
+                               : gen->model.is_level_6 ? 159
+                               : gen->model.is_level_5 ? 149
                                : gen->model.is_level_4 ? 137
                                : gen->model.is_level_3 ? 118
                                : gen->model.is_level_2 ? 110
@@ -367,6 +369,30 @@ static void draw_request(struct table_gen *gen, struct lq_command *command,
          (gen->is_crowded || table_gen_chance(gen, 75)))) {
         draw_claimed(gen, command, lock);
     }
+    if (command->type == LQ_COMMAND_ACQUIRE && gen->is_scheduled && table_gen_chance(gen, 85)) {
+        *command = (struct lq_command){.type = command->type,
+                                       .origin = command->origin,
+                                       .seq = command->seq,
+                                       .key = command->key,
+                                       .key_len = command->key_len,
+                                       .name = command->name,
+                                       .name_len = command->name_len,
+                                       .lease_ms = draw_lease(gen),
+                                       .limit = 1};
+    }
+}
+
+/* Returns `key` or a following one whose oldest holder may begin a run, if there is one. */
+static size_t find_scheduled(const struct table_gen *gen, size_t key)
+{
+    for (size_t i = 0; i < gen->n_keys; i++) {
+        const struct sim_model_lock *lock = table_gen_lock(gen, (key + i) % gen->n_keys);
+        if (lock->n_holders > 0 && lock->holders[0].limit == 1 &&
+            lock->holders[0].end_ms >= gen->stamp.time_ms) {
+            return (key + i) % gen->n_keys;
+        }
+    }
+    return key;
 }
 
 struct lq_command table_gen_command(struct table_gen *gen, size_t *ret_key)
@@ -376,7 +402,12 @@ struct lq_command table_gen_command(struct table_gen *gen, size_t *ret_key)
     if (gen->is_crowded && table_gen_chance(gen, 30)) {
         command.type = LQ_COMMAND_ACQUIRE;
     }
-    draw_time(gen);
+    if (command.type != LQ_COMMAND_RUN || table_gen_chance(gen, 20)) {
+        draw_time(gen);
+    }
+    if (command.type == LQ_COMMAND_RUN && table_gen_chance(gen, 70)) {
+        key = find_scheduled(gen, key);
+    }
     *ret_key = key;
     command.key = gen->keys[key];
     command.key_len = (uint16_t)gen->key_len[key];
@@ -397,6 +428,9 @@ struct lq_command table_gen_command(struct table_gen *gen, size_t *ret_key)
         command.target = draw_target(gen, &command);
     } else if (lq_command_is_reservation(command.type)) {
         draw_reservation(gen, &command, table_gen_lock(gen, key));
+    } else if (command.type == LQ_COMMAND_RUN) {
+        command.token = draw_token(gen, table_gen_lock(gen, key));
+        table_gen_run(gen, &command, table_gen_lock(gen, key));
     } else {
         draw_request(gen, &command, table_gen_lock(gen, key));
     }
@@ -408,6 +442,8 @@ void table_gen_episode(struct table_gen *gen)
     gen->n_keys = 1 + below(gen, TABLE_GEN_KEYS);
     gen->n_nodes = (uint32_t)(1 + below(gen, N_NODES));
     gen->is_crowded = gen->model.is_level_5 && table_gen_chance(gen, 40);
+    gen->is_scheduled = gen->model.is_level_6 && !gen->is_crowded && table_gen_chance(gen, 60);
+    gen->runs_limit = (uint16_t)(1 + below(gen, gen->n_keys));
     if (table_gen_chance(gen, 30)) {
         gen->pool_kind = (enum sim_pool_kind)below(gen, SIM_N_POOL_KINDS);
     }

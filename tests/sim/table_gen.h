@@ -6,6 +6,7 @@
 #ifndef TABLE_GEN_H
 #define TABLE_GEN_H
 
+#include "lq_run_step.h"
 #include "lq_test.h"
 #include "sim_reference_model.h"
 
@@ -22,9 +23,14 @@ struct table_gen {
     uint64_t last_claim;
     /* In this episode, queues grow and nearly all acquires have a pool, so that many pass a waiter. */
     bool is_crowded;
-    enum sim_pool_kind pool_kind; /* the usual one */
-    char name[32];                /* client name of the latest command */
-    struct sim_item item;         /* its item */
+    /* In this episode, most acquires are exclusive, and many commands are RUN. */
+    bool is_scheduled;
+    uint16_t runs_limit;
+    uint64_t wall_ms;                /* the true Unix time */
+    uint8_t step[LQ_RUN_STEP_BYTES]; /* of the latest RUN */
+    enum sim_pool_kind pool_kind;    /* the usual one */
+    char name[32];                   /* client name of the latest command */
+    struct sim_item item;            /* its item */
 };
 
 /* Initializes the generator with an empty model at feature level 1. */
@@ -47,5 +53,11 @@ void table_gen_limits(struct table_gen *gen);
 /* Generates the next command and its timestamp, and stores the key's index in `ret_key`. The
  * command is valid until the next call. */
 struct lq_command table_gen_command(struct table_gen *gen, size_t *ret_key);
+
+/* ---- table_gen_runs.c */
+
+/* Fills in a RUN that has its token. Sometimes moves the time to when a record may be replaced. */
+void table_gen_run(struct table_gen *gen, struct lq_command *command,
+                   const struct sim_model_lock *lock);
 
 #endif

@@ -1,7 +1,7 @@
 /* Compares the lock table with the simulator's reference model (sim_reference_model.h) over long random
  * sequences of all commands (table_gen.h). Each sequence, called a history, starts at feature level
  * 1 and moves to each further level. After each command, every outcome, count, holder, deadline,
- * list and reservation must match, and the true lists of a key's users must agree.
+ * list, reservation and record of a run must match, and the true lists of a key's users must agree.
  *
  * Two tables with different hash secrets get the same commands and must have equal digests. The
  * second table is periodically rebuilt from a snapshot of the first. To be meaningful, the run must
@@ -14,6 +14,7 @@
 #include "lq_heap.h"
 #include "lq_snapshot.h"
 #include "lq_table_pools.h"
+#include "lq_table_runs.h"
 #include "table_gen.h"
 
 #include <stdio.h>
@@ -56,7 +57,9 @@ struct run {
     struct table_gen gen;
     struct lq_table *tables[2];
     struct lq_outcomes outcomes[2];
-    uint64_t seen[LQ_OUTCOME_RESERVATION + 1];
+    uint64_t seen[LQ_OUTCOME_RUN + 1];
+    uint64_t verdicts[LQ_VERDICT_NO_RECORD + 1];
+    uint64_t n_replaced_runs;
     uint64_t reservation_results[LQ_RESERVATION_OTHER_POOL + 1];
     uint64_t n_passed; /* grants that passed an earlier waiter */
     uint64_t limits_hit[N_LIMITS];
@@ -282,6 +285,31 @@ static void check_reservations(const struct run *run, const struct lq_table *tab
     LQ_FAST_ASSERT(lq_table_reservation(table, name, len, lock->n_reservations) == NULL);
 }
 
+/* A RUN may also replace the record of another key, so this checks all keys. */
+static void check_runs(const struct run *run, const struct lq_table *table)
+{
+    LQ_FAST_ASSERT(lq_table_count_runs(table) == run->gen.model.n_runs);
+    for (size_t key = 0; key < TABLE_GEN_KEYS; key++) {
+        const struct sim_model_run *expected = &table_gen_lock(&run->gen, key)->run;
+        const struct sim_model_name *name = name_at(run, expected->name);
+        const struct lq_run_record *actual =
+            lq_table_run(table, run->gen.keys[key], run->gen.key_len[key]);
+        LQ_FAST_ASSERT((actual != NULL) == expected->exists);
+        if (actual == NULL) {
+            continue;
+        }
+        LQ_FAST_ASSERT(actual->run.launched_ms == expected->launched_ms);
+        LQ_FAST_ASSERT(actual->run.success_ms == expected->success_ms);
+        LQ_FAST_ASSERT(actual->run.duration_ms == expected->duration_ms);
+        LQ_FAST_ASSERT(actual->run.attempts == expected->attempts);
+        LQ_FAST_ASSERT(actual->run.status ==
+                       (expected->has_status ? expected->status : LQ_RUN_NO_STATUS));
+        LQ_FAST_ASSERT(actual->token == expected->token && actual->began_ms == expected->began_ms);
+        LQ_FAST_ASSERT(actual->name_len == name->len &&
+                       memcmp(actual->name, name->text, name->len) == 0);
+    }
+}
+
 /* The table must show the true items of the pool in use if it knows them, and otherwise none. */
 static void check_pool(const struct run *run, const struct lq_table *table, size_t key)
 {
@@ -366,6 +394,9 @@ static void check_all(const struct run *run, size_t key, uint64_t op)
         check_pool(run, run->tables[i], key);
         check_reservations(run, run->tables[i], key);
         check_admit(run, run->tables[i]);
+        if (run->outcomes[i].items[0].kind == LQ_OUTCOME_RUN || op % RECOMPUTE == 0) {
+            check_runs(run, run->tables[i]);
+        }
         if (op % RECOMPUTE == 0) {
             check_all_due(run, run->tables[i]);
             check_waiters(run, run->tables[i], key);
@@ -383,6 +414,8 @@ static void count_seen(struct run *run, size_t key)
         run->seen[model->outcomes[i].kind]++;
         if (model->outcomes[i].kind == LQ_OUTCOME_RESERVATION) {
             run->reservation_results[model->outcomes[i].cause]++;
+        } else if (model->outcomes[i].kind == LQ_OUTCOME_RUN) {
+            run->verdicts[model->outcomes[i].cause]++;
         }
     }
     for (size_t i = 0; i < model->n_facts; i++) {
@@ -456,7 +489,7 @@ static void raise(struct run *run, uint8_t level)
     }
 }
 
-/* Holders, lists and reservations survive a disaster recovery, and waiters do not. */
+/* Holders, lists, reservations and runs survive a disaster recovery, and waiters do not. */
 static void recover(struct run *run)
 {
     abandon_snapshot(run);
@@ -513,6 +546,7 @@ static void run_history(struct run *run, uint64_t n_ops)
     lq_table_free(run->tables[0]);
     while (!lq_table_free_part(run->tables[1], 3)) {
     }
+    run->n_replaced_runs += run->gen.model.n_replaced_runs;
     sim_model_done(&run->gen.model);
 }
 
@@ -522,12 +556,17 @@ static void print_coverage(const struct run *run, uint64_t n_ops)
         "%llu commands, %llu of them left several holders, %llu ended holders; outcomes by kind:",
         (unsigned long long)n_ops, (unsigned long long)run->n_shared,
         (unsigned long long)run->n_ended);
-    for (size_t kind = 1; kind <= LQ_OUTCOME_RESERVATION; kind++) {
+    for (size_t kind = 1; kind <= LQ_OUTCOME_RUN; kind++) {
         printf(" %llu", (unsigned long long)run->seen[kind]);
     }
     for (size_t i = 0; i < N_LIMITS; i++) {
         printf("; busy for %s: %llu", limit_names[i], (unsigned long long)run->limits_hit[i]);
     }
+    printf("; verdicts of runs:");
+    for (size_t i = 0; i <= LQ_VERDICT_NO_RECORD; i++) {
+        printf(" %llu", (unsigned long long)run->verdicts[i]);
+    }
+    printf("; %llu records of runs replaced", (unsigned long long)run->n_replaced_runs);
     printf("; %llu grants passed a waiter", (unsigned long long)run->n_passed);
     printf("; %llu slots of ended holders reused", (unsigned long long)run->n_reused);
     printf("; %llu waiters returned, %llu during a snapshot\n", (unsigned long long)run->n_returned,
@@ -551,7 +590,7 @@ LQ_TEST(table_matches_reference_model)
         run_history(&run, n_ops - done < HISTORY ? n_ops - done : HISTORY);
     }
     print_coverage(&run, n_ops);
-    for (size_t kind = 1; kind <= LQ_OUTCOME_RESERVATION && n_ops >= OPS_DEFAULT / 10; kind++) {
+    for (size_t kind = 1; kind <= LQ_OUTCOME_RUN && n_ops >= OPS_DEFAULT / 10; kind++) {
         /* The model has no quarantine. */
         ck_assert_msg(run.seen[kind] > 0 || kind == LQ_OUTCOME_QUARANTINED,
                       "outcome %zu never occurred", kind);
@@ -562,6 +601,10 @@ LQ_TEST(table_matches_reference_model)
     for (size_t i = 0; i <= LQ_RESERVATION_OTHER_POOL && n_ops >= OPS_DEFAULT / 2; i++) {
         ck_assert_msg(run.reservation_results[i] > 0, "reservation result %zu never occurred", i);
     }
+    for (size_t i = 0; i <= LQ_VERDICT_NO_RECORD && n_ops >= OPS_DEFAULT; i++) {
+        ck_assert_msg(run.verdicts[i] > 0, "verdict %zu never occurred", i);
+    }
+    ck_assert(run.n_replaced_runs > 0 || n_ops < OPS_DEFAULT);
     ck_assert(run.n_passed > 0 || n_ops < OPS_DEFAULT / 2);
     ck_assert(run.n_returned_in_snapshot > 0 || n_ops < OPS_DEFAULT / 2);
     ck_assert(run.n_reused > 0 || n_ops < OPS_DEFAULT / 2);
