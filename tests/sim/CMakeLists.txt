@@ -26,6 +26,10 @@ foreach(name sim_checks sim_availability_checks sim_watch_checks)
     loquet_add_test(sim ${name})
 endforeach()
 
+add_executable(test_sim_job_checks test_sim_job_checks.c sim_check_jobs.c sim_check_job_answers.c sim_check_job_log.c)
+target_link_libraries(test_sim_job_checks PRIVATE lq_replica lq_test)
+loquet_add_test(sim sim_job_checks)
+
 # Tests that the real lock table and the checker's reference model agree on every command.
 add_executable(test_table_model test_table_model.c table_gen.c table_gen_runs.c ${model_files})
 target_include_directories(test_table_model PRIVATE ../unit/support)
@@ -40,4 +44,7 @@ foreach(name sim_world sim_invariants)
 endforeach()
 target_link_libraries(test_sim_invariants PRIVATE lq_libraft) # for the engine's internal header
 
-# loquet_sim is not registered with CTest. tests/run.sh runs it in the parts whose names start with sim.
+add_executable(test_sim_job_coverage test_sim_job_coverage.c)
+target_link_libraries(test_sim_job_coverage PRIVATE lq_sim)
+
+# loquet_sim and test_sim_job_coverage are not registered with CTest. tests/run.sh runs them in the parts whose names start with sim.

@@ -239,6 +239,30 @@ static void inject_outrun(struct sim *sim)
     sim_observers_poll(sim->observers, leader, OUTRUN_US * 3 / 4);
 }
 
+static void on_hear_again(struct sim *sim, void *argument)
+{
+    const struct sim_node *node = argument;
+    for (uint32_t id = 1; id <= sim->n_nodes && !sim->is_calm; id++) {
+        if (id != node->id) {
+            sim_network_break(sim, id, node->id); /* or the delayed messages would arrive */
+        }
+    }
+    heal(sim);
+}
+
+void sim_faults_deafen(struct sim *sim, uint32_t node, uint64_t us)
+{
+    if (sim->is_calm || sim->faults.is_partitioned) {
+        return;
+    }
+    sim->faults.is_partitioned = true;
+    (void)sim_at(sim, sim->now_us + us, on_hear_again, &sim->nodes[node]);
+    for (uint32_t id = 1; id <= SIM_NODES_MAX; id++) {
+        sim_network_block(sim, id, node, id != node);
+    }
+    report_fault(sim, &sim->nodes[node], "hears no other node");
+}
+
 /* Tells the checker that all nodes are affected by a fault. There is nothing to inject, because
  * begin_flaky() made the network unreliable for the whole fault phase. */
 static void inject_flaky(struct sim *sim)
@@ -579,18 +603,18 @@ static void on_inject(struct sim *sim, void *argument)
     }
 }
 
-static void enable(struct sim *sim, unsigned kind)
+void sim_faults_enable(struct sim *sim, enum sim_fault fault)
 {
-    uint64_t *gap_us = &sim->faults.gap_us[kind];
+    uint64_t *gap_us = &sim->faults.gap_us[fault];
     if (*gap_us != 0) {
         return;
     }
-    *gap_us = kinds[kind].gap_ms * SIM_MS << sim_between(sim, 0, 2) >> 1;
+    *gap_us = kinds[fault].gap_ms * SIM_MS << sim_between(sim, 0, 2) >> 1;
     (void)sim_at(sim, 2 * SIM_S + draw_gap(sim, *gap_us), on_inject, gap_us);
-    sim_trace(sim, "    profile: %s", kinds[kind].name);
-    if (kind == SIM_FAULT_FLAKY) {
+    sim_trace(sim, "    profile: %s", kinds[fault].name);
+    if (fault == SIM_FAULT_FLAKY) {
         begin_flaky(sim);
-    } else if (kind == SIM_FAULT_HIGH_LATENCY) {
+    } else if (fault == SIM_FAULT_HIGH_LATENCY) {
         begin_far(sim);
     }
 }
@@ -604,9 +628,9 @@ static void enable_mix(struct sim *sim)
          * - Corruption of a node's memory. While other nodes are down, the corrupt state could win
          *   a majority or spread through a snapshot.
          * - A high-latency node, because it requires different timeouts on all nodes. */
-        enable(sim, kind == SIM_FAULT_CORRUPT_STATE || kind == SIM_FAULT_HIGH_LATENCY
-                        ? SIM_FAULT_CRASH
-                        : kind);
+        sim_faults_enable(sim, kind == SIM_FAULT_CORRUPT_STATE || kind == SIM_FAULT_HIGH_LATENCY
+                                   ? SIM_FAULT_CRASH
+                                   : kind);
     }
 }
 
@@ -616,7 +640,7 @@ static void enable_drawn(struct sim *sim)
     if (draw >= 50) {
         enable_mix(sim);
     } else if (draw >= 6) {
-        enable(sim, (unsigned)sim_between(sim, 0, SIM_N_FAULTS - 1));
+        sim_faults_enable(sim, (unsigned)sim_between(sim, 0, SIM_N_FAULTS - 1));
     }
 }
 
@@ -634,7 +658,7 @@ bool sim_faults_init(struct sim *sim, const char *profile)
     }
     for (unsigned kind = 0; kind < SIM_N_FAULTS; kind++) {
         if (strcmp(profile, kinds[kind].name) == 0) {
-            enable(sim, kind);
+            sim_faults_enable(sim, kind);
             return true;
         }
     }

@@ -82,6 +82,13 @@ struct sim_faults {
  * profile name is unknown. */
 bool sim_faults_init(struct sim *sim, const char *profile);
 
+/* Adds one kind of fault to those of the profile. */
+void sim_faults_enable(struct sim *sim, enum sim_fault fault);
+
+/* Drops all messages to the node for `us`, unless the network is already partitioned. What the node
+ * submits meanwhile may be committed without its knowledge. */
+void sim_faults_deafen(struct sim *sim, uint32_t node, uint64_t us);
+
 /* Returns the fault's profile name, as listed by --help. */
 const char *sim_faults_name(enum sim_fault fault);
 
@@ -108,6 +115,10 @@ bool sim_operator_is_minority(const struct sim *sim, const bool *is_cut);
 
 /* Replaces a member, typically one that lost its disk, with a node that has a new id. */
 void sim_operator_replace(struct sim *sim, uint32_t node);
+
+/* Creates an empty node that is not yet a member, and schedules its start. Returns its id, or 0 if
+ * no ids are left. */
+uint32_t sim_operator_new_node(struct sim *sim);
 
 /* Adds a voter, unless a change is in progress or the cluster already has seven members. */
 void sim_operator_grow(struct sim *sim);

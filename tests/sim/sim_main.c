@@ -3,6 +3,7 @@
 #include "sim_main.h"
 
 #include "lq_test.h"
+#include "sim_job_run.h"
 #include "sim_progress_run.h"
 
 #include <errno.h>
@@ -41,8 +42,8 @@ static const char *const usage =
 
 static const char *const usage_scenario =
     "\n"
-    "  --scenario NAME   check progress in one disk scenario, instead of random faults:\n"
-    "                   ";
+    "  --scenario NAME   run scheduled jobs, or check progress in one disk scenario:\n"
+    "                    " SIM_JOB_SCENARIO;
 
 static const char *const usage_end =
     "\n"

@@ -1,6 +1,7 @@
 /* Starts, stops and crashes simulated nodes, and schedules their event loop iterations. */
 #include "sim_checks.h"
 #include "sim_conn.h"
+#include "sim_job_run.h"
 #include "sim_world.h"
 
 #include "lq_heap.h"
@@ -70,6 +71,16 @@ uint64_t sim_node_real_us(const struct sim_node *node, uint64_t clock_ms)
         real_us++;
     }
     return real_us;
+}
+
+uint64_t sim_node_wall_ms(const struct sim_node *node)
+{
+    return (SIM_WALL_US + node->sim->now_us) / SIM_MS + (uint64_t)node->wall_error_ms;
+}
+
+static uint64_t read_wall_ms(void *context)
+{
+    return sim_node_wall_ms(context);
 }
 
 /* ---- Starting, stopping and crashing nodes. */
@@ -171,7 +182,9 @@ static struct lq_hub *new_hub(struct sim_node *node)
                                      .watches_max = LQ_WATCHES_DEFAULT,
                                      .unread_max = 4096,
                                      .unread_total_max = 1U << 20,
-                                     .unread_timeout_ms = 3000};
+                                     .unread_timeout_ms = 3000,
+                                     .wall_ms = read_wall_ms,
+                                     .context = node};
     lq_rand_fill(&node->sim->rand, options.secret, sizeof options.secret);
     /* The simulated load is light. Tiny batches make it an overload, so that requests wait in
      * the scheduler and pass one another. */
@@ -226,6 +239,8 @@ void sim_node_start(struct sim_node *node)
     node->hub = new_hub(node);
     if (sim->checks != NULL && !node->is_unmounted) {
         sim_checks_node_started(sim->checks, node->id, node->replica);
+    } else if (sim->jobs != NULL) {
+        sim_job_run_node_started(sim->jobs, node);
     }
     sim_node_wake(node);
 }

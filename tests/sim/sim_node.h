@@ -67,7 +67,8 @@ struct sim_node {
     uint64_t respond_by_us, stop_by_us; /* deadlines of a graceful stop */
     int64_t rate_ppm;                   /* drift of its hardware clock from real time */
     uint64_t clock_offset_us;
-    uint64_t start_event; /* event id of a scheduled start, or 0 */
+    int64_t wall_error_ms; /* of the wall clock that it writes into RUN commands */
+    uint64_t start_event;  /* event id of a scheduled start, or 0 */
     uint64_t iteration_event, iteration_us;
     /* how long the node's event loop last stalled, and when */
     uint64_t lag_us, lagged_us;
@@ -147,6 +148,9 @@ void sim_node_wake(struct sim_node *node);
 
 /* Returns the simulated real time at which the node's own drifting clock will read `clock_ms`. */
 uint64_t sim_node_real_us(const struct sim_node *node, uint64_t clock_ms);
+
+/* Returns the Unix time that the node writes into a RUN command now. */
+uint64_t sim_node_wall_ms(const struct sim_node *node);
 
 /* Ends the process once its graceful stop has completed or timed out, and schedules a restart. */
 void sim_node_end_leave(struct sim_node *node);

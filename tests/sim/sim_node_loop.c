@@ -3,6 +3,7 @@
  * (effects). */
 #include "sim_checks.h"
 #include "sim_conn.h"
+#include "sim_job_run.h"
 #include "sim_world.h"
 
 #include "lq_mem.h"
@@ -302,6 +303,9 @@ static bool execute(struct sim_node *node, const struct lq_effect *effect)
         break;
     case LQ_EFFECT_NOTE:
         trace_note(node, effect);
+        if (effect->note == LQ_NOTE_INSTALLED && node->sim->jobs != NULL) {
+            sim_job_run_installed(node->sim->jobs, node);
+        }
         break;
     case LQ_EFFECT_STOP:
         stop(node, effect->text);

@@ -198,9 +198,7 @@ static void want(struct sim *sim, enum sim_goal_kind kind, uint32_t node)
     sim_operator_want(sim, &goal);
 }
 
-/* Creates an empty node that is not yet a member, and schedules its start. Returns its id, or 0 if
- * no ids are left. */
-static uint32_t new_node(struct sim *sim)
+uint32_t sim_operator_new_node(struct sim *sim)
 {
     struct sim_node *node;
     if (sim->n_nodes == SIM_NODES_MAX) {
@@ -287,7 +285,7 @@ bool sim_operator_can_lose(struct sim *sim, uint32_t node)
 
 void sim_operator_replace(struct sim *sim, uint32_t node)
 {
-    uint32_t fresh = new_node(sim);
+    uint32_t fresh = sim_operator_new_node(sim);
     want(sim, SIM_GOAL_REMOVED, node);
     if (fresh != 0) {
         want(sim, SIM_GOAL_VOTER, fresh);
@@ -300,7 +298,7 @@ void sim_operator_grow(struct sim *sim)
 {
     const struct lq_members *members = members_of_leader(sim);
     bool has_room = members != NULL && members->n < 7 && sim->faults.n_goals == 0;
-    uint32_t fresh = has_room ? new_node(sim) : 0;
+    uint32_t fresh = has_room ? sim_operator_new_node(sim) : 0;
     if (fresh != 0) {
         want(sim, SIM_GOAL_VOTER, fresh);
     }

@@ -4,6 +4,7 @@
 #include "sim_checks.h"
 #include "sim_clients.h"
 #include "sim_conn.h"
+#include "sim_job_run.h"
 #include "sim_observers.h"
 #include "sim_progress_run.h"
 #include "sim_reservers.h"
@@ -220,5 +221,8 @@ static struct sim_result run_with_random_faults(const struct sim_options *option
 struct sim_result sim_run(const struct sim_options *options)
 {
     const char *scenario = sim_progress_scenario_of(options);
+    if (sim_job_run_is_chosen(options)) {
+        return sim_job_run(options);
+    }
     return scenario != NULL ? sim_progress_run(options, scenario) : run_with_random_faults(options);
 }

@@ -4,6 +4,7 @@
 
 #include "lq_list.h"
 #include "sim.h"
+#include "sim_check_jobs.h"
 #include "sim_disk.h"
 #include "sim_event_queue.h"
 #include "sim_faults.h"
@@ -22,7 +23,7 @@ struct sim_options {
     unsigned n_nodes;     /* 0 picks a random size */
     unsigned seconds;     /* length of the phase with faults */
     const char *profile;  /* fault profile; NULL picks a random one */
-    const char *scenario; /* of a progress run (sim_progress_run.h); NULL lets the seed decide */
+    const char *scenario; /* of a progress run or a job run; NULL lets the seed decide */
     unsigned sync_ms;     /* duration of a slow sync in a progress run; 0 picks a random one */
     bool is_traced;
     bool is_silent;  /* do not print a failure, because the seed will be rerun */
@@ -54,6 +55,7 @@ struct sim {
     struct sim_checks *checks; /* NULL if the run has no checker and no clients */
     struct sim_clients *clients;
     struct sim_observers *observers;
+    struct sim_job_run *jobs; /* NULL unless this is a job run */
 };
 
 /* The result of a run. */
@@ -62,6 +64,7 @@ struct sim_result {
     uint64_t hash; /* hash of the run's behavior (see sim_add_to_hash) */
     uint64_t n_events;
     uint64_t n_watched_installs; /* see sim_checks_watched_installs */
+    struct sim_job_counts jobs;
 };
 
 /* Runs one seed to completion and frees all its resources. */
