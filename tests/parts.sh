@@ -246,9 +246,13 @@ sim_sample() {
     each "sim dev 40" "past_seeds 40 sim release 30 --repeat-check" "past_seeds 70 sim_compilers" "past_seeds 80 sim release 1420"
 }
 
+sim_job_coverage() {
+    "$builds/release/tests/sim/test_sim_job_coverage"
+}
+
 sim_long() {
     each "past_seeds 1500 sim release 500" "past_seeds 2000 with_assertions sim release 150" \
-        "sim release 200 --failover closed" "sim release 200 --failover silent"
+        "sim release 200 --failover closed" "sim release 200 --failover silent" sim_job_coverage
 }
 
 # each_mutant GROUP CHECK: runs CHECK NUMBER as one test for each mutant in that folder of tests/mutants.
@@ -262,12 +266,12 @@ each_mutant() {
     return $status
 }
 
-# sim_detects NUMBER: succeeds if the simulator detects that mutant (a deliberately injected bug) with some seed.
+# sim_detects NUMBER [OPTION]...: succeeds if the simulator detects that mutant (a deliberately injected bug) with some seed.
 # A detection counts only if a simulator check or a product assertion fails, and the same seed passes without the
 # mutant.
 sim_detects() {
     local found seed why
-    if found=$(simulate planted --plant "$1" --until-fail --quick); then
+    if found=$(simulate planted --plant "$1" --until-fail --quick "${@:2}"); then
         echo "not detected within $SIM_SEEDS seeds, $(head -n 1 <<<"$found")"
         return 1
     fi
@@ -277,7 +281,7 @@ sim_detects() {
         printf '%s\nseed %s failed, but not in a check\n' "$(tail -n 20 <<<"$found")" "$seed"
         return 1
     fi
-    if ! "$builds/planted/tests/sim/loquet_sim" --seed "$seed" >/dev/null; then
+    if ! "$builds/planted/tests/sim/loquet_sim" --seed "$seed" "${@:2}" >/dev/null; then
         echo "seed $seed also fails without the mutant"
         return 1
     fi
@@ -295,6 +299,7 @@ test_detects() {
 sim_or_unit_detects() {
     case $1 in
     71 | 73) test_detects unit/test_engine_early_commit "$1" ;;
+    7[5-9] | 8[0-9] | 9[0-8]) sim_detects "$1" --scenario jobs ;; # no other run sends RUN
     *) sim_detects "$1" ;;
     esac
 }
@@ -303,7 +308,7 @@ sim_planted() {
     local number status=0
     default_to SIM_SEEDS 5000
     each_mutant sim sim_or_unit_detects || status=1
-    for number in 53 54 58 59 60 61 62; do # the mutants of pools
+    for number in 53 54 58 59 60 61 62 {75..94}; do # the mutants of pools and of runs
         test_case "reference model ($number)" test_detects sim/test_table_model "$number" || status=1
     done
     return $status
