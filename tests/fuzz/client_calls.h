@@ -9,6 +9,7 @@
 #include "lq_error_text.h"
 #include "lq_lease.h"
 #include "lq_lock_set.h"
+#include "lq_run_step.h"
 
 #include <string.h>
 
@@ -19,6 +20,7 @@ struct call {
     struct lq_pool_request pool;
     struct lq_holder holder;
     struct lq_key_state state;
+    uint8_t step[LQ_RUN_STEP_BYTES];
     struct lq_client_watch *observer; /* of the call's key, or NULL */
     struct lq_key_state observed;
     struct lq_operation *request; /* NULL once the outcome has been collected */
@@ -63,7 +65,7 @@ static inline void check_claim(const struct lq_frame *frame)
     }
 }
 
-/* Turns some calls into the requests of feature levels 3 to 5, campaigns or sets of keys. */
+/* Turns some calls into the requests of feature levels 3 to 6, campaigns or sets of keys. */
 static inline void vary(struct call *call, uint8_t variant)
 {
     static const struct lq_lock_set_key keys[] = {{"key", 3}, {"k", 1}, {"a longer key", 12}};
@@ -79,7 +81,14 @@ static inline void vary(struct call *call, uint8_t variant)
     params->items = &items;
     if (params->goal == LQ_GOAL_WHO && variant == 1) {
         params->goal = LQ_GOAL_CHECK;
-    } else if (params->goal == LQ_GOAL_WHO && variant > 1) {
+    } else if (params->goal == LQ_GOAL_WHO && variant == 3) {
+        lq_run_step_encode(
+            &(struct lq_run_step){.kind = LQ_STEP_BEGIN, .to_ms = 2, .launched_ms = 1}, call->step);
+        params->goal = LQ_GOAL_RUN;
+        params->value = call->step;
+        params->value_len = sizeof call->step;
+        params->state = &call->state;
+    } else if (params->goal == LQ_GOAL_WHO && variant == 2) {
         params->goal = LQ_GOAL_WATCH;
         params->state = &call->state;
     } else if (params->goal == LQ_GOAL_ACQUIRE && variant == 1) {
@@ -107,7 +116,7 @@ static inline bool is_result_of(enum lq_goal goal, enum loquet_result result)
         return goal == LQ_GOAL_RELEASE || goal == LQ_GOAL_RENEW || goal == LQ_GOAL_CHECK;
     case LOQUET_ALIVE:
         return goal == LQ_GOAL_PING || goal == LQ_GOAL_WHO || goal == LQ_GOAL_WATCH ||
-               goal == LQ_GOAL_CHECK;
+               goal == LQ_GOAL_CHECK || goal == LQ_GOAL_RUN;
     case LOQUET_INVALID:
     case LOQUET_INDETERMINATE:
     case LOQUET_CLOSED:
@@ -170,6 +179,12 @@ static inline void check_outcome(const struct call *call,
     case LOQUET_ALIVE:
         if (call->params.goal == LQ_GOAL_CHECK) {
             LQ_CHECK(call->responses[LQ_OP_CHECK] > 0);
+            break;
+        }
+        if (call->params.goal == LQ_GOAL_RUN) {
+            LQ_CHECK(call->responses[LQ_OP_RUN] > 0);
+            LQ_CHECK(lq_run_answer_decode(call->state.value, call->state.value_len,
+                                          &(struct lq_run_answer){0}));
             break;
         }
         if (call->params.goal == LQ_GOAL_WATCH) {

@@ -98,6 +98,8 @@ static void check_written(struct wire *wire)
             wire->abandon_key_len = frame.key_len;
             wire->abandon_owner = frame.owner;
         }
+        LQ_CHECK(frame.op != LQ_OP_RUN ||
+                 lq_run_step_is_valid(frame.value, frame.value_len, frame.key, frame.key_len));
         if (frame.op == LQ_OP_CLAIM || frame.op == LQ_OP_POOL || frame.op == LQ_OP_ABANDON) {
             check_claim(&frame);
         }
@@ -225,7 +227,7 @@ static void fill_failed_frame(struct input *input, const struct call *call, stru
     frame->code = take(input);
     if (call->params.goal == LQ_GOAL_WHO || call->params.goal == LQ_GOAL_WATCH) {
         frame->owner = call->params.index;
-    } else if (call->params.goal == LQ_GOAL_CHECK) {
+    } else if (call->params.goal == LQ_GOAL_CHECK || call->params.goal == LQ_GOAL_RUN) {
         frame->owner = owner_of(call);
     } else if (call->params.goal != LQ_GOAL_ACQUIRE || frame->failed_op == LQ_OP_EXTEND ||
                frame->failed_op == LQ_OP_RENEW) {
@@ -308,6 +310,24 @@ static void adapt_to_level_5(const struct call *call, struct input *input, struc
     frame->list_len = (uint16_t)len;
 }
 
+/* Turns a WHO for a run into RUN, whose answer and name are arbitrary bytes. Half of the answers have
+ * the right length. */
+static void adapt_to_level_6(const struct call *call, struct input *input, struct lq_frame *frame)
+{
+    uint8_t wanted;
+    size_t len;
+
+    if (frame->op != LQ_OP_WHO || call->params.goal != LQ_GOAL_RUN) {
+        return;
+    }
+    frame->op = LQ_OP_RUN;
+    wanted = take(input);
+    frame->value = take_bytes(input, wanted < 128 ? LQ_RUN_ANSWER_BYTES : wanted - 128U, &len);
+    frame->value_len = (uint16_t)len;
+    frame->name = take_bytes(input, take(input), &len);
+    frame->name_len = (uint8_t)len;
+}
+
 static void respond(struct input *input, struct wire *wire, bool is_corrupted)
 {
     static const char ops[] = "ATBRKNPEIFW";
@@ -323,7 +343,7 @@ static void respond(struct input *input, struct wire *wire, bool is_corrupted)
                               .owner = owner_of(call),
                               .token = token_of(call, op),
                               .code = op == LQ_OP_ERROR ? (uint8_t)(1 + which % 11) : 0,
-                              .level = (uint8_t[]){0, 3, 4, 5}[which / 64],
+                              .level = (uint8_t[]){0, 0, 3, 3, 4, 4, 5, 6}[which / 32],
                               .ready = op == LQ_OP_INFO ? which % 3 : 0,
                               .index = call->params.index,
                               .holders = op == LQ_OP_WHO ? which : 0,
@@ -345,6 +365,7 @@ static void respond(struct input *input, struct wire *wire, bool is_corrupted)
     }
     adapt_to_level_4(call, which, &frame);
     adapt_to_level_5(call, input, &frame);
+    adapt_to_level_6(call, input, &frame);
     op = frame.op;
     len = lq_response_encode(&frame, bytes, sizeof bytes);
     if (is_corrupted) {

@@ -1,12 +1,13 @@
 /* Fuzzes the log entry decoder. It must not read out of bounds, and every accepted command must be
  * well formed and survive a round trip through the encoder. The lock table aborts on a malformed one.
- * The input is also decoded as an entry that raises the feature level. */
+ * Any records of runs that result must survive a snapshot. The input is also decoded as an entry that raises the feature level. */
 #include "lq_check.h"
 #include "lq_entry.h"
 #include "lq_feature_level.h"
 #include "lq_holder_name.h"
 #include "lq_key.h"
-#include "lq_table.h"
+#include "lq_snapshot.h"
+#include "lq_table_runs.h"
 
 #include <string.h>
 
@@ -39,8 +40,11 @@ static void check_command(const struct lq_command *command)
              (lq_claim_is_valid(&again.claim) && commands.level >= LQ_LEVEL_POOLS));
     LQ_CHECK(again.value_len == command->value_len && again.value_len <= LQ_VALUE_MAX);
     LQ_CHECK(again.value_len == 0 ||
-             ((again.type == LQ_COMMAND_ACQUIRE || lq_command_is_reservation(again.type)) &&
+             ((again.type == LQ_COMMAND_ACQUIRE || again.type == LQ_COMMAND_RUN ||
+               lq_command_is_reservation(again.type)) &&
               commands.level >= 3 && memcmp(again.value, command->value, again.value_len) == 0));
+    LQ_CHECK(again.type != LQ_COMMAND_RUN ||
+             (commands.level == LQ_LEVEL_RUNS && again.value_len == LQ_RUN_STEP_BYTES));
     LQ_CHECK(lq_commands_next(&commands, &again) == LQ_COMMANDS_END);
     lq_buffer_done(&out);
 }
@@ -56,6 +60,19 @@ static void apply(struct lq_table *table, struct lq_command command, struct lq_o
     command.seq = lq_command_is_from_origin(command.type) ? origin.last_seq + 1 : 0;
     outcomes->count = 0;
     lq_table_apply(table, &command, &stamp, outcomes);
+}
+
+static void check_runs(struct lq_table *table)
+{
+    struct lq_buffer bytes = {0};
+    struct lq_snapshot *snapshot = lq_snapshot_begin(table, &bytes);
+    struct lq_table *restored;
+    LQ_CHECK(lq_snapshot_step(snapshot, UINT64_MAX, &bytes));
+    lq_snapshot_end(snapshot);
+    restored = lq_snapshot_restore(bytes.bytes, bytes.len, (const uint8_t[16]){1});
+    LQ_CHECK(restored != NULL && lq_table_count_runs(restored) == lq_table_count_runs(table));
+    lq_table_free(restored);
+    lq_buffer_done(&bytes);
 }
 
 static void try_level(const uint8_t *bytes, size_t len)
@@ -79,7 +96,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     if (!lq_entry_open(&commands, bytes, len)) {
         return 0;
     }
-    table = lq_table_new_standalone((const uint8_t[16]){0}, 1);
+    table = lq_table_new((const uint8_t[16]){0}, 1);
+    lq_table_raise_level(table, &(struct lq_level_entry){.level = LQ_LEVEL_MAX, .instance = 1});
     lq_outcomes_init(&outcomes);
     apply(table, (struct lq_command){.type = LQ_COMMAND_ORIGIN_OPEN}, &outcomes);
     while (lq_commands_next(&commands, &command) == LQ_COMMANDS_ONE) {
@@ -91,6 +109,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
             (void)lq_quota_of(&commands.stamp.limits.lock_quota, command.name,
                               lq_name_known_len(command.name, command.name_len));
         }
+    }
+    if (lq_table_count_runs(table) > 0) {
+        check_runs(table);
     }
     lq_outcomes_done(&outcomes);
     lq_table_free(table);

@@ -9,6 +9,7 @@
 #include "lq_frame.h"
 #include "lq_limits.h"
 #include "lq_pool_digest.h"
+#include "lq_run_step.h"
 #include "session_checker.h"
 
 #include <stdio.h>
@@ -34,6 +35,7 @@ enum event {
     EVENT_SHARED, /* four bytes select a request for send_shared() */
     EVENT_WATCH,  /* two bytes select a WATCH or UNWATCH request */
     EVENT_POOL,   /* three bytes select a POOL or DETAILS request */
+    EVENT_RUN,    /* four bytes select a RUN request */
     N_EVENTS,
 };
 
@@ -172,6 +174,39 @@ static void send_pool(struct input *input, struct lq_rig_client *client)
     lq_rig_send(client, bytes, lq_request_encode(&frame, bytes, sizeof bytes));
 }
 
+/* The launch is in one of four windows, the last of which is beyond the horizon. Some steps are out of
+ * range, or cut short. */
+static void send_run(struct input *input, struct lq_rig_client *client)
+{
+    static const uint64_t ahead_ms[] = {0, 1000, LQ_RUN_SKEW_MS, LQ_RUN_SKEW_MS + 1000};
+    uint8_t bytes[LQ_SHORT_FRAME_MAX], value[LQ_RUN_STEP_BYTES];
+    uint8_t kind = take(input), terms = take(input), number = take(input), damage = take(input);
+    const char *key = kind >= 128 ? "key of another length" : "k";
+    struct lq_run_step step = {.kind = LQ_STEP_BEGIN + kind % 4};
+    struct lq_frame frame = {.op = LQ_OP_RUN,
+                             .owner = number,
+                             .token = number,
+                             .value = value,
+                             .value_len = sizeof value,
+                             .key = (const uint8_t *)key,
+                             .key_len = (uint16_t)strlen(key)};
+    if (step.kind != LQ_STEP_FORGET) {
+        step.from_ms = step.launched_ms = LQ_RIG_WALL_MS + ahead_ms[terms % 4];
+        step.to_ms = step.from_ms + 1000;
+        step.status = step.kind == LQ_STEP_FINISH ? terms / 4 % 2 : 0;
+    }
+    if (terms >= 128) {
+        frame.token = lq_rig_holder(client->rig, key, strlen(key));
+    }
+    lq_run_step_encode(&step, value);
+    if (damage >= 224) {
+        frame.value_len = (uint16_t)(damage % sizeof value);
+    } else if (damage >= 128) {
+        value[damage % sizeof value] ^= number;
+    }
+    lq_rig_send(client, bytes, lq_request_encode(&frame, bytes, sizeof bytes));
+}
+
 static void set_window(struct input *input, struct lq_rig_client *client)
 {
     uint8_t len = take(input);
@@ -200,6 +235,9 @@ static void play_event(struct play *play)
         break;
     case EVENT_POOL:
         send_pool(&play->input, *client);
+        break;
+    case EVENT_RUN:
+        send_run(&play->input, *client);
         break;
     case EVENT_WINDOW:
         set_window(&play->input, *client);
