@@ -62,9 +62,9 @@ static void start_attempt(const struct run *run, const struct lq_holder *holder)
 static enum lq_run_verdict begin(const struct run *run)
 {
     const struct lq_run_record *record = run->record;
-    uint64_t horizon_ms = run->command->wall_ms + LQ_RUN_SKEW_MS;
+    uint64_t horizon_ms = run->command->wall_ms + LQ_RUN_HORIZON_MS;
     struct lq_holder holder;
-    if (run->step.launched_ms > horizon_ms) {
+    if (run->step.launched_ms > run->command->wall_ms + LQ_RUN_SKEW_MS) {
         return LQ_VERDICT_CLOCKS_DIFFER;
     }
     if (run->is_recorded && record->run.status == 0) {

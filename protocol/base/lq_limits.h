@@ -46,9 +46,11 @@
 #define LQ_RUNS_MAX 4096
 
 /* A full table may replace a record whose run began this long ago, which spares monthly jobs. The launch
- * of a run may be LQ_RUN_SKEW_MS ahead of a node's clock. Both are part of the state machine. */
-#define LQ_RUN_KEPT_MS (40 * UINT64_C(86400000))
-#define LQ_RUN_SKEW_MS 300000
+ * of a run may be LQ_RUN_SKEW_MS ahead of a node's clock. A record may be twice as far ahead of another
+ * node's, whose clock is as much behind. All three are part of the state machine. */
+#define LQ_RUN_KEPT_MS    (40 * UINT64_C(86400000))
+#define LQ_RUN_SKEW_MS    300000
+#define LQ_RUN_HORIZON_MS 600000
 
 /* The highest Unix time in a RUN frame, so that JSON can represent each exactly. */
 #define LQ_RUN_TIME_MAX_MS (UINT64_C(1) << 53)

@@ -174,7 +174,7 @@ static void send_pool(struct input *input, struct lq_rig_client *client)
     lq_rig_send(client, bytes, lq_request_encode(&frame, bytes, sizeof bytes));
 }
 
-/* The launch is in one of four windows, the last of which is beyond the horizon. Some steps are out of
+/* The launch is in one of four windows, the last of which is too far ahead. Some steps are out of
  * range, or cut short. */
 static void send_run(struct input *input, struct lq_rig_client *client)
 {

@@ -85,10 +85,10 @@ static bool is_right_for_begin(const struct sim_job_checks *checks,
                                const struct sim_job_request *request)
 {
     const struct lq_run_summary *run = &request->answer.run;
-    uint64_t horizon_ms = request->answer.wall_ms + SIM_RUN_SKEW_MS;
+    uint64_t horizon_ms = request->answer.wall_ms + SIM_RUN_HORIZON_MS;
     uint8_t verdict = request->answer.verdict;
     bool is_this_run = lq_run_is_in_window(run, &request->step);
-    if (request->step.launched_ms > horizon_ms) {
+    if (request->step.launched_ms > request->answer.wall_ms + SIM_RUN_SKEW_MS) {
         return verdict == LQ_VERDICT_CLOCKS_DIFFER;
     }
     if (is_this_run && run->status == 0) {

@@ -56,7 +56,7 @@ static bool may_go_back(const struct sim_job_checks *checks, const struct sim_jo
         if (sim_job_is_begin(ahead) && sim_job_may_change(ahead, begin->key) &&
             ahead->token >= from_token && ahead->token <= begin->token &&
             ahead->step.launched_ms >= begin->step.to_ms &&
-            ahead->step.launched_ms > begin->wall_ms + SIM_RUN_SKEW_MS) {
+            ahead->step.launched_ms > begin->wall_ms + SIM_RUN_HORIZON_MS) {
             return true;
         }
     }

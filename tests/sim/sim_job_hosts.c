@@ -102,9 +102,9 @@ static int64_t draw_clock_error_ms(struct sim_job_host *host)
 {
     struct sim *sim = host->run->sim;
     if (host->run->has_wrong_clocks && sim_percent(sim, 35)) {
-        int64_t near_horizon_ms = (int64_t)(SIM_RUN_SKEW_MS + sim_between(sim, 0, 20));
+        int64_t near_limit_ms = (int64_t)(SIM_RUN_SKEW_MS + sim_between(sim, 0, 20));
         const int64_t errors_ms[] = {SIM_JOB_HOUR_MS, SIM_JOB_HOUR_MS, -SIM_JOB_HOUR_MS,
-                                     host->key == 1 ? near_horizon_ms : 0};
+                                     host->key == 1 ? near_limit_ms : 0};
         return errors_ms[sim_between(sim, 0, 3)];
     }
     return sim_percent(sim, 8)

@@ -100,8 +100,9 @@ struct sim_model_reservation {
     uint64_t since_ms, wall_ms;
 };
 
-#define SIM_RUN_SKEW_MS (UINT64_C(5) * 60 * 1000)
-#define SIM_RUN_KEPT_MS (UINT64_C(40) * 24 * 3600 * 1000)
+#define SIM_RUN_SKEW_MS    (UINT64_C(5) * 60 * 1000)
+#define SIM_RUN_HORIZON_MS (2 * SIM_RUN_SKEW_MS)
+#define SIM_RUN_KEPT_MS    (UINT64_C(40) * 24 * 3600 * 1000)
 
 /* The record of a key's latest run. All fields are 0 if there is none. */
 struct sim_model_run {

@@ -69,9 +69,9 @@ static enum lq_run_verdict begin(struct sim_model *model, struct sim_model_lock 
 {
     const struct sim_model_holder *holder = exclusive_holder(model, lock, command->token);
     struct sim_model_run *run = &lock->run;
-    uint64_t horizon_ms = command->wall_ms + SIM_RUN_SKEW_MS;
+    uint64_t horizon_ms = command->wall_ms + SIM_RUN_HORIZON_MS;
     bool is_beyond = run->exists && run->launched_ms > horizon_ms;
-    if (step->launched_ms > horizon_ms) { /* 1 */
+    if (step->launched_ms > command->wall_ms + SIM_RUN_SKEW_MS) { /* 1 */
         return LQ_VERDICT_CLOCKS_DIFFER;
     }
     if (is_this_run(run, step) && run->has_status && run->status == 0) { /* 2 */

@@ -58,7 +58,7 @@ static uint64_t draw_wall_ms(struct table_gen *gen, const struct lq_run_step *st
         return next_to(gen, step->launched_ms - SIM_RUN_SKEW_MS);
     }
     if (what < 20 && run->exists) {
-        return next_to(gen, run->launched_ms - SIM_RUN_SKEW_MS);
+        return next_to(gen, run->launched_ms - SIM_RUN_HORIZON_MS);
     }
     return gen->wall_ms + (what < 30 ? HOUR_MS : 0);
 }

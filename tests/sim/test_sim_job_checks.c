@@ -8,7 +8,7 @@
 #include <string.h>
 
 #define NOW_MS   UINT64_C(1000000)
-#define AHEAD_MS (NOW_MS + SIM_RUN_SKEW_MS + 1000)
+#define AHEAD_MS (NOW_MS + SIM_RUN_HORIZON_MS + 1000)
 
 /* ---- Stub world. */
 

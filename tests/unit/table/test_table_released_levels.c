@@ -103,18 +103,18 @@ static const struct known level_5[CHECKPOINTS] = {
 
 /* The results of release 0.12.0. */
 static const struct known level_6[CHECKPOINTS] = {
-    {UINT64_C(0xb27f9472d76aae9d), UINT64_C(0x7cfbb04764383433), UINT64_C(0x639acd7e0d1fc61e),
-     5766},
-    {UINT64_C(0xd3605caf01b1fc5f), UINT64_C(0x5913ff9d2567867c), UINT64_C(0x9bb30b1bd6c27201),
-     6749},
-    {UINT64_C(0xf08c3d7ee1506bbc), UINT64_C(0xca2f0ea57bf7c51f), UINT64_C(0x0bd203845586a0a1),
-     6043},
-    {UINT64_C(0xc7938de13469385e), UINT64_C(0xb2f0fa9e41d0939a), UINT64_C(0x026eaf21266086e0),
-     5266},
-    {UINT64_C(0xc3646d02470b25ac), UINT64_C(0xf4909fba1a4805fe), UINT64_C(0x3e013f5b5bf1158b),
-     7253},
-    {UINT64_C(0xa3621e037619acf5), UINT64_C(0x1cf272634af1d754), UINT64_C(0x3a8fd82356130d24),
-     6215},
+    {UINT64_C(0x801f1c7b7ff7d232), UINT64_C(0xce5a0b1b1d8fd764), UINT64_C(0xda057f2e21bbba7f),
+     6134},
+    {UINT64_C(0x28bfae97d0bdff8d), UINT64_C(0x3ba8b6bc3206f66c), UINT64_C(0xfcad3432549534b0),
+     7024},
+    {UINT64_C(0x289760970da609aa), UINT64_C(0x1366b86ebc2efaa2), UINT64_C(0xc8f3d3ac71d553bc),
+     6719},
+    {UINT64_C(0x7b9face0dde8ca95), UINT64_C(0xea92db4e38cfed53), UINT64_C(0x828cb338a8104e76),
+     5837},
+    {UINT64_C(0x10a68a772e8b8c2e), UINT64_C(0xb1999a8b4670aa9a), UINT64_C(0x94db7c05439387f2),
+     7407},
+    {UINT64_C(0x6e611f7340adf2b0), UINT64_C(0x2666ed047c1fc20a), UINT64_C(0x41e496f77cfd624a),
+     5332},
 };
 
 /* Generator of the command sequence, which must depend on nothing outside this file. */

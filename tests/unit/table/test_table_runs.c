@@ -1,5 +1,5 @@
 /* Tests the rules for runs (feature level 6) in the lock table. The node's clock reads 1,000,000 ms, so
- * the horizon is at 1,300,000 ms. */
+ * a launch may be at 1,300,000 ms, and the horizon is at 1,600,000 ms. */
 #include "lq_table_runs.h"
 #include "support/table_fixture.h"
 
@@ -165,6 +165,8 @@ LQ_LOOP_TEST(the_next_window_starts_a_new_run, 0, 2 * sizeof earlier / sizeof *e
 LQ_TEST(a_record_from_beyond_the_horizon_is_replaced_with_its_success)
 {
     SAYS("A 1 0 30 7 k; N 1 1 begin 1300000 k; N 1 1 finish 1300000 0 k", "ok");
+    rig.wall_ms -= 300000;
+    SAYS("N 1 1 begin 5500 k", "later run");
     rig.wall_ms--;
     SAYS("N 1 0 begin 5500 k", "not holder");
     SAYS("N 1 1 begin 5500 k", "ok");
