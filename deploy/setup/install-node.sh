@@ -186,7 +186,11 @@ check_durable() {
 # may name another cluster, because a restored node needs valid certificates to report its new ID.
 check_data() {
     local cluster is_same_setup='' advice="If that data is no longer needed, stop loquetd and move the files out of $data"
-    if is_from_same_setup; then is_same_setup=yes; fi
+    if is_from_same_setup; then
+        is_same_setup=yes
+    elif [ -e "$installed/manifest" ]; then
+        advice="This node was installed from another setup directory: use that one, or see docs/certificates.md if it is lost. $advice"
+    fi
     has_data=''
     [ -e "$data/identity" ] || return 0
     has_data=yes cluster=$(field "$new" cluster)
@@ -316,7 +320,7 @@ listed_voter() {
 }
 
 print_next_step() {
-    local next
+    local next if_lost="if most nodes are lost for good, follow docs/disaster-recovery.md instead"
     next=$(field "$new" next)
     if [[ -z $voter && -n $next && (-n $has_data || $next != *' update '*) ]]; then
         log "next, on the operator's machine: $next"
@@ -324,8 +328,10 @@ print_next_step() {
         log "the only node has no data. If it has lost its disk, run here: loquet-reset-node --restore BACKUP"
     elif [[ -z $has_data && -n $voter$(field "$new" cluster) ]]; then
         log "this node has no data. If it has lost its disk, run on the operator's machine: loquet member replace ${voter:-$node}"
+        [ -n "$voter" ] || log "$if_lost"
     elif [ -z "$has_data" ]; then
         log "next, once all nodes are installed, on the operator's machine: loquet cluster init"
+        [ -z "$next" ] || log "$if_lost"
     fi
 }
 

@@ -159,9 +159,14 @@ node_on() {
     done
 }
 
+# A cluster may exist although no run has seen it, so no message may advise deleting DIR, which has the CA's only key.
 require_leader() {
-    has_leader || die 1 "--$1 needs a running cluster, but no leader responded: see loquet status." \
-        "If the cluster has not been created yet, use --move, or delete $dir and start again"
+    local advice="If most nodes are lost for good, follow docs/disaster-recovery.md"
+    if has_leader; then return 0; fi
+    if ! has_seen_cluster; then
+        advice+=". If the cluster has not been created yet, correct a host with --move, or set up other hosts in another --dir"
+    fi
+    die 1 "--$1 needs a running cluster, but no leader responded: see loquet status. $advice"
 }
 
 # new_node HOST PENDING

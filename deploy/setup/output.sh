@@ -157,6 +157,23 @@ print_environment() {
     [ -n "$is_default" ] || printf '    export LOQUET_CONFIG=%q\n' "$pki/operator/loquet.conf"
 }
 
+# Says who needs new files because of this run.
+print_handouts() {
+    local name recipients=()
+    for name in "${renewed[@]}"; do
+        if [ "$name" = prometheus ] || ! is_reserved "$name"; then recipients+=("$name"); fi
+    done
+    if [ ${#recipients[@]} -gt 0 ]; then
+        echo "hand out the renewed files before the old certificates expire, to: ${recipients[*]}"
+    fi
+    if is_requested --drop-old-ca; then
+        echo "hand out the new ca.pem to all clients and Prometheus, which trust the old CA until then"
+    fi
+    if [ ${#changes[@]} -gt 0 ]; then
+        echo "hand out the new addresses to all clients and Prometheus; a running client keeps its old ones until you restart it"
+    fi
+}
+
 print_next_steps() {
     local host id name steps
     set -- "${requests[@]}"
@@ -173,6 +190,7 @@ print_next_steps() {
         [ -e "$pki/$name/token" ] || { echo "$name keeps its bearer token; for a new one, add --revoke-token $name" && continue; }
         echo "the bearer token of $name is in $pki/$name/token, for https://$(address_of "${hosts[*]:0:1}" $((settings[port] + 3))) and any other node"
     done
+    print_handouts
     if [ -z "$ssh_user" ]; then
         printf '\nInstall each bundle on its node:\n'
         for host in "${hosts[@]}"; do
@@ -181,13 +199,16 @@ print_next_steps() {
     fi
     # One join adds all new nodes. It comes last, because it would also add those that are to replace a member.
     steps=$(for id in "${!hosts[@]}"; do next_step_of "$id"; done | sort -s -r -k2,2 | uniq)
+    if [ -n "$steps" ] && ! has_leader; then
+        printf '\nNo leader responded. If most nodes are lost for good, skip the commands below, and follow docs/disaster-recovery.md.\n'
+    fi
     if ! has_seen_cluster; then
         printf '\nThen create the cluster, unless it already exists:\n'
         print_environment
         echo "    loquet cluster init"
         [ -z "$steps" ] || printf '\nIf it exists, change its members instead:\n'
     elif [ -n "$steps" ]; then
-        printf '\nThen change the members, and give the new address to your clients and Prometheus:\n'
+        printf '\nThen change the members:\n'
         print_environment
     fi
     [ -z "$steps" ] || echo "    ${steps//$'\n'/$'\n'    }"

@@ -283,6 +283,38 @@ class Copies(RunningCase):
         self.assertIn("the revocation is incomplete", self.shell.type(f"{self.REPLACE} --dir restored", 1))
 
 
+class Advice(RunningCase):
+    RECOVERY = "docs/disaster-recovery.md"
+
+    @isolated
+    def test_an_outage_leads_to_the_recovery_and_never_to_deleting_the_directory(self):
+        self.create("--client billing")
+        self.shell.type("cp -r loquet-cluster unaware")  # No run in this copy has seen the cluster.
+        self.assertNotIn(self.RECOVERY, self.shell.type("loquet-setup --offboard billing && loquet status && cp -r loquet-cluster spare"))
+        self.assertNotIn(self.RECOVERY, self.shell.type("loquet-setup --dir spare --move 10.0.0.3=10.0.0.13"))
+        for host in HOSTS[1:]:
+            self.stop(host)
+        self.shell.until(f"(loquet status || true) | grep {self.RECOVERY}")
+        for folder, more in (("unaware", ()), ("loquet-cluster", ("--reinstate billing",))):
+            for words in ("--replace 10.0.0.2=10.0.0.4", "--add 10.0.0.4", "--remove 10.0.0.2 --remove 10.0.0.3", *more):
+                said = self.shell.type(f"loquet-setup --dir {folder} {words}", 1)
+                self.assertIn(self.RECOVERY, said)
+                self.assertNotRegex(said, "delete|start again")
+                self.assertEqual("has not been created" in said, folder == "unaware")
+            said = self.shell.type(f"loquet-setup --dir {folder} --move 10.0.0.2=10.0.0.4")
+            self.assertRegex(said, rf"(?s)skip the commands below.*{self.RECOVERY}.*loquet member update")
+            self.assertIn(self.RECOVERY, self.shell.type(f"loquet-install-node --prefix new-{folder} {folder}/bundles/10.0.0.4.tar"))
+        self.assertIn("another setup directory", self.shell.type(f"mv loquet-cluster lost && {SETUP} && {INSTALL}", 1))
+
+    @isolated
+    def test_a_run_says_who_needs_new_files(self):
+        self.prepare()
+        self.assertNotIn("hand out", self.shell.type(SETUP + " --client billing && loquet-setup --new-ca"))
+        self.assertRegex(self.shell.type("loquet-setup --renew"), "hand out .* to: billing prometheus\n")
+        self.assertIn("hand out the new ca.pem", self.shell.type("loquet-setup --drop-old-ca"))
+        self.assertRegex(self.shell.type("loquet-setup --move 10.0.0.3=10.0.0.13"), "hand out the new addresses .* restart")
+
+
 class Files(test_setup.SetupCase):
     def setting(self, name):
         return self.shell.type(f"sed -n 's/^{name} = //p' hosts/{HOSTS[0]}/etc/loquet/loquetd.conf").strip('";\n')
