@@ -135,8 +135,9 @@ static void print_configuration(const struct job *job, const char *cluster_id)
         (void)fflush(stdout);
         return;
     }
-    (void)printf("Start node %" PRIu32 " with an empty data directory, without bootstrap, and with "
-                 "this in its\nconfiguration:\n\n"
+    (void)printf("Unless it is already running, start node %" PRIu32
+                 " with an empty data directory, without bootstrap,\n"
+                 "and with this in its configuration:\n\n"
                  "    node_id = %" PRIu32 ";\n"
                  "    cluster_id = \"%s\";\n"
                  "    peer = \"%s\";\n\n",
