@@ -31,13 +31,37 @@ static struct lq_format expiry_text(json_int_t days)
     return formatted;
 }
 
-void lq_security_report_add_expiry(const struct lq_health *health, const char *what,
-                                   const char *who, json_int_t days)
+/* A certificate that can expire. */
+struct kind {
+    const char *field; /* in the "expiring" object of a status */
+    const char *what, *advice;
+};
+
+#define RENEW "renew it, for example with " LQ_RENEW_COMMAND
+
+enum { OWN, CA, PEER, ADMIN_CLIENT, N_KINDS };
+
+static const struct kind kinds[N_KINDS] = {
+    [OWN] = {"cert", "the certificate of", RENEW},
+    [CA] = {"ca", "a CA of", "see \"Rotate the CA\" in docs/certificates.md"},
+    [PEER] = {"peer", "a peer's certificate, named in the log of", RENEW},
+    [ADMIN_CLIENT] = {"admin", "an admin client's certificate, named in the log of", RENEW},
+};
+
+static void add_expiry(const struct lq_health *health, const struct kind *kind, const char *who,
+                       json_int_t days)
 {
-    if (days <= SOON_DAYS) {
-        lq_health_add(days < 0 ? health->problems : health->notes, "%s%s %s %s",
-                      days < 0 ? "" : "warning: ", what, who, expiry_text(days).text);
+    if (days < 0) {
+        lq_health_add(health->problems, "%s %s has expired", kind->what, who);
+    } else if (days <= SOON_DAYS) {
+        lq_health_add(health->notes, "warning: %s %s %s: %s", kind->what, who,
+                      expiry_text(days).text, kind->advice);
     }
+}
+
+void lq_security_report_add_client(const struct lq_health *health, json_int_t days)
+{
+    add_expiry(health, &kinds[OWN], "this client", days);
 }
 
 static const json_t *security_of(const struct lq_health_node *node)
@@ -58,18 +82,11 @@ static json_int_t days_of(const json_t *security, const char *name, json_int_t m
 /* Reports the server's own judgment of what expires soon, which depends on each lifetime. */
 static void add_expiring(const struct lq_health *health, const json_t *expiring, const char *who)
 {
-    static const char *const kinds[][2] = {
-        {"cert", "the certificate of"},
-        {"ca", "a CA of"},
-        {"peer", "a peer's certificate, named in the log of"},
-        {"admin", "an admin client's certificate, named in the log of"},
-    };
-    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
-        const json_t *left = json_object_get(expiring, kinds[i][0]);
+    for (size_t i = 0; i < N_KINDS; i++) {
+        const json_t *left = json_object_get(expiring, kinds[i].field);
         json_int_t left_s = json_integer_value(left);
         if (json_is_integer(left)) {
-            lq_security_report_add_expiry(health, kinds[i][1], who,
-                                          left_s < 0 ? -1 : left_s / DAY_S);
+            add_expiry(health, &kinds[i], who, left_s < 0 ? -1 : left_s / DAY_S);
         }
     }
 }
@@ -83,7 +100,8 @@ static void add_expiring_clients(const struct lq_health *health, const json_t *c
         json_int_t left_s = json_integer_value(json_object_get(client, "left_s"));
         const char *advice = left_s < 0 ? "this node has not seen a new one"
                              : lq_json_is_true(client, "presented")
-                                 ? "it still connects with it, so give it a new one"
+                                 ? "it still connects with it, so give it a new one, for example "
+                                   "from " LQ_RENEW_COMMAND
                                  : "an open connection uses it, so check that it has a new one";
         lq_health_add_once(
             health->notes,
@@ -131,9 +149,8 @@ static void check_node(const struct lq_health *health, const json_t *security, c
         add_expiring(health, json_object_get(security, "expiring"), who);
         add_expiring_clients(health, json_object_get(security, "expiring_clients"));
     } else { /* release 0.2.0 reports only the days */
-        lq_security_report_add_expiry(health, "the certificate of", who,
-                                      days_of(security, "certificate_days", NO_END));
-        lq_security_report_add_expiry(health, "a CA of", who, days_of(security, "ca_days", NO_END));
+        add_expiry(health, &kinds[OWN], who, days_of(security, "certificate_days", NO_END));
+        add_expiry(health, &kinds[CA], who, days_of(security, "ca_days", NO_END));
     }
     if (error != NULL) {
         lq_health_add(health->problems,

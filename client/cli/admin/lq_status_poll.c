@@ -31,6 +31,8 @@ void lq_status_poll_run(struct lq_status_poll *statuses, const struct lq_endpoin
         } else {
             explain(call);
             statuses->is_denied = statuses->is_denied || call->is_denied;
+            statuses->has_expired =
+                statuses->has_expired || lq_cli_tls_has_expired(&call->handshake);
         }
     }
     statuses->health = lq_health_of(statuses->nodes, statuses->n);
@@ -43,7 +45,7 @@ void lq_status_poll_run(struct lq_status_poll *statuses, const struct lq_endpoin
         }
     }
     if (lq_cli_tls_days_left(&days)) {
-        lq_security_report_add_expiry(&statuses->health, "the certificate of", "this client", days);
+        lq_security_report_add_client(&statuses->health, days);
     }
 }
 

@@ -14,6 +14,7 @@ struct lq_status_poll {
     const struct lq_health_node *leader; /* NULL if the leader did not respond */
     struct lq_reply_members members;     /* as `leader` lists them */
     bool is_denied;                      /* at least one node denied access */
+    bool has_expired;                    /* an expired certificate failed at least one handshake */
 };
 
 /* Queries all nodes and evaluates their health. Free the result with lq_status_poll_done. */

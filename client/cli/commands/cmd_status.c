@@ -3,6 +3,7 @@
 #include "lq_columns.h"
 #include "lq_limit_report.h"
 #include "lq_output.h"
+#include "lq_security_report.h"
 #include "lq_status_poll.h"
 
 #include <inttypes.h>
@@ -129,7 +130,10 @@ static enum lq_exit print_text(const struct lq_status_poll *view)
     } else {
         lq_out_line("no leader is known; %zu of %zu answered", health->n_answered, view->n);
     }
-    if (code_of(view) == LQ_EXIT_DENIED) {
+    if (view->has_expired) {
+        lq_out_line("if the clocks are right, renew the expired certificates, for example "
+                    "with " LQ_RENEW_COMMAND "; see docs/certificates.md");
+    } else if (code_of(view) == LQ_EXIT_DENIED) {
         lq_out_line("set the trusted CAs with --ca, and the client certificate with --cert and "
                     "--key; see loquet status --help");
     } else if (health->n_answered == 0) {

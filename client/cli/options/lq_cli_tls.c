@@ -185,6 +185,12 @@ bool lq_cli_tls_apply(SSL_CTX *context, struct lq_handshake *handshake)
 
 /* ---- Error messages. */
 
+bool lq_cli_tls_has_expired(const struct lq_handshake *handshake)
+{
+    return (handshake->why == LQ_WHY_UNTRUSTED && handshake->code == X509_V_ERR_CERT_HAS_EXPIRED) ||
+           (handshake->why == LQ_WHY_TLS_ALERT && handshake->code == SSL_AD_CERTIFICATE_EXPIRED);
+}
+
 void lq_cli_tls_explain(const struct lq_handshake *handshake, char *ret_text, size_t cap)
 {
     struct lq_operation_outcome outcome = {

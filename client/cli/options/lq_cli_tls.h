@@ -42,6 +42,9 @@ struct lq_handshake {
 /* Configures a new SSL context for a single connection. `handshake` must outlive the connection. */
 bool lq_cli_tls_apply(SSL_CTX *context, struct lq_handshake *handshake);
 
+/* Returns whether the handshake failed because either side's certificate, or its CA's, has expired. */
+bool lq_cli_tls_has_expired(const struct lq_handshake *handshake);
+
 /* Formats `handshake->why` as an error message. */
 void lq_cli_tls_explain(const struct lq_handshake *handshake, char *ret_text, size_t cap);
 

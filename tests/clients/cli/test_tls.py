@@ -15,6 +15,7 @@ from tests.support.lqadmin import Single
 from tests.support.lqports import free_endpoint
 
 RIGHTS = "admin boss *\nlock worker jobs/*\nsee viewer *\n"
+RENEW = "renew it, for example with loquet-setup --renew --ssh root"
 
 # One command for each way in which the CLI contacts a server: the lock protocol, HTTP through libcurl, and the ping
 # that identifies the server.
@@ -159,6 +160,20 @@ class Certificates(TlsCase):
             self.pretend(files)
             self.assertDenied(self.boss.flags(), "is not accepted: .*" + said)
 
+    def test_status_ends_with_the_cure(self):
+        def last_line(files):
+            status, out, _ = self.loquet("status", *files.flags())
+            self.assertEqual(status, 79, out)
+            return out.splitlines()[-1]
+
+        expired, _, foreign, *_ = lqpki.WRONG
+        self.protect()
+        self.assertIn("loquet-setup --renew", last_line(self.ca.wrong(expired, "boss")))
+        self.assertIn("--cert", last_line(self.ca.wrong(foreign, "boss")))
+        for kind, cure in ((expired, "loquet-setup --renew"), (foreign, "--ca")):
+            self.pretend(self.ca.wrong(kind, names=lqpki.HOSTS, usage=lqpki.NODE))
+            self.assertIn(cure, last_line(self.boss))
+
     def test_system_trust_store_is_used_only_without_a_ca(self):
         self.protect()
         own = lqpki.Authority(self.folder, "between", parent=self.ca).client("boss").flags()[:4]
@@ -205,7 +220,8 @@ class Status(TlsCase):
         out = self.output("status")
         for said in ("security: TLS, client certificates (mTLS), ACL; the first certificate expires in 9 days; "
                      "the CA expires in 3649 days\n",
-                     "also accepts plaintext connections and has 1 open", "warning: the certificate of this client expires within a day"):
+                     "also accepts plaintext connections and has 1 open",
+                     "warning: the certificate of this client expires within a day: " + RENEW):
             self.assertIn(said, out)
         self.rights.write_text("fly boss *\n")
         self.server.process.send_signal(signal.SIGHUP)
@@ -215,10 +231,12 @@ class Status(TlsCase):
     def test_nodes_that_differ(self):
         cluster = admins.Cluster(4).start(self)
         good = {"authenticates": True, "rights": True, "certificate_days": 15, "ca_days": None}
-        told = {1: good, 2: {**good, "rights": False, "ca_days": 14}, 3: {**good, "certificate_days": -1}, 4: None}
+        told = {1: {**good, "certificate_days": 14}, 2: {**good, "rights": False, "ca_days": 14},
+                3: {**good, "certificate_days": -1}, 4: None}
         cluster.status = lambda node: {**admins.Cluster.status(cluster, node), "security": told[node]}
         answer = self.ask("status", "--admin", cluster.admins, code=77)
         self.assertEqual(answer["problems"], ["the certificate of node 3 has expired"])
         self.assertIn("TLS on 3 of 4 nodes, client certificates (mTLS), no ACL", answer["notes"][0])
-        warnings = ("node 2 does not enforce an ACL, unlike other nodes", "a CA of node 2 expires in 14 days", "node 4 has no TLS")
+        warnings = ("the certificate of node 1 expires in 14 days: " + RENEW, "node 2 does not enforce an ACL, unlike other nodes",
+                    'a CA of node 2 expires in 14 days: see "Rotate the CA" in docs/certificates.md', "node 4 has no TLS")
         self.assertEqual(answer["notes"][1:], ["warning: " + text for text in warnings])
