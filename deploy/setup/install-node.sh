@@ -150,10 +150,15 @@ changes_hosts_or_quotas() {
     [[ $(grep -hE "$shared" "$new"/loquet{d,}.conf) != "$(block_of "$etc"/loquet{d,}.conf | grep -E "$shared")" ]]
 }
 
+# dns_names_in FOLDER: prints the DNS names in the node's certificate.
+dns_names_in() {
+    openssl x509 -noout -ext subjectAltName -in "$1/tls/cert.pem" 2>/dev/null | grep -oE 'DNS:[^,]+' | cut -c5- | sort || true
+}
+
 # Refuses an outdated bundle, and one from a copy of the operator's directory that has missed the installed revision.
 # loquet-setup 0.3.0 lists no revisions, so its bundle may only renew certificates, and inherits the installed list.
 check_history() {
-    local file revisions overwrites differing=''
+    local file revisions overwrites lacking differing=''
     if ! is_from_same_setup; then return 0; fi
     if ! is_recent_enough; then
         refuse "the bundle is older than the installed one, and could undo revocations. Use the latest from loquet-setup"
@@ -165,6 +170,8 @@ check_history() {
     done
     differing=${differing:+These files in $installed/tls differ:$differing. }
     if tracks_revisions; then
+        lacking=$(comm -23 <(dns_names_in "$installed") <(dns_names_in "$new") | paste -sd,)
+        differing+=${lacking:+Only the installed certificate has the DNS names $lacking. }
         refuse "another copy of the setup directory has installed changes that this bundle lacks, so it could undo revocations." \
             "${differing}Use that copy, or repeat its changes and add loquet-setup --overwrite"
     elif [ -n "$differing" ] || changes_hosts_or_quotas; then

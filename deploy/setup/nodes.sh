@@ -212,6 +212,7 @@ change_host() {
     [[ $2 == ?*=?* ]] || die 64 "--$1 takes OLD=NEW, the node's current host and its new one, not '$2'"
     old=$(canonical_host "${2%%=*}")
     new=$(canonical_host "${2#*=}")
+    check_not_a_dns_name "$new"
     id=$(node_on "$old") other=$(node_on "$new")
     if [ -z "$id" ]; then
         [ -n "$other" ] || die 64 "no node is on $old: the hosts are ${hosts[*]}"
@@ -228,6 +229,7 @@ change_host() {
 
 add_host() {
     [ -z "$(node_on "$1")" ] || return 0
+    check_not_a_dns_name "$1"
     require_leader add
     new_node "$1" add
 }
@@ -266,9 +268,14 @@ change_nodes() {
     [ -z "$obstacle" ] || die 1 "$obstacle"
 }
 
-# Prints the hosts for a node's certificate. During a move, the other nodes still expect the former one.
-certified_hosts() {
+# Prints the hosts of one node. During a move, the other nodes still expect the former one.
+own_hosts() {
     if [[ ${pending[$1]:-} == move* ]]; then echo "${hosts[$1]},${pending[$1]##* }"; else echo "${hosts[$1]}"; fi
+}
+
+# Prints the hosts for a node's certificate.
+certified_hosts() {
+    echo "$(own_hosts "$1")${settings[dns_names]:+,${settings[dns_names]}}"
 }
 
 # Prints the command that finishes a node's pending change, if it has one.

@@ -20,14 +20,14 @@ addresses() {
     echo "${list#,}"
 }
 
-# client_configuration FOLDER: FOLDER has the certificate. It is empty or ends with a slash.
+# client_configuration FOLDER ENDPOINTS: FOLDER has the certificate. It is empty or ends with a slash.
 client_configuration() {
-    printf '%s = "%s";\n' endpoints "$endpoints" admin "$admins" cert "$1cert.pem" key "$1key.pem" ca "$1ca.pem"
+    printf '%s = "%s";\n' endpoints "$2" admin "$admins" cert "$1cert.pem" key "$1key.pem" ca "$1ca.pem"
 }
 
 # print_library_variables NAME: prints the environment in which a library connects as that client.
 print_library_variables() {
-    printf 'a library needs these variables, with the paths on its machine: LOQUET_ENDPOINTS=%s' "$(addresses 0)"
+    printf 'a library needs these variables, with the paths on its machine: LOQUET_ENDPOINTS=%s' "$(client_endpoints)"
     printf ' LOQUET_TLS_CA=%q LOQUET_TLS_CERT=%q LOQUET_TLS_KEY=%q\n' "$pki/$1"/{ca,cert,key}.pem
 }
 
@@ -49,7 +49,8 @@ record_revision() {
     touch "$dir/revisions"
     last=$(tail -n 1 "$dir/revisions")
     contents=$(cat - "$pki/"{ca.pem,rights,revoked.pem,.tokens,.revoked} \
-        <<<"${hosts[*]} ${settings[lock_quota]} ${settings[connection_quota]} ${settings[http]}" | short_digest)
+        <<<"${hosts[*]} ${settings[lock_quota]} ${settings[connection_quota]} ${settings[http]}${settings[dns_names]:+ ${settings[dns_names]}}" |
+        short_digest)
     [ "${last#* }" = "$contents" ] || echo "$(short_digest <<<"$last $contents") $contents" >>"$dir/revisions"
 }
 
@@ -66,7 +67,7 @@ write_bundle() (
         cp "$pki/.tokens" tls/tokens
     fi
     server_configuration "$1" >loquetd.conf
-    client_configuration /etc/loquet/bundle/maintenance/ >loquet.conf
+    client_configuration /etc/loquet/bundle/maintenance/ "$nodes" >loquet.conf
     printf '%s %s\n' format $format setup "${settings[setup]}" serial "${settings[serial]}" cluster "${settings[cluster]:-}" \
         node "$1" host "${hosts[$1]}" next "$(next_step_of "$1")" overwrites "${settings[overwrites]:-0}" \
         revisions "$(cut -d' ' -f1 "$dir/revisions" | paste -sd' ')" >manifest
@@ -98,8 +99,8 @@ END
 }
 
 write_files() {
-    local id name file endpoints admins initial_cluster=''
-    endpoints=$(addresses 0) admins=$(addresses 2)
+    local id name file nodes endpoints admins initial_cluster=''
+    nodes=$(addresses 0) endpoints=$(client_endpoints) admins=$(addresses 2)
     work=$(mktemp -d "$dir/.work.XXXXXX")
     trap 'rm -rf "$work"' EXIT
     mkdir -p "$dir/bundles"
@@ -114,7 +115,9 @@ write_files() {
         [[ " ${hosts[*]} " == *" $(basename "$file" .tar) "* ]] || rm "$file"
     done
     for name in $(client_names); do
-        client_configuration '' | put "$pki/$name/loquet.conf"
+        # The operator's file takes effect at once, and must also work while the DNS name or the load balancer does not.
+        if is_reserved "$name"; then client_configuration '' "$nodes"; else client_configuration '' "$endpoints"; fi |
+            put "$pki/$name/loquet.conf"
     done
     write_prometheus
     sync --file-system "$dir"
@@ -169,7 +172,9 @@ print_handouts() {
     if is_requested --drop-old-ca; then
         echo "hand out the new ca.pem to all clients and Prometheus, which trust the old CA until then"
     fi
-    if [ ${#changes[@]} -gt 0 ]; then
+    if [[ ${#changes[@]} -gt 0 && ${#dns_names[@]} -gt 0 ]]; then
+        echo "keep the DNS record or the load balancer of ${dns_names[0]} in step with the members, and hand out the new files"
+    elif [ ${#changes[@]} -gt 0 ]; then
         echo "hand out the new addresses to all clients and Prometheus; a running client keeps its old ones until you restart it"
     fi
 }

@@ -28,6 +28,8 @@
 #   --replace OLD=NEW        replace the node on host OLD with an empty node on host NEW, and revoke its certificates
 #   --add HOST               add a node to the running cluster; then run loquet cluster join
 #   --remove HOST            forget a node after loquet member remove, and revoke its certificates
+#   --dns-name LIST          up to four DNS names for all nodes or their TCP load balancer; clients get the first.
+#                            The list replaces the earlier one, and none removes all names
 #   --lock-quota LIST        holders plus waiters per client, such as 1000,batch=unlimited (default 100000).
 #                            A list without a default changes only the quotas that it names
 #   --connection-quota LIST  connections per client to each node (default 2000)
@@ -40,8 +42,11 @@
 #
 # DIR/bundles has the bundles. DIR/certificates has the CA, the ACL (rights), which you can edit, and a directory for
 # each client, with a loquet.conf. DIR/prometheus has the scrape configuration and the alert rules. The configuration of
-# the administrator "operator" becomes your default for loquet, unless you already have one. The lifetime, the quotas
-# and --http are remembered.
+# the administrator "operator" becomes your default for loquet, unless you already have one. The lifetime, the quotas,
+# --dns-name and --http are remembered.
+#
+# A name in --dns-name must not be revoked, a client's name or a node's host. A change renews only the nodes' certificates.
+# Create the DNS record and install all bundles before you hand out a loquet.conf. loquet-setup 0.11.0 and older drop the names.
 #
 # A node with its own http_tokens refuses bundles that have tokens. Pass a copy of that file to --import-tokens, remove http
 # and http_tokens from each node's own settings, and install the new bundles.
@@ -64,6 +69,8 @@ here=$(dirname "$(realpath "$0")")
 . "$here/access.sh"
 # shellcheck source=authority.sh
 . "$here/authority.sh"
+# shellcheck source=dns-names.sh
+. "$here/dns-names.sh"
 # shellcheck source=hosts.sh
 . "$here/hosts.sh"
 # shellcheck source=nodes.sh
@@ -163,6 +170,7 @@ take_option() {
         [[ $2 =~ ^[1-9][0-9]{3,4}$ && $2 -ge 1024 && $2 -le 65533 ]] || die 64 "--port takes a number from 1024 to 65533, not '$2'"
         given[port]=$2
         ;;
+    --dns-name) add_given_dns_names "$2" ;;
     --lifetime) given[lifetime]=${2//[[:space:]]/} ;;
     --lock-quota) given[lock_quota]=$(quota_of "$@") ;;
     --connection-quota) given[connection_quota]=$(quota_of "$@") ;;
@@ -234,7 +242,7 @@ parse_arguments() {
         --overwrite) overwrites=yes ;;
         --new-ca | --drop-old-ca) requests+=("$1") ;;
         --dir | --ssh | --port | --lifetime | --lock-quota | --connection-quota | --move | --replace | --add | --remove | \
-            --client | --viewer | --browser | --admin | --token | --import-tokens | --http | \
+            --client | --viewer | --browser | --admin | --token | --import-tokens | --http | --dns-name | \
             --revoke | --revoke-token | --offboard | --reinstate)
             [[ ${2:-} == *[![:space:]]* && $2 != --* ]] || die 64 "$1 needs a value: see --help"
             take_option "$1" "$2"
@@ -273,6 +281,7 @@ apply_settings() {
     fi
     certificates --check "${requests[@]}"
     check_access_changes
+    apply_dns_names
 }
 
 # ---- Certificates.
@@ -295,9 +304,9 @@ is_due() {
     ((2 * EPOCHSECONDS >= start + end))
 }
 
-# Succeeds if a node's certificate was issued for its current host, which comes first in the list.
+# Succeeds if a node's certificate was issued for its current host, which comes first in the list, and for the DNS names.
 is_certified() {
-    [[ $(<"$pki/.issued/node$1.for") == "node "@(DNS|IP):"${hosts[$1]}",* ]]
+    [[ $(<"$pki/.issued/node$1.for") == "node "@(DNS|IP):"${hosts[$1]}",* ]] && has_dns_names "$1"
 }
 
 is_node_due() {
@@ -445,6 +454,7 @@ clear_marks
 confirm_by_receipts
 check_records
 change_nodes
+check_dns_names
 check_reinstatements
 keep_marks_if_diverging
 import_tokens
@@ -459,6 +469,7 @@ write_files
 link_user_configuration
 commit_revocations
 report_access
+report_dns_names
 check_connection_quota
 [ -z "$ssh_user" ] || install_bundles
 print_next_steps

@@ -218,6 +218,11 @@ class Input(SetupCase):
             ("c --lock-quota 0", "invalid quota"), ("c --lock-quota x=1,x=2", "two quotas"), ("c --client operator", "reserved"),
             ("c --client", "needs a value"), ("c --add d", "there is no cluster"),
             ("c --client 'x=jobs/*/nightly'", "only allowed at the end"),
+            *((f"c --dns-name {name}", why) for name, why in (
+                ("'*.example'", "wildcard"), ("x:7311", "a port"), ("https://x/", "a URL"), ("localhost", "such as"), ("bücher", "ASCII"),
+                ("10.0.0.9", "not the address"), ("'[fd00::9]'", "not the address"), ("' , '", "needs a value"), ("x,X.", "given twice"),
+                ("x --dns-name x", "given twice"), ("x,none", "cannot be combined"), ("v,w,x,y,z", "at most 4"), ("Operator", "reserved"),
+                ("node7-maintenance", "reserved"), ("C.", "the host of one"), ("x --admin x", "as a client"))),
         ):
             self.assertIn(why, self.shell.type("loquet-setup a b " + words, 64), words)
         self.assertEqual(sorted(os.listdir()), ["bin", "deploy"])

@@ -315,6 +315,70 @@ class Advice(RunningCase):
         self.assertRegex(self.shell.type("loquet-setup --move 10.0.0.3=10.0.0.13"), "hand out the new addresses .* restart")
 
 
+class DnsNames(RunningCase):
+    def names(self, node="node1"):
+        text = self.shell.type(f"openssl x509 -noout -ext subjectAltName -in {PKI}/{node}/cert.pem")
+        self.assertRegex(text, rf"\n *URI:loquet:{node},")  # The first name is the identity that quotas count.
+        return [name for name in re.findall(r"DNS:([^,\n]+)", text) if name != "localhost"]
+
+    def assertRefusals(self, *refusals):
+        before = contents("loquet-cluster")
+        for words, status, why in refusals:
+            self.assertIn(why, self.shell.type("loquet-setup " + words, status), words)
+            self.assertEqual(contents("loquet-cluster"), before, words)
+
+    @isolated
+    def test_a_shared_name_is_nobody_elses(self):
+        self.create("--client billing --client gone --revoke-token imported --import-tokens <(printf '%s sha256:%064d\\n' imported 1 ci 2)")
+        self.shell.type(f"echo 'lock team-* *' >>{PKI}/rights && echo 'see * *' >>{PKI}/rights && loquet revoke stolen")
+        self.shell.type("loquet member add 9 by-hand.example:7312 --no-wait")
+        self.shell.type("loquet-setup --offboard gone --move 10.0.0.3=first.example && loquet-setup --dns-name locks.example")
+        self.assertRefusals(
+            ("--dns-name Billing", 1, "name of a client"), ("--dns-name ci", 1, "name of a client"),
+            ("--dns-name team-a.example", 1, "'lock team-* *'"), ("--dns-name gone", 1, "--reinstate gone"),
+            ("--dns-name locks.example,stolen", 1, "loquet unrevoke stolen"), ("--dns-name first.example", 64, "host of a node"),
+            ("--dns-name by-hand.example", 64, "host of a node"), ("--dns-name x --add x", 64, "the host of one"),
+            *((words + "locks.example", 64, "as a client") for words in (
+                "--client ", "--viewer ", "--browser ", "--admin ", "--token ", "--dns-name none --client ")),
+            ("--import-tokens <(printf 'locks.example sha256:%064d' 3)", 64, "as a client"),
+            *((words + "Locks.Example.", 64, "the host of one") for words in ("--add ", "--move 10.0.0.1=", "--replace 10.0.0.1=")))
+        self.shell.type(f"echo 'lock locks.example a' >>{PKI}/rights")
+        self.assertRefusals(("--offboard locks.example", 64, "as a client"))
+        self.assertIn("applies to every node", self.shell.type("loquet-setup --dns-name locks.example"))
+        for host in HOSTS:
+            self.stop(host)
+        self.assertRefusals(("--dns-name other.example", 1, "needs a running cluster"))
+        self.shell.type("loquet-setup --dns-name none")
+
+    @isolated
+    def test_the_nodes_keep_the_names_until_they_are_dropped(self):
+        self.prepare()
+        self.shell.type("loquet-setup 10.0.0.1 10.0.0.2 n3.example --client billing")
+        plain, certificate = contents(PKI + "/billing"), pathlib.Path(PKI, "billing/cert.pem").read_bytes()
+        said = self.shell.type("cp -r loquet-cluster old && loquet-setup --dns-name $' Locks.Example.\\r\\n b' --dns-name=c --client billing")
+        self.assertRegex(said, "(?s)renewed for 365d: node1 node2 node3\n.*DNS record.*0.11.0.*LOQUET_ENDPOINTS=locks.example:7311 ")
+        self.assertEqual(pathlib.Path(PKI, "billing/cert.pem").read_bytes(), certificate)
+        self.assertRegex(pathlib.Path(PKI, "billing/loquet.conf").read_text(), '^endpoints = "locks.example:7311";\nadmin = "10.0.0.1:7313,')
+        self.shell.type(f"{INSTALL} && ! grep locks.example {PKI}/operator/loquet.conf hosts/*/etc/loquet/*.conf loquet-cluster/prometheus/*")
+        self.assertNotIn("renewed", self.shell.type("loquet-setup --dns-name locks.example,b,c"))
+
+        self.shell.type("sed -i \"s/^serial .*/$(grep ^serial loquet-cluster/cluster)/\" old/cluster && loquet-setup --dir old")
+        self.assertIn("has the DNS names b,c,locks.example", self.shell.type(INSTALL.replace("loquet-cluster", "old"), 1))
+
+        # Release 0.11.0 renews a certificate as the last command does.
+        for command in ("loquet-setup --renew", "loquet-setup --revoke node1",
+                        f"deploy/certificates.sh --dir {PKI} --renew --node node1=10.0.0.1 && loquet-setup"):
+            self.shell.type(command)
+            self.assertEqual(self.names(), ["locks.example", "b", "c"], command)
+        self.assertIn("still use locks.example c cannot", self.shell.type("loquet-setup --dns-name b --move n3.example=n4.example"))
+        self.assertEqual((self.names(), self.names("node3")), (["b"], ["n4.example", "n3.example", "b"]))
+        self.assertRefusals(("--dns-name n3.example", 64, "host of a node"))
+        self.shell.type("loquet-setup --dns-name none --move n4.example=n3.example && ! grep dns loquet-cluster/cluster")
+        self.assertEqual(self.names(), [])
+        conf = pathlib.Path(PKI, "billing/loquet.conf")
+        self.assertEqual(conf.read_bytes(), plain[conf])
+
+
 class Files(test_setup.SetupCase):
     def setting(self, name):
         return self.shell.type(f"sed -n 's/^{name} = //p' hosts/{HOSTS[0]}/etc/loquet/loquetd.conf").strip('";\n')

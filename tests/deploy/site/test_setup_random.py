@@ -42,7 +42,7 @@ class Sequences(test_setup.SetupCase):
         self.create()
         steps = [self.add, self.add, self.add_with_two_options, self.write_rule_then_add, self.delete_rules, self.import_token,
                  self.replace_imported_token, self.revoke_token, self.revoke_certificate, self.revoke_own, self.revoke_by_hand,
-                 self.offboard, self.offboard, self.restore, self.toggle_node, self.toggle_node, self.rotate_ca]
+                 self.offboard, self.offboard, self.restore, self.toggle_node, self.toggle_node, self.rotate_ca, self.set_dns_name]
         for _ in range(ROUNDS):
             for step in self.random.sample(steps, len(steps)):
                 step()
@@ -176,6 +176,15 @@ class Sequences(test_setup.SetupCase):
         self.with_token |= {name} - self.offboarded
         self.setup("--import-tokens", "tokens")
         return name
+
+    def set_dns_name(self):
+        """The nodes' certificates must not get a client's permissions, or a revoked name."""
+        taken = self.one_of(self.certified | self.with_token | self.offboarded or self.certified, "--client")
+        print("loquet-setup --dns-name", taken)
+        status, said = self.shell.attempt(f"loquet-setup --dns-name {taken} --ssh root")
+        self.assertIn("--dns-name", said.splitlines()[-1])
+        self.assertNotEqual(status, 0, said)
+        self.setup("--dns-name", f"locks-{self.random.randrange(10**6)}.example")
 
     def reinstate(self, name):
         status, said = self.shell.attempt(f"loquet-setup --reinstate {name}")
