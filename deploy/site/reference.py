@@ -21,6 +21,7 @@ MODULES = {
     "metrics": "metrics_reference",
     "options": "option_reference",
     "commands": "command_reference",
+    "setup": "setup_reference",
 }
 
 
