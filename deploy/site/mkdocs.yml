@@ -32,6 +32,7 @@ nav:
   - How-to guides:
       - install.md
       - growing.md
+      - dns-name.md
       - building.md
       - containers.md
       - helm.md
@@ -77,6 +78,7 @@ nav:
       - guarantees.md
       - command-line.md
       - reference/commands.md
+      - reference/setup.md
       - reference/options.md
       - clients.md
       - client-library.md

@@ -31,15 +31,17 @@ BUILD = (
 PROGRAMS = ("PYTHONPATH=$client/python/src python3 -B orders.py", "node orders.mjs", "./orders", "java -cp classes Orders")
 
 
-class Libraries(SetupCase):
-    def build_examples(self):
-        for name, block in EXAMPLES.items():
-            pathlib.Path(name).write_text(block.text)
-        os.symlink(ROOT / "client", "client")
-        self.shell.type("client=$PWD/client")
-        for command in BUILD:
-            self.shell.type(command, seconds=400)
+def build(shell, sources):
+    """Builds PROGRAMS. `sources` has a text for each name in EXAMPLES."""
+    for name, text in sources.items():
+        pathlib.Path(name).write_text(text)
+    os.symlink(ROOT / "client", "client")
+    shell.type("export client=$PWD/client")
+    for command in BUILD:
+        shell.type(command, seconds=400)
 
+
+class Libraries(SetupCase):
     def check_programs(self):
         for program in PROGRAMS:
             self.assertRegex(self.shell.type(program), r"with token \d+\n")
@@ -64,7 +66,7 @@ class Libraries(SetupCase):
         names = re.findall(r"LOQUET_\w+", " ".join(exports))
         self.assertEqual(re.findall(r"LOQUET_\w+", self.shell.type(SETUP)), names)
         [printed] = re.findall(r"LOQUET_ENDPOINTS=.*", self.shell.type(add))
-        self.build_examples()
+        build(self.shell, {name: block.text for name, block in EXAMPLES.items()})
         for host in HOSTS:
             self.start(host)
         self.shell.type("loquet cluster init")
