@@ -192,12 +192,14 @@ check_durable() {
 # Refuses data that belongs to another cluster or node. Sets $has_data. An update of the installed bundle
 # may name another cluster, because a restored node needs valid certificates to report its new ID.
 check_data() {
-    local cluster is_same_setup='' advice="If that data is no longer needed, stop loquetd and move the files out of $data"
+    local cluster is_same_setup='' advice=''
     if is_from_same_setup; then
         is_same_setup=yes
     elif [ -e "$installed/manifest" ]; then
-        advice="This node was installed from another setup directory: use that one, or see docs/certificates.md if it is lost. $advice"
+        advice="This node was installed from another setup directory: use that one. If it is lost, see"
+        advice+=" docs/certificates.md#restore-the-setup-directory. "
     fi
+    advice+="If that data is no longer needed, stop loquetd and move the files out of $data"
     has_data=''
     [ -e "$data/identity" ] || return 0
     has_data=yes cluster=$(field "$new" cluster)

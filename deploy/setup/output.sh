@@ -162,20 +162,20 @@ print_environment() {
 
 # Says who needs new files because of this run.
 print_handouts() {
-    local name recipients=()
+    local name recipients=() how='see docs/client-files.md'
     for name in "${renewed[@]}"; do
         if [ "$name" = prometheus ] || ! is_reserved "$name"; then recipients+=("$name"); fi
     done
     if [ ${#recipients[@]} -gt 0 ]; then
-        echo "hand out the renewed files before the old certificates expire, to: ${recipients[*]}"
+        echo "hand out the renewed files to ${recipients[*]}: $how"
     fi
     if is_requested --drop-old-ca; then
-        echo "hand out the new ca.pem to all clients and Prometheus, which trust the old CA until then"
+        echo "hand out the new ca.pem to all clients and Prometheus, which trust the old CA until then: $how"
     fi
     if [[ ${#changes[@]} -gt 0 && ${#dns_names[@]} -gt 0 ]]; then
-        echo "keep the DNS record or the load balancer of ${dns_names[0]} in step with the members, and hand out the new files"
+        echo "keep the DNS record or the load balancer of ${dns_names[0]} in step with the members, and hand out the new files: $how"
     elif [ ${#changes[@]} -gt 0 ]; then
-        echo "hand out the new addresses to all clients and Prometheus; a running client keeps its old ones until you restart it"
+        echo "hand out the new addresses to all clients and Prometheus, and restart running clients if they lack a new one: $how"
     fi
 }
 

@@ -310,7 +310,7 @@ class Advice(RunningCase):
     def test_a_run_says_who_needs_new_files(self):
         self.prepare()
         self.assertNotIn("hand out", self.shell.type(SETUP + " --client billing && loquet-setup --new-ca"))
-        self.assertRegex(self.shell.type("loquet-setup --renew"), "hand out .* to: billing prometheus\n")
+        self.assertRegex(self.shell.type("loquet-setup --renew"), "hand out .* to billing prometheus:")
         self.assertIn("hand out the new ca.pem", self.shell.type("loquet-setup --drop-old-ca"))
         self.assertRegex(self.shell.type("loquet-setup --move 10.0.0.3=10.0.0.13"), "hand out the new addresses .* restart")
 
