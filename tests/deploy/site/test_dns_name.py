@@ -26,7 +26,8 @@ PAUSES = {
 }
 # These commands, by their keys, do the same.
 HOLDERS = dict(zip(PAUSES, test_setup_libraries.PROGRAMS, strict=True))
-HOLDERS["run"] = "env -u LOQUET_ENDPOINTS loquet run --config reports/loquet.conf --wait 60 run -- sh -c 'cat; echo with token $LOQUET_TOKEN'"
+HOLDERS["run"] = ("env -u LOQUET_ENDPOINTS loquet run --config reports/loquet.conf --wait 60 run -- "
+                  "sh -c 'cat; echo with token $LOQUET_TOKEN'")
 WORKER = os.path.join(lqprograms.path_of("LQ_EXAMPLES"), "worker")
 
 

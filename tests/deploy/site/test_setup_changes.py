@@ -329,7 +329,7 @@ class DnsNames(RunningCase):
 
     @isolated
     def test_a_shared_name_is_nobody_elses(self):
-        self.create("--client billing --client gone --revoke-token imported --import-tokens <(printf '%s sha256:%064d\\n' imported 1 ci 2)")
+        self.create("--client billing --client gone --import-tokens <(printf 'ci sha256:%064d' 2)")
         self.shell.type(f"echo 'lock team-* *' >>{PKI}/rights && echo 'see * *' >>{PKI}/rights && loquet revoke stolen")
         self.shell.type("loquet member add 9 by-hand.example:7312 --no-wait")
         self.shell.type("loquet-setup --offboard gone --move 10.0.0.3=first.example && loquet-setup --dns-name locks.example")
@@ -355,11 +355,14 @@ class DnsNames(RunningCase):
         self.prepare()
         self.shell.type("loquet-setup 10.0.0.1 10.0.0.2 n3.example --client billing")
         plain, certificate = contents(PKI + "/billing"), pathlib.Path(PKI, "billing/cert.pem").read_bytes()
-        said = self.shell.type("cp -r loquet-cluster old && loquet-setup --dns-name $' Locks.Example.\\r\\n b' --dns-name=c --client billing")
+        self.shell.type("cp -r loquet-cluster old")
+        said = self.shell.type("loquet-setup --dns-name $' Locks.Example.\\r\\n b' --dns-name=c --client billing")
         self.assertRegex(said, "(?s)renewed for 365d: node1 node2 node3\n.*DNS record.*0.11.0.*LOQUET_ENDPOINTS=locks.example:7311 ")
         self.assertEqual(pathlib.Path(PKI, "billing/cert.pem").read_bytes(), certificate)
-        self.assertRegex(pathlib.Path(PKI, "billing/loquet.conf").read_text(), '^endpoints = "locks.example:7311";\nadmin = "10.0.0.1:7313,')
-        self.shell.type(f"{INSTALL} && ! grep locks.example {PKI}/operator/loquet.conf hosts/*/etc/loquet/*.conf loquet-cluster/prometheus/*")
+        conf = pathlib.Path(PKI, "billing/loquet.conf")
+        self.assertRegex(conf.read_text(), '^endpoints = "locks.example:7311";\nadmin = "10.0.0.1:7313,')
+        self.shell.type(INSTALL)
+        self.shell.type(f"grep locks.example {PKI}/operator/loquet.conf hosts/*/etc/loquet/*.conf loquet-cluster/prometheus/*", 1)
         self.assertNotIn("renewed", self.shell.type("loquet-setup --dns-name locks.example,b,c"))
 
         self.shell.type("sed -i \"s/^serial .*/$(grep ^serial loquet-cluster/cluster)/\" old/cluster && loquet-setup --dir old")
@@ -375,7 +378,6 @@ class DnsNames(RunningCase):
         self.assertRefusals(("--dns-name n3.example", 64, "host of a node"))
         self.shell.type("loquet-setup --dns-name none --move n4.example=n3.example && ! grep dns loquet-cluster/cluster")
         self.assertEqual(self.names(), [])
-        conf = pathlib.Path(PKI, "billing/loquet.conf")
         self.assertEqual(conf.read_bytes(), plain[conf])
 
 
