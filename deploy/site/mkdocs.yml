@@ -62,6 +62,8 @@ nav:
       - source/deploy/prometheus/index.md
       - maintenance.md
       - membership.md
+      - moving.md
+      - client-files.md
       - data-directory.md
       - inspecting-locks.md
       - troubleshooting.md
