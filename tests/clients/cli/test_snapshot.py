@@ -120,8 +120,8 @@ class Snapshot(CliCase):
         self.assertEqual(self.ask("snapshot", "inspect", self.file)["cluster_id"], other.ask("GET", "/v1/status")[1]["cluster_id"])
 
     def test_documented_commands(self):
-        for line in lqmanual.commands_under("docs/backup.md", "Save a backup", "Without the packages", "Verify a backup"):
-            done = self.shell(re.sub(r"/var/\S*/", "", line).replace("10.0.0.1", "127.0.0.1").replace("loquet", "$LOQUET", 1))
+        for line in lqmanual.commands_under("docs/backup.md", "Save a backup", "Verify a backup"):
+            done = self.shell(line.replace("loquet", "$LOQUET", 1))
             self.assertEqual(done.returncode, 0, done)
 
     def test_inspect_invalid_files(self):

@@ -4,13 +4,15 @@ import json
 import time
 
 from tests.deploy.site.lqshell import until
+from tests.deploy.site.shown_output import assert_transcript
 from tests.support import lqmanual
 
 COMPOSE, HELM = "deploy/container/README.md", "deploy/helm/README.md"
 CREATE_DELAY_S = 2
-covers_compose = lqmanual.covers(COMPOSE, "Restore a backup", "Recover from a volume", "Add the other nodes", "Start over")
+LAST = "End the quarantine and check the cluster"
+covers_compose = lqmanual.covers(COMPOSE, "Restore a backup", "Recover from a volume", "Add the other nodes", "Start over", LAST)
 covers_helm = lqmanual.covers(HELM, "Stop the old cluster", "Restore a backup", "Recover from a volume", "Add the other nodes",
-                              "Start over")
+                              "Start over", LAST)
 
 
 class Drill:
@@ -65,9 +67,11 @@ class Drill:
         self.case.assertNotIn(instance, self.instances)
         self.instances.add(instance)
         self.case.assertGreater(nodes[0]["quarantine"]["left_ms"], 3000_000)
-        self.shell.type(f"{self.loquet} cluster end-quarantine")
+        end, check = lqmanual.section(self.page, LAST).blocks
+        assert_transcript(end, self.shell.type(*end.commands))
         self.shell.until(f"{self.loquet} status")
         # Retry, because a Kubernetes Service starts routing to a pod some time after it is ready.
         self.shell.until(f"{self.loquet} ping")
+        assert_transcript(check, "".join(map(self.shell.type, check.commands)))
         for key, token in self.held.items():
             self.shell.until(f"{self.loquet} renew --lease 1h {key} {token}")

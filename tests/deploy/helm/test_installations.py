@@ -12,6 +12,7 @@ from tests.deploy.containers import recovery_drill
 from tests.deploy.containers.cert_manager import CertManager
 from tests.deploy.containers.kubernetes_case import HOME, IS_LONG, KUSTOMIZE, LOQUET, OVERLAY, PAGE, KubernetesCase
 from tests.deploy.site.lqshell import Shell, isolated, run, until
+from tests.deploy.site.shown_output import assert_transcript
 from tests.support import lqmanual
 from tests.support.lqmanual import covers
 
@@ -47,7 +48,15 @@ class Installations(KubernetesCase):
         nodes = json.loads(self.shell.type(f"{LOQUET} status --json"))["nodes"]
         self.assertTrue([node for node in nodes if node["status"]["backup_ago_ms"] is not None])
 
-    @covers(PAGE, "Install with cert-manager", "Change values", "Grow to five nodes", "Fetch a scheduled backup", "Uninstall")
+    def lock_from_a_pod(self):
+        manifest, start, delete = lqmanual.section(PAGE, "Take a lock from a pod").blocks
+        pathlib.Path("lock-test.yaml").write_text(manifest.text)
+        assert_transcript(start, "".join(map(self.shell.type, start.commands)))
+        self.assertIn("one at a time", next(pathlib.Path().glob("lock-test*.log")).read_text())
+        self.shell.type(*delete.commands)
+
+    @covers(PAGE, "Install with cert-manager", "Take a lock from a pod", "Change values", "Grow to five nodes", "Fetch a scheduled backup",
+            "Uninstall")
     @isolated
     def test_the_chart_with_cert_manager(self):
         self.begin(("job", "garbagecollector"))
@@ -63,7 +72,7 @@ class Installations(KubernetesCase):
             self.shell.type(command)
         self.check_names()
         self.scrape()
-        self.api.get(f"{HOME}/secrets/loquet-client-billing")
+        self.lock_from_a_pod()
         renew = f"{LOQUET} renew --lease 1h kept " + self.shell.type(f"{LOQUET} acquire --wait 60 --lease 1h kept")
         self.change_access()
         self.change_a_setting()

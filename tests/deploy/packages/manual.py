@@ -2,7 +2,7 @@
 
 import re
 
-from tests.support.lqmanual import recipes, section, sections
+from tests.support.lqmanual import section, sections
 
 SECTIONS = [
     *sections("docs/install.md", "Build the packages", "Run a standalone server", "Make the server durable", "Secure the durable server",
@@ -10,27 +10,36 @@ SECTIONS = [
               "Run several servers on one machine", "Finish an interrupted installation", "Remove"),
     *sections("docs/growing.md", "From a node of loquet-setup", "From a durable server"),
     *sections("deploy/prometheus/README.md", "Scrape the nodes", "Send alerts to someone", "Test the delivery"),
-    *sections("docs/membership.md", "Replace a dead node", "Move a node"),
+    *sections("docs/membership.md", "If the node has lost its data", "If the machine is lost", "Replace a running node", "Move a node",
+              "Grow from three to five", "Shrink from five to three"),
+    *sections("docs/moving.md", "Move to new addresses", "Keep the host names"),
+    *sections("docs/client-files.md", "Update a client", "Update Prometheus"),
     *sections("docs/access.md", "Add a client", "Use bearer tokens over HTTP"),
-    *sections("docs/disaster-recovery.md", "Restore a backup", "Recover from a surviving disk", "Start over", "A single node"),
+    *sections("docs/disaster-recovery.md", "Recover from a surviving disk", "Restore a backup", "Restore from a node's own backups",
+              "Start over", "A single node"),
     section("docs/CHANGELOG.md", "Remove bootstrap"),
-    section("docs/maintenance.md", "Rolling upgrade"),
+    *sections("docs/maintenance.md", "Rolling upgrade", "Roll back an upgrade", "Raise the feature level", "If a node was not restarted"),
     section("docs/revocation.md", "Offboard a client"),
-    section("docs/certificates.md", "Renew certificates"),
-    section("docs/backup.md", "Schedule backups"),
+    *sections("docs/certificates.md", "Renew certificates", "If the certificates have expired", "Rotate the CA",
+              "Back up the setup directory", "Restore the setup directory", "If the backup is outdated",
+              "If the setup directory has no backup", "Use one-hour certificates"),
+    *sections("docs/backup.md", "Schedule backups", "Copy backups off the nodes", "Save a node's backup now",
+              "Change how many backups a node keeps"),
 ]
 
 taken = set()
 
 
 def blocks():
-    """Returns {(heading, zero-based block index): commands}."""
-    return {(each.heading, number): text for each in SECTIONS for number, text in enumerate(recipes(each.page, each.heading))}
+    """Returns {(heading, zero-based block index): block}, without diagrams and blocks of output."""
+    return {(each.heading, number): block for each in SECTIONS
+            for number, block in enumerate(block for block in each.blocks if block.language != "text")}
 
 
 def commands(heading, number=0, **values):
     """Returns a block of commands. `values` override the variables set on its first line, as a reader would edit them."""
-    first, _, rest = blocks()[heading, number].partition("\n")
+    block = blocks()[heading, number]
+    first, _, rest = ("\n".join(block.commands) if block.text.startswith("$ ") else block.text).partition("\n")
     taken.add((heading, number))
     for name, value in values.items():
         first = re.sub(r"\b%s=\S+" % name, "%s=%s" % (name, value), first)

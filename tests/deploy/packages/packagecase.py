@@ -2,14 +2,17 @@
 
 import atexit
 import concurrent.futures
+import dataclasses
 import functools
 import json
 import os
+import re
 import tempfile
 import unittest
 
 from tests.deploy.packages import manual
-from tests.deploy.packages.machines import NEW, Machine, Network, call
+from tests.deploy.packages.machines import NEW, Machine, Network, call, eventually
+from tests.deploy.site.shown_output import assert_transcript
 
 LONG = bool(os.environ.get("LQ_LONG"))
 disks = tempfile.TemporaryDirectory(prefix="lqdisks-")
@@ -23,6 +26,45 @@ def field(package, name):
 def follow(machine, heading, number=0, status=0, **values):
     """Runs a block of commands from the documentation on `machine`."""
     return machine.sh(manual.commands(heading, number, **{"N": machine.number, "HOST": machine.host, **values}), status)
+
+
+class Procedure:
+    """Runs the blocks of a section in their order, and compares each one's output with what the manual shows.
+
+    `filled` maps the manual's example values to those that are typed instead.
+    """
+
+    def __init__(self, machine, heading, filled=()):
+        self.machine, self.heading, self.filled = machine, heading, dict(filled)
+        self.left = [number for found, number in manual.blocks() if found == heading]
+        assert self.left, heading
+
+    def fill(self, text):
+        return re.sub("|".join(map(re.escape, self.filled)), lambda found: self.filled[found[0]], text) if self.filled else text
+
+    def step(self, machine=None):
+        """Runs the next block. A check is repeated for a while, as the nodes need a moment to catch up."""
+        number = self.left.pop(0)
+        block, script = manual.blocks()[self.heading, number], self.fill(manual.commands(self.heading, number))
+
+        def attempt():
+            said = (machine or self.machine).sh("set -o pipefail\n" + script)
+            assert_transcript(dataclasses.replace(block, text=self.fill(block.text)), said)
+            return said
+
+        return eventually(attempt) if script.startswith(("loquet status", "promtool")) else attempt()
+
+    def run_to(self, beginning):
+        """Runs the blocks before the next one whose first command has this beginning."""
+        while not manual.blocks()[self.heading, self.left[0]].commands[0].startswith(beginning):
+            self.step()
+
+    def skip_to(self, beginning):
+        while not manual.blocks()[self.heading, self.left[0]].commands[0].startswith(beginning):
+            self.left.pop(0)
+
+    def finish(self):
+        return "\n".join(self.step() for _ in self.left.copy())
 
 
 def at_once(action, items):

@@ -7,9 +7,10 @@ import os
 import subprocess
 
 from tests.deploy.packages.machines import HERE, Machine, Network
-from tests.deploy.packages.packagecase import PackageCase, at_once, disk_with_libraries, disks, follow
+from tests.deploy.packages.packagecase import PackageCase, Procedure, at_once, disk_with_libraries, disks, follow
 
 AS_REPORTS = "export LOQUET_CONFIG=/root/loquet-cluster/certificates/reports/loquet.conf\n"
+SAME_MACHINES = {"10.0.0.1%d" % number: "10.0.0.%d" % number for number in (1, 2, 3)}
 
 
 @functools.cache
@@ -24,6 +25,18 @@ def disk_with_ssh():
                       echo 'KexAlgorithms curve25519-sha256' >.ssh/config""")
         machine.keep_disk(path)
     return path
+
+
+def restore_in_place(desk):
+    """Restores the first node's newest backup on the same machines, up to the end of the quarantine."""
+    steps = Procedure(desk, "Restore a backup", SAME_MACHINES)
+    steps.skip_to("ssh root@10.0.0.12 loquet-reset-node")
+    steps.step()
+    follow(desk, "Restore from a node's own backups")
+    steps.skip_to("loquet cluster join")
+    said = steps.step()
+    steps.run_to("loquet cluster end-quarantine")
+    return said
 
 
 class ClusterCase(PackageCase):

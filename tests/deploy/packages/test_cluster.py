@@ -3,8 +3,8 @@ monitoring, backups and each disaster recovery procedure."""
 
 from tests.deploy.packages import manual
 from tests.deploy.packages.machines import call, eventually
-from tests.deploy.packages.packagecase import follow
-from tests.deploy.packages.packageclustercase import AS_REPORTS, ClusterCase
+from tests.deploy.packages.packagecase import Procedure, follow
+from tests.deploy.packages.packageclustercase import AS_REPORTS, SAME_MACHINES, ClusterCase, restore_in_place
 
 INSTALL = "ssh root@{0} loquet-install-node <loquet-cluster/bundles/{0}.tar"
 
@@ -105,7 +105,7 @@ class Cluster(ClusterCase):
         self.mail = self.desk.folder / "mail"
         self.run_beside(self.desk, "mail_sink.py", self.mail)
         watcher = self.run_beside(self.desk, "watch_ports.py")
-        follow(self.desk, "Scrape the nodes")
+        follow(self.desk, "Scrape the nodes", 1)
         follow(self.desk, "Send alerts to someone")
         self.desk.until(manual.commands("Test the delivery"))
         self.until_mail_has("LoquetTest")
@@ -117,7 +117,8 @@ class Cluster(ClusterCase):
 
     def back_up(self):
         self.assertEqual([node.show("ActiveState", "loquet-backup.timer") for node in self.nodes], 3 * ["active"])
-        follow(self.first, "Schedule backups")
+        follow(self.first, "Save a node's backup now")
+        follow(self.first, "Change how many backups a node keeps", KEEP=3)
         oldest = self.backups()[0]
         self.first.sh("""printf '[Unit]\\nStartLimitIntervalSec=0\\n' >/etc/systemd/system/loquet-backup.service.d/often.conf
                          mkdir /run/systemd/system/loquet-backup.timer.d && cd $_
@@ -127,6 +128,8 @@ class Cluster(ClusterCase):
         self.first.sh("systemctl stop loquet-backup.timer")
         self.first.until("systemctl start loquet-backup")
         self.assertEqual(len(self.backups()), 3)
+        follow(self.desk, "Copy backups off the nodes")
+        self.assertEqual(self.desk.sh("ls node-backups").split(), self.backups())
 
     def stop_old_cluster(self):
         self.last_token = self.token(self.desk)
@@ -152,21 +155,21 @@ class Cluster(ClusterCase):
         self.stop_old_cluster()
         self.first.sh("systemctl start loquet-backup", 1)
         self.assertEqual(self.backups(), backups)
-        follow(self.desk, "Restore a backup")
+        restore_in_place(self.desk)
         self.check_new_cluster()
 
     def recover(self):
         self.stop_old_cluster()
-        steps = manual.commands("Restore a backup").splitlines(keepends=True)
-        steps[2] = manual.commands("Recover from a surviving disk")
-        self.desk.sh("".join(steps))
+        steps = Procedure(self.desk, "Recover from a surviving disk", SAME_MACHINES)
+        steps.skip_to("ssh root@10.0.0.12 loquet-reset-node")
+        steps.run_to("loquet cluster end-quarantine")
         self.check_new_cluster()
 
     def start_over(self):
         self.stop_old_cluster()
-        prepare, init, finish = manual.commands("Start over").partition("loquet cluster init")
-        self.desk.sh(prepare)
+        steps = Procedure(self.desk, "Start over")
+        steps.run_to("loquet cluster init")
         self.desk.sh("loquet acquire --wait 3 held", 69)
         self.until_mail_has("LoquetNoCluster")
-        self.desk.sh(init + finish)
+        steps.finish()
         self.check_new_cluster()

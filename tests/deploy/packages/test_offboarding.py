@@ -2,7 +2,7 @@
 
 from tests.deploy.packages import manual
 from tests.deploy.packages.packagecase import follow
-from tests.deploy.packages.packageclustercase import AS_REPORTS, ClusterCase
+from tests.deploy.packages.packageclustercase import AS_REPORTS, ClusterCase, restore_in_place
 
 CURL = """curl -s -o /dev/null -w '%%{http_code}' --cacert team/ca.pem -H "Authorization: Bearer $(cat team/token)" \\
           https://%s:7314/v1/acquire -d '{"key": "billing/'$RANDOM'", "lease_ms": 1000, "wait_ms": 30000}'"""
@@ -59,8 +59,7 @@ class Offboarding(ClusterCase):
     def restore_the_earlier_backup(self):
         for node in self.nodes:
             node.sh("systemctl stop loquetd")
-        self.assertLessEqual(len(manual.commands("Restore a backup").splitlines()), 8)
-        self.assertIn("has stored the revocations", follow(self.desk, "Restore a backup"))
+        self.assertIn("has stored the revocations", restore_in_place(self.desk))
         self.desk.sh("systemctl stop job; loquet cluster end-quarantine")
 
     def assertLockedOut(self):

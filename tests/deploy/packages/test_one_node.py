@@ -4,7 +4,7 @@ import shlex
 
 from tests.deploy.packages import manual
 from tests.deploy.packages.machines import Machine
-from tests.deploy.packages.packagecase import PackageCase, at_once, follow
+from tests.deploy.packages.packagecase import PackageCase, Procedure, at_once, follow
 from tests.deploy.packages.packageclustercase import disk_with_ssh
 
 
@@ -25,7 +25,9 @@ class OneNode(PackageCase):
             settings = manual.commands("From a durable server").replace("1", str(node.number), 1).replace("10.0.0.1", node.host, 1)
             node.sh("echo %s >>/etc/loquet/loquetd.conf" % shlex.quote(settings))
             follow(node, "From a durable server", 1)
-        follow(self.first, "From a durable server", 2)
+        steps = Procedure(self.first, "From a durable server")
+        steps.skip_to("loquet member update")
+        steps.finish()
         self.lose_the_first()
 
     def test_secured(self):
@@ -40,7 +42,7 @@ class OneNode(PackageCase):
         """The node is also the operator's machine."""
         follow(self.first, "Set up one secure node")
         self.operate()
-        self.assertIn("node 1 on 10.0.0.1 restarted", follow(self.first, "From a node of loquet-setup"))
+        self.assertIn("node 1 on 10.0.0.1 restarted", Procedure(self.first, "From a node of loquet-setup").finish())
         self.lose_the_first()
 
     def operate(self):
@@ -49,6 +51,8 @@ class OneNode(PackageCase):
         self.assertEqual(first.show("ActiveState", "loquet-backup.timer"), "active")
         first.sh("systemctl start loquet-backup && systemctl stop loquetd")
         follow(first, "A single node")
+        first.sh("systemctl stop loquetd")
+        follow(first, "A single node", 1)
         first.sh("loquet-restart && loquet cluster end-quarantine && loquet reserve frozen --reason audit")
         token = self.token(first)
         first.lose_power()
@@ -60,7 +64,7 @@ class OneNode(PackageCase):
         pid = first.show("MainPID")
         self.assertIn("it is the only voter", first.sh("apt install --reinstall ./loquetd_*.deb"))
         self.assertEqual(first.show("MainPID"), pid)
-        follow(first, "Rolling upgrade", 1)
+        follow(first, "If a node was not restarted")
         self.assertNotEqual(first.show("MainPID"), pid)
         first.sh("loquet status")
 

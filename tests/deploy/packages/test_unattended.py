@@ -7,7 +7,7 @@ import time
 
 from tests.deploy.packages import manual
 from tests.deploy.packages.machines import eventually
-from tests.deploy.packages.packagecase import at_once, follow
+from tests.deploy.packages.packagecase import Procedure, at_once, follow
 from tests.deploy.packages.packageclustercase import AS_REPORTS, ClusterCase
 
 LIFETIME_S = 90
@@ -47,7 +47,7 @@ class Unattended(ClusterCase):
 
     def start_job(self):
         """Switches to short-lived certificates. The manual's cron job then runs in a loop, whenever /run/due exists."""
-        self.desk.sh("mkdir -p /etc/cron.d\n" + manual.commands("Renew certificates").replace("1h", "%ds" % LIFETIME_S))
+        self.desk.sh("mkdir -p /etc/cron.d\n" + manual.commands("Use one-hour certificates").replace("1h", "%ds" % LIFETIME_S))
         self.first_expiry = time.monotonic() + LIFETIME_S
         command = self.desk.sh("cat /etc/cron.d/loquet").split(maxsplit=6)[6]
         loop = "for _ in $(seq 100); do %s; rm -f /run/due; for _ in $(seq 150); do [ -e /run/due ] || sleep 0.1; done; done" % command
@@ -83,8 +83,10 @@ class Unattended(ClusterCase):
         self.desk.sh(self.start_renewals)
 
     def change(self, heading):
-        """Runs a block of the manual, and checks that its second command is the one that the first prints."""
-        self.assertIn(manual.commands(heading).splitlines()[1], follow(self.desk, heading))
+        """Follows a section of the manual, and checks that its second command is the one that the first prints."""
+        steps = Procedure(self.desk, heading)
+        self.assertIn(manual.commands(heading, 1).strip(), steps.step())
+        steps.finish()
 
     def move(self):
         def renumber():
@@ -97,7 +99,7 @@ class Unattended(ClusterCase):
     def replace(self):
         def lose():
             self.nodes[1].lose_power()
-            self.change("Replace a dead node")
+            self.change("If the machine is lost")
 
         pids = [node.show("MainPID") for node in self.nodes[::2]]
         self.without_renewals(lose)

@@ -1,6 +1,6 @@
 """Tests upgrading the packages from 0.1.0 to the current version on three machines at once, while a client holds a lock."""
 
-from tests.deploy.packages.packagecase import PackageCase, at_once, field, follow
+from tests.deploy.packages.packagecase import PackageCase, Procedure, at_once, field, follow
 
 CONFIGURE = """cat >>/etc/loquet/loquetd.conf <<EOF
 bootstrap = true;
@@ -24,10 +24,10 @@ class Upgrade(PackageCase):
         self.upgrade()
         self.go_back(first)
         self.hold_back(first)
-        follow(first, "Rolling upgrade", 1)
+        follow(first, "If a node was not restarted")
         self.assertEqual(first.running_version(), field("loquetd", "Version"))
-        self.assertEqual(follow(first, "Rolling upgrade", 1), "")
-        follow(first, "Rolling upgrade", 2)
+        self.assertEqual(follow(first, "If a node was not restarted"), "")
+        Procedure(first, "Raise the feature level").finish()
         self.assertEqual(self.own_status(first)["level"]["active"], 6)
         self.assertGreater(self.token(first), token)
         self.assertEqual(first.sh("cat /etc/loquet/loquet{,d}.conf"), files)
@@ -46,15 +46,18 @@ class Upgrade(PackageCase):
             self.assertEqual(node.running_version(), "0.1.0")
             node.offer("new")
             node.sh("mkdir /run/systemd/system/loquetd.service.d && printf '[Service]\\nExecStartPre=sleep 1\\n' >$_/slow.conf")
-        said = at_once(lambda node: follow(node, "Rolling upgrade", 0), self.nodes)
+        said = at_once(lambda node: Procedure(node, "Rolling upgrade").step(), self.nodes)
         self.assertEqual([node.running_version() for node in self.nodes], 3 * [field("loquetd", "Version")], "\n".join(said))
+        self.assertEqual(follow(self.nodes[0], "Rolling upgrade", 1).split(),
+                         [word for node in self.nodes for word in (node.host + ":7313", field("loquetd", "Version"))])
         downs = sorted([int(node.show("Active%sTimestampMonotonic" % edge)) for edge in ("Exit", "Enter")] for node in self.nodes)
         moments = sum(downs, [])
         self.assertEqual(moments, sorted(moments), "two nodes were down at a time")
 
     def go_back(self, node):
-        node.sh("systemctl revert loquetd")
-        said = node.sh("apt install --allow-downgrades /srv/released/loquetd_*.deb")
+        node.sh("systemctl revert loquetd && cp /srv/released/*.deb .")
+        said = follow(node, "Roll back an upgrade", earlier="0.1.0")
+        node.offer("new")
         self.assertEqual(node.running_version(), "0.1.0", said)
 
     def hold_back(self, node):

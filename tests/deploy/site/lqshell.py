@@ -11,6 +11,7 @@ import subprocess
 import tempfile
 import unittest
 
+from tests.deploy.site.shown_output import assert_transcript
 from tests.support import lqmanual, lqnamespaces, lqprocess
 from tests.support.lqprograms import path_of
 from tests.support.lqwait import wait_until
@@ -112,6 +113,10 @@ class Shell:
 
     def section(self, heading):
         return "".join(map(self.type, lqmanual.commands_under(self.page, heading)))
+
+    def transcript(self, heading, beginning=""):
+        """Like block(), but also compares the output with what the block shows."""
+        assert_transcript(lqmanual.block(self.page, heading, beginning), self.block(heading, beginning))
 
     def variables(self):
         return dict(pair.split("=", 1) for pair in self.type("env -0").split("\0") if pair)

@@ -82,6 +82,12 @@ class OneNode(test_advice.AdviceCase):
             self.start(host)
         self.await_progress()
 
+    def join(self):
+        *commands, status = lqmanual.commands_under(GROWING, "From a durable server")
+        for command in commands:
+            self.shell.type(command)
+        self.shell.until(status)
+
     def lose_the_first(self):
         self.assertNotIn("redundancy", self.shell.type("loquet status"))
         self.stop(FIRST)
@@ -98,10 +104,11 @@ class OneNode(test_advice.AdviceCase):
     def test_a_secure_node_grows(self):
         self.create_secure()
         self.start_load()
-        setup, join = lqmanual.commands_under(GROWING, "From a node of loquet-setup")
+        setup, join, status = lqmanual.commands_under(GROWING, "From a node of loquet-setup")
         self.assertTrue(self.shell.type(setup).endswith(f":\n    {join}\n"))
         self.start_all()
         self.shell.type(join)
+        self.shell.until(status)
         self.lose_the_first()
 
     @covers(GROWING, "From a durable server")
@@ -114,8 +121,8 @@ class OneNode(test_advice.AdviceCase):
         self.start_all()
         self.shell.type("unset LOQUET_ENDPOINTS LOQUET_ADMIN")
         self.shell.type(lqmanual.span(GROWING, "From a durable server", "mkdir"))
-        self.shell.page, self.shell.filled = GROWING, {"/etc/": ".config/", "systemctl": ":"}
-        self.shell.section("From a durable server")
+        self.shell.filled = {"/etc/": ".config/", "systemctl": ":"}
+        self.join()
         self.lose_the_first()
 
     @covers(PAGE, "With only one machine", "Check the node")
@@ -175,8 +182,8 @@ class OneNode(test_advice.AdviceCase):
                 self.shell.type(install)
             self.start(host)
         self.shell.until(f"loquet who --endpoints {FIRST} kept")
-        self.shell.page, self.shell.filled = GROWING, {"/etc/": f"{etc}/", "systemctl": ":"}
-        self.shell.section("From a durable server")
+        self.shell.filled = {"/etc/": f"{etc}/", "systemctl": ":"}
+        self.join()
         self.assertNotRegex(self.shell.type("loquet status"), "redundancy|differ")
         self.assertKept()
         self.shell.type("loquet unreserve --cert certificates/worker/cert.pem --key certificates/worker/key.pem frozen", 79)

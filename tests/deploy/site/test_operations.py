@@ -26,21 +26,24 @@ class Operations(Case):
     def test_start_and_maintenance(self):
         self.begin()
         self.assertIn("reported", self.shell.type("loquet run --endpoints 10.0.0.1,10.0.0.2,10.0.0.3 nightly-report -- echo reported"))
-        self.shell.type(*lqmanual.block(MAINTENANCE, "Rolling upgrade", "loquet cluster raise").commands)
-        self.shell.section("Planned maintenance")
+        self.shell.transcript("Raise the feature level", "$ loquet cluster raise")
+        self.shell.transcript("Planned maintenance", "$ loquet status")
+        self.shell.transcript("Planned maintenance", "$ loquet member transfer")
         self.shell.until("loquet status | grep 'node 3 leads'")
 
     def replace(self, machine):
         self.begin()
         self.machines.kill(2)
         told = pathlib.Path("told")
-        _, replace = lqmanual.commands_under(MEMBERSHIP, "Replace a dead node")
-        self.shell.type(replace.replace("10.0.0.4", f"10.0.0.{machine}") + " >told 2>&1 &")
+        (replace,) = lqmanual.commands_under(MEMBERSHIP, "Replace a node by hand")
+        self.shell.filled = {replace: replace.replace("10.0.0.4", f"10.0.0.{machine}") + " >told 2>&1 &"}
+        self.shell.type(replace)
         until("the configuration", lambda: told.exists() and told.read_text().count(" = ") >= 3)
         self.machines.start(4, machine, told.read_text())
         self.shell.type("wait $! || ! cat told")
         self.assertEqual(self.voters(), [1, 3, 4])
 
+    @covers(MEMBERSHIP, "Replace a node by hand")
     @isolated
     def test_replace_a_machine(self):
         self.replace(4)
@@ -49,19 +52,21 @@ class Operations(Case):
     def test_replace_a_disk(self):
         self.replace(2)
 
+    @covers(MEMBERSHIP, "Move a node by hand")
     @isolated
     def test_move_and_rejoin(self):
         self.begin()
-        self.shell.type(lqmanual.commands_under(MEMBERSHIP, "Move a node")[1])
+        self.shell.type(*lqmanual.commands_under(MEMBERSHIP, "Move a node by hand"))
         self.machines.kill(3)
         self.machines.start(3, 13, 'node_id = 3; peer = "10.0.0.13:7312";')
         self.machines.wait(1, 2, 13)
         self.machines.kill(2)
         self.shell.type("rm -r node2/data; LOQUET_ADMIN=10.0.0.1,10.0.0.2,10.0.0.13")
         self.machines.start(2, 2)
-        self.shell.type(lqmanual.span(MEMBERSHIP, "Replace a dead node", "loquet member replace 2"))
+        self.shell.type(lqmanual.span(MEMBERSHIP, "Replace a node by hand", "loquet member replace 2"))
         self.assertEqual(self.voters(), [1, 3, 4])
 
+    @covers(MEMBERSHIP, "Add or remove nodes by hand")
     @isolated
     def test_grow_and_shrink(self):
         self.begin()
@@ -69,9 +74,9 @@ class Operations(Case):
         for node in (4, 5):
             self.machines.start(node, node, f'node_id = {node}; peer = "10.0.0.{node}:7312"; initial_cluster = "{members}";')
         self.shell.type("LOQUET_ADMIN+=,10.0.0.4,10.0.0.5")
-        self.shell.type(lqmanual.commands_under(MEMBERSHIP, "Grow from three to five")[1])
+        self.shell.type(*lqmanual.commands_under(MEMBERSHIP, "Add or remove nodes by hand"))
         self.assertEqual(self.voters(), [1, 2, 3, 4, 5])
-        self.shell.type(lqmanual.span(MEMBERSHIP, "Replace a dead node", "loquet member remove"))
+        self.shell.type(lqmanual.span(MEMBERSHIP, "Replace a node by hand", "loquet member remove"))
         self.assertEqual(self.voters(), [1, 2, 3, 5])
 
     @isolated

@@ -75,15 +75,16 @@ class Recovery(Case):
             self.machines.start(node, node)
         self.assertIn("all nodes are voters", self.shell.type(join))
 
-    @covers(PAGE, "Compare damaged disks")
+    @covers(PAGE, "Choose among several disks", "Compare damaged disks")
     @isolated
     def test_a_damaged_disk_can_be_compared(self):
         self.lose_cluster()
+        self.shell.filled = {"/var/lib/loquet": "survivor", "/var/tmp/": ""}
+        self.shell.transcript("Choose among several disks")
         intact = self.shell.type("loquetd --inspect survivor")
         term, index = (re.search(rf"last.{name}: (\d+)", intact)[1] for name in ("term", "index"))
         lqfaults.flip_bit(max(pathlib.Path("survivor").glob("segment-*")), 1_000_000, 2)
         self.shell.type("loquetd --inspect survivor", status=2)
-        self.shell.filled = {"/var/lib/loquet": "survivor", "/var/tmp/": ""}
         said = self.shell.section("Compare damaged disks")
         self.assertIn(f"This node has term {term}, index {index};", said)
         self.assertIn("#compare-damaged-disks", said)

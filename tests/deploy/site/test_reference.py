@@ -7,12 +7,14 @@ import re
 
 from tests.deploy.site.hosts import Machines, script
 from tests.deploy.site.lqshell import Case, Shell, isolated
+from tests.deploy.site.shown_output import assert_transcript
 from tests.support import lqmanual
 from tests.support.lqmanual import covers
 
 PAGE = "docs/command-line.md"
 COMMANDS = "docs/reference/commands.md"
 ELECTIONS = "docs/elections.md"
+INSPECTING, HTTP = "docs/inspecting-locks.md", "docs/http-api.md"
 TOKEN = "1798150000000042"
 LOCK_TABLE = "KEY HELD FOR LEASE LEFT WAITERS HOLDER"
 GRANT_TABLE = "TOKEN HELD FOR LEASE LEFT RENEWED NODE"
@@ -122,6 +124,22 @@ class CommandLine(Case):
         self.assertIn(GRANT_TABLE, heads(shell.agree("loquet force-release nightly --reason 'web-3 hangs'")))
         shell.type("wait $!")
 
+    @covers(INSPECTING, "See who holds a lock", "Force a release")
+    @isolated
+    def test_a_stuck_key(self):
+        self.begin()
+        shell, self.shell.page = self.shell, INSPECTING
+        shell.type("loquet member transfer 1 && token=$(loquet acquire --name web-3 --wait 60 --lease 10m nightly)")
+        shell.type("loquet renew --lease 10m nightly $token")
+        shell.type("loquet acquire --name web-1 --wait 10m --lease 10m nightly &")
+        shell.until("loquet show nightly | grep web-1")
+        shell.transcript("See who holds a lock", "$ loquet locks")
+        shell.transcript("See who holds a lock", "$ loquet show")
+        release = lqmanual.block(INSPECTING, "Force a release", "$ loquet force-release")
+        assert_transcript(release, shell.agree(*release.commands))
+        shell.type("wait $!")
+        shell.transcript("Force a release", "$ loquet who")
+
     @isolated
     def test_bulk_release(self):
         self.begin()
@@ -186,6 +204,20 @@ class WithoutAClient(Case):
     def test_http(self):
         shell = single_server("docs/locks-api.md")
         self.assertIn(shell.type("loquet acquire --lease 10m nightly-report").strip(), shell.section("Admin API"))
+
+    @covers(HTTP, "Try it")
+    @isolated
+    def test_three_requests(self):
+        shell = Shell(HTTP)
+        shell.section("HTTP API")
+        acquire, *others = lqmanual.section(HTTP, "Try it").blocks
+        grant = shell.type(*acquire.commands)
+        assert_transcript(acquire, grant)
+        self.assertIn('"error":"held"', shell.type(*acquire.commands))
+        shell.filled = {json.loads(acquire.text.splitlines()[1])["token"]: json.loads(grant)["token"]}
+        for block in others:
+            assert_transcript(block, shell.type(*block.commands))
+        self.assertIn('"token"', shell.type(*acquire.commands))
 
     @covers("docs/protocol.md", "Frames")
     @isolated

@@ -67,7 +67,6 @@ class SetupCase(Case):
 
 class Cluster(SetupCase):
     @covers(PAGE, "Check the cluster")
-    @covers(MEMBERSHIP, "Move a node", "Replace a dead node")
     @isolated
     def test_a_job_keeps_its_lock(self):
         self.prepare()
@@ -108,13 +107,13 @@ class Cluster(SetupCase):
             self.assertFalse([path for path, text in contents(folder).items() if ca_key in text])
 
     def rotate(self):
-        self.shell.type(lqmanual.commands_under("docs/certificates.md", "Renew certificates")[0])
+        self.shell.type(lqmanual.commands_under("docs/certificates.md", "Use one-hour certificates")[0])
         for host in HOSTS:
             self.shell.until(f"loquet status --json --admin {host} | jq -e '.nodes[0].status.security.certificate_days == 0'; "
                              "[ ${PIPESTATUS[1]} = 0 ]")
 
     def change(self, heading, host):
-        setup, finish = lqmanual.block(MEMBERSHIP, heading).commands
+        setup, finish, *_ = lqmanual.commands_under(MEMBERSHIP, heading)
         self.assertIn(finish, self.shell.type(setup))
         self.reload()
         self.start(host)
@@ -132,11 +131,10 @@ class Cluster(SetupCase):
         self.shell.type("deploy/certificates.sh --dir loquet-cluster/certificates --node node4=10.0.0.44")
         self.stop("10.0.0.2")
         self.shell.until("(loquet status --json || true) | jq -e '[.nodes[].status.role] | index(\"leader\")'")
-        self.change("Replace a dead node", "10.0.0.4")
+        self.change("If the machine is lost", "10.0.0.4")
         old = "LOQUET_CONFIG=hosts/10.0.0.2/etc/loquet/loquet.conf loquet ping --endpoints 10.0.0.1"
         self.assertIn("revoked", self.shell.type(old, 79))
 
-    @covers(MEMBERSHIP, "Grow from three to five")
     @isolated
     def test_grow_and_shrink(self):
         self.prepare()
@@ -144,7 +142,7 @@ class Cluster(SetupCase):
         for host in HOSTS:
             self.start(host)
         self.shell.type("loquet cluster init --wait 60")
-        setup, join = lqmanual.block(MEMBERSHIP, "Grow from three to five").commands
+        setup, join = lqmanual.block(MEMBERSHIP, "Grow from three to five", "$ loquet-setup").commands
         self.assertIn(join, self.shell.type(setup))
         self.reload()
         for host in ("10.0.0.4", "10.0.0.5"):

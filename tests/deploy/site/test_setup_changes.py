@@ -224,13 +224,14 @@ class Access(RunningCase):
         self.assertIn("its data is unchanged", self.shell.type(f"ssh {HOSTS[0]} loquet-reset-node --restore - <billing/token", 1))
         self.shell.type(f"ls hosts/{HOSTS[0]}/var/lib/loquet/identity")
         self.shell.type(f"""echo 'cluster_id = "0123456789abcdef";' >>hosts/{HOSTS[1]}/etc/loquet/loquetd.conf""")
-        *resets, join, _ = lqmanual.commands_under("docs/disaster-recovery.md", "Restore a backup")
-        for command in resets:
-            self.shell.type(command.replace("/var/lib/loquet-backups", "backups"))
+        page = "docs/disaster-recovery.md"
+        for command in lqmanual.block(page, "Restore a backup", "ssh root@10.0.0.12").commands:
+            self.shell.type(command.replace("@10.0.0.1", "@10.0.0."))
+        self.shell.type(lqmanual.block(page, "Restore from a node's own backups").text.replace("/var/lib/loquet-backups", "backups"))
         self.shell.type(f"ls hosts/{HOSTS[0]}/var/lib/loquet.old.*/identity")
         for host in HOSTS:
             self.start(host)
-        self.shell.type(join + " --wait 60")
+        self.shell.type("loquet cluster join --wait 60")
         self.assertIn("has stored the revocations", self.shell.type("loquet-setup"))
         self.shell.type("loquet cluster end-quarantine")
         self.shell.until("loquet status")
