@@ -103,11 +103,14 @@ class ProcedureCase(PackageCase):
         tokens = self.tokens()
         self.assertEqual(tokens, sorted(set(tokens)))
 
+    def stop(self, unit):
+        print(self.client.sh("journalctl -n 30 -u {0}; systemctl stop {0}; ! systemctl is-failed {0} || systemctl reset-failed {0}".format(unit)))
+
     def exit_status(self, unit):
         """Waits for a job to end, and forgets its unit."""
         eventually(lambda: self.assertIn(self.client.show("SubState", unit), ("exited", "failed")))
         status = int(self.client.show("ExecMainStatus", unit))
-        print(self.client.sh("journalctl -n 30 -u {0}; systemctl stop {0}; systemctl reset-failed".format(unit)))
+        self.stop(unit)
         return status
 
     def assertFinishes(self, *units):

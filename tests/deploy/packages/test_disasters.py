@@ -29,7 +29,7 @@ class Disasters(ProcedureCase):
         self.assertIn("audit", steps.step())
         self.copy_files()
         self.assertEqual(self.exit_status("holder"), 76)
-        self.client.sh("systemctl stop program; systemctl reset-failed")
+        self.stop("program")
         time.sleep(max(0, safe_at - time.monotonic()))
         steps.finish()
         self.check_files()
