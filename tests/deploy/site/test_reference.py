@@ -129,15 +129,15 @@ class CommandLine(Case):
     def test_a_stuck_key(self):
         self.begin()
         shell, self.shell.page = self.shell, INSPECTING
-        shell.type("loquet member transfer 1 && token=$(loquet acquire --name web-3 --wait 60 --lease 10m nightly)")
-        shell.type("loquet renew --lease 10m nightly $token")
-        shell.type("loquet acquire --name web-1 --wait 10m --lease 10m nightly &")
-        shell.until("loquet show nightly | grep web-1")
+        shell.type("loquet member transfer 1; loquet run --name web-3 --wait 60 nightly -- sleep 600 & holder=$!")
+        shell.until("loquet who nightly")
+        shell.type("loquet acquire --name web-1 --wait 10m nightly &")
+        shell.until("loquet show nightly >shown && grep web-1 shown && grep 'web-3.* ago' shown")  # the first renewal
         shell.transcript("See who holds a lock", "$ loquet locks")
         shell.transcript("See who holds a lock", "$ loquet show")
         release = lqmanual.block(INSPECTING, "Force a release", "$ loquet force-release")
         assert_transcript(release, shell.agree(*release.commands))
-        shell.type("wait $!")
+        shell.type("wait $! && wait $holder", status=76)
         shell.transcript("Force a release", "$ loquet who")
 
     @isolated
