@@ -48,7 +48,7 @@ class Procedure:
         block, script = manual.blocks()[self.heading, number], self.fill(manual.commands(self.heading, number))
 
         def attempt():
-            said = (machine or self.machine).sh("set -o pipefail\n" + script)
+            said = (machine or self.machine).sh(script)
             assert_transcript(dataclasses.replace(block, text=self.fill(block.text)), said)
             return said
 

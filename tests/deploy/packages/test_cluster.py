@@ -171,5 +171,6 @@ class Cluster(ClusterCase):
         steps.run_to("loquet cluster init")
         self.desk.sh("loquet acquire --wait 3 held", 69)
         self.until_mail_has("LoquetNoCluster")
-        steps.finish()
+        steps.step()
         self.check_new_cluster()
+        steps.finish()

@@ -32,7 +32,7 @@ class Recovery(Case):
     @isolated
     def test_restore(self):
         self.lose_cluster()
-        restore, _, join = lqmanual.commands_under(PAGE, BY_HAND)
+        restore, _, join, *_ = lqmanual.commands_under(PAGE, BY_HAND)
         self.shell.type(restore)
         for node in (1, 2, 3):
             self.machines.start(node, node)
@@ -64,16 +64,17 @@ class Recovery(Case):
     @isolated
     def test_recover(self):
         self.lose_cluster()
-        restore, recover, join = lqmanual.commands_under(PAGE, BY_HAND)
+        restore, recover, join, end_quarantine, status = lqmanual.commands_under(PAGE, BY_HAND)
         self.shell.type(recover)
         self.assertIn("not an empty directory", self.shell.type(restore, status=1))
         self.machines.start(1, 1)
         self.wait_for_quarantine()
-        self.shell.section("Quarantine")
+        self.shell.type(end_quarantine)
         self.shell.type("loquet release --endpoints 10.0.0.1 kept $token")
         for node in (2, 3):
             self.machines.start(node, node)
         self.assertIn("all nodes are voters", self.shell.type(join))
+        self.shell.until(status)
 
     @covers(PAGE, "Choose among several disks", "Compare damaged disks")
     @isolated

@@ -189,6 +189,8 @@ class Cluster(SetupCase):
         for alert in ("LoquetTest", "LoquetNoCluster"):
             self.shell.until(f"grep '^Subject: .*FIRING.*{alert}' mail")
         self.shell.type("grep 'RCPT TO:<ops@example.org>' mail")
+        for query in lqmanual.recipes("docs/metrics.md", "Metrics"):
+            self.shell.until(f"promtool query instant http://127.0.0.1:9090 {shlex.quote(query)} | grep '=>'")
         sink.communicate(timeout=120)
 
 
