@@ -2,7 +2,6 @@
 
 import os
 import pathlib
-import re
 import resource
 import subprocess
 import threading

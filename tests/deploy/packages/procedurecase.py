@@ -76,18 +76,18 @@ class ProcedureCase(PackageCase):
     # ---- Jobs
 
     def start(self, unit, command):
-        self.client.sh("rm -f /run/{0}.done; systemd-run --uid=reports --unit {0} {1}".format(unit, command))
+        self.client.sh("rm -f /run/{0}.done; systemd-run --uid=reports --remain-after-exit --unit {0} {1}".format(unit, command))
 
     def start_holder(self, unit="holder"):
         self.client.sh("rm -f /tmp/%s.holds" % unit)
         work = "touch /tmp/{0}.holds; until [ -e /run/{0}.done ]; do sleep 0.2; done".format(unit)
-        self.start(unit, "--remain-after-exit loquet run --config %s/loquet.conf --wait 60 nightly-%s -- sh -c '%s'" % (FILES, unit, work))
+        self.start(unit, "loquet run --config %s/loquet.conf --wait 60 nightly-%s -- sh -c '%s'" % (FILES, unit, work))
         self.client.until("[ -e /tmp/%s.holds ]" % unit)
 
     def start_program(self):
         self.client.sh("runuser -u reports -- touch /tmp/tokens")
         variables = "".join(" -E LOQUET_TLS_%s=%s/%s.pem" % (name.upper(), FILES, name) for name in ("ca", "cert", "key"))
-        self.start("program", "--remain-after-exit -E LOQUET_ENDPOINTS=%s%s python3 -c %s" % (self.endpoints, variables, shlex.quote(PROGRAM)))
+        self.start("program", "-E LOQUET_ENDPOINTS=%s%s python3 -c %s" % (self.endpoints, variables, shlex.quote(PROGRAM)))
         self.assertProgress()
 
     def start_jobs(self):
@@ -104,7 +104,8 @@ class ProcedureCase(PackageCase):
         self.assertEqual(tokens, sorted(set(tokens)))
 
     def stop(self, unit):
-        print(self.client.sh("journalctl -n 30 -u {0}; systemctl stop {0}; ! systemctl is-failed {0} || systemctl reset-failed {0}".format(unit)))
+        print(self.client.sh("journalctl -n 30 -u " + unit))
+        self.client.sh("systemctl stop {0}; ! systemctl is-failed {0} || systemctl reset-failed {0}".format(unit))
 
     def exit_status(self, unit):
         """Waits for a job to end, and forgets its unit."""
