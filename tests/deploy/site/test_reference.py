@@ -140,6 +140,16 @@ class CommandLine(Case):
         shell.type("wait $! && wait $holder", status=76)
         shell.transcript("Force a release", "$ loquet who")
 
+    @covers(INSPECTING, "Check a scheduled job")
+    @isolated
+    def test_runs(self):
+        shell = single_server(INSPECTING)
+        shell.type("loquet run --once-per 1d --name web2 nightly -- sh -c 'exit 3'", status=3)
+        block = lqmanual.block(INSPECTING, "Check a scheduled job", "$ loquet runs")
+        said = shell.type(*block.commands)
+        self.assertEqual(said.splitlines()[0].split(), block.text.splitlines()[1].split())
+        self.assertRegex(said, r"(?m)^nightly +failed +\d{4}-\d\d-\d\d [\d:]{8} +[\d.]+ m?s +3 +1 +web2 \(127\.0\.0\.1\)$")
+
     @isolated
     def test_bulk_release(self):
         self.begin()
