@@ -15,6 +15,7 @@ given_dns_names=()   # from the arguments; "none" stands alone
 dns_names=()         # after this run; clients get the first
 new_dns_names=()     # added by this run
 dropped_dns_names=() # removed by this run
+past_dns_names=()    # introduced by any earlier run, even one that failed
 
 # is_among WORD [WORD]...
 is_among() {
@@ -41,9 +42,9 @@ add_given_dns_names() {
     [ ${#given_dns_names[@]} -le $dns_names_max ] || die 64 "--dns-name takes at most $dns_names_max names"
 }
 
-# The nodes keep a name that this run drops until they have their new bundles.
+# A dropped name still counts, because the nodes' earlier certificates have it and stay valid.
 is_dns_name() {
-    is_among "$1" "${dns_names[@]}" "${dropped_dns_names[@]}"
+    is_among "$1" "${dns_names[@]}" "${past_dns_names[@]}"
 }
 
 # Prints the first ACL rule that matches a name, except those for every name.
@@ -67,7 +68,7 @@ check_not_a_client() {
 # check_not_a_dns_name HOST: for a host that a node is to get.
 check_not_a_dns_name() {
     if is_dns_name "$1"; then
-        die 64 "$1 is a DNS name of all nodes (--dns-name), so it cannot be the host of one: use another name or an address"
+        die 64 "$1 is or was a DNS name of all nodes (--dns-name), so it cannot be the host of one: use another name or an address"
     fi
 }
 
@@ -76,6 +77,7 @@ apply_dns_names() {
     local name before
     IFS=, read -r -a before <<<"${settings[dns_names]:-}"
     dns_names=("${before[@]}")
+    [ ! -e "$pki/.dns-names" ] || mapfile -t past_dns_names <"$pki/.dns-names"
     [ ${#given_dns_names[@]} -eq 0 ] || dns_names=("${given_dns_names[@]}")
     [ "${dns_names[*]}" != none ] || dns_names=()
     for name in "${before[@]}"; do
@@ -89,7 +91,7 @@ apply_dns_names() {
     done
     while read -r name _; do
         if [ -n "$name" ] && is_dns_name "$name"; then
-            die 64 "'$name' is a DNS name of all nodes (--dns-name), so it cannot be added or offboarded as a client"
+            die 64 "'$name' is or was a DNS name of all nodes (--dns-name), so it cannot be added or offboarded as a client"
         fi
     done < <(printf '%s\n' "${added[@]}" "${offboarded[@]}" "$imported")
     for name in "${given_hosts[@]}"; do check_not_a_dns_name "$name"; done
@@ -106,7 +108,8 @@ is_host_of_node() {
     [[ $members == *" $1:"* ]]
 }
 
-# Checks the new names against the nodes and the cluster's list. Unlike is_refused, this fails if it cannot read that list.
+# Checks the new names against the nodes and the cluster's list, and records them before any certificate has them.
+# Unlike is_refused, this fails if it cannot read that list.
 check_dns_names() {
     local name listing=null
     if [ ${#new_dns_names[@]} -eq 0 ]; then return 0; fi
@@ -123,17 +126,18 @@ check_dns_names() {
                 "Choose another name, or first run loquet unrevoke $name"
         fi
     done
+    mkdir -p "$pki" && printf '%s\n' "${new_dns_names[@]}" >>"$pki/.dns-names"
 }
 
-# Succeeds if a node's certificate has every current name, and none that this run drops.
+# Succeeds if a node's certificate has every current name, and none of the past ones.
 has_dns_names() {
     local name certified
     certified=$(<"$pki/.issued/node$1.for")
     for name in "${dns_names[@]}"; do
         [[ $certified == *",DNS:$name,"* ]] || return 1
     done
-    for name in "${dropped_dns_names[@]}"; do
-        [[ $certified != *",DNS:$name,"* ]] || return 1
+    for name in "${past_dns_names[@]}"; do
+        is_among "$name" "${dns_names[@]}" || [[ $certified != *",DNS:$name,"* ]] || return 1
     done
 }
 

@@ -174,8 +174,10 @@ print_handouts() {
     fi
     if [[ ${#changes[@]} -gt 0 && ${#dns_names[@]} -gt 0 ]]; then
         echo "keep the DNS record or the load balancer of ${dns_names[0]} in step with the members, and hand out the new files: $how"
-    elif [ ${#changes[@]} -gt 0 ]; then
+    elif [[ " ${changes[*]} " == *" "@(add|move|replace)" "* ]]; then
         echo "hand out the new addresses to all clients and Prometheus; a running client needs a restart to learn them: $how"
+    elif [ ${#changes[@]} -gt 0 ]; then
+        echo "hand out the new addresses to all clients and Prometheus: $how"
     fi
 }
 

@@ -350,6 +350,7 @@ class DnsNames(RunningCase):
             self.stop(host)
         self.assertRefusals(("--dns-name other.example", 1, "needs a running cluster"))
         self.shell.type("loquet-setup --dns-name none")
+        self.assertRefusals(("--admin locks.example", 64, "as a client"), ("--add locks.example", 64, "the host of one"))
 
     @isolated
     def test_the_nodes_keep_the_names_until_they_are_dropped(self):
@@ -380,6 +381,11 @@ class DnsNames(RunningCase):
         self.shell.type("loquet-setup --dns-name none --move n4.example=n3.example && ! grep dns loquet-cluster/cluster")
         self.assertEqual(self.names(), [])
         self.assertEqual(conf.read_bytes(), plain[conf])
+
+        self.shell.type("loquet-setup --new-ca")
+        self.shell.type("loquet-setup --dns-name failed.example --drop-old-ca", 1)
+        self.shell.type("loquet-setup")
+        self.assertEqual(self.names(), [])
 
 
 class Files(test_setup.SetupCase):
