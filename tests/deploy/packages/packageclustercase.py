@@ -10,7 +10,9 @@ from tests.deploy.packages.machines import HERE, Machine, Network
 from tests.deploy.packages.packagecase import PackageCase, Procedure, at_once, disk_with_libraries, disks, follow
 
 AS_REPORTS = "export LOQUET_CONFIG=/root/loquet-cluster/certificates/reports/loquet.conf\n"
-SAME_MACHINES = {"10.0.0.1%d" % number: "10.0.0.%d" % number for number in (1, 2, 3)}
+# Adapts the disaster recovery procedures to machines that have all survived, so that no certificate needs to be revoked.
+SAME_MACHINES = {**{"10.0.0.1%d" % number: "10.0.0.%d" % number for number in (1, 2, 3)},
+                 "the cluster has stored the revocations, so they also bind nodes that are down": "..."}
 
 
 @functools.cache
