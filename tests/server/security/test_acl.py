@@ -15,7 +15,7 @@ KEYS = ("jobs/a", "jobs/ab", "jobs")
 
 ROUTES = [("GET", path, "see", "any") for path in ("/", "/v1/status", "/metrics", "/v1/activity", "/v1/ping?nonce=1", "/v1/members")]
 ROUTES += [("GET", f"/v1/{route}?prefix={prefix[:-1]}", "see", prefix) for prefix in ("*", "jobs/*", "jobs/a*")
-           for route in ("locks", "reservations")]
+           for route in ("locks", "reservations", "runs")]
 ROUTES += [("GET", f"/v1/{route}?key={key}", "see", key) for route in ("lock", "pool", "history") for key in KEYS]
 ROUTES += [("POST", f"/v1/lock/{verb}?key={key}", "admin", key) for verb in ("release", "reserve", "unreserve") for key in KEYS]
 ROUTES += [(method, f"/v1/{path}?prefix={prefix[:-1]}", right, prefix) for prefix in ("*", "jobs/*", "jobs/a*")
