@@ -9,7 +9,8 @@ from tests.support import lqmanual
 from tests.support.lqprocess import run
 
 VERSION = re.search(r"project\(loquet VERSION ([\d.]+)", (lqmanual.ROOT / "CMakeLists.txt").read_text())[1]
-OTHER_VERSIONS = ("0.1.0", "0.9.0", "99.0.0")  # as text, they sort on both sides of ours
+EARLIER = re.search("earlier=(.*)", lqmanual.block("docs/maintenance.md", "Roll back an upgrade", "earlier=").text)[1]
+OTHER_VERSIONS = ("0.1.0", "0.9.0", EARLIER, "99.0.0")  # as text, they sort on both sides of ours
 PACKAGES = ("loquetd", "loquet", "libloquet0", "libloquet-dev", "python3-loquet")
 SYSTEM_PACKAGES = ("gcc", "libc6-dev", "pkgconf")
 APT = 'apt() { apt-get --simulate -o Dir="$PWD" -o Dir::State::status="$PWD/status" "$@"; }'
@@ -31,7 +32,8 @@ class Choice(unittest.TestCase):
         blocks = [block for page in lqmanual.pages() for block in lqmanual.all_blocks(page) if re.search(r"\.deb\b", block.text)]
         self.assertTrue(blocks)
         for block in blocks:
-            commands = [command for command in block.commands if command.startswith(("version=", "apt install "))]
+            commands = [command for command in block.commands if command.startswith(("version=", "earlier=", "apt install "))]
             said = run("bash", "-euc", "\n".join((APT, *commands)), cwd=folder)
-            self.assertEqual(re.findall(r"(?m)^Inst \S+ \((\S+)", said), [VERSION] * block.text.count(".deb"),
+            expected = EARLIER if "earlier=" in block.text else VERSION
+            self.assertEqual(re.findall(r"(?m)^Inst \S+ \((\S+)", said), [expected] * block.text.count(".deb"),
                              f"{block} must name the version in CMakeLists.txt")

@@ -66,7 +66,7 @@ class CommandLine(Case):
         values = dict(COMMAND="true", PREFIX="key", NAME="worker", SUBJECT="worker", NODE=2)
         for name in names:
             line = actions_of(name)[0] if name in ("member", "cluster", "snapshot") else synopsis_of(name)
-            if name not in ("acquire", "run"):
+            if name not in ("acquire", "run", "forget"):
                 values["TOKEN"] = int(self.shell.type(f"loquet acquire --wait 60 --lease 10m key-{name}"))
             status = 78 if name in ("cluster", "revoke", "unrevoke") else 0  # the cluster exists already, and has no CA
             self.synopsis(line, status, KEY=f"key-{name}", FILE="file", **values)
