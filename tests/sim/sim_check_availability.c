@@ -214,6 +214,23 @@ static uint64_t limit_us(const struct sim_checks *checks, const struct sim_reque
     return (request->op == LQ_OP_PING ? PING_US : OTHER_US + disk_us) + TRANSIT_US;
 }
 
+/* After an invalid frame, a node cancels the connection's waits without a response. It closes the
+ * connection once it has answered the releases and renewals, which have a longer time limit. */
+static bool awaits_close(struct sim_checks *checks, const struct sim_request *request)
+{
+    if (request->op != LQ_OP_ACQUIRE || !request->precedes_garbage) {
+        return false;
+    }
+    for (size_t i = 0; i < checks->n_open; i++) {
+        const struct sim_request *other = sim_requests_at(checks, checks->open[i]);
+        if ((other->op == LQ_OP_RELEASE || other->op == LQ_OP_RENEW) && other->precedes_garbage &&
+            other->node == request->node && other->connected_us == request->connected_us) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void sim_requests_check_overdue(struct sim_checks *checks)
 {
     uint64_t now_us = sim_now(checks->sim);
@@ -224,7 +241,7 @@ void sim_requests_check_overdue(struct sim_checks *checks)
     for (size_t i = 0; i < checks->n_open; i++) {
         const struct sim_request *request = sim_requests_at(checks, checks->open[i]);
         uint64_t late_us = request->sent_us + limit_us(checks, request);
-        if (now_us <= late_us || request->is_slow_reader ||
+        if (now_us <= late_us || request->is_slow_reader || awaits_close(checks, request) ||
             !sim_availability_is_required(checks, request->node, request->connected_us)) {
             continue;
         }

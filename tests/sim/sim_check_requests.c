@@ -300,10 +300,11 @@ void sim_checks_cancelled(struct sim_checks *checks, uint64_t id)
     sim_requests_at(checks, id)->is_cancelled = true;
 }
 
-void sim_checks_closing(struct sim_checks *checks, uint64_t id)
+void sim_checks_closing(struct sim_checks *checks, uint64_t id, bool is_garbage)
 {
     sim_checks_cancelled(checks, id);
     sim_requests_at(checks, id)->is_closing = true;
+    sim_requests_at(checks, id)->precedes_garbage |= is_garbage;
 }
 
 void sim_checks_allow_delay(struct sim_checks *checks, uint64_t id)

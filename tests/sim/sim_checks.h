@@ -132,6 +132,7 @@ struct sim_request {
     uint64_t sent_us;      /* set by the checker */
     bool is_cancelled;     /* the client sent a cancel or is closing the connection */
     bool is_closing;       /* the client is closing the connection */
+    bool precedes_garbage; /* an invalid frame follows it on its connection */
     bool is_slow_reader;   /* the client may pause reading, so the response may be late */
     struct lq_claim claim; /* CLAIM, POOL and ABANDON */
     /* acquire: the client stays alive, and follows the client rules for an unknown attempt */
@@ -179,8 +180,9 @@ void sim_checks_unanswered(struct sim_checks *checks, uint64_t id);
 void sim_checks_cancelled(struct sim_checks *checks, uint64_t id);
 
 /* Records that the client is closing its connection gracefully. This acquire may then get an early
- * TIMEOUT response. If the acquire is granted anyway, the node must release the lock. */
-void sim_checks_closing(struct sim_checks *checks, uint64_t id);
+ * TIMEOUT response. If the acquire is granted anyway, the node must release the lock. After an
+ * invalid frame, it may get no response at all. */
+void sim_checks_closing(struct sim_checks *checks, uint64_t id, bool is_garbage);
 
 /* Records that the client of this claimed acquire sends nothing more until `until_us`, or until the
  * faults stop. */

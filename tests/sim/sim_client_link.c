@@ -190,11 +190,11 @@ void sim_link_cancel(struct sim_link *link, struct sim_pending *request)
 
 /* Marks the link as closing. From now on, the node may answer waiting acquires with TIMEOUT, or not
  * at all. */
-static void mark_closing(struct sim_link *link)
+static void mark_closing(struct sim_link *link, bool is_garbage)
 {
     link->is_closing = true;
     for (size_t i = 0; i < link->n_pending; i++) {
-        sim_checks_closing(link->checks, link->pending[i].id);
+        sim_checks_closing(link->checks, link->pending[i].id, is_garbage);
     }
 }
 
@@ -203,7 +203,7 @@ void sim_link_garbage(struct sim_link *link)
     static const char garbage[] = "GET / HTTP/1.1\r\n\r\n";
     sim_trace(link->sim, "    client %u: sends garbage to node %u", link->number, link->node);
     lq_buffer_add(&link->out, garbage, sizeof garbage - 1);
-    mark_closing(link);
+    mark_closing(link, true);
 }
 
 void sim_link_flush(struct sim_link *link)
@@ -224,7 +224,7 @@ void sim_link_half_close(struct sim_link *link)
               "    client %u: half-closes its connection to node %u with %zu open requests",
               link->number, link->node, link->n_pending);
     sim_link_flush(link);
-    mark_closing(link);
+    mark_closing(link, false);
     sim_conn_send_eof(link->conn);
 }
 

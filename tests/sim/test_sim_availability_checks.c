@@ -169,6 +169,27 @@ LQ_TEST(detects_missing_response)
     fails("service: healthy node 2 neither responded");
 }
 
+/* The cases are a half-close, an invalid frame, and an invalid frame after a release. */
+LQ_LOOP_TEST(only_a_release_delays_the_close_after_an_invalid_frame, 0, 3)
+{
+    struct sim_request release = {
+        .op = LQ_OP_RELEASE, .node = 2, .connected_us = sim.now_us, .token = 1};
+    sim_checks_closing(checks, send(LQ_OP_ACQUIRE, 1, 0), _i > 0);
+    sim.now_us += 3 * SIM_S;
+    if (_i != 1) {
+        sim_checks_closing(checks, sim_checks_sent(checks, &release), _i > 0);
+    }
+    sim.impaired = 1 << 1 | 1 << 3;
+    sim.now_us += 11 * SIM_S;
+    replicas[1].status.cluster_ms += 24000;
+    sim_checks_node_iterated(checks, 1);
+    if (_i == 2) {
+        passes();
+    } else {
+        fails("service: healthy node 2 neither responded to request 'A'");
+    }
+}
+
 /* Nodes 1 and 3 are impaired or cut off in various combinations. */
 static const struct {
     uint32_t impaired, isolated;
