@@ -2,6 +2,7 @@
  * is shown without its token, as in the protocol. */
 #include "lq_admin_runs.h"
 
+#include "lq_run_json.h"
 #include "lq_table_runs.h"
 
 #include <string.h>
@@ -25,16 +26,9 @@ static const char *state_of(const struct lq_run_record *record, const struct lq_
 static json_t *describe(json_t *object, const struct lq_run_record *record,
                         const struct lq_node_view *view)
 {
-    const struct lq_run_summary *run = &record->run;
     lq_json_set_text(object, "state", state_of(record, view));
     lq_admin_set_client(object, record->name, record->name_len);
-    lq_json_set_number(object, "launched_ms", run->launched_ms);
-    lq_json_set_number(object, "attempts", run->attempts);
-    lq_json_set_number(object, "success_ms", run->success_ms == 0 ? LQ_NEVER : run->success_ms);
-    if (run->status != LQ_RUN_NO_STATUS) {
-        lq_json_set_number(object, "exit", run->status);
-        lq_json_set_number(object, "duration_ms", run->duration_ms);
-    }
+    lq_run_json_set(object, &record->run);
     return object;
 }
 

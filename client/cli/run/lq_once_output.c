@@ -4,6 +4,7 @@
 #include "lq_once.h"
 #include "lq_output.h"
 #include "lq_run.h"
+#include "lq_run_json.h"
 #include "lq_safe_text.h"
 
 #include <string.h>
@@ -24,7 +25,6 @@ struct subject {
 /* Returns the record as the field "run", or NULL without --json. */
 static json_t *run_field(const struct subject *subject)
 {
-    const struct lq_run_summary *run = subject->run;
     json_t *fields, *object;
 
     if (!subject->cli->json) {
@@ -33,13 +33,7 @@ static json_t *run_field(const struct subject *subject)
     fields = json_object();
     object = json_object();
     lq_json_set_text(object, "name", subject->response->name);
-    lq_json_set_number(object, "launched_ms", run->launched_ms);
-    lq_json_set_number(object, "attempts", run->attempts);
-    lq_json_set_number(object, "success_ms", run->success_ms == 0 ? LQ_NEVER : run->success_ms);
-    if (run->status != LQ_RUN_NO_STATUS) {
-        lq_json_set_number(object, "exit", run->status);
-        lq_json_set_number(object, "duration_ms", run->duration_ms);
-    }
+    lq_run_json_set(object, subject->run);
     lq_json_set(fields, "run", object);
     return fields;
 }
