@@ -15,7 +15,8 @@ from tests.bench.sections.machine import version_of
 LOADS = {"64 connections": Shape(64), "Pipelined": PIPELINED}
 LEAST_RATIO = 0.97
 
-# Accepted losses, as the ratio that 0.7.0 reached. They miss the goal, but are a regression only if they grow.
+# One loss is accepted: pipelined and without claims, 0.7.0 reached 0.92 of 0.3.0. That misses the goal, but is a regression only if the
+# loss grows, so the row's limit is LEAST_RATIO times this ratio.
 KNOWN_RATIOS = {"0.3.0, pipelined, without claims": 0.92}
 
 
