@@ -199,7 +199,13 @@ const struct lq_cli_command lq_cli_commands[] = {
                "help syntax says how to write a pool.\n"
                "\n"
                "A pool cannot be combined with --limit, --shared or --also. To hold a key and an\n"
-               "item, nest two runs, with --pool on the inner one.\n",
+               "item, nest two runs, with --pool on the inner one.\n"
+               "\n"
+               "The server does not store the names of a list that has more than 256 items or\n"
+               "exceeds 16 KiB. Holders still get their items, but loquet who and other commands\n"
+               "show only positions, and the list cannot grow while it is in use. The same goes\n"
+               "for any further list once 16,384 lists, or 8 MiB of lists, are in use. loquet\n"
+               "status shows that usage as pool_lists and pool_list_bytes.\n",
                "Signals:\n"
                "TERM, INT, HUP, QUIT, USR1, USR2 and job control signals are forwarded to the\n"
                "command's process group. If the command handles a signal that kills others in\n"
@@ -735,7 +741,20 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "\n"
                 "Pass the admin addresses of all nodes. The command is idempotent. It waits until\n"
                 "every node enforces the change, and fails as in loquet help member.\n",
-     .notes = {"JSON:\n"
+     .notes = {"Mistakes that leave a credential valid:\n"
+               "If you give a bearer token without --token, and it is not recognized, it counts\n"
+               "as a name, so the secret appears in the revocation list and the logs. Repeat the\n"
+               "command with --token.\n"
+               "\n"
+               "A certificate's fingerprint is not the hash of its public key. The checksum of a\n"
+               "token's file is not the token's hash, because the file ends in a newline. A hash\n"
+               "that matches no known token causes a warning, but is stored, and the exit code\n"
+               "is 0. Use --certificate or --token, which compute the right hash.\n"
+               "\n"
+               "If you give a client's name to --token, the client keeps its access, and a later\n"
+               "loquet revoke NAME may fail with \"if this is a bearer token, it is already\n"
+               "revoked\". Run loquet unrevoke --token NAME, and then loquet revoke NAME.\n",
+               "JSON:\n"
                "On success, the object has the fields subject and covers_peers. For a name\n"
                "without an ACL rule, has_permissions is false. is_known is false for a name or\n"
                "token that matches no bearer token, and no rule but those for every name.\n"},
