@@ -13,6 +13,10 @@ import (
 )
 
 // A Lock is one grant of a key. Once it is released or lost, it is never held again. Any goroutine may use it.
+//
+// A Lock that is dropped without a release is still renewed, because its work may still be running. If [Config.Logger] is
+// set, it gets a warning once the garbage collector has found the Lock, which can take a long time in an idle process. To
+// hold a lock for the life of the process without that warning, keep a reference to it.
 type Lock struct{ *lockState }
 
 // A grant is what a server has given to one holder.

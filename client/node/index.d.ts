@@ -159,6 +159,15 @@ export interface KeyState {
   waiters: number;
 }
 
+/**
+ * An acquired lock. If it is dropped without a release, it is still renewed, because its work may still be running. The
+ * client warns its `logger` once the garbage collector has found the lock, which can take a long time in an idle process.
+ * Without a logger, the client uses `console.warn`, but not before the lock's first automatic renewal, which is due after
+ * 10 s with the default lease.
+ *
+ * To hold a lock for the life of the process without that warning, keep a reference to it. A top-level `const lock` that
+ * no function uses does not count as a reference, so assign the lock to a property of `globalThis`.
+ */
 export interface Lock {
   readonly key: string;
   /** The fencing token, which is greater than every earlier token. Pass it to the resource that the lock protects. */

@@ -244,7 +244,7 @@ typedef void loquet_lost_fn(struct loquet_ticket *ticket, enum loquet_loss loss,
 
 /* Starts renewing a lock automatically. The lease is renewed after a third of its length, and at
  * least once a minute, until the lock is released or lost, the ticket is freed, or the client is
- * closed.
+ * closed. A ticket that the program has forgotten is therefore still renewed, without a warning.
  *
  * `on_lost`, which may be NULL, is called when the server reports that the lock is lost. It is also
  * called if no renewal has been confirmed shortly before the lease expires by the local clock. That

@@ -313,6 +313,9 @@ test('after a stall, a renewal is sent early if another such stall would make it
   assert.deepEqual(times, [7, 14]);
 });
 
+// The advised factor is this large because one renewal can take three turns of the event loop, and one of the application's
+// steps may run in each turn. Those three steps must fit, with a margin, into the time that the client has to complete a
+// renewal, which is about half of the lease.
 test('the advised lease outlasts synchronous steps, wherever in the renewal cycle they begin', async (t) => {
   const page = fs.readFileSync(`${__dirname}/../../../docs/node.md`, 'utf8').replace(/\s+/g, ' ');
   const factor = Number(/(\d+) times your longest synchronous step/.exec(page)[1]);

@@ -62,6 +62,8 @@ class AsyncLock(BaseLock):
     `async with` releases the lock on exit. If the lock is lost, the body is cancelled and Lost is raised. Before Python
     3.11, a cancellation of your own that coincides with a loss also surfaces as Lost. In an async generator, a loss cancels
     only the generator's own awaits, so call `check` before each `yield`.
+
+    Like a `Lock`, it is still renewed if it is dropped without a release, and the client then logs a warning.
     """
 
     _driver: AsyncDriver

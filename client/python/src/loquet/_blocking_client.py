@@ -51,8 +51,13 @@ class Client(BaseClient):
     waiting acquire. One that is raised just outside a `with` block can skip the release, and the lock is then renewed
     until the client is closed.
 
-    Pickling a client copies its configuration, without `on_event`. Among many copies, idle ones disconnect until they
-    are used again. Errors and holders can be pickled, but locks cannot.
+    Pickling a client, as Dask and process pools do, copies its configuration, without `on_event`. A copy need not be
+    closed. Among many copies, idle ones disconnect until they are used again. Errors and holders can be pickled, but
+    locks cannot.
+
+    A copy keeps the original's endpoints, and ignores LOQUET_ENDPOINTS in its own process. With the default endpoint,
+    copies on different machines would each use their own server, and could hold the same key at once. A copy that uses
+    the default endpoint logs a warning if its process is configured for other servers.
     """
 
     def lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int | None = None, pool: Items = None,

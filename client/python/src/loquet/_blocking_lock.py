@@ -63,6 +63,10 @@ class Lock(BaseLock):
 
     `with` releases the lock on exit. If it was lost, that raises Lost with the block's exception as its cause, but
     KeyboardInterrupt and SystemExit propagate unchanged.
+
+    A lock that is dropped without a release is still renewed, because its work may still be running. The client logs a
+    warning once the garbage collector has freed this object, which can take a long time in an idle process. To hold a
+    lock for the life of the process without that warning, keep a reference to it.
     """
 
     _driver: BlockingDriver

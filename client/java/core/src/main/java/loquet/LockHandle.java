@@ -24,7 +24,9 @@ import loquet.internal.wire.Text;
  * An acquired lock on one key or several. It belongs to no thread, and all methods are thread-safe.
  *
  * <p>A lock is lost when a server says so, or when no renewal is confirmed in time. A lost lock stays lost. Automatic renewal continues
- * until the lock is released or lost, even if the application drops this object. The client then logs a warning.
+ * until the lock is released or lost, even if the application drops this object. The client then logs a warning once the garbage collector
+ * has found the object, which can take a long time in an idle process. To hold a lock for the life of the process without that warning,
+ * keep a reference to it.
  */
 public abstract sealed class LockHandle implements AutoCloseable permits LoquetLock, LockSet {
     final Driver driver;
