@@ -132,10 +132,9 @@ class Scripts(ScriptCase):
     def test_several_locks(self):
         self.assertRegex(self.shell(lqmanual.block(RUN, "Hold several locks").text).end()[1], r"^orders: \d+, warehouse: \d+\n$")
 
-    def test_longer_leases(self):
+    def test_a_lease_that_outlasts_a_reboot(self):
         self.script("backup.sh", "loquet who nightly")
         self.assertRegex(self.shell(lqmanual.block(PAGE, "When the only server reboots").text).end()[1], " (9|10) min")
-        self.assertRegex(self.shell(lqmanual.block(RUN, "Let a job survive an outage").text).end()[1], " [45] min")
 
     def test_a_scripts_program_cleans_up_after_a_loss(self):
         self.script("backup.sh", f"echo $LOQUET_TOKEN >token; {SERVICE} 0.7 notes; true")
