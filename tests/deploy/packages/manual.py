@@ -6,7 +6,7 @@ from tests.support.lqmanual import section, sections
 
 SECTIONS = [
     *sections("docs/install.md", "Build the packages", "Run a standalone server", "Make the server durable", "Secure the durable server",
-              "Set up one secure node", "Create a three-node cluster", "Install the client libraries", "The systemd service",
+              "Set up one secure node", "Create a three-node cluster", "Install the client libraries",
               "Run several servers on one machine", "Finish an interrupted installation", "Remove"),
     *sections("docs/growing.md", "From a node of loquet-setup", "From a durable server"),
     *sections("deploy/prometheus/README.md", "Scrape the nodes", "Send alerts to someone", "Test the delivery"),

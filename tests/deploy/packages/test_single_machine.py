@@ -5,7 +5,6 @@ import shlex
 
 from tests.deploy.packages.machines import TOP, Machine
 from tests.deploy.packages.packagecase import PackageCase, disk_with_libraries, follow
-from tests.support import lqmanual
 
 
 class Single(PackageCase):
@@ -29,8 +28,8 @@ class Single(PackageCase):
         machine.sh("loquetd --config node.conf --election-ms 300 --check-config")  # only cluster nodes accept --election-ms
 
     def check_units(self, machine):
-        rating = re.search(r"exposure level for \S+ ([\d.]+)", follow(machine, "The systemd service"))[1]
-        self.assertIn(rating, re.findall(r"\d+\.\d+", " ".join(lqmanual.section("docs/install.md", "The systemd service").paragraphs)))
+        rating = re.search(r"exposure level for \S+ ([\d.]+)", machine.sh("systemd-analyze security loquetd"))[1]
+        self.assertIn(f"the rating is {rating}.", (TOP / "deploy/loquetd.service").read_text())
         for unit in ("loquetd.service", "loquetd@any.service", "loquet-backup.service"):
             machine.sh("systemd-analyze security --threshold=24 " + unit)
         self.assertEqual(machine.sh("systemd-analyze verify --man=no /lib/systemd/system/loquet*"), "")
