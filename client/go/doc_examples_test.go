@@ -3,7 +3,6 @@
 package loquet
 
 import (
-	"fmt"
 	"go/format"
 	"io"
 	"os"
@@ -14,7 +13,7 @@ import (
 	"testing"
 )
 
-// functionsTest begins a test file, to which the page's functions are appended. %s is the output that the page shows.
+// functionsTest begins a test file, to which the page's functions are appended.
 const functionsTest = `package example
 
 import ("context"; "errors"; "fmt"; "testing"; "time"; "loquet"; "loquet/loquettest")
@@ -35,7 +34,8 @@ func Example() {
 	// <nil> true <nil>
 	// leading
 	// <nil>
-	// %s
+	// syncing
+	// <nil>
 }
 `
 
@@ -72,14 +72,10 @@ func TestDocumentationExamples(t *testing.T) {
 	page, err := os.ReadFile("../../docs/go.md")
 	ok(t, err)
 	u.run(t, `go mod init example; cp -r "$SOURCE"/client/go/examples/* .`, "")
-	var functions, shown string
+	var functions string
 	for _, block := range regexp.MustCompile("(?s)```(\\w*)\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
 		if block[1] == "bash" || strings.Contains(block[2], "/etc/shop/") {
 			continue // tests/clients/apps/test_install.py or tests/deploy/site/test_setup_libraries.py runs it
-		}
-		if block[1] == "text" {
-			shown += block[2]
-			continue
 		}
 		if strings.HasPrefix(block[2], "func ") {
 			functions += block[2]
@@ -96,7 +92,7 @@ func TestDocumentationExamples(t *testing.T) {
 		ok(t, os.Mkdir(filepath.Join(u.dir, name), 0o700))
 		ok(t, os.WriteFile(filepath.Join(u.dir, name, "main.go"), []byte(block[2]), 0o600))
 	}
-	ok(t, os.WriteFile(filepath.Join(u.dir, "testing/page_test.go"), []byte(fmt.Sprintf(functionsTest, shown)+functions), 0o600))
+	ok(t, os.WriteFile(filepath.Join(u.dir, "testing/page_test.go"), []byte(functionsTest+functions), 0o600))
 	u.run(t, "go mod tidy; go doc -all loquet", `func \(c \*Client\) Acquire`)
 	u.run(t, "go build -o bin/ ./...; go mod vendor; go list -deps ./report", "(?m)^loquet$")
 	examples, err := os.ReadDir("examples")

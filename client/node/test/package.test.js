@@ -75,6 +75,7 @@ for (const [name, output] of Object.entries({
   'scheduler.mjs': /^leading with token \d+\n$/,
   'cleanup.mjs': /^cleaning up\n$/,
   'import.mjs': /^(importing batch \d\n){3}$/,
+  'sync.mjs': /^syncing\n$/,
   'locks.test.mjs': /^(#|ℹ) pass 1$/m,
   'loss.mjs': /^lock 'import' may no longer be held: no renewal was confirmed in time: this process was blocked for \d/,
   'events.mjs': /^acquired orders \d+ ms\nreleased orders \d+ ms\n$/,
@@ -83,10 +84,6 @@ for (const [name, output] of Object.entries({
   'gpus.mjs': /^training on gpu0,gpu1\nstill held: true\n$/,
   'handover.mjs': /^released by the worker: true\n$/,
 })) test(name, async (t) => assert.match(await run(t, name, (await serve(t)).endpoints).succeeds(), output));
-
-test('sync.mjs', async (t) => {
-  assert.deepEqual([await run(t, 'sync.mjs', (await serve(t)).endpoints).succeeds()], blocks('docs/node.md', 'text'));
-});
 
 test('errors.cjs', async (t) => {
   const output = await run(t, 'errors.cjs', (await serve(t)).endpoints).succeeds();

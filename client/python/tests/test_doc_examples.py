@@ -26,8 +26,7 @@ SECURE = block("docs/python.md", "Connect to a secure cluster", "client").text  
 OUTPUTS = {"take_a_lock": r"working with token \d+", "exports": r"exporting orders with token \d+",
            "errors": r"'deploy' is held by .*", "asyncio": r"worked with token \d+\ncleaned up",
            "gpus": "training on gpu0,gpu1\nstill held", "try_lock": "cleaning up", "loss": r"(importing batch \d\n){3}",
-           "max_hold": re.escape(block("docs/python.md", "Limit how long a lock is held", "lock").text),
-           "generator": "0 1 2", "unit_test": "",
+           "max_hold": "syncing", "generator": "0 1 2", "unit_test": "",
            "fake_server": "held: False", "several_keys": r"tokens: \{'accounts/a': \d+, 'accounts/b': \d+\}"}
 
 

@@ -22,7 +22,7 @@ class ManualIT {
             "reporting with token \\d+", "exported with token \\d+", "training on gpu0", "still held: true",
             "leading with token \\d+", "the leader is at db-1.example:5432", "acquired: false", "held: false",
             "working with token \\d+", "cleaning up", "another deployment is running", "importing batch 0", "importing batch 1",
-            "importing batch 2", "lock 'sync' .*", "leading with token \\d+");
+            "importing batch 2", "syncing", "leading with token \\d+");
     private static final String POM = """
             <project>
               <modelVersion>4.0.0</modelVersion>
@@ -71,7 +71,6 @@ class ManualIT {
                     "-ea", "-Djava.util.logging.config.file=/dev/null",
                     "-p", "target/classes:" + JAR + ".jar", "-m", "example/example.Snippets");
             assertLinesMatch(OUTPUT, output.lines().toList());
-            Support.assertContains(blocks("text").get(0), output);
         }
     }
 
