@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import urllib.parse
 from pathlib import Path
 
 sys.dont_write_bytecode = True
@@ -22,6 +23,8 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 # This file marks a directory as output of this script, which makes it safe to replace.
 MARK = ".loquet-site"
+# The sources of the pages that the search covers. Decision records, tests and source files would outrank the guides.
+SEARCHED = re.compile(r"README\.md|docs/(?!decisions/).*\.md|deploy/.*\.md|client/c/include/.*\.h")
 
 
 def collect() -> site_pages.Site:
@@ -31,6 +34,14 @@ def collect() -> site_pages.Site:
     for header in sorted(ROOT.glob("client/c/include/*.h")):
         site.include(header, c_api_reference.page(header.name, header.read_text(encoding="utf-8")))
     return site
+
+
+def narrow_search(site: site_pages.Site, path: Path) -> None:
+    """Edits the finished index, because the theme in Debian 12 ignores `search: {exclude: true}` in a page's front matter."""
+    kept = {name.removesuffix(".md") + ".html" for name, page in site.pages.items() if SEARCHED.fullmatch(page.origin)}
+    index = json.loads(path.read_text(encoding="utf-8"))
+    index["docs"] = [entry for entry in index["docs"] if urllib.parse.unquote(entry["location"].partition("#")[0]) in kept]
+    path.write_text(json.dumps(index), encoding="utf-8")
 
 
 def build(work: Path) -> Path:
@@ -43,6 +54,7 @@ def build(work: Path) -> Path:
     (work / "mkdocs.yml").write_text(json.dumps({"INHERIT": str(HERE / "mkdocs.yml"), "docs_dir": "pages"}))
     # Do not pass --quiet, because it would hide warnings from strict mode.
     subprocess.run([sys.executable, "-m", "mkdocs", "build"], cwd=work, check=True, capture_output=True, text=True)
+    narrow_search(site, work / "site/search/search_index.json")
     (work / "site" / MARK).touch()
     return work / "site"
 

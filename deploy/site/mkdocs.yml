@@ -7,7 +7,7 @@ theme:
   name: material
   font: false # do not load web fonts from another host
   icon: {logo: material/lock}
-  features: [navigation.sections, search.highlight]
+  features: [search.highlight]
   palette:
     - media: "(prefers-color-scheme: light)"
       scheme: default
@@ -24,92 +24,100 @@ plugins:
 markdown_extensions:
   - attr_list
   - toc: {permalink: true}
+# The table under "Documentation" in README.md has the same groups.
 nav:
-  - Overview: index.md
-  - Tutorial:
+  - Start:
+      - Overview: index.md
       - tutorial.md
       - how-locks-work.md
-  - How-to guides:
-      - install.md
-      - growing.md
-      - dns-name.md
-      - building.md
-      - containers.md
-      - helm.md
-      - source/deploy/kubernetes/index.md
+      - leases.md
+      - fencing.md
+      - comparison.md
+      - benchmarks.md
+  - Lock a command:
       - jobs.md
       - kubernetes-jobs.md
       - ci.md
       - run.md
-      - job-takeover.md
-      - job-alerts.md
-      - database-migrations.md
-      - rebooting-hosts.md
-      - schedulers.md
-      - leases.md
       - pools.md
-      - elections.md
-      - fencing.md
-      - transactions.md
-      - web-apps.md
-      - migrating.md
-      - writing-a-client.md
-  - Operations:
-      - operations.md
-      - sizing.md
-      - quotas.md
-      - health.md
-      - source/deploy/prometheus/index.md
-      - maintenance.md
-      - membership.md
-      - moving.md
-      - client-files.md
-      - data-directory.md
-      - inspecting-locks.md
-      - troubleshooting.md
-      - backup.md
-      - disaster-recovery.md
-  - Security:
-      - security.md
-      - access.md
-      - revocation.md
-      - certificates.md
-      - tls.md
-      - threat-model.md
-  - Reference:
-      - guarantees.md
-      - command-line.md
-      - reference/commands.md
-      - reference/setup.md
-      - reference/options.md
-      - clients.md
-      - client-library.md
-      - api/loquet.md
-      - api/loquet_uv.md
-      - api/loquet_election.md
-      - api/loquet_set.md
-      - api/loquet_testing.md
+      - More recipes:
+          - job-takeover.md
+          - job-alerts.md
+          - database-migrations.md
+          - rebooting-hosts.md
+  - Lock in a program:
       - python.md
       - node.md
       - go.md
       - java.md
       - spring-boot.md
+      - client-library.md
       - http-api.md
+      - clients.md
+      - Recipes:
+          - web-apps.md
+          - schedulers.md
+          - elections.md
+          - transactions.md
+          - migrating.md
+  - Install:
+      - install.md
+      - containers.md
+      - helm.md
+      - source/deploy/kubernetes/index.md
+      - building.md
+      - operations.md
+      - growing.md
+      - dns-name.md
+      - sizing.md
+  - Operate:
+      - source/deploy/prometheus/index.md
+      - health.md
+      - metrics.md
+      - maintenance.md
+      - backup.md
+      - membership.md
+      - moving.md
+      - client-files.md
+      - quotas.md
+      - data-directory.md
+  - Solve a problem:
+      - troubleshooting.md
+      - inspecting-locks.md
+      - disaster-recovery.md
+      - source/deploy/helm/index.md
+      - source/deploy/container/index.md
+  - Secure:
+      - security.md
+      - access.md
+      - revocation.md
+      - certificates.md
+      - tls.md
+  - Reference:
+      - guarantees.md
+      - audit.md
+      - command-line.md
+      - reference/commands.md
+      - reference/setup.md
+      - reference/options.md
+      - reference/metrics.md
       - reference/http-api.md
-      - protocol.md
       - locks-api.md
       - reference/admin-api.md
-      - metrics.md
-      - reference/metrics.md
-      - compatibility.md
-      - comparison.md
-      - benchmarks.md
+      - C headers:
+          - api/loquet.md
+          - api/loquet_uv.md
+          - api/loquet_election.md
+          - api/loquet_set.md
+          - api/loquet_testing.md
+      - protocol.md
       - glossary.md
+      - compatibility.md
       - CHANGELOG.md
-  - Internals:
+  - Contribute:
+      - CONTRIBUTING.md
       - architecture.md
       - testing.md
-      - CONTRIBUTING.md
       - decisions/index.md
       - source/deploy/setup/index.md
       - source/deploy/site/index.md

@@ -1,10 +1,13 @@
 """Builds and serves the documentation site as documented, then checks its files and uses it in a browser."""
 
 import html.parser
+import json
 import os
 import pathlib
 import re
 import urllib.parse
+
+import yaml
 
 from tests.deploy.site.lqshell import LOQUETD, Case, Shell, isolated, run, until
 from tests.server.page.pagecase import start_browser
@@ -12,6 +15,7 @@ from tests.support.lqmanual import ROOT, covers
 
 PAGE = "deploy/site/README.md"
 URL = "http://127.0.0.1:8000/"
+MENU = yaml.safe_load((ROOT / "deploy/site/mkdocs.yml").read_text())["nav"]
 
 
 class Document(html.parser.HTMLParser):
@@ -26,6 +30,18 @@ class Document(html.parser.HTMLParser):
 
     def handle_data(self, data):
         self.text += data
+
+
+def pages_of(menu):
+    if isinstance(menu, str):
+        return [menu]
+    return [page for entry in (menu.values() if isinstance(menu, dict) else menu) for page in pages_of(entry)]
+
+
+def page_of(path):
+    """The menu's name for a file or folder in docs/ or deploy/."""
+    name = re.sub(r"/(README\.md)?$", "/index.md", path)
+    return name.removeprefix("docs/") if name.startswith("docs/") else f"source/{name}"
 
 
 def copy_of_the_source():
@@ -48,6 +64,7 @@ class Site(Case):
         self.check_options(documents[site / "reference/options.html"].text)
         for header in ROOT.glob("client/c/include/*.h"):
             self.check_header(header.read_text(), documents[site / f"api/{header.stem}.html"])
+        self.check_search_index(site)
         self.browse()
 
     def check_links(self, documents):
@@ -75,10 +92,20 @@ class Site(Case):
         words = re.findall(r"\w+", re.sub(r"(?m)^(#if|#endif|#include|#define \w+$|extern).*", "", header).lower())
         self.assertFalse(set(words) - set(re.findall(r"\w+", document.text.lower())))
 
+    def check_search_index(self, site):
+        """Checks that the search covers the pages of the menu and no others. Of the decision records, the menu has only their list."""
+        entries = json.loads((site / "search/search_index.json").read_text())["docs"]
+        searched = {entry["location"].partition("#")[0].replace(".html", ".md") for entry in entries}
+        self.assertEqual(searched, set(pages_of(MENU)) - {"decisions/index.md"})
+
     def browse(self):
         browser = start_browser(os.getcwd())
         self.addCleanup(browser.quit)
         browser.set_window_size(1400, 900)
+        browser.get(URL + "backup.html")
+        menu = browser.find_element("class name", "md-nav--primary")
+        self.assertTrue(menu.find_element("css selector", "a[href='quotas.html']").is_displayed())
+        self.assertFalse(menu.find_element("css selector", "a[href='jobs.html']").is_displayed(), "the other groups must be folded")
         for words, wanted in (("loquet_keep", "api/loquet.html"), ("max_waiters_per_key", "options.html"), ("Redlock", "comparison")):
             browser.get(URL)
             field = browser.find_element("name", "query")
@@ -89,6 +116,13 @@ class Site(Case):
         loaded = browser.execute_script("return performance.getEntriesByType('resource').map(entry => entry.name)")
         self.assertFalse([url for url in loaded if not url.startswith(URL)])
         self.assertFalse(browser.get_log("browser"))
+
+    def test_the_readme_has_the_groups_of_the_menu(self):
+        """The README omits itself, and has one link for all C headers."""
+        rows = re.findall(r"(?m)^\| (.+?) \| (\[.*)", (ROOT / "README.md").read_text().partition("\n## Documentation\n")[2])
+        listed = [(group, [page_of(path) for path in re.findall(r"\(((?:docs|deploy)/\S*?)\)", links)]) for group, links in rows]
+        groups = [(group, pages_of(pages)) for entry in MENU for group, pages in entry.items()]
+        self.assertEqual(listed, [(group, [page for page in pages if not page.startswith(("index.", "api/"))]) for group, pages in groups])
 
     @isolated
     def test_faults_fail_the_build(self):
