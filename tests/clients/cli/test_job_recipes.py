@@ -320,9 +320,10 @@ class Units(SystemdCase):
         self.assertRegex(self.host.sh("systemctl start nightly; cat /run/notes"), r" run=\d{4}-\d\d-\d\d -f ")
 
     def test_jobs_stop_before_the_server_on_their_machine(self):
+        # systemd sends TERM until it finds no new process in the unit, so the handler's own commands must ignore it.
+        handler = 'trap "" TERM; sleep 0.5; loquet ping && echo served >>/run/notes; exit'
         for unit in ("nightly", "scheduler"):
-            self.host.write("/srv/app/" + unit, "#!/bin/sh\ntrap 'sleep 0.5; loquet ping && echo served >>/run/notes; exit' TERM\n"
-                                                "echo up >>/run/notes; sleep 60 & wait")
+            self.host.write("/srv/app/" + unit, f"#!/bin/sh\ntrap '{handler}' TERM\necho up >>/run/notes; sleep 60 & wait")
         self.host.add_unit("down.target", "[Unit]\nConflicts={0}\nAfter={0}".format("loquetd.service nightly.service scheduler.service"))
         for unit in ("nightly", "scheduler"):
             self.host.sh("rm -f /run/notes; systemctl start loquetd; systemctl start --no-block " + unit)
