@@ -15,7 +15,8 @@ from tests.bench import clusters, lqbench, reports, servers
 
 TROUBLE = (OSError, ValueError, subprocess.SubprocessError, http.client.HTTPException, *servers.TROUBLE)
 RIVALS = ("etcd", "zookeeper")
-BASELINES = ("baseline", "fixed_baseline")  # the previous release and 0.3.0; each is also the option that names its program
+# The previous release, the one before it, and 0.3.0. Each is also the option that names its program.
+BASELINES = ("baseline", "older_baseline", "fixed_baseline")
 RUN_TIMEOUT_S = 120  # beyond the measured time
 OWN_KEYS = ("--keys", "own", "--key-set", 100_000)
 

@@ -8,11 +8,13 @@ import time
 from tests.bench import failover_probe
 from tests.bench.harness import RIVALS, TROUBLE, Harness, Shape, load, settle
 from tests.bench.reports import NAMES, spread_cell, table
+from tests.bench.sections.machine import version_of
 
-SYSTEMS = ("loquet", *RIVALS)
+RELEASES = ("baseline", "older_baseline")
+SYSTEMS = ("loquet", *RELEASES, *RIVALS)
 
 # For each fault: its title, signal and number of rounds. ZooKeeper needs ten seconds to notice a frozen leader.
-FAULTS = {"kill": ("Leader killed (SIGKILL)", signal.SIGKILL, 5), "freeze": ("Leader frozen (SIGSTOP)", signal.SIGSTOP, 3)}
+FAULTS = {"kill": ("Leader killed (SIGKILL)", signal.SIGKILL, 15), "freeze": ("Leader frozen (SIGSTOP)", signal.SIGSTOP, 7)}
 
 
 def lose_leader(harness: Harness, system: str, signal_number: int) -> dict:
@@ -39,16 +41,20 @@ def lose_leader(harness: Harness, system: str, signal_number: int) -> dict:
 
 def measure(harness: Harness) -> dict:
     harness.stop("loquet", "floor", "etcd")  # etcd still has the leases of earlier sections, which would slow its new leader
+    systems = [system for system in harness.selected(*SYSTEMS) if system not in RELEASES or harness.selected("baseline")]
+    versions = {system: version_of(getattr(harness.options, system)) for system in systems if system in RELEASES}
     data = {}
     for fault, (_, signal_number, rounds) in FAULTS.items():
         plan = {
             "%s/%s" % (system, fault): {"": lambda system=system: lose_leader(harness, system, signal_number)}
-            for system in harness.selected(*SYSTEMS)
+            for system in systems
         }
         data.update(harness.alternate(plan, rounds))
-    return data
+    return {key: {**series, "version": versions.get(key.partition("/")[0])} for key, series in data.items()}
 
 
 def render(data: dict) -> str:
-    rows = [[NAMES[system], *(spread_cell(data, "%s/%s" % (system, fault), "ms") for fault in FAULTS)] for system in SYSTEMS]
+    names = NAMES | {system: "Loquet " + data[system + "/kill"]["version"] for system in RELEASES if system + "/kill" in data}
+    rows = [[names[system], *(spread_cell(data, "%s/%s" % (system, fault), "ms") for fault in FAULTS)]
+            for system in SYSTEMS if system in names]
     return table(["Median / maximum in ms", *(title for title, *_ in FAULTS.values())], rows)

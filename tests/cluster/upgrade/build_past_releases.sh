@@ -6,7 +6,7 @@
 #   source               the source tree, for the other client libraries and the sample configuration
 #
 # usage: tests/cluster/upgrade/build_past_releases.sh [--optimised] FOLDER
-#   --optimised    build for benchmarks: only 0.3.0 and the last release, with their own compiler flags and no test programs
+#   --optimised    build for benchmarks: only 0.3.0 and the last two releases, with their own compiler flags and no test programs
 # Exits with 77 if the releases cannot run on this system.
 set -euo pipefail
 # shellcheck source=../../support/reports.sh
@@ -86,7 +86,7 @@ mode=quick
 if [ "${1:-}" = --optimised ]; then
     mode=optimised
     flags=(--preset release)
-    releases=("${releases[2]}" "${releases[-1]}") # the baselines of tests/bench/sections/release.py
+    releases=("${releases[2]}" "${releases[@]: -2}") # BASELINES in tests/bench/harness.py
     shift
 fi
 [[ $# -eq 1 && $1 != -* ]] || { sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0" && exit 2; }
