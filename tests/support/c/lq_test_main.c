@@ -11,6 +11,9 @@
 #define DEFINITIONS_MAX 256 /* far more than a file of readable length holds */
 #define NAME_BYTES      160
 
+/* Check cuts a failure's message at BUFSIZ. By default, it shows none at all above 4 KiB. */
+#define MESSAGE_BYTES ((size_t)2 * BUFSIZ)
+
 static struct lq_definition definitions[DEFINITIONS_MAX];
 static size_t n_definitions;
 
@@ -108,7 +111,7 @@ static TCase *new_case(const struct run *run)
 static void report(SRunner *runner)
 {
     TestResult **results = srunner_results(runner);
-    char failure[4096];
+    char failure[MESSAGE_BYTES];
 
     for (int i = 0; i < srunner_ntests_run(runner); i++) {
         TestResult *result = results[i];
@@ -137,6 +140,7 @@ int main(int argc, char **argv)
         }
     }
     (void)lq_test_seed(); /* before Check forks, so that all tests share the seed */
+    check_set_max_msg_size(MESSAGE_BYTES);
     lq_junit_start();
     srunner_run_all(runner, CK_ENV);
     report(runner);

@@ -228,20 +228,37 @@ json_t *json_of(const struct client *client)
     return object;
 }
 
+/* Names the first member that differs, which is hard to find in a large object. */
+static void assert_members(const json_t *json, const json_t *wanted)
+{
+    json_t *both = json_deep_copy(json), *other = json_deep_copy(wanted), *unused;
+    const char *name;
+    (void)json_object_update(both, other);
+    json_object_foreach(both, name, unused)
+    {
+        const json_t *have = json_object_get(json, name), *want = json_object_get(wanted, name);
+        ck_assert_msg(json_equal(have, want), "'%s' is %s instead of %s", name,
+                      have == NULL ? "absent" : json_dumps(have, JSON_ENCODE_ANY),
+                      want == NULL ? "absent" : json_dumps(want, JSON_ENCODE_ANY));
+    }
+    json_decref(both);
+    json_decref(other);
+}
+
 void assert_json(const json_t *json, const char *wanted)
 {
-    char text[4096];
+    char *text = strdup(wanted), *have;
     json_error_t error;
     json_t *other;
-    char *have;
-    (void)snprintf(text, sizeof text, "%s", wanted);
     for (char *at = strchr(text, '\''); at != NULL; at = strchr(at, '\'')) {
         *at = '"';
     }
     other = json_loads(text, JSON_DECODE_ANY, &error);
     ck_assert_msg(other != NULL, "%s in %s", error.text, text);
     have = json_dumps(json, JSON_ENCODE_ANY);
+    assert_members(json, other);
     ck_assert_msg(json_equal(json, other), "%s instead of %s", have, text);
+    free(text);
     lq_free(have);
     json_decref(other);
 }
