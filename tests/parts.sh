@@ -190,6 +190,11 @@ model() {
     tests/sim/model/check.sh "$builds/model"
 }
 
+# model_commits [--large]: checks the spin model of the commit rule.
+model_commits() {
+    tests/sim/model/check_commits.sh "$@" "$builds/model/commits${1:+-large}"
+}
+
 # ---- The simulator.
 
 # simulate PRESET OPTION...: runs SIM_SEEDS seeds, starting at LQ_SEED.
