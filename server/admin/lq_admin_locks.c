@@ -1,5 +1,11 @@
 /* GET /v1/locks and /v1/lock: the holders and waiters of a page of keys, or of one key.
- * openapi.yaml lists every field. */
+ * openapi.yaml lists every field.
+ *
+ * To add a field, take it from struct lq_holder, which lq_table_queries.c fills. If the table does not
+ * keep it yet, follow lq_table.h first. Report it here and in openapi.yaml, and update test_admin.c
+ * and test_see.py. For `loquet`, read it in lq_locks_parser.c, where it must be optional because
+ * earlier servers lack it, and print it in lq_lock_tables.c. The web UI has its type in
+ * page/answers.d.ts. Then regenerate docs/reference with deploy/site/reference.py. */
 #include "lq_admin_grants.h"
 #include "lq_admin_pools.h"
 #include "lq_admin_runs.h"
