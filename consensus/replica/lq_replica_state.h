@@ -1,25 +1,7 @@
 /* Internal state of the replica and its parts.
  *
- * Each invariant is stated where its state is declared, with its source and the function in
- * tests/sim that checks it. "Raft 3.5" is a section of Diego Ongaro's dissertation, "Consensus:
- * Bridging Theory and Practice", and "decision 0011" is a record in docs/decisions. The five
- * properties of the dissertation's Figure 3.2 go by their names. The argument has six steps:
- * - Votes are unique and durable, so a term has at most one leader (lq_engine_impl.h).
- * - Logs copy their leader's, and later leaders have every committed entry (lq_raftlog.h).
- * - All nodes therefore apply the same entries (`applied`), and reach the same lock table.
- * - Each command takes effect once (lq_proposer), and no lease ends early (lq_cluster_clock.h).
- * - The table gives an exclusive lock to one holder at a time (lq_table_state.h).
- * - That holder stops relying on the lock before its lease ends (lq_lease.h in the C client).
- *
- * The invariants hold between event loop iterations, through crashes, pauses and partitions, and if
- * messages are lost, repeated or reordered. lq_lease.h lists the exceptions to the last step. The
- * others have three:
- * - A disk loses durable data unnoticed. Some rollbacks are undetectable (decision 0025), and a
- *   zeroed end of the journal looks like an unfinished write (decision 0010). Such a node may vote
- *   twice, or help to elect a leader that lacks committed entries.
- * - Disaster recovery starts a new cluster, which may lack entries that the old one committed
- *   (decision 0013). The invariants hold within each cluster, but not across both.
- * - A node's memory is corrupt. Checksums and `digests` detect some cases, but not at once. */
+ * Each invariant is stated where its state is declared, with its source and the function that checks
+ * it. docs/audit.md joins them into one argument, and explains the citations and the exceptions. */
 #ifndef LQ_REPLICA_STATE_H
 #define LQ_REPLICA_STATE_H
 

@@ -1,4 +1,4 @@
-"""Checks that the functions that the architecture page and the invariants cite exist, and so do the messages that the manual lists."""
+"""Checks that the code that the invariants and the pages on the source cite exists, and so do the messages that the manual lists."""
 
 import collections
 import re
@@ -7,23 +7,42 @@ import sys
 from tests.static import tree
 from tests.support import junit, lqmanual
 
-PAGE = "docs/architecture.md"
+AUDIT = "docs/audit.md"
 # "`f` and `g` in `file.c`", or the table cells "`f`, `g` | `file.c`"
 LOCATION = re.compile(r"((?:`\w+`,? (?:and )?)+)(?:in|\|) `([\w/]+\.c)`")
 DEFINITION = re.compile(r"^\w[\w *]*[ *](\w+)\([^;{]*\n\{", re.MULTILINE)
+UNIT_TEST = re.compile(r"^LQ_TEST\((\w+)", re.MULTILINE)
+TOKEN_WRITE = re.compile(r"(?:\+\+|--|&)[\w>-]*table->last_token\b|table->last_token *(?:\+\+|--|[-+*/|&^]?=(?!=))")
 INVARIANT = re.compile(r"Invariant\b.*?(?=\n *\*\n|\*/)", re.DOTALL)
 QUOTATION = re.compile(r"[-|] (`[^`]*`(, )?)+")
 FORM = re.compile(r"Invariant \(.+?\): .+ Check: (\w+(?:, \w+)*)\.")
 
 
-def page_faults() -> list[str]:
-    text = " ".join(tree.read(PAGE).split())
+def page_faults(page: str, sources: dict[str, str]) -> list[str]:
+    """Checks the functions, the names of files without a folder, and the quoted C."""
+    text = " ".join(re.sub(r"(?s)```.*?```", "", tree.read(page)).split())
     locations = LOCATION.findall(text)
     faults = [] if locations else ["names no function"]
     for names, path in locations:
-        defined = DEFINITION.findall(tree.read(path)) if (tree.ROOT / path).is_file() else []
+        source = tree.read(path) if (tree.ROOT / path).is_file() else ""
+        defined = DEFINITION.findall(source) + UNIT_TEST.findall(source)
         faults += [f"{path} does not define {name}" for name in re.findall(r"`(\w+)`", names) if name not in defined]
+    names = {path.rpartition("/")[2] for path in sources}
+    faults += [f"names {name}, which does not exist" for name in re.findall(r"`(\w+\.[ch])`", text) if name not in names]
+    code = " ".join("".join(sources.values()).split())
+    quotations = (" ".join(block.split()) for block in re.findall(r"(?s)```c\n(.*?)```", tree.read(page)))
+    faults += [f"quotes '{quotation}', which no source file has" for quotation in quotations if quotation not in code]
     return faults + [f"gives no file for {name}" for name in re.findall(r"`([a-z]+_\w+)`", LOCATION.sub("", text))]
+
+
+def token_writer_faults(sources: dict[str, str]) -> list[str]:
+    """The page for auditors lists exactly the functions that write the token counter."""
+    table = tree.read(AUDIT).partition("\n## Tokens only grow\n")[2].partition("\n#")[0]
+    listed = {(name, path) for names, path in LOCATION.findall(table) for name in re.findall(r"`(\w+)`", names)}
+    found = {(DEFINITION.findall(text[:write.start()])[-1], path) for path, text in sources.items()
+             if not path.startswith("client/") for write in TOKEN_WRITE.finditer(text)}
+    return ([f"omits {name} in {path}, which writes the token counter" for name, path in sorted(found - listed)]
+            + [f"lists {name} in {path}, which does not write the token counter" for name, path in sorted(listed - found)])
 
 
 def message_faults(page: str, source: str) -> list[str]:
@@ -48,13 +67,15 @@ def main() -> int:
         if path.startswith("tests/sim/sim_"):
             checks.update(DEFINITION.findall(tree.read(path)))
         elif path.startswith("tests/unit/"):
-            checks.update(re.findall(r"^LQ_TEST\((\w+)", tree.read(path), re.MULTILINE))
+            checks.update(UNIT_TEST.findall(tree.read(path)))
         elif not path.startswith("tests/") and (comments := INVARIANT.findall(tree.read(path))):
             invariants[path] = comments
     report = junit.Report("citations")
-    report.add(PAGE, page_faults())
-    sources = (path for path in tree.with_suffix(".c", ".h") if str(path).startswith(("server/", "consensus/", "client/c/", "client/cli/")))
-    source = re.sub(r'"[\s\\]+"', "", "".join(map(tree.read, sources)))
+    sources = {path: tree.read(path) for path in map(str, tree.with_suffix(".c", ".h")) if not path.startswith("tests/")}
+    report.add("docs/architecture.md", page_faults("docs/architecture.md", sources))
+    report.add(AUDIT, page_faults(AUDIT, sources) + token_writer_faults(sources))
+    programs = (text for path, text in sources.items() if path.startswith(("server/", "consensus/", "client/c/", "client/cli/")))
+    source = re.sub(r'"[\s\\]+"', "", "".join(programs))
     for page in "docs/troubleshooting.md", "docs/inspecting-locks.md":
         report.add(page, message_faults(page, source))
     for layer in "consensus/replica", "consensus/table", "client/c/core":
