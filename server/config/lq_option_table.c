@@ -131,8 +131,9 @@ static const struct lq_option options[] = {
     TEXT("revoked", "FILE", LQ_OPTION_TEXT, LQ_GROUP_SECURITY, "", revoked,
          "revoked certificates or certificate revocation lists (CRLs), in PEM format. If you "
          "remove this option and restart the server, it forgets the file's entries, logs a "
-         "warning, and accepts those certificates again. If you point a symbolic link at another "
-         "file and restart, it likewise forgets the entries that only the earlier file had"),
+         "warning, and accepts those certificates again. If FILE is a symbolic link, and you "
+         "point it at another file and restart, the server likewise forgets the entries that "
+         "only the earlier file had"),
     TEXT("rights", "FILE", LQ_OPTION_TEXT, LQ_GROUP_SECURITY, "", rights,
          "access control list (ACL) with one rule per line: a permission (see, lock, admin or "
          "backup), a "

@@ -201,7 +201,7 @@ const struct lq_cli_command lq_cli_commands[] = {
                "A pool cannot be combined with --limit, --shared or --also. To hold a key and an\n"
                "item, nest two runs, with --pool on the inner one.\n"
                "\n"
-               "The server does not store the names of a list that has more than 256 items or\n"
+               "The server does not store the items' names if a list has more than 256 items or\n"
                "exceeds 16 KiB. Holders still get their items, but loquet who and other commands\n"
                "show only positions, and the list cannot grow while it is in use. The same goes\n"
                "for any further list once 16,384 lists, or 8 MiB of lists, are in use. loquet\n"
