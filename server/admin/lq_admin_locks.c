@@ -1,11 +1,15 @@
 /* GET /v1/locks and /v1/lock: the holders and waiters of a page of keys, or of one key.
  * openapi.yaml lists every field.
  *
- * To add a field, take it from struct lq_holder, which lq_table_queries.c fills. If the table does not
- * keep it yet, follow lq_table.h first. Report it here and in openapi.yaml, and update test_admin.c
- * and test_see.py. For `loquet`, read it in lq_locks_parser.c, where it must be optional because
- * earlier servers lack it, and print it in lq_lock_tables.c. The web UI has its type in
- * page/answers.d.ts. Then regenerate docs/reference with deploy/site/reference.py. */
+ * To add a field:
+ * 1. Take it from struct lq_holder or struct lq_waiting, which lq_table_queries.c fills. If the table
+ *    does not keep it yet, follow lq_table.h first. A page can outlive a grant, so lq_listing.c must
+ *    copy whatever the field points to.
+ * 2. Report it here and in openapi.yaml, which test_admin_openapi.py compares. Test it in test_see.py.
+ * 3. For `loquet`, read it in lq_locks_parser.c, where it must be optional because earlier servers lack
+ *    it. Print it in lq_lock_tables.c, and test it in test_locks.py, with fake_locks_api.py.
+ * 4. For the web UI, declare it in page/answers.d.ts, and show it in page/listing.js or page/lock.js.
+ * 5. Regenerate docs/reference with deploy/site/reference.py. */
 #include "lq_admin_grants.h"
 #include "lq_admin_pools.h"
 #include "lq_admin_runs.h"

@@ -16,7 +16,7 @@ case " $* " in
     if [[ (" $* " != *" --baseline"* || " $* " != *" --older-baseline"* || " $* " != *" --fixed-baseline"*) &&
         " $* " != *[\ =]"baseline "* ]]; then
         "$root/tests/cluster/upgrade/build_past_releases.sh" --optimised "$root/build/baseline" ||
-            echo "measure: cannot build the earlier releases; two sections need them, or --without baseline" >&2
+            echo "measure: cannot build the earlier releases; three sections need them, or --without baseline" >&2
     fi
     ;;
 esac

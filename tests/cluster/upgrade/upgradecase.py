@@ -4,7 +4,7 @@ The environment variable LQ_RELEASED names the folder that build_past_releases.s
 A node of a cluster here can be started as either: `self.become(node, self.release)`, `self.become(node, TODAY)`.
 
 No upgrade may lose a lock; test_programs.py bounds the unknown outcomes. api/check.sh compares the libraries' public APIs.
-To add a release, list it here and in build_past_releases.sh, make it the baseline in tests/bench/measure.py and
+To add a release, list it here and in build_past_releases.sh, advance both baselines in tests/bench/measure.py and the one in
 test_chart_upgrade.py, and review `upgrade` in tests/parts.sh. Pin a new feature level in test_table_released_levels.c.
 The last release may have today's level and version number. A test that needs a lower level uses BELOW_TODAYS_LEVEL.
 """
