@@ -12,7 +12,9 @@ AUDIT = "docs/audit.md"
 LOCATION = re.compile(r"((?:`\w+`,? (?:and )?)+)(?:in|\|) `([\w/]+\.c)`")
 DEFINITION = re.compile(r"^\w[\w *]*[ *](\w+)\([^;{]*\n\{", re.MULTILINE)
 UNIT_TEST = re.compile(r"^LQ_TEST\((\w+)", re.MULTILINE)
-TOKEN_WRITE = re.compile(r"(?:\+\+|--|&)[\w>-]*table->last_token\b|table->last_token *(?:\+\+|--|[-+*/|&^]?=(?!=))")
+# A snapshot has a field of the same name. Outside consensus/table, the table is opaque.
+COUNTER = r"(?<=\w)(?<!snapshot)(?:->|\.)last_token\b"
+TOKEN_WRITE = re.compile(rf"(?:\+\+|--|&)[\w.>-]+{COUNTER}|{COUNTER} *(?:\+\+|--|[-+*/|&^]?=(?!=))")
 INVARIANT = re.compile(r"Invariant\b.*?(?=\n *\*\n|\*/)", re.DOTALL)
 QUOTATION = re.compile(r"[-|] (`[^`]*`(, )?)+")
 FORM = re.compile(r"Invariant \(.+?\): .+ Check: (\w+(?:, \w+)*)\.")
@@ -37,10 +39,10 @@ def page_faults(page: str, sources: dict[str, str]) -> list[str]:
 
 def token_writer_faults(sources: dict[str, str]) -> list[str]:
     """The page for auditors lists exactly the functions that write the token counter."""
-    table = tree.read(AUDIT).partition("\n## Tokens only grow\n")[2].partition("\n#")[0]
+    table = tree.read(AUDIT).partition("\n## Tokens only grow\n")[2].partition("|\n\n")[0]
     listed = {(name, path) for names, path in LOCATION.findall(table) for name in re.findall(r"`(\w+)`", names)}
     found = {(DEFINITION.findall(text[:write.start()])[-1], path) for path, text in sources.items()
-             if not path.startswith("client/") for write in TOKEN_WRITE.finditer(text)}
+             if path.startswith("consensus/table/") for write in TOKEN_WRITE.finditer(text)}
     return ([f"omits {name} in {path}, which writes the token counter" for name, path in sorted(found - listed)]
             + [f"lists {name} in {path}, which does not write the token counter" for name, path in sorted(listed - found)])
 

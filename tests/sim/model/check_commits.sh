@@ -6,7 +6,7 @@ set -euo pipefail
 
 # The bounds of a search: nodes, voters at first, terms, entries per log, changes of the voters, and power failures.
 BOUNDS=(NODES VOTERS TERMS ENTRIES CHANGES FAILURES)
-small=("3 3 4 3 2 0" "4 3 3 3 2 0" "4 4 3 3 2 0" "3 3 3 2 1 1" "4 3 2 2 1 1")
+small=("3 3 4 3 2 0" "4 3 3 3 2 0" "4 4 3 3 2 0" "3 1 3 4 2 0" "3 3 3 2 1 1" "4 3 2 2 1 1" "3 2 2 3 1 1")
 large=("3 3 4 2 0 2" "4 3 2 3 1 1" "5 3 2 4 2 0")
 
 # Each wrong rule, the property that it breaks, and bounds that suffice.

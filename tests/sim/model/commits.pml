@@ -23,7 +23,7 @@
  * command that it shows, in build/model/commits. */
 #define LEADER_UNSTORED       1  /* the leader acknowledges entries that it has not synced */
 #define FOLLOWER_UNSTORED     2  /* the follower counts entries that it has not synced */
-#define FOUR_VOTERS           3  /* two of four voters count as a quorum */
+#define FOUR_VOTERS           3  /* two of four count as a quorum, which fails once one is removed */
 #define FIVE_VOTERS           4  /* two of five voters count as a quorum */
 #define STANDBY_FOLLOWER      5  /* a follower that is no voter counts its copy */
 #define STANDBY_LEADER        6  /* the copy of a leader that is no voter counts */
@@ -132,7 +132,8 @@ inline commit_as_leader()
 }
 
 /* Loquet's rule: the conditions of decision 0053, for `follower` and an acknowledgment by the leader
- * of term `sent_in`. lq_engine_early_commit.c implements them. */
+ * of term `sent_in`. lq_engine_early_commit.c implements them, but a real follower knows of fewer
+ * committed changes than `committed` has, and so commits less often. */
 #define CONDITION_1 \
     (lead[sent_in].leader != follower && (sent_in == term[follower] || wrong == OLD_ACK || wrong == OLD_ACK_NEW_ENTRY))
 #define CONDITION_2 \

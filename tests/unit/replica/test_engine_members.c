@@ -159,8 +159,7 @@ static void replace_from(uint64_t index)
 }
 
 /* The membership change is at index 4, in a message whose first new entry is at index 2. Left to
- * itself, libraft would record the change at index 2. It would then wrongly roll the change back
- * when entry 5 is replaced. */
+ * itself, libraft would record the change at index 2, and keep it when entry 3 or 4 is replaced. */
 LQ_TEST(change_in_mid_message_is_recorded_at_its_index)
 {
     feed_change_in_the_middle(1);
