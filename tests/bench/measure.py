@@ -1,4 +1,4 @@
-"""Measures every figure in the documentation, in about 75 minutes on two cores, and prints the tables and goals.
+"""Measures every figure in the documentation, in about 80 minutes on two cores, and prints the tables and goals.
 
 Each section's raw results are kept in FOLDER/SECTION.json. The output covers every section found there, so --only repeats one
 section and keeps the others. With --only, --write-docs rewrites only those sections. If another system fails, its cells say so.
