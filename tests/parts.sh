@@ -6,7 +6,7 @@ set -euo pipefail
 # shellcheck source=deploy/deps/environment.sh
 . "$(dirname "$0")/../deploy/deps/environment.sh"
 cd "$top"
-ignore_client_settings
+[ -n "${LQ_TLS_SERVER:-}" ] || ignore_client_settings # otherwise a test has set its own (tests/support/lqtls.py)
 # shellcheck source=tests/support/reports.sh
 . tests/support/reports.sh
 jobs=${LQ_JOBS:-2}
