@@ -138,6 +138,10 @@ query_cluster() {
     local leader id last
     [ -e "$pki/operator/loquet.conf" ] || return 0
     answers=$(as_operator status --json 2>/dev/null) || true
+    if [ "$(of_nodes 'any(.term > 0) and all(.role != "leader")')" = true ]; then
+        sleep 1 # for an election, such as the one after `loquet member remove` has removed the leader
+        answers=$(as_operator status --json 2>/dev/null) || true
+    fi
     leader=$(jq -c '[.nodes[]?.status | select(.role == "leader")] | max_by(.term) // empty' <<<"$answers")
     [ -n "$leader" ] || return 0
     members=$(jq -r '.members[] | "\(.node) \(.address) \(.role)"' <<<"$leader")

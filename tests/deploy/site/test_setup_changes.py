@@ -308,6 +308,12 @@ class Advice(RunningCase):
         self.assertIn("another setup directory", self.shell.type(f"mv loquet-cluster lost && {SETUP} && {INSTALL}", 1))
 
     @isolated
+    def test_the_election_after_a_leader_was_removed_is_no_outage(self):
+        self.create("", (*HOSTS, "10.0.0.4", "10.0.0.5"))
+        leader = self.shell.type("""loquet status --json | jq '.nodes[].status | select(.role == "leader").node'""").strip()
+        self.assertIn("stored the revocations", self.shell.type(f"loquet member remove {leader} && loquet-setup --remove 10.0.0.{leader}"))
+
+    @isolated
     def test_a_run_says_who_needs_new_files(self):
         self.prepare()
         self.assertNotIn("hand out", self.shell.type(SETUP + " --client billing && loquet-setup --new-ca"))
