@@ -214,3 +214,18 @@ LQ_TABLE_TEST(detects_a_stall_only_in_a_healthy_quorum, pauses)
         passes();
     }
 }
+
+LQ_TEST(allows_one_election_after_a_cut_off_leader_steps_down)
+{
+    sim_checks_response(checks, hold(7), LQ_OP_ACQUIRE, 1);
+    (void)send(LQ_OP_RELEASE, 0, 1);
+    sim.isolated = 1;
+    sim.now_us += 4500 * SIM_MS;
+    replicas[1].status.role = LQ_REPLICA_FOLLOWER;
+    sim_checks_node_iterated(checks, 1);
+    sim_stalls_check(checks);
+    passes();
+    sim.now_us += SIM_S;
+    sim_stalls_check(checks);
+    fails("stall: nothing was committed");
+}
