@@ -6,6 +6,7 @@
 #include "lq_heap.h"
 #include "lq_journal.h"
 #include "lq_limits.h"
+#include "lq_sync_times.h"
 #include "sim_checks_impl.h"
 #include "sim_random_options.h"
 
@@ -114,6 +115,10 @@ static uint64_t latest_cluster_ms(const struct sim_checks *checks)
 void sim_checks_slow_commits(struct sim_checks *checks, uint64_t commit_us)
 {
     if (commit_us > 0) {
+        if (commit_us > checks->slowest_commit_us ||
+            sim_now(checks->sim) >= checks->slow_until_us + LQ_SYNC_FORGET_MS * SIM_MS) {
+            checks->slowest_commit_us = commit_us;
+        }
         checks->slow_commit_us = commit_us;
         checks->slow_until_us = sim_now(checks->sim);
     }

@@ -49,7 +49,7 @@ static uint64_t fresh_us(const struct sim_checks *checks, uint32_t lease_ms)
 {
     uint64_t far_us = 6 * sim_distant_latency_us(checks->sim), most_us = (uint64_t)lease_ms * 750;
     if (sim_now(checks->sim) < checks->slow_until_us + LQ_SYNC_FORGET_MS * SIM_MS) {
-        far_us += checks->slow_commit_us;
+        far_us += checks->slowest_commit_us;
     }
     far_us = (far_us < most_us ? far_us : most_us) + FRESH_SLACK_US;
     return far_us > FRESH_US(lease_ms) ? far_us : FRESH_US(lease_ms);

@@ -250,6 +250,9 @@ struct sim_checks {
     uint64_t slow_commit_us, slow_until_us; /* of the latest period of slow disks */
     uint64_t stalled_until_us;              /* the end of the latest disk stall */
     uint64_t slow_cluster_ms; /* the cluster time until which slow disks may delay a commit */
+    /* The longest `slow_commit_us` that a node may remember. It forgets only by writing, or after
+     * LQ_SYNC_FORGET_MS, so a paused node misses a faster period. */
+    uint64_t slowest_commit_us;
 
     /* ---- sim_check_nodes.c */
     struct sim_hash_table leaders; /* maps each term to its leader */

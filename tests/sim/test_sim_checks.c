@@ -345,6 +345,22 @@ LQ_TEST(detects_stale_grant)
     fails("stale");
 }
 
+LQ_LOOP_TEST(allows_an_older_grant_until_the_slowest_disks_are_forgotten, 0, 2)
+{
+    sim_checks_slow_commits(checks, 4 * SIM_S);
+    sim.now_us += (_i == 0 ? 2 : 60) * SIM_S;
+    sim_checks_slow_commits(checks, 100 * SIM_MS);
+    uint64_t id = hold(1);
+    sim.now_us += 700 * SIM_MS;
+    replicas[1].status.cluster_ms = stamp_now().time_ms;
+    sim_checks_response(checks, id, LQ_OP_ACQUIRE, 1);
+    if (_i == 0) {
+        passes();
+    } else {
+        fails("stale");
+    }
+}
+
 LQ_TEST(allows_grant_fresh_in_cluster_time)
 {
     uint64_t id = hold(1);
