@@ -133,9 +133,8 @@ void sim_nodes_check_iteration(struct sim_observed_node *node)
     if (status.role == LQ_REPLICA_LEADER) {
         check_leader(node, &status);
         check_clock(node, &status);
-    } else if (node->is_leading) {
+    } else {
         node->is_leading = false;
-        node->stepped_down_us = sim_now(node->checks->sim);
     }
     if (status.is_serving && node->serving_us == 0) {
         node->serving_us = sim_now(node->checks->sim);

@@ -17,14 +17,9 @@
 
 #define SCAN_US (50 * SIM_MS)
 
-static uint64_t election_us(const struct sim_checks *checks)
-{
-    return STALL_TIMEOUTS * SIM_MS * sim_replica_options(checks->sim)->election_ms;
-}
-
 static uint64_t stall_us(const struct sim_checks *checks)
 {
-    return STALL_US + election_us(checks);
+    return STALL_US + STALL_TIMEOUTS * SIM_MS * sim_replica_options(checks->sim)->election_ms;
 }
 
 /* ---- Healthy quorums. A set of nodes is a bit mask of their ids. */
@@ -105,20 +100,25 @@ bool sim_stalls_is_explained(const struct sim_checks *checks, uint64_t us)
 
 /* ---- The check. */
 
-/* A leader that steps down still counts while its successor is elected. */
-static bool counts_as_leader(const struct sim_observed_node *node)
+void sim_checks_heartbeat_sent(struct sim_checks *checks, uint32_t node)
 {
-    return node->replica != NULL &&
-           (node->is_leading ||
-            (node->stepped_down_us != 0 &&
-             sim_now(node->checks->sim) < node->stepped_down_us + election_us(node->checks)));
+    checks->nodes[node].counts_until_us = sim_now(checks->sim) + stall_us(checks);
+}
+
+/* Followers that hear a leader elect no other, so the time for its successor's election begins with
+ * its last heartbeat. */
+static bool counts_as_leader(const struct sim_checks *checks, uint32_t id)
+{
+    const struct sim_observed_node *node = &checks->nodes[id];
+    return (node->replica != NULL && node->is_leading) ||
+           sim_now(checks->sim) < node->counts_until_us;
 }
 
 /* Returns `set` without the nodes that are cut off from a leader. They cannot pass requests on. */
 static uint64_t reaching_leader(const struct sim_checks *checks, uint64_t set)
 {
     for (uint32_t leader = 1; leader < SIM_MODEL_NODES; leader++) {
-        if (!counts_as_leader(&checks->nodes[leader])) {
+        if (!counts_as_leader(checks, leader)) {
             continue;
         }
         for (uint32_t id = 1; id < SIM_MODEL_NODES; id++) {

@@ -69,6 +69,9 @@ void sim_checks_peer_linked(struct sim_checks *checks, uint32_t node, uint32_t p
 /* Records the entries that the node has proposed. Call this before it sends them. */
 void sim_checks_node_flushed(struct sim_checks *checks, uint32_t node);
 
+/* Records that the node sends an APPEND message, with or without entries. */
+void sim_checks_heartbeat_sent(struct sim_checks *checks, uint32_t node);
+
 /* Checks the node after one iteration of its event loop. */
 void sim_checks_node_iterated(struct sim_checks *checks, uint32_t node);
 

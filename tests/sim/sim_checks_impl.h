@@ -172,7 +172,7 @@ struct sim_observed_node {
      * and cluster time at which it became leader. */
     bool is_leading;
     uint64_t lead_term, lead_us, lead_cluster_ms;
-    uint64_t stepped_down_us; /* when it last ceased to be the leader while running, or 0 */
+    uint64_t counts_until_us; /* until then, its last heartbeat may explain a stall */
     uint64_t dead_peers;      /* bit set of the nodes that it knows to be dead */
     uint64_t flushed_index;   /* the end of its log when its proposals were last recorded */
 };

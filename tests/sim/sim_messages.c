@@ -2,6 +2,7 @@
  * loss, duplication and corruption, and formats them for the trace. */
 #include "lq_mem.h"
 #include "lq_peer_message.h"
+#include "sim_checks.h"
 #include "sim_world.h"
 
 #include <inttypes.h>
@@ -40,6 +41,12 @@ static bool occurs(struct sim *sim, unsigned hundredths)
     return hundredths > 0 && lq_rand_below(&sim->rand, 10000) < hundredths;
 }
 
+static bool is_append(const uint8_t *body, size_t len)
+{
+    struct lq_message message;
+    return lq_message_decode(body, len, &message) && message.kind == LQ_MESSAGE_APPEND;
+}
+
 static void send_one(struct sim *sim, uint32_t from, uint32_t to, const uint8_t *body, size_t len)
 {
     struct sim_network *network = &sim->network;
@@ -56,6 +63,9 @@ static void send_one(struct sim *sim, uint32_t from, uint32_t to, const uint8_t 
     }
     sim_rollback_check_message(sim, from, to, body, len);
     sim_invariants_sent(&sim->nodes[from], to, body, len);
+    if (sim->checks != NULL && is_append(body, len)) {
+        sim_checks_heartbeat_sent(sim->checks, from);
+    }
     if (!is_to_rolled_back && occurs(sim, network->loss)) {
         return;
     }

@@ -215,17 +215,26 @@ LQ_TABLE_TEST(detects_a_stall_only_in_a_healthy_quorum, pauses)
     }
 }
 
-LQ_TEST(allows_one_election_after_a_cut_off_leader_steps_down)
+/* Node 1 is cut off. It sends its last heartbeat, and steps down after 2 s or later. */
+static const struct {
+    uint64_t heartbeat_ms, stall_ms;
+} last_heartbeats[] = {{250, 3250}, {2000, 5000}, {7000, 8000}};
+
+LQ_TABLE_TEST(a_stall_counts_from_the_last_heartbeat_of_a_cut_off_leader, last_heartbeats)
 {
+    uint64_t start_us = sim.now_us;
     sim_checks_response(checks, hold(7), LQ_OP_ACQUIRE, 1);
     (void)send(LQ_OP_RELEASE, 0, 1);
     sim.isolated = 1;
-    sim.now_us += 4500 * SIM_MS;
+    sim.now_us = start_us + last_heartbeats[_i].heartbeat_ms * SIM_MS;
+    sim_checks_heartbeat_sent(checks, 1);
+    sim.now_us = lq_later(sim.now_us, start_us + 2 * SIM_S);
     replicas[1].status.role = LQ_REPLICA_FOLLOWER;
     sim_checks_node_iterated(checks, 1);
+    sim.now_us = start_us + (last_heartbeats[_i].stall_ms - 100) * SIM_MS;
     sim_stalls_check(checks);
     passes();
-    sim.now_us += SIM_S;
+    sim.now_us += 100 * SIM_MS;
     sim_stalls_check(checks);
     fails("stall: nothing was committed");
 }
