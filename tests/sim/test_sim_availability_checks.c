@@ -222,8 +222,8 @@ static const struct {
 
 LQ_TABLE_TEST(a_stall_counts_from_the_last_heartbeat_of_a_cut_off_leader, last_heartbeats)
 {
-    uint64_t start_us = sim.now_us;
     sim_checks_response(checks, hold(7), LQ_OP_ACQUIRE, 1);
+    uint64_t start_us = sim.now_us;
     (void)send(LQ_OP_RELEASE, 0, 1);
     sim.isolated = 1;
     sim.now_us = start_us + last_heartbeats[_i].heartbeat_ms * SIM_MS;
