@@ -120,6 +120,7 @@ class Machine:
                 stdin=subprocess.DEVNULL, stdout=console, stderr=console, env=ENVIRONMENT)
         eventually(self.find_init)
         self.until("systemctl is-active basic.target dbus")
+        self.until("! systemctl is-enabled ssh || systemctl is-active ssh")
 
     def find_init(self):
         if self.process.poll() is not None:
