@@ -449,7 +449,7 @@ released() {
 # of all releases. "older" runs the remaining tests instead.
 upgrade() {
     local older='(_0_1_0 or _0_2_0 or _0_3_0) and not (test_data.py or test_config.py)'
-    older+=' or (_0_4_0 or _0_5_0 or _0_6_0 or _0_7_0 or _0_8_0 or _0_9_0 or _0_10_0) and (test_upgrade.py or test_mixed.py or test_restored.py) and not Status_0_4_0'
+    older+=' or (_0_4_0 or _0_5_0 or _0_6_0 or _0_7_0 or _0_8_0 or _0_9_0 or _0_10_0 or _0_11_0) and (test_upgrade.py or test_mixed.py or test_restored.py) and not Status_0_4_0'
     suite cluster/upgrade 3 "-k$([ $# -gt 0 ] || echo not)($older)"
 }
 

@@ -9,7 +9,7 @@ from tests.deploy.containers.runtime import Container, Image, Spec
 from tests.deploy.site.lqshell import isolated, run, until
 from tests.support import lqmanual, lqprograms
 
-RELEASE = "0.11.0"
+RELEASE = "0.12.0"
 REPOSITORY = "registry.example.org/loquet"
 # Each job fails if its lock is lost or its outcome is unknown. The first holds a short lease throughout.
 LOAD = """cd /load
