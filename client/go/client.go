@@ -89,7 +89,7 @@ func (c *Config) fillDefaults() {
 	}
 }
 
-// A Client acquires locks from a standalone server or a cluster. One Client is enough for a process.
+// A Client acquires locks from a single server or a cluster. One Client is enough for a process.
 type Client struct {
 	router    *router
 	events    *reporter       // nil if there is no hook or logger

@@ -139,7 +139,7 @@ var findLoquetd = sync.OnceValue(func() string {
 // serve starts a loquetd, and returns its endpoint.
 func serve(t *testing.T, options ...string) (string, *process) {
 	t.Helper()
-	p := start(t, exec.Command(findLoquetd(), append([]string{"--listen", "127.0.0.1:0", "--admin", ""}, options...)...))
+	p := start(t, exec.Command(findLoquetd(), append([]string{"--in-memory", "--listen", "127.0.0.1:0", "--admin", ""}, options...)...))
 	return p.waitForLine(t, `msg=listening .*?address=(\S+)`), p
 }
 

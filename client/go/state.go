@@ -9,7 +9,7 @@ type State struct {
 	Leader  *Leader // nil if the key is free
 	Holders int     // above 1 only for a semaphore or a read lock
 
-	// Instance identifies the history that Revision refers to. It changes when a cluster is restored or a standalone
+	// Instance identifies the history that Revision refers to. It changes when a cluster is restored or an in-memory
 	// server restarts. Revision increases with each state, except at a reset.
 	Instance, Revision uint64 `json:",string"`
 

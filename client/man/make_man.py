@@ -20,8 +20,8 @@ TITLE = re.compile(r"\S.*:$")
 SECTIONS = {"exit-codes": "EXIT STATUS", "configuration": "FILES"}
 
 SERVICE = """
-The unit loquetd reads /etc/loquet/loquetd.conf and may write /var/lib/loquet; loquetd@NAME has /etc/loquet/loquetd@NAME.conf
-and /var/lib/loquet@NAME. A reload reads certificates and rights again; other changes need a restart.
+The unit loquetd reads /etc/loquet/loquetd.conf and may write /var/lib/loquet and /var/lib/loquet-default; loquetd@NAME has
+/etc/loquet/loquetd@NAME.conf and /var/lib/loquet@NAME. A reload reads certificates and rights again; other changes need a restart.
 
 With NOTIFY_SOCKET in its environment the server tells when its ports serve, whether it has a majority, and when it stops.
 With WATCHDOG_USEC it feeds the watchdog while its loop and the threads of its disk respond, also without a majority.

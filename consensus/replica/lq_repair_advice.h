@@ -15,9 +15,9 @@
 
 /* Replaces LQ_ADVICE_REPAIR on a durable server, which would serve on an empty directory. */
 #define LQ_ADVICE_REPAIR_DURABLE                                                                   \
-    "Keep the directory, and recover or restore the server with --durable "                        \
+    "Keep the directory, and recover or restore the server "                                       \
     "(docs/disaster-recovery.md). To keep all that is intact, run `loquet-reset-node --recover "   \
-    "--salvage`, or without the packages `loquetd --durable --recover DIR --salvage --to NEW`"
+    "--salvage`, or without the packages `loquetd --recover DIR --salvage --to NEW`"
 
 /* Replaces LQ_ADVICE_REPAIR on a node that has only itself in `initial_cluster`. That list may
  * predate the cluster's growth, and a recovery would then create a second cluster. */

@@ -18,8 +18,8 @@ enum lq_answer_kind {
     LQ_ANSWER_TIMEOUT,   /* acquire without a wait: definitely not granted */
     LQ_ANSWER_BUSY,      /* acquire: definitely not granted, for the reason in `cause` */
     LQ_ANSWER_CANCELLED, /* acquire: definitely not granted, and never will be */
-    /* Like CANCELLED, but the acquire never reached the lock table, for lack of a leader or because of
-     * a quarantine. It is therefore unknown whether the key is held. */
+    /* Like CANCELLED, but the acquire never reached the lock table, because this node was not
+     * ready. It is therefore unknown whether the key is held. */
     LQ_ANSWER_WITHDRAWN,
     LQ_ANSWER_SUPERSEDED, /* acquire: not granted, because its claim has moved past it */
     LQ_ANSWER_ABANDONED,
@@ -31,7 +31,7 @@ enum lq_answer_kind {
     LQ_ANSWER_FOUND,    /* holder query (WHO): the result is in `request->found` */
     LQ_ANSWER_REFUSED,  /* not executed and never will be: this node is not ready */
     LQ_ANSWER_TOO_LONG, /* like REFUSED, because the lease is out of range */
-    /* not executed: locks from before a restart or restore may still be held */
+    /* not executed: locks from before a restore may still be held */
     LQ_ANSWER_QUARANTINED,
     LQ_ANSWER_OVERDUE, /* not final: the backend timed out waiting for the outcome */
     LQ_ANSWER_LOST,    /* it will never be known whether the request took effect */
@@ -48,7 +48,7 @@ struct lq_answer {
     enum lq_answer_kind kind;
     union {
         uint64_t token;
-        /* BUSY and WITHDRAWN: an enum lq_wire_reason; 0 if unknown. RESERVATION: an enum
+        /* BUSY: an enum lq_wire_reason; 0 if unknown. RESERVATION: an enum
          * lq_reservation_result. */
         uint64_t cause;
     };

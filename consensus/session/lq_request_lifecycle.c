@@ -269,20 +269,12 @@ static void on_cancelled(struct lq_hub *hub, struct lq_request *request)
 
 /* Handles an acquire that ended before it reached the lock table. A TIMEOUT response would wrongly
  * imply that the key is held. So if the client supports FAILED frames, it gets one. */
-static void on_withdrawn(struct lq_hub *hub, const struct lq_answer *answer)
+static void on_withdrawn(struct lq_hub *hub, struct lq_request *request)
 {
-    struct lq_request *request = answer->request;
-    struct lq_session *session = request->session;
-    bool is_quarantined = answer->cause == LQ_REASON_QUARANTINE;
-    bool has_waited = request->was_queued;
     if (request->cancel_reason == LQ_REASON_NONE && lq_request_supports_failed(request)) {
-        request->cancel_reason =
-            (uint8_t)reason_of(request, is_quarantined ? LQ_ANSWER_QUARANTINED : LQ_ANSWER_REFUSED);
+        request->cancel_reason = LQ_REASON_NO_LEADER;
     }
     on_cancelled(hub, request);
-    if (is_quarantined && has_waited) {
-        lq_session_confirm_ready(session);
-    }
 }
 
 static void on_answer(struct lq_hub *hub, const struct lq_answer *answer)
@@ -295,7 +287,7 @@ static void on_answer(struct lq_hub *hub, const struct lq_answer *answer)
         on_cancelled(hub, answer->request);
         break;
     case LQ_ANSWER_WITHDRAWN:
-        on_withdrawn(hub, answer);
+        on_withdrawn(hub, answer->request);
         break;
     case LQ_ANSWER_OVERDUE:
         hub->counters.overdue++;

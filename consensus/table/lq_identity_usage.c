@@ -67,17 +67,6 @@ void lq_usage_discard(struct lq_usage *usage)
     }
 }
 
-void lq_table_count_waiter(struct lq_table *table, const uint8_t *name, uint8_t len)
-{
-    LQ_CHECK(table->is_standalone);
-    lq_name_hold(table, lq_name_find(table, &(struct lq_name_parts){.text = name, .len = len}));
-}
-
-void lq_table_uncount_waiter(struct lq_table *table, const uint8_t *name, uint8_t len)
-{
-    lq_name_drop(table, lq_name_find(table, &(struct lq_name_parts){.text = name, .len = len}));
-}
-
 /* ---- Queries. */
 
 uint64_t lq_table_identity_locks(const struct lq_table *table, const uint8_t *identity, size_t len)

@@ -27,9 +27,4 @@ uint64_t lq_table_identity_locks(const struct lq_table *table, const uint8_t *id
 /* Returns the number of identities that have a holder or a waiter. */
 uint64_t lq_table_identity_count(const struct lq_table *table);
 
-/* These functions start and stop counting a waiter named `name` that is not in the table yet. Only
- * a standalone server may call them, because the change is not replicated. `len` may be 0. */
-void lq_table_count_waiter(struct lq_table *table, const uint8_t *name, uint8_t len);
-void lq_table_uncount_waiter(struct lq_table *table, const uint8_t *name, uint8_t len);
-
 #endif

@@ -31,7 +31,7 @@ GROUPS = {
     "SECURITY": "TLS and access control",
     "LIMITS": "Limits and quotas",
     "DIAGNOSTICS": "Diagnostics",
-    "STANDALONE": "Standalone mode",
+    "IN_MEMORY": "Lazy expiry",
     "CLUSTER": "Cluster membership",
     "TUNING": "Raft and storage tuning",
     "OFFLINE": "Maintenance commands",

@@ -280,10 +280,9 @@ static struct lq_admin_response explain_transfer(const struct lq_node_view *view
 /* A durable server gets no peers: it would create a second cluster after losing its disk. */
 static struct lq_admin_response refuse_durable(const struct lq_node_view *view)
 {
-    return LQ_ADMIN_INVALID(
-        "a durable server runs alone. To grow it, replace durable with node_id = %" PRIu32
-        "; peer = \"HOST:7312\"; restart it, and run loquet member update %" PRIu32 " HOST:7312",
-        view->node, view->node);
+    return LQ_ADMIN_INVALID("a durable server runs alone. To grow it, make it node %" PRIu32
+                            " of a cluster, as docs/growing.md describes",
+                            view->node);
 }
 
 /* Parses the body of a request that adds a member, and checks that this node can have peers. */

@@ -36,8 +36,9 @@ static void expose_server(struct lq_prometheus_text *out, const struct lq_node_v
     static const char *const roles[] = {"single", "leader", "follower", "candidate", "waiting"};
     lq_expose(out, "gauge", "loquet_build_info", "Release version of this server; always 1.");
     lq_expose_sample(out, 1, "version=\"%s\"", LOQUET_VERSION);
-    lq_expose(out, "gauge", "loquet_role",
-              "1 for this server's current role, 0 for the others; single means standalone.");
+    lq_expose(
+        out, "gauge", "loquet_role",
+        "1 for this server's current role, 0 for the others; single means an in-memory server.");
     for (size_t i = 0; i < sizeof roles / sizeof *roles; i++) {
         lq_expose_sample(out, strcmp(roles[i], lq_admin_role(view)) == 0, "role=\"%s\"", roles[i]);
     }

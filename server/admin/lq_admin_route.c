@@ -140,7 +140,7 @@ static struct lq_admin_response call(const struct route *route,
     }
     if (route->where == CLUSTER && lq_admin_is_standalone(request->view)) {
         return lq_admin_error(LQ_STATUS_BAD_REQUEST, "single",
-                              "this is a standalone server, not a cluster node");
+                              "this is an in-memory server, not a cluster node");
     }
     if (has_node(route) && request->node == 0) {
         return lq_admin_error(LQ_STATUS_BAD_REQUEST, "invalid",

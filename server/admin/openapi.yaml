@@ -16,7 +16,7 @@ tags:
   - name: Locks
     description: The [web UI and commands](../../docs/inspecting-locks.md) are built on these routes.
   - name: Revocations
-    description: These routes [revoke access](../../docs/revocation.md). A change needs a server with `ca`, which may be standalone.
+    description: These routes [revoke access](../../docs/revocation.md). A change needs a server with `ca`, and without `in_memory`.
   - name: Backups
     description: These routes need a cluster. See [Backup](../../docs/backup.md).
   - name: Cluster
@@ -32,7 +32,7 @@ paths:
       x-permission: &see-any '`see` on any key'
       responses:
         '200':
-          description: The status of a cluster node or of a standalone server.
+          description: The status of a cluster node or of an in-memory server.
           content:
             application/json:
               schema: {anyOf: [{$ref: '#/components/schemas/NodeStatus'}, {$ref: '#/components/schemas/ServerStatus'}]}
@@ -239,7 +239,7 @@ paths:
       responses:
         '200': {description: What matches., content: {application/json: {schema: {$ref: '#/components/schemas/Preview'}}}}
         '409':
-          description: "`other_table`: `table_id` is from another cluster, or from before a standalone server's restart."
+          description: "`other_table`: `table_id` is from another cluster, or from before an in-memory server's restart."
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         '503':
           description: "`unavailable`: the node has not seen the token `up_to`. `busy`: try again."
@@ -690,7 +690,7 @@ components:
         The request had no effect.
 
         - 400 `invalid`: the change is impossible, the body is malformed, or a parameter is unknown, repeated or out of range.
-        - 400 `single`: the route needs a cluster, and the server is standalone.
+        - 400 `single`: the route needs a cluster, and the server runs in memory.
         - 403 `tls`, `certificate`, `right`: the request lacks TLS, an accepted client certificate, or the permission.
         - 403 `host`: the server does not know the name in the `Host` header.
         - 404 `not_found`, 405 `method`, 415 `content_type`: the path, method or content type is wrong.
@@ -708,7 +708,7 @@ components:
         role: &role
           type: string
           enum: [leader, follower, candidate, waiting, single]
-          description: A `waiting` node is not yet in a cluster, and `single` means standalone.
+          description: A `waiting` node is not yet in a cluster, and `single` means an in-memory server.
         ready: {type: boolean, description: &ready The result of `/readyz`.}
         not_ready: &not-ready {type: string, description: "The reason, or an empty string."}
         stopping: {type: boolean, description: Shutdown has begun.}
@@ -1008,10 +1008,10 @@ components:
               description: The time from acquire to grant for this node's clients, measured in whole milliseconds.
             commit:
               anyOf: [{$ref: '#/components/schemas/Histogram'}, {type: 'null'}]
-              description: The time to commit an entry. It grows only on the leader, and is null on a standalone server.
+              description: The time to commit an entry. It grows only on the leader, and is null on an in-memory server.
             journal:
               anyOf: [{$ref: '#/components/schemas/Histogram'}, {type: 'null'}]
-              description: The time until a write is durable. Null on a standalone server.
+              description: The time until a write is durable. Null on an in-memory server.
         hot:
           type: object
           description: The 10 most requested keys of the last 5 to 10 s, as far as the caller may see them.
@@ -1044,11 +1044,11 @@ components:
           type: integer
           format: int64
           description: >-
-            The last applied log entry, or on a standalone server the number of commands. All nodes show the same locks at the
+            The last applied log entry, or on an in-memory server the number of commands. All nodes show the same locks at the
             same index.
         time_ms: {type: integer, format: int64, description: "Cluster time, which is the basis of all ages and remaining times."}
         wall_ms: {type: integer, format: int64, description: This machine's Unix time.}
-        node: {type: [integer, 'null'], format: int64, description: The responding node. Null on a standalone server.}
+        node: {type: [integer, 'null'], format: int64, description: The responding node. Null on an in-memory server.}
         role: *role
         ready: {type: boolean, description: *ready}
         not_ready: *not-ready
@@ -1108,7 +1108,7 @@ components:
         remote_address: {type: string, description: &remote Only with mTLS. The client's address.}
         value: {type: string, description: Only if the request has a value that is UTF-8.}
         value_base64: {type: string, description: Only if it has a value that is not UTF-8.}
-        node: &via {type: [integer, 'null'], format: int64, description: The node that received the request. Null on a standalone server.}
+        node: &via {type: [integer, 'null'], format: int64, description: The node that received the request. Null on an in-memory server.}
         lease_ms: {type: integer, format: int64}
         limit:
           type: integer
@@ -1127,7 +1127,7 @@ components:
               type: integer
               format: int64
               description: >-
-                The rest of the lease. A standalone server lists an expired lock with 0 until its next sweep, but grants it on
+                The rest of the lease. An in-memory server lists an expired lock with 0 until its next sweep, but grants it on
                 request.
             renewed_ago_ms: {type: [integer, 'null'], format: int64, description: The time since the last renewal.}
             slots: &slots
@@ -1290,7 +1290,7 @@ components:
           properties:
             result: {type: string, enum: [reserved, unreserved]}
             changed: {type: boolean, description: False if that was so already.}
-            standalone: {type: boolean, description: "The server is standalone, so it loses its reservations at a restart."}
+            standalone: {type: boolean, description: "The server runs in memory, so it loses its reservations at a restart."}
             holders:
               {type: integer, format: int64, description: Only after reserving. The number of clients that still hold that key or item.}
             holding: {type: array, items: {$ref: '#/components/schemas/Holder'}, description: Only after reserving. The first 50 of them.}

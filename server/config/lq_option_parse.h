@@ -23,18 +23,18 @@ enum lq_option_kind {
     LQ_OPTION_SWITCH,
 };
 
-/* The topic of an option, in the order of the sections of --help. A group applies to both standalone
- * and cluster mode unless noted. */
+/* The topic of an option, in the order of the sections of --help. A group applies to every kind
+ * of server unless noted. */
 enum lq_option_group {
     LQ_GROUP_GENERAL,
     LQ_GROUP_ADDRESSES,
     LQ_GROUP_SECURITY,
     LQ_GROUP_LIMITS,
     LQ_GROUP_DIAGNOSTICS,
-    LQ_GROUP_STANDALONE, /* rejected with --node-id */
-    LQ_GROUP_CLUSTER,    /* rejected without --node-id */
-    LQ_GROUP_TUNING,     /* rejected without --node-id */
-    LQ_GROUP_OFFLINE,    /* commands that run instead of the server */
+    LQ_GROUP_IN_MEMORY, /* rejected without --in-memory */
+    LQ_GROUP_CLUSTER,   /* rejected without --node-id */
+    LQ_GROUP_TUNING,    /* rejected with --in-memory */
+    LQ_GROUP_OFFLINE,   /* commands that run instead of the server */
 };
 
 struct lq_option {
@@ -79,7 +79,10 @@ bool lq_config_read_file(struct lq_config *config, const char *path,
 bool lq_config_read_environment(struct lq_config *config, char *const environment[],
                                 struct lq_config_error *ret_error);
 
-/* Validates combinations of cluster options, and fills config->initial_members. */
+/* Validates the data directory of a server that needs one, and sets the default if none is given. */
+bool lq_config_choose_data_dir(struct lq_config *config, struct lq_config_error *ret_error);
+
+/* Validates combinations of cluster options, and sets `durable`, `data_dir` and `initial_members`. */
 bool lq_config_check_cluster(struct lq_config *config, struct lq_config_error *ret_error);
 
 /* Formats a message into `ret_error`, without secrets or control characters. Always returns false. */

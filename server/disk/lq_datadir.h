@@ -1,5 +1,4 @@
-/* The data directory of a cluster node: its layout, locking and recovery. For the directory of a
- * standalone server, see lq_standalone_datadir.h.
+/* The data directory of a node or durable server: its layout, locking and recovery.
  *
  *   lock                  locked by the process that uses the directory
  *   identity              text: layout version, cluster id, node id; written once
@@ -35,7 +34,6 @@ struct lq_datadir {
     bool has_identity;
     uint64_t cluster; /* from the identity file; 0 if there is none yet */
     uint32_t node;
-    bool is_standalone;                     /* the directory belongs to a standalone server */
     bool is_damaged;                        /* a failure has shown that the node must be replaced */
     char text[LQ_DATADIR_TEXT];             /* the latest error message, or "" */
     char skipped_snapshot[LQ_DATADIR_NAME]; /* name of the newest damaged snapshot, or "" */

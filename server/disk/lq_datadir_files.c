@@ -43,7 +43,7 @@ bool lq_datadir_fail_damaged(struct lq_datadir *dir, const char *name, const cha
 }
 
 /* Returns advice for the operator on how to fix `error`. */
-static const char *advice_for(const struct lq_datadir *dir, int error)
+static const char *advice_for(int error)
 {
     switch (error) {
     case EACCES:
@@ -55,16 +55,11 @@ static const char *advice_for(const struct lq_datadir *dir, int error)
     case EDQUOT:
         return "free up space on the file system";
     case EIO:
-        return dir->is_standalone ? "the disk has failed: check the kernel log, and give the "
-                                    "server a directory on another disk"
-                                  : "the disk has failed: check the kernel log, and replace the "
-                                    "disk. " LQ_ADVICE_REPAIR;
+        return "the disk has failed: check the kernel log, and replace the disk. " LQ_ADVICE_REPAIR;
     case EBADMSG:
     case EUCLEAN:
-        return dir->is_standalone ? "the file system is corrupt: check the kernel log, and give "
-                                    "the server a directory on another file system"
-                                  : "the file system is corrupt: check the kernel log, and use "
-                                    "another file system for the repair. " LQ_ADVICE_REPAIR;
+        return "the file system is corrupt: check the kernel log, and use another file system for "
+               "the repair. " LQ_ADVICE_REPAIR;
     case ENOENT:
         return "check that the path is correct and that its parent directory exists";
     case EFBIG:
@@ -81,7 +76,7 @@ bool lq_datadir_fail_file(struct lq_datadir *dir, const char *name, const char *
 {
     dir->is_damaged = dir->is_damaged || lq_file_is_damage(error);
     return lq_datadir_fail(dir, "%s%s%s: cannot %s: %s; %s", dir->path, *name == '\0' ? "" : "/",
-                           name, what, strerror(error), advice_for(dir, error));
+                           name, what, strerror(error), advice_for(error));
 }
 
 /* ---- Formatting and parsing file names. */

@@ -1,11 +1,13 @@
 /* Parses and formats network addresses of the form HOST:PORT. */
 #include "lq_address.h"
 
+#include <arpa/inet.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 static bool parse_port(const char *text, char ret_port[6])
 {
@@ -38,6 +40,20 @@ bool lq_address_parse(const char *text, struct lq_address *ret_address)
     address.host[len] = '\0';
     *ret_address = address;
     return true;
+}
+
+bool lq_address_is_loopback(const char *text)
+{
+    struct lq_address address;
+    struct in6_addr v6;
+    struct in_addr v4;
+    if (!lq_address_parse(text, &address)) {
+        return false;
+    }
+    return strcasecmp(address.host, "localhost") == 0 ||
+           (inet_pton(AF_INET, address.host, &v4) == 1 &&
+            ntohl(v4.s_addr) >> 24 == IN_LOOPBACKNET) ||
+           (inet_pton(AF_INET6, address.host, &v6) == 1 && IN6_IS_ADDR_LOOPBACK(&v6));
 }
 
 void lq_address_format(const struct sockaddr *address, socklen_t len,

@@ -18,6 +18,10 @@ struct lq_address {
 /* Splits `text` into host and port. Returns false if it is not of the form HOST:PORT. */
 bool lq_address_parse(const char *text, struct lq_address *ret_address);
 
+/* Returns true if `text` is a HOST:PORT whose host is "localhost" or a loopback IP address. Other
+ * names are not resolved, so the answer is the same at every start. */
+bool lq_address_is_loopback(const char *text);
+
 /* Formats a socket address as a numeric HOST:PORT. */
 void lq_address_format(const struct sockaddr *address, socklen_t len,
                        char ret_text[LQ_ADDRESS_TEXT_SIZE]);

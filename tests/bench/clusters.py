@@ -439,11 +439,13 @@ class LoquetHttp(Loquet):
 
 
 class Standalone(Loquet):
-    """One loquetd, which is standalone unless it has the option --durable."""
+    """One loquetd, which runs in memory unless it has a data directory."""
 
     def start(self, folder):
         node = lqcluster.Node(1, None)
         node.program, node.options = self.program, ["--listen=%s:%d" % node.client, "--admin=%s:%d" % node.admin, *self.options]
+        if not any(option.startswith("--data-dir") for option in self.options):
+            node.options.append("--in-memory")
         self.launch(node)
         self.wait_ready()
 

@@ -116,7 +116,7 @@ class Harness:
             **dict.fromkeys(BASELINES, lambda folder: clusters.Loquet(folder, program=getattr(self.options, system))),
             "http": clusters.LoquetHttp, "etcd-http": lambda folder: clusters.EtcdGateway(folder, self.options.etcd),
             "nats": lambda folder: clusters.Nats(folder, self.options.nats), "without_claims": clusters.LoquetWithoutClaims,
-            "loquet-durable": lambda folder: clusters.Standalone(folder, "--durable", "--data-dir=%s/loquet/data" % folder),
+            "loquet-durable": lambda folder: clusters.Standalone(folder, "--data-dir=%s/loquet/data" % folder),
             "etcd-durable": lambda folder: clusters.Etcd(folder, self.options.etcd, size=1), "redis-durable": clusters.DurableRedis,
             "loquet-distant": clusters.DistantLoquet, "etcd-distant": lambda folder: clusters.DistantEtcd(folder, self.options.etcd),
             "baseline-distant": lambda folder: clusters.DistantLoquet(folder, program=self.options.baseline),

@@ -109,6 +109,10 @@ static void check_config(const struct lq_config *config)
         LQ_CHECK(config->node_id != 0 && config->initial_members.n > 0);
         LQ_CHECK(lq_config_members_hash(config) != 0);
     }
+    if (starts_server(config) && !lq_config_is_offline(config)) {
+        LQ_CHECK(config->in_memory + config->durable + (config->node_id != 0) == 1);
+        LQ_CHECK(config->in_memory == (config->data_dir[0] == '\0'));
+    }
     (void)lq_config_cluster_id(config);
 }
 

@@ -60,7 +60,6 @@ static struct lq_rig_options take_options(struct input *input)
     options.hub.unread_max = choose(input, (const uint64_t[4]){100000, 30, 60, 300});
     options.hub.unread_total_max = choose(input, (const uint64_t[4]){100000, 50, 100, 500});
     options.local.sweep_ms = choose(input, (const uint64_t[4]){5000, 100, 300, 700});
-    options.local.quarantine_s = choose(input, (const uint64_t[4]){0, 1, 2, 5});
     options.local.limits.waiters = choose(input, (const uint64_t[4]){1000, 0, 1, 3});
     /* The quota applies to the clients that have sent a name. */
     options.local.limits.lock_quota.limit = (uint32_t)(input->left % 4);

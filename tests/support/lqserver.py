@@ -9,8 +9,10 @@ import re
 import shutil
 import signal
 import subprocess
+import tempfile
 import threading
 import time
+import weakref
 
 from tests.support import lqprocess, lqprograms, lqtls
 from tests.support.lqwait import wait_until
@@ -68,10 +70,18 @@ class Server:
     to call at any time, also twice."""
 
     def __init__(self, *options, listen="127.0.0.1:0", prefix=()):
-        """prefix: a command that executes the program in its own place, such as ("prlimit", "--nofile=256:4096")."""
+        """prefix: a command that executes the program in its own place, such as ("prlimit", "--nofile=256:4096").
+        It runs in memory unless an option says otherwise. With only --durable, it gets a temporary data directory."""
         self.prefix = list(prefix)
         self.program = None  # another one than LOQUETD
         self.options = ["--listen", listen] + [str(o) for o in options]
+        names = {option.partition("=")[0] for option in self.options}
+        if "--durable" in names and "--data-dir" not in names:
+            folder = tempfile.mkdtemp(prefix="lqserver-")
+            weakref.finalize(self, shutil.rmtree, folder, True)
+            self.options.append("--data-dir=" + folder)
+        elif not names & {"--data-dir", "--node-id"}:
+            self.options.append("--in-memory")
         self.process = None
         self.address = None
         self.spawned_at = None  # monotonic, just before the process existed

@@ -85,7 +85,7 @@ bool loquet_cancel_wait(struct loquet_cancel *cancel, uint64_t timeout_ms);
 /* The state of a key. The names and the value are those of its oldest holder, the leader. */
 struct loquet_state {
     size_t size;       /* set to sizeof(struct loquet_state) before the call */
-    uint64_t instance; /* the cluster instance, or one run of a standalone server */
+    uint64_t instance; /* the cluster instance, or one run of an in-memory server */
     uint64_t revision; /* increases, except at a reset */
     uint32_t holders;  /* 0 if there is no leader */
     /* The previous state came from another instance, or the cluster was rolled back since, so their

@@ -178,7 +178,7 @@ static enum step run_round(struct round *round)
         }
     }
     if (poll->health.n_standalone > 0) {
-        return EXPLAIN(round, LQ_MEMBER_REFUSED, "a standalone server has no members");
+        return EXPLAIN(round, LQ_MEMBER_REFUSED, "an in-memory server has no members");
     }
     if (poll->health.second_cluster != NULL) {
         return EXPLAIN(round, LQ_MEMBER_REFUSED, DIFFERENT "%s", poll->health.second_cluster);

@@ -45,7 +45,7 @@ static bool check_empty(const struct lq_health_node *node, struct lq_init_plan *
     if (status->is_standalone) {
         return set_verdict(
             plan, LQ_INIT_REFUSE,
-            "%s is a standalone server: configure node_id, peer, data_dir and initial_cluster",
+            "%s is an in-memory server: configure node_id, peer, data_dir and initial_cluster",
             node->admin);
     }
     if (strcmp(status->role, "waiting") != 0) {

@@ -154,7 +154,7 @@ static enum step explain_no_leader(const struct lq_status_poll *poll, uint64_t w
     }
     if (poll->health.n_standalone == poll->health.n_answered) {
         lq_member_explain(outcome, LQ_MEMBER_REFUSED,
-                          "this is a standalone server, which has no members");
+                          "this is an in-memory server, which has no members");
         return STEP_FAILED;
     }
     lq_member_explain(

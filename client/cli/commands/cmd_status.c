@@ -125,7 +125,7 @@ static enum lq_exit print_text(const struct lq_status_poll *view)
                     health->leader, health->term, health->n_answered, view->n);
     } else if (health->n_standalone > 0 && health->n_standalone == health->n_answered) {
         lq_out_line("%s, no cluster; %zu of %zu answered",
-                    health->n_standalone == 1 ? "a standalone server" : "standalone servers",
+                    health->n_standalone == 1 ? "an in-memory server" : "in-memory servers",
                     health->n_answered, view->n);
     } else {
         lq_out_line("no leader is known; %zu of %zu answered", health->n_answered, view->n);

@@ -552,7 +552,7 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "reason. loquet prints the former ones, with --json also as \"replaced\".\n"
                 "\n"
                 "The command is idempotent, and works in a quarantine. It needs the permission of\n"
-                "force-release, and feature level 5. A standalone server loses reservations when\n"
+                "force-release, and feature level 5. An in-memory server loses reservations when\n"
                 "it restarts.\n",
      .notes = {"Exit codes and results, also of unreserve:\n"
                "  0     reserved or unreserved; \"changed\" is false if that was so already\n"
@@ -588,7 +588,7 @@ const struct lq_cli_command lq_cli_commands[] = {
      .run = lq_cmd_ping},
     {.name = "status",
      .usage = "",
-     .summary = "Show the status of each cluster node, or of a standalone server",
+     .summary = "Show the status of each cluster node, or of a single server",
      .details = "Queries all admin addresses in parallel, with a timeout of 3 s. Exits with 0 if\n"
                 "these nodes are ready, belong to one cluster, have a leader, and find all other\n"
                 "members connected and healthy. Otherwise it lists the problems and exits with\n"
@@ -597,7 +597,7 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "\n"
                 "As a health check, query all members, because the others notice only after a\n"
                 "second or two that one is behind. Alert on the second failure, because elections\n"
-                "take a moment. A standalone server has the role \"single\". It shares no locks\n"
+                "take a moment. An in-memory server has the role \"single\". It shares no locks\n"
                 "with other servers, so querying them together is a problem.\n",
      .notes = {"Limits:\n"
                "Each limit is shown for the node where it is fullest, and each quota for the\n"
@@ -639,7 +639,7 @@ const struct lq_cli_command lq_cli_commands[] = {
                "        caught up\n"
                "  78    it is impossible, as for an unknown member, the last voter, a reused ID,\n"
                "        an update that would cost the quorum, a transfer to a failed node, or a\n"
-               "        standalone server\n"},
+               "        in-memory server\n"},
      .wordings = {WAIT_FOR_CHANGE},
      .group = LQ_CLI_CLUSTER,
      .options = INSPECTOR | LQ_CLI_WAIT | LQ_CLI_NO_WAIT,
@@ -701,7 +701,7 @@ const struct lq_cli_command lq_cli_commands[] = {
                "  73    file: the path is unusable, a link or a device, the output is\n"
                "        incomplete, or the backup was saved but --keep cannot delete older ones\n"
                "  75    busy: no node produced a snapshot in time; its disk may be full\n"
-               "  78    refused: the server is standalone, or the nodes are not one cluster\n"
+               "  78    refused: the server runs in memory, or the nodes are not one cluster\n"
                "\n"
                "JSON:\n"
                "file, bytes, checksum, cluster_id, instance_id, level, max_lease_ms (null if not\n"

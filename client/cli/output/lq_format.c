@@ -165,7 +165,7 @@ struct lq_format lq_format_node(const struct lq_locks_json_as_of *as_of)
 struct lq_format lq_format_as_of(const struct lq_locks_json_as_of *as_of, const char *address)
 {
     if (as_of->node == LQ_LOCKS_JSON_NONE) {
-        return formatf("as of index %" PRIu64 " on the standalone server at %s", as_of->index,
+        return formatf("as of index %" PRIu64 " on the in-memory server at %s", as_of->index,
                        address);
     }
     return formatf("as of index %" PRIu64 " on node %" PRIu64 " (%.20s) at %s", as_of->index,

@@ -39,7 +39,7 @@ var findLoquetd = sync.OnceValue(func() string {
 
 // serve starts a loquetd, and returns its endpoint.
 func serve(t *testing.T) string {
-	server := exec.Command(findLoquetd(), "--listen", "127.0.0.1:0", "--admin", "")
+	server := exec.Command(findLoquetd(), "--in-memory", "--listen", "127.0.0.1:0", "--admin", "")
 	server.Env = []string{}
 	log, err := server.StderrPipe()
 	is(t, err, nil)

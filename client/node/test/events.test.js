@@ -131,7 +131,7 @@ test('a reconnect is logged as information', async (t) => {
   await client.ping();
   server.kill('SIGKILL');
   await until(() => lines.length > 0);
-  await start(t, findLoquetd(), ['--listen', endpoints, '--admin', '']).waitForOutput(/msg=listening/);
+  await start(t, findLoquetd(), ['--in-memory', '--listen', endpoints, '--admin', '']).waitForOutput(/msg=listening/);
   await client.acquire('k', { wait: 60_000 });
   assert.match(lines.join('\n'), /^info loquet: .*connection.*\ninfo loquet: reconnected to 127\.0\.0\.1:\d+$/);
 });

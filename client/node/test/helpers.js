@@ -66,7 +66,7 @@ function open(t, options) {
 }
 
 async function serve(t, ...options) {
-  const server = start(t, findLoquetd(), ['--listen', '127.0.0.1:0', '--admin', '', ...options]);
+  const server = start(t, findLoquetd(), ['--in-memory', '--listen', '127.0.0.1:0', '--admin', '', ...options]);
   const [, endpoints, port] = await server.waitForOutput(/msg=listening .*?(127\.0\.0\.1:(\d+))\s/);
   return { server, endpoints, port, client: open(t, { endpoints, name: 'tester' }) };
 }

@@ -37,7 +37,7 @@ export function showHealth(status) {
   answeredAt = Date.now();
   const single = status.role === "single";
   const kind = status.durable ? "durable server" : `node ${status.node}, ${status.role}`;
-  const part = single ? "standalone server" : kind;
+  const part = single ? "in-memory server" : kind;
   render("identity", status.name && [foreign(status.name), " · "], `${part} · version ${status.version}`);
   byId("leaders-section").hidden = single || !!status.alone;
   const warnings = status.warnings.filter(({ code }) => !isNormal(status, code));

@@ -46,7 +46,7 @@ function memberItem(status, member) {
 export function showNodes(status) {
   const facts = `Up for ${duration(status.uptime_ms)}, with ${count(status.connections, "connection")}.`;
   if (!status.members) {
-    render("nodes", el("p", "This is a standalone server."), el("p.note", facts));
+    render("nodes", el("p", "This is an in-memory server."), el("p.note", facts));
   } else if (status.members.length === 0 || (status.creation && status.creation.state === "awaits_init")) {
     render("nodes", el("p", "This node is not part of a cluster yet."), el("p.note", facts));
   } else if (status.durable) {

@@ -18,7 +18,7 @@ function reserved({ result, holders, standalone }) {
   const sentences = [
     "Reserved.",
     holders > 0 && `It is still held by ${count(holders, "client")}.`,
-    standalone && "This server is standalone, and loses the reservation when it restarts.",
+    standalone && "This server runs in memory, and loses the reservation when it restarts.",
   ];
   return result === "reserved" && { tone: "good", text: sentences.filter(Boolean).join(" ") };
 }

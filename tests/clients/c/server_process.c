@@ -44,7 +44,7 @@ void server_start(struct server *server)
     if (server->pid == 0) {
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
         (void)dup2(fds[1], STDERR_FILENO);
-        (void)execle(program, program, "--listen", listen, (char *)NULL,
+        (void)execle(program, program, "--in-memory", "--listen", listen, (char *)NULL,
                      server->is_bare ? (char *[]){NULL} : environ);
         _exit(127);
     }

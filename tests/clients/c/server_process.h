@@ -1,4 +1,4 @@
-/* Runs a standalone loquetd on loopback for one test. The server dies with the thread that started
+/* Runs an in-memory loquetd on loopback for one test. The server dies with the thread that started
  * it. */
 #ifndef SERVER_PROCESS_H
 #define SERVER_PROCESS_H

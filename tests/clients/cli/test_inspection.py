@@ -109,10 +109,10 @@ class OneServer(InspectionCase):
     def test_status_and_members(self):
         self.single()
         self.acquire("k")
-        self.assertRegex(self.output("status"), r"single +- +- +yes +- +- +- +1 +0 +\d\n\nLIMIT(.+\n)+\na standalone server, no cluster")
+        self.assertRegex(self.output("status"), r"single +- +- +yes +- +- +- +1 +0 +\d\n\nLIMIT(.+\n)+\nan in-memory server, no cluster")
         self.assertEqual(self.ask("status")["nodes"][0]["status"]["role"], "single")
         for words in (("member", "list"), ("member", "remove", 2), ("transfer",), ("cluster", "raise")):
-            self.assertSays(self.loquet(*words), 78, "standalone server")
+            self.assertSays(self.loquet(*words), 78, "in-memory server")
 
 
 class ThreeNodes(InspectionCase):

@@ -78,8 +78,8 @@ class Outage(CliCase):
             endpoint = "%s:%d" % server.address
             self.check(ACQUIRES + CHANGES, endpoint, 69, "no_leader", endpoint, "no leader", "loquet status")
 
-    def test_standalone_server_in_quarantine(self):
-        with lqserver.Server("--quarantine", "1h") as server:
+    def test_single_server_in_quarantine(self):
+        with lqserver.Server("--durable", "--quarantine", "1h") as server:
             commands = (*ACQUIRES, ("run", "-E", 0, "k", "--wait", "0.3", "--", "true"), ("renew", "k", 5), ("check", "k", 5))
             self.check(commands, "%s:%d" % server.address, 69, "closed", "quarantine")
 

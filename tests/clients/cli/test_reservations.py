@@ -17,7 +17,7 @@ class OneServer(CliCase):
 
     def reserve(self, key, *options, reason="fan failed"):
         outcome = self.loquet("reserve", key, "--reason", reason, *options)
-        self.assertSays(outcome, 0, "standalone server loses this reservation")
+        self.assertSays(outcome, 0, "in-memory server loses this reservation")
         return outcome[1]
 
     def test_a_key(self):
@@ -190,7 +190,7 @@ class Mistakes(ScriptCase):
 
 
 class Quarantine(CliCase):
-    options = ("--quarantine", "1h")
+    options = ("--durable", "--quarantine", "1h")
 
     def test_a_key_can_be_reserved_before_anything_is_granted(self):
         self.environment["LOQUET_ADMIN"] = self.server.admin_text()

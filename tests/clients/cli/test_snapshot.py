@@ -79,7 +79,7 @@ class Snapshot(CliCase):
 
     def test_an_unchecked_save_spares_the_backups_of_another_cluster(self):
         kept = pathlib.Path(self.folder, "kept")
-        self.assertEqual(self.shell("$LOQUETD --restore backup --drill --to restored --durable").returncode, 0)
+        self.assertEqual(self.shell("$LOQUETD --restore backup --drill --to restored").returncode, 0)
         other, restored = self.start_durable("other"), self.start_durable("restored")
 
         def save(node, *words):
@@ -141,7 +141,7 @@ class Snapshot(CliCase):
         for words, code, said in (
             (("save", "."), 73, "--keep"), (("save", "link"), 73, "a link"), (("save", "no/file"), 73, "No such file"),
             (("save", "--keep", 1, "backup"), 73, "Not a directory"), (("save", "--keep", 0, "."), 64, "at least 1"),
-            (("save", "--keep", 1, "-"), 64, "stream"), (("restore", "backup"), 64, "loquetd --restore FILE --to DIR --durable"),
+            (("save", "--keep", 1, "-"), 64, "stream"), (("restore", "backup"), 64, "loquetd --restore FILE --to DIR"),
             (("inspect", "--keep", 1, "backup"), 64, "only to save"),
         ):  # fmt: skip
             self.assertSays(self.loquet("snapshot", *words, cwd=self.folder), code, said)
@@ -258,7 +258,7 @@ class Snapshot(CliCase):
         old, single = admins.Cluster(1).start(self), Single()
         self.addCleanup(single.kill)
         single.start()
-        self.assertSays(self.save("--admin", single.admin_text()), 78, "standalone server, which has no snapshots: start it with --durable")
+        self.assertSays(self.save("--admin", single.admin_text()), 78, "in-memory server, which has no snapshots: start it without --in-memory")
         self.assertSays(self.save("--admin", old.admins), 69, "earlier release")
         self.assertSays(self.save("--admin", "%s:%d," % self.node.admin + old.admins), 78, "a different cluster")
         old.not_ready = {1: "no leader is known"}

@@ -241,7 +241,7 @@ class HostNames(CliCase):
         self.resolve_by("dns")
         self.environment["LOQUET_ENDPOINTS"] = "one.example,two.example"
         outcome = self.loquet("transfer", 2, "--admin", self.server.admin_text(), timeout=1 + SLACK)
-        self.assertSays(outcome, 78, "the DNS lookup timed out", "standalone server")
+        self.assertSays(outcome, 78, "the DNS lookup timed out", "in-memory server")
 
     def test_a_slow_lookup_still_exposes_another_server(self):
         self.resolve_by("dns files", timeout=2)

@@ -1,9 +1,9 @@
-"""Runs the black-box tests of simple mode, those that hold for any node, against a cluster of three.
+"""Runs the black-box tests of simple mode, those that hold for any node, against a cluster of three and a durable server.
 
     python3 -m tests.cluster.scenarios.matrix [NAME]...
 
-Once through the leader alone, once through a follower alone, and once with the connections of each test taking turns
-among all three. What simple mode alone promises is left out (lazy expiry, @simple_mode_only).
+The cluster is tested once through the leader alone, once through a follower alone, and once with the connections of each test
+taking turns among all three. What simple mode alone promises is left out (lazy expiry, @simple_mode_only).
 """
 
 import os
@@ -11,6 +11,7 @@ import subprocess
 import sys
 
 from tests import ROOT
+from tests.support.lqadmin import Single
 from tests.support.lqcluster import Cluster
 
 
@@ -19,20 +20,21 @@ def start(name, nodes, arguments):
         [ROOT / "tests/parts.sh", "suite", "server/integration", "6", "--junit-prefix=" + name, *arguments],
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
-        env=dict(os.environ, LOQUET_ADDRESS=",".join("%s:%d" % node.client for node in nodes)),
+        env=dict(os.environ, LOQUET_ADDRESS=",".join("%s:%d" % node.address for node in nodes)),
         text=True,
     )
 
 
 def main(arguments):
-    with Cluster() as cluster:
+    with Cluster() as cluster, Single("--durable") as durable:
         leader = cluster.wait_for_leader()
         others = cluster.followers()
-        ways = {"leader": [leader], "follower": others[:1], "all": [leader, *others]}
+        ways = {"leader": [leader], "follower": others[:1], "all": [leader, *others], "durable": [durable]}
         runs = {name: start(name, nodes, arguments) for name, nodes in ways.items()}
         for name, process in runs.items():
             print("through %s:\n%s" % (name, process.communicate()[0]))
         cluster.stop()
+        durable.stop()
     return any(process.returncode for process in runs.values())
 
 

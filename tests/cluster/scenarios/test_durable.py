@@ -1,17 +1,15 @@
-"""Tests `loquetd --durable`, and the ordinary node that was set up alone (decision 0052)."""
+"""Tests the single durable server, and the ordinary node that was set up alone (decision 0052)."""
 
 import os
 import pathlib
 import shutil
 import subprocess
 import time
-import unittest
 from unittest import mock
 
 from tests.cluster.scenarios.layers import lay
 from tests.cluster.scenarios.operatorcase import OperatorCase
-from tests.server.integration.test_remembers import FAKETIME
-from tests.support import lqadmin, lqpki, lqprograms, lqwire
+from tests.support import lqpki, lqprograms, lqwire
 from tests.support.faults import lqfaults
 from tests.support.lqcluster import NO_CREATE_DELAY
 from tests.support.lqwait import wait_until
@@ -41,11 +39,6 @@ class DurableCase(OperatorCase):
     def restart(self):
         self.node.kill()
         return self.node.start().wait_ready()
-
-    def standalone(self, *options, **more):
-        server = lqadmin.Single("--data-dir", self.data, *options, **more)
-        self.addCleanup(server.kill)
-        return server
 
     def refusal(self, server, status=1):
         """Returns the log of a start that must fail."""
@@ -148,37 +141,26 @@ class Running(DurableCase):
         self.node.configure_durable("--quarantine=1")
         self.restart().logged("the quarantine has ended")
 
-    def test_forgetting_the_option_loses_nothing(self):
-        token = self.grant(self.to(self.restart()), b"k")
-        self.node.stop()
-        self.assertIn("--durable", self.refusal(self.standalone()))
-        self.assertReleased(self.to(self.restart()), b"k", token)
-
-    def test_a_standalone_server_names_the_option_once(self):
-        for server in (self.standalone().start(), self.enterContext(lqadmin.Single())):
-            self.assertEqual(sum("--durable" in line and "loses all locks" in line for line in server.lines), 1)
-
     def test_options(self):
-        for option in ("--node-id=1", "--peer=127.0.0.1:1", "--peer-listen=127.0.0.1:1", initial_cluster(self.node), "--bootstrap",
+        for option in ("--peer=127.0.0.1:1", "--peer-listen=127.0.0.1:1", initial_cluster(self.node), "--bootstrap",
                        "--cluster-id=0123456789abcdef"):
             status, said = self.run_offline(*self.node.options, option, "--check-config")
             self.assertEqual(status, 64)
-            self.assertIn("replace --durable with --node-id 1 --peer HOST:7312", said)
-        self.assertIn("--data-dir is required", self.run_offline("--durable", "--check-config")[1])
-        self.node.configure_durable("--heartbeat-ms=50", "--check-config")
-        self.node.environment["LOQUETD_CLUSTER_NAME"] = "any"  # how loquet-restart recognizes a server that keeps its locks
-        self.node.spawn()
-        self.assertEqual(self.node.wait(), 0)
+            self.assertIn("only valid in cluster mode", said)
+        self.assertIn("Remove --durable", self.run_offline(*self.node.options, "--node-id=1", "--check-config")[1])
+        status, said = self.run_offline(*self.node.options, "--heartbeat-ms=50", "--check-config")
+        self.assertEqual(status, 0)
+        self.assertIn(f"the single server's data directory is {self.data}\n", said)
         self.assertFalse(self.data.exists())
 
-    def test_it_takes_the_certificate_of_a_standalone_server(self):
+    def test_it_takes_a_certificate_that_is_only_for_servers(self):
         ca = lqpki.Authority(self.cluster.folder)
         files = ca.node(usage=lqpki.SERVER)
         self.node.configure_durable("--cert", files.cert, "--key", files.key).tls = ca.client().context()
         self.grant(self.to(self.restart(), tls=self.node.tls), b"k")
 
 
-class Conversion(DurableCase):
+class CrashCase(DurableCase):
     seconds = 300
 
     def crash_at_each_step(self, check):
@@ -206,35 +188,11 @@ class Conversion(DurableCase):
                 return self.assertGreater(step, 15)
         self.fail("the start does not end")
 
+
+class Creation(CrashCase):
     def test_a_crash_while_it_creates_itself(self):
         self.node.configure_durable("--quarantine=1h")
         self.crash_at_each_step(lambda: None)
-
-    @unittest.skipIf(FAKETIME is None, "there is no libfaketime (package libfaketime)")
-    def test_a_crash_keeps_the_tokens_and_revocations_of_a_standalone_server(self):
-        def check():
-            self.assertGreaterEqual(int(self.node.status()["table"]["last_token"]), token)
-            self.assertEqual(self.node.see("revocations")["revocations"], revocations)
-
-        ca = lqpki.Authority(self.cluster.folder)
-        flags = ca.node().flags()
-        a_day_ahead = ("env", f"LD_PRELOAD={FAKETIME}", "FAKETIME=+1d", "FAKETIME_DONT_FAKE_MONOTONIC=1")
-        old = self.standalone(*flags, prefix=a_day_ahead)
-        old.tls = self.node.tls = ca.client("ops").context()
-        with lqwire.Connection(old.start().address, tls=old.tls) as c:
-            token = self.grant(c, b"k")
-        self.loquet([old], "revoke", "thief", *ca.client("ops").flags())
-        revocations = old.see("revocations")["revocations"]
-        self.assertIn("in use by", self.refusal(self.node))
-        old.kill()
-        self.node.configure_durable("--quarantine=1h", *flags)
-        self.crash_at_each_step(check)
-        self.loquet([self.node.start()], "cluster", "end-quarantine", *ca.client("ops").flags())
-        self.assertGreater(self.grant(self.to(self.node.wait_ready(), tls=old.tls), b"k"), token)
-        with self.assertRaisesRegex(OSError, "REVOKED"):
-            self.to(self.node, tls=ca.client("thief").context()).ping()
-        self.loquet([self.node], "revoke", "other", *ca.client("ops").flags())
-        self.assertEqual([each["covers_peers"] for each in self.node.see("revocations")["revocations"]], [True, True])
 
     def test_damaged_and_foreign_files_are_refused(self):
         for name, text in (("tokens", "damaged"), ("revocations.subjects", "damaged"), ("rejoin", "joining"), ("notes", "unknown files")):
@@ -255,7 +213,7 @@ class Repair(DurableCase):
             for damage in (os.unlink, lambda path: lqfaults.flip_bit(path, 16, 0)):
                 damage(path)
                 said = self.refusal(self.node, 3)
-                self.assertIn("recover or restore the server with --durable", said)
+                self.assertIn("recover or restore the server (", said)
                 self.assertNotIn("empty", said)
                 path.write_bytes(content)
         for name in (SEGMENT, SNAPSHOT):
@@ -273,7 +231,7 @@ class Repair(DurableCase):
 
     def test_a_durable_server_is_restored_and_recovered(self):
         self.restart()
-        self.check_restore_and_recover("--durable")
+        self.check_restore_and_recover()
 
     def init(self):
         self.loquet([self.node.configure(initial_cluster(self.node), NO_CREATE_DELAY).start()], "cluster", "init")
@@ -315,7 +273,7 @@ class Repair(DurableCase):
         self.end_quarantine(self.restart(), "--force")  # which forgets the former members
         self.assertAlone(False)
         self.node.configure_durable()
-        self.rebuild("--recover", nodes[1].data_dir, "--durable")
+        self.rebuild("--recover", nodes[1].data_dir)
         self.end_quarantine(self.node)
         self.assertAlone()
 
@@ -330,7 +288,7 @@ class Growth(DurableCase):
         token = self.grant(self.to(self.restart()), b"k", lease=LEASE_S)
         nodes = first, second, _ = self.start_others()
         update = ("member", "update", "1", first.peer_text)
-        assert_no_additions("replace durable with node_id = 1; peer = ")
+        assert_no_additions("make it node 1 of a cluster")
         self.loquet([first], *update, code=78)
 
         first.configure(initial_cluster(*nodes))
@@ -344,12 +302,12 @@ class Growth(DurableCase):
         first.configure_durable()  # it may turn back until it has peers
         self.restart()
         self.assertAlone()
-        assert_no_additions("replace durable with")
+        assert_no_additions("make it node 1 of a cluster")
 
         first.configure(initial_cluster(*nodes))
         self.restart()
         self.loquet(nodes, "cluster", "join", "--wait=60")
-        self.assertIn(f'replace durable with node_id = 1; peer = "{first.peer_text}";', self.refusal(first.configure_durable()))
+        self.assertIn(f'set node_id = 1; peer = "{first.peer_text}";', self.refusal(first.configure_durable()))
         self.assertEqual(self.to(self.cluster.wait_for_leader().wait_ready()).renew(b"k", token), lqwire.renewed(b"k", token))
 
         shutil.rmtree(self.data)

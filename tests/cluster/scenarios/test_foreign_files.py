@@ -6,6 +6,7 @@ from tests.cluster.scenarios import test_durable
 from tests.support import lqpki
 
 TEXT = "# an operator's file\n"  # as long as the first line of the file `revocations`
+TOKENS = "loquet-tokens 1\nlast 1799155854318737\nclock 1799155855313794\ncheck 25dc128076a5115c\n"  # valid
 
 
 class ForeignFiles(test_durable.DurableCase):
@@ -19,11 +20,10 @@ class ForeignFiles(test_durable.DurableCase):
         self.assertEqual([name for name in names if (self.data / name).read_text() != TEXT], [])
 
     def test_placeholders_leave_a_directory_empty(self):
-        for server in (self.standalone(), self.node):
-            names = self.write(".gitkeep", ".DS_Store")
-            server.start().stop()
-            self.assertKept(names)
-            shutil.rmtree(self.data)
+        names = self.write(".gitkeep", ".DS_Store")
+        self.node.start().stop()
+        self.assertKept(names)
+        shutil.rmtree(self.data)
         self.write(".profile")
         self.assertIn("unknown files (.profile)", self.refusal(self.node))
 
@@ -47,23 +47,25 @@ class ForeignFiles(test_durable.DurableCase):
 
     def test_no_token_file_hides_a_missing_identity(self):
         names = self.write("tokens.tmp")
-        for server in (self.standalone(), self.node):
-            self.assertIn("(tokens.tmp)", self.refusal(server))
-            self.assertKept(names)
+        self.assertIn("(tokens.tmp)", self.refusal(self.node))
+        self.assertKept(names)
         shutil.rmtree(self.data)
-        self.standalone().start().stop()
-        valid = (self.data / "tokens").read_text()
         self.restart().stop()
         (self.data / "identity").unlink()
         for name in ("tokens.tmp", "tokens"):
-            for text in (TEXT, "", valid):
+            for text in (TEXT, "", TOKENS):
                 (self.data / name).write_text(text)
                 self.assertIn("the identity file is missing", self.refusal(self.node, 3))
+
+    def test_a_node_refuses_a_directory_with_a_token_file(self):
+        self.data.mkdir()
+        (self.data / "tokens").write_text(TOKENS)
+        self.assertIn("of a single server", self.refusal(self.node.configure(test_durable.initial_cluster(self.node))))
 
     def test_a_foreign_creation_file_gets_the_advice_for_a_durable_server(self):
         self.restart().stop()
         self.write("creation")
-        self.assertIn("restore the server with --durable", self.refusal(self.node, 3))
+        self.assertIn("restore the server (", self.refusal(self.node, 3))
 
     def test_a_failed_restore_removes_only_its_own_files(self):
         backup = self.save(self.restart())["file"]
@@ -71,5 +73,5 @@ class ForeignFiles(test_durable.DurableCase):
         for obstacle in ("creation", "rejoin"):
             shutil.rmtree(self.data)
             names = self.write(obstacle, "revocations.pem", ".gitkeep")
-            self.assertIn(f"{self.data}/{obstacle}", self.run_offline("--restore", backup, "--to", self.data, "--durable")[1])
+            self.assertIn(f"{self.data}/{obstacle}", self.run_offline("--restore", backup, "--to", self.data)[1])
             self.assertKept(names)

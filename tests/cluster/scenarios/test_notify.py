@@ -57,13 +57,12 @@ class Single(unittest.TestCase):
         return server
 
     def test_from_start_to_stop(self):
-        """The server reports its status changes. It sends no watchdog pings, because WATCHDOG_PID names another process."""
-        server = self.server("--quarantine=3", variables=("WATCHDOG_USEC=100000", "WATCHDOG_PID=1")).start()
-        self.manager.wait_status("standalone server: ready")
+        """The server reports its status. It sends no watchdog pings, because WATCHDOG_PID names another process."""
+        server = self.server(variables=("WATCHDOG_USEC=100000", "WATCHDOG_PID=1")).start()
+        self.manager.wait_status("in-memory server: ready")
         server.stop()
         self.manager.end()
-        self.assertRegex(self.manager.lines.pop(1), "^STATUS=standalone server: not ready: .*quarantine")
-        self.assertEqual(self.manager.lines, ["READY=1", "STATUS=standalone server: ready", "STOPPING=1", "STATUS=stopping"])
+        self.assertEqual(self.manager.lines, ["READY=1", "STATUS=in-memory server: ready", "STOPPING=1", "STATUS=stopping"])
 
     def test_watchdog_is_fed_while_idle(self):
         self.server(variables=("WATCHDOG_USEC=20000",)).start()

@@ -45,7 +45,7 @@ class Options(ConfigFiles):
         samples = list(self.release.source.glob("deploy/**/loquetd.conf"))
         self.assertTrue(samples)
         for sample in samples:
-            status, _, err = lqserver.run_to_exit("--config", sample, "--check-config")
+            status, _, err = lqserver.run_to_exit("--config", sample, "--insecure", "--check-config")
             self.assertEqual(status, 0, err)
 
     def test_file_that_spells_out_the_defaults(self):

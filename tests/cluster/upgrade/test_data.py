@@ -55,7 +55,8 @@ class DurableData:
         node.program = (V0_6_0 if self.release is V0_5_0 else self.release).loquetd
         held = [Held(node.configure_durable().start().wait_ready(), 100)]
         self.become(node, TODAY)
-        self.refuses_runs(node)
+        if self.release.level < TODAY.level:
+            self.refuses_runs(node)
         as_released = node.configure if self.release is V0_5_0 else node.configure_durable  # 0.5.0 can only run it as a node
         for version, configure in ((self.release, as_released), (TODAY, node.configure_durable)):
             self.become(configure(), version)
@@ -65,6 +66,8 @@ class DurableData:
             self.assertGreater(min(held[-1].tokens.values()), max(held[-2].tokens.values()))
         self.raise_level()
         self.runs_once("nightly", node, node)
+        if self.release.level == TODAY.level:
+            return
         node.stop()
         status, _, err = self.run_released(as_released())
         self.assertNotIn(status, (0, None), err)
@@ -185,7 +188,8 @@ class Level2Data:
             done = TODAY.run("cluster", "end-quarantine", "--admin", "%s:%d" % node.admin, nodes=[node])
             self.assertEqual(done.returncode, 0, done.stderr)
             self.check_locks(node.wait_ready(), locks)
-            self.refuses_runs(node)
+            if self.release.level < TODAY.level:
+                self.refuses_runs(node)
             if self.release.level >= 5:
                 self.become(node, self.release)
                 self.check_locks(node, locks)

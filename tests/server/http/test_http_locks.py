@@ -101,7 +101,7 @@ class Locks(HttpCase):
             self.assertEqual((response.error, response.body["reason"], response.headers["Retry-After"]), ((429, "busy"), limit, "1"))
 
     def test_a_quarantine_is_unavailable_not_held(self):
-        c = self.http(self.start("--quarantine=1h"))
+        c = self.http(self.start("--durable", "--quarantine=1h"))
         for response in (c.acquire("k"), c.acquire("k", wait_ms=20), c.post("renew", key="k", token="5"),
                          c.get("holders", "k"), c.get("watch", "k")):
             self.assertEqual((response.error, response.body["reason"]), ((503, "unavailable"), "quarantine"))
@@ -178,7 +178,7 @@ class Watches(HttpCase):
 
     def test_a_resumed_watch_gets_a_transient_error_as_an_event(self):
         last = "0123456789abcdef-7"
-        watcher = self.watching("k", self.start("--quarantine=1h"), Last_Event_ID=last)
+        watcher = self.watching("k", self.start("--durable", "--quarantine=1h"), Last_Event_ID=last)
         event = watcher.event()
         self.assertEqual((event["event"], event["id"], event["data"]["error"], watcher.event()), ("error", last, "unavailable", None))
 
@@ -207,6 +207,6 @@ class Options(HttpCase):
             self.assertIn(text, error)
 
     def test_a_port_in_use_prevents_the_start(self):
-        status, _, error = lqserver.run_to_exit("--listen=127.0.0.1:0", "--admin=", "--http=%s:%d" % http_address(self.server))
+        status, _, error = lqserver.run_to_exit("--in-memory", "--listen=127.0.0.1:0", "--admin=", "--http=%s:%d" % http_address(self.server))
         self.assertEqual(status, 1)
         self.assertIn("--http", error)

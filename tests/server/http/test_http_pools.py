@@ -234,7 +234,7 @@ class Pools(HttpCase):
         self.assertEqual(self.c.ask(request("GET", "/v1/check?key=k&token=1")).error, (405, "method"))
 
     def test_a_quarantine_is_unavailable(self):
-        c = self.http(self.start("--quarantine=1h"))
+        c = self.http(self.start("--durable", "--quarantine=1h"))
         for response in (c.post("check", key="k", token="1"), c.acquire("k", pool=GPUS), c.acquire("k", wait_ms=20, pool=GPUS)):
             self.assertEqual((response.error, response.body["reason"]), ((503, "unavailable"), "quarantine"))
 

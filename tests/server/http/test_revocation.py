@@ -1,4 +1,4 @@
-"""loquet revoke, unrevoke and revocations, and their effect on every port of a cluster and of a standalone server."""
+"""loquet revoke, unrevoke and revocations, and their effect on every port of a cluster and of a single server."""
 import hashlib
 import json
 import pathlib
@@ -61,7 +61,7 @@ class RevocationCase(Clients, SecureCase):
         self.assertEqual(self.with_token(server, "billing").acquire("k").error, (401, "unauthenticated"))
 
 
-class Standalone(RevocationCase):
+class Durable(RevocationCase):
     def start(self):
         self.server = self.single(f"--data-dir={self.folder / 'data'}")
         self.servers = [self.server]
@@ -232,23 +232,9 @@ class Standalone(RevocationCase):
             self.assertEqual(self.loquet(command, "billing", files=self.worker).returncode, DENIED_EXIT)
         self.assertEqual(self.loquet("revocations", files=self.ca.client("viewer")).returncode, DENIED_EXIT)
         self.assertEqual(self.subjects(), [])
-        for flags, message in ((self.flags, "has no data_dir"), (self.flags[:2], "has no ca")):
+        for flags, message in ((self.flags, "in-memory server would lift"), (self.flags[:2], "has no ca")):
             self.servers = [self.single(flags=flags)]
             self.assertRefused(message, "revoke", "billing")
-
-    def test_a_failed_write_is_reported_and_a_damaged_file_prevents_the_start(self):
-        self.start()
-        stored, temporary = self.folder / "data/revocations.subjects", self.folder / "data/revocations.subjects.new"
-        temporary.mkdir()
-        self.assertRefused("cannot write to the data directory", "revoke", "billing")
-        self.assertEqual(self.subjects(), [])
-        temporary.rmdir()
-        self.done("revoke", "billing")
-        self.server.stop()
-        stored.write_bytes(stored.read_bytes().replace(b"billing", b"bolling"))
-        result = run_loquetd("--listen=127.0.0.1:0", "--admin=127.0.0.1:0", *self.flags, f"--data-dir={stored.parent}")
-        self.assertEqual(result.returncode, 1)
-        self.assertIn("the file is damaged", result.stderr)
 
 
 class Replicated(RevocationCase):

@@ -13,7 +13,7 @@ from tests.support.lqcase import LoquetCase
 from tests.support.lqserver import Server, environment, parse_address, parse_logfmt, run_to_exit
 
 USAGE = 64
-ANY_PORT = ("--listen", "127.0.0.1:0")
+ANY_PORT = ("--in-memory", "--listen", "127.0.0.1:0")
 
 NUMBERS = (
     "sweep-ms",
@@ -150,7 +150,7 @@ class Flags(OptionsCase):
     def test_address_in_use(self):
         with Server() as server:
             address = "%s:%d" % server.address
-            status, _, err = run_to_exit("--listen", address)
+            status, _, err = run_to_exit("--in-memory", "--listen", address)
             self.assertNotEqual(status, 0)
             self.assertGreater(status, 0)
             self.assertIn(str(server.address[1]), err)
@@ -166,7 +166,7 @@ class Flags(OptionsCase):
             server.stop()
 
     def test_address_of_another_host(self):
-        status, _, err = run_to_exit("--listen", "240.0.0.1:0")  # of a reserved range: no host has it
+        status, _, err = run_to_exit("--in-memory", "--insecure", "--listen", "240.0.0.1:0")  # of a reserved range: no host has it
         self.assertEqual(status, 1, err)
         for said in ("240.0.0.1:0", "--listen", "no such address", "0.0.0.0"):
             self.assertIn(said, err)
@@ -180,7 +180,7 @@ class Flags(OptionsCase):
             found = set()
         if name.startswith("localhost") or not found or not all(x.startswith("127.") for x in found):
             self.skipTest("%s stands for %s here" % (name, found))
-        with Server("--listen", name + ":0") as server:
+        with Server("--insecure", "--listen", name + ":0") as server:
             self.assertIn("nobody but this host can connect", server.story())
             server.stop()
 
@@ -243,7 +243,7 @@ class ConfigFile(OptionsCase):
 
     def test_good_file_passes_the_check(self):
         path = self.config(
-            'listen = "127.0.0.1:0";\nsweep_ms = 100;\nquarantine = 0;\nmax_keys = 10;\nmax_waiters_per_key = 5;\n'
+            'listen = "127.0.0.1:0";\nin_memory = true;\nsweep_ms = 100;\nquarantine = 0;\nmax_keys = 10;\nmax_waiters_per_key = 5;\n'
             "max_waiters = 100;\nmax_requests = 50;\nunread_timeout = 5;\nmax_connections = 100;\n"
             'log_level = "info";\n'
         )
@@ -381,7 +381,7 @@ class Log(OptionsCase):
         """A terminal whose output was stopped, say: the server goes on, and tells later how much was lost."""
         reader, writer = os.pipe()
         self.addCleanup(os.close, reader)
-        process = subprocess.Popen([lqprograms.find("LOQUETD"), "--listen=127.0.0.1:0"], stderr=writer, env=environment())
+        process = subprocess.Popen([lqprograms.find("LOQUETD"), *ANY_PORT], stderr=writer, env=environment())
         os.close(writer)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)

@@ -193,7 +193,7 @@ class Options(SeeCase):
         self.assertIn("at least 64K", run_to_exit("--history-bytes", 100)[2])
 
     def test_not_ready_in_quarantine(self):
-        with Single("--quarantine", 100) as server:
+        with Single("--durable", "--quarantine", 100) as server:
             self.assertIn("quarantine", server.see("locks")["as_of"]["not_ready"])
 
     def test_it_is_known_by_its_name(self):
@@ -209,7 +209,7 @@ class Options(SeeCase):
             self.assertFalse([line for line in server.lines if "admin" in line])
 
     def test_a_port_that_was_asked_for_is_needed(self):
-        status, _, log = run_to_exit("--listen", "127.0.0.1:0", "--admin", "%s:%d" % self.server.admin)
+        status, _, log = run_to_exit("--in-memory", "--listen", "127.0.0.1:0", "--admin", "%s:%d" % self.server.admin)
         self.assertEqual(status, 1, log)
 
 

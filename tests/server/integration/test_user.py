@@ -107,7 +107,7 @@ class UserTest(LoquetCase):
             self.assertEqual(os.stat(path).st_uid, NOBODY.pw_uid, path)
 
     def refused(self, *options):
-        status, _, err = lqserver.run_to_exit("--listen=127.0.0.1:0", *options)
+        status, _, err = lqserver.run_to_exit(*lqserver.Server(*options).options)
         self.assertNotIn(status, (0, None))
         return err
 
@@ -129,7 +129,7 @@ class UserTest(LoquetCase):
     def test_only_root_can(self):
         folder = self.folder()  # the program itself may be where only root can go
         program = shutil.copy(lqprograms.find("LOQUETD"), folder)
-        command = ["setpriv", "--reuid=%d" % NOBODY.pw_uid, "--clear-groups", program, "--listen=127.0.0.1:0"]
+        command = ["setpriv", "--reuid=%d" % NOBODY.pw_uid, "--clear-groups", program, "--in-memory", "--listen=127.0.0.1:0"]
         done = subprocess.run([*command, "--user=daemon"], capture_output=True, text=True, timeout=20, check=False)
         self.assertEqual(done.returncode, 1, done.stderr)
         self.assertIn("only root", done.stderr)

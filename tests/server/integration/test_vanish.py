@@ -54,7 +54,7 @@ class VanishedHost(LoquetCase):
             notes.append("not root: %s were not tested" % what)
             self.skipTest("not root")
         near, far = self.make_network()
-        server = self.enterContext(Server(listen="%s:%d" % (self.near, PORT), prefix=("ip", "netns", "exec", near)))
+        server = self.enterContext(Server("--insecure", listen="%s:%d" % (self.near, PORT), prefix=("ip", "netns", "exec", near)))
         return near, far, server
 
     def connect_from(self, namespace, address):

@@ -72,7 +72,7 @@ class PageCase(lqcase.LoquetCase):
 
     def single(self, *options):
         server = Node(0, None)
-        server.options = ["--listen=%s:%d" % server.client, "--admin=%s:%d" % server.admin, *options]
+        server.options = ["--listen=%s:%d" % server.client, "--admin=%s:%d" % server.admin, "--in-memory", *options]
         self.addCleanup(server.kill)
         return server.start().wait_ready()
 

@@ -29,7 +29,7 @@ class Pools(PageCase):
         self.click("#pool tr:nth-child(3) button")
         self.see("#grant", "gpus", SHOWN)
         self.confirm("<b>fan</b>" + Keys.TAB + "Ada")
-        self.see("#outcome", "Reserved.", "standalone")
+        self.see("#outcome", "Reserved.", "runs in memory")
         self.click("#cancel")
         self.see("#pool tr:nth-child(3)", "Reserved", "<b>fan</b>", "Ada")
         self.click("#pool tr:nth-child(1) button")

@@ -216,7 +216,7 @@ class Manners(SingleCase):
     def test_it_asks_little_and_only_while_watched(self):
         proxy = self.enterContext(Proxy(self.node))
         self.browser.get(proxy.url)
-        self.see("#nodes", "standalone server")
+        self.see("#nodes", "in-memory server")
         page = self.browser.current_window_handle
         self.browser.switch_to.new_window("tab")
         self.assert_falls_silent(proxy)

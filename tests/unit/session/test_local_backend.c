@@ -100,39 +100,6 @@ LQ_TEST(tokens_start_at_first_token)
                        UINT64_C(1700000000000001));
 }
 
-/* Each waiter reserves a fencing token, so granting it the lock later cannot exceed the token
- * limit. */
-LQ_TEST(tokens_never_exceed_the_limit)
-{
-    struct lq_local_options options = lq_local_rig_defaults();
-    struct lq_request *waiter, *other;
-    options.first_token = 10;
-    options.last_token = 12;
-    begin_with(&options);
-    lq_local_rig_begin(&rig, START);
-    lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "k", 0), LQ_ANSWER_GRANTED, 10);
-    waiter = lq_local_rig_acquire(&rig, "k", 9);
-    lq_local_rig_check(&rig, waiter, LQ_ANSWER_OPEN, 0);
-    other = lq_local_rig_acquire(&rig, "k", 9);
-    lq_local_rig_check(&rig, other, LQ_ANSWER_OPEN, 0);
-    ck_assert_uint_eq(lq_local_tokens(rig.backend), 12);
-    lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "k", 9), LQ_ANSWER_BUSY, 0);
-    lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "j", 0), LQ_ANSWER_BUSY, 0);
-    lq_local_rig_check(&rig, lq_local_rig_submit(&rig, LQ_OP_RENEW, "k", 0, 10), LQ_ANSWER_RENEWED,
-                       0);
-    lq_local_rig_check(&rig, lq_local_rig_submit(&rig, LQ_OP_RELEASE, "k", 0, 10),
-                       LQ_ANSWER_RELEASED, 0);
-    lq_local_rig_check(&rig, waiter, LQ_ANSWER_GRANTED, 11);
-    lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "j", 0), LQ_ANSWER_BUSY, 0);
-    rig.backend->ops->cancel(rig.backend, other);
-    lq_local_rig_check(&rig, other, LQ_ANSWER_CANCELLED, 0);
-    lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "j", 0), LQ_ANSWER_GRANTED, 12);
-    lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "i", 0), LQ_ANSWER_BUSY, 0);
-    lq_local_set_token_limit(rig.backend, 13);
-    lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "i", 0), LQ_ANSWER_GRANTED, 13);
-    lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "h", 0), LQ_ANSWER_BUSY, 0);
-}
-
 /* ---- Expiry. */
 
 LQ_TEST(an_expired_key_is_taken_over_by_the_next_acquire)
@@ -341,60 +308,4 @@ LQ_TEST(idle_backend_has_no_deadline)
     ck_assert_uint_eq(lq_local_rig_deadline(&rig), LQ_NEVER);
     lq_local_rig_iterate(&rig, START + 1000000);
     ck_assert_uint_eq(lq_local_rig_deadline(&rig), LQ_NEVER);
-}
-
-/* ---- Quarantine. */
-
-static void begin_in_quarantine(void)
-{
-    struct lq_local_options options = lq_local_rig_defaults();
-    options.quarantine_s = 2;
-    options.limits.waiters = 3;
-    begin_with(&options);
-}
-
-LQ_TEST(quarantine_delays_acquires)
-{
-    struct lq_request *first, *second, *third;
-    begin_in_quarantine();
-    lq_local_rig_begin(&rig, START);
-    lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "k", 0), LQ_ANSWER_WITHDRAWN,
-                       LQ_REASON_QUARANTINE);
-    first = lq_local_rig_acquire(&rig, "k", 9);
-    lq_local_rig_check(&rig, first, LQ_ANSWER_OPEN, 0);
-    second = lq_local_rig_acquire(&rig, "k", 9);
-    lq_local_rig_check(&rig, second, LQ_ANSWER_OPEN, 0);
-    third = lq_local_rig_acquire(&rig, "j", 9);
-    lq_local_rig_check(&rig, third, LQ_ANSWER_OPEN, 0);
-    lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "i", 9), LQ_ANSWER_BUSY,
-                       LQ_REASON_MAX_WAITERS);
-    lq_local_rig_check(&rig, lq_local_rig_submit(&rig, LQ_OP_RELEASE, "k", 0, 1),
-                       LQ_ANSWER_NOT_HELD, 0);
-    lq_local_rig_check(&rig, lq_local_rig_submit(&rig, LQ_OP_RENEW, "k", 0, 1), LQ_ANSWER_NOT_HELD,
-                       0);
-    lq_local_rig_end(&rig);
-    ck_assert_uint_eq(lq_local_rig_deadline(&rig), START + 2001);
-    lq_local_rig_begin(&rig, START + 2000);
-    lq_local_rig_check_none(&rig);
-    rig.backend->ops->cancel(rig.backend, third);
-    lq_local_rig_check(&rig, third, LQ_ANSWER_WITHDRAWN, LQ_REASON_QUARANTINE);
-    lq_local_rig_end(&rig);
-    lq_local_rig_begin(&rig, START + 2001);
-    lq_local_rig_check(&rig, first, LQ_ANSWER_GRANTED, 1);
-    lq_local_rig_check(&rig, second, LQ_ANSWER_OPEN, 0);
-    lq_local_rig_check_none(&rig);
-    lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "j", 0), LQ_ANSWER_GRANTED, 2);
-    rig.backend->ops->cancel(rig.backend, second);
-    lq_local_rig_check(&rig, second, LQ_ANSWER_CANCELLED, 0);
-    lq_local_rig_end(&rig);
-}
-
-/* If no acquire is waiting, the backend sets no timer for the end of the quarantine. The quarantine
- * must still end. */
-LQ_TEST(quarantine_ends_without_waiters)
-{
-    begin_in_quarantine();
-    ck_assert_uint_eq(lq_local_rig_deadline(&rig), LQ_NEVER);
-    lq_local_rig_begin(&rig, START + 2001);
-    lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "k", 0), LQ_ANSWER_GRANTED, 1);
 }

@@ -102,40 +102,6 @@ LQ_TEST(an_expired_lock_stops_counting_before_the_next_sweep)
     EXCHANGE(client, "A 0 1 3 j", "A 2 3 j");
 }
 
-LQ_TEST(acquires_that_wait_for_a_quarantine_count_toward_the_quota)
-{
-    struct lq_rig_client *greedy, *other;
-    options.local.limits.lock_quota = two;
-    options.local.limits.waiters = 3;
-    options.local.quarantine_s = 2;
-    rig = lq_rig_new(&options);
-    greedy = connect_as("web", true);
-    other = connect_as("other", true);
-    EXCHANGE(greedy, "A 1 9 1 a; A 9 9 2 b; A 9 9 3 c; A 0 9 4 d", "B 3 c; T 4 d");
-    EXCHANGE(other, "A 9 9 1 k", "");
-    lq_rig_advance(rig, 1100);
-    EXCHANGE(greedy, "A 9 9 5 e", "T 1 a");
-    lq_rig_advance(rig, 1000);
-    EXCHANGE(greedy, "A 0 9 6 f", "A 1 2 b; A 3 5 e; B 6 f");
-    EXCHANGE(other, "A 0 9 2 j", "A 2 1 k; A 4 2 j");
-}
-
-LQ_TEST(acquires_that_wait_for_a_quarantine_count_toward_the_memory_limit)
-{
-    struct lq_rig_client *client;
-    options.local.limits.state_bytes = LQ_NAME_BYTES + 3 + 2 * (lq_waiter_bytes(1) + 2 * 4);
-    options.local.quarantine_s = 2;
-    rig = lq_rig_new(&options);
-    client = connect_as("web", true);
-    (void)exchange(client, "P probe3");
-    EXCHANGE(client, "V 9000 9000 1 1 four a; V 9000 9000 1 2 seven b", "F V 11 2 b");
-    EXCHANGE(client, "V 9000 9000 1 3 four c; A 9 9 4 d", "F A 11 4 d");
-    EXCHANGE(client, "C 1 a", "F V 6 1 a; I 6 1 ");
-    EXCHANGE(client, "A 9 9 5 e", "");
-    lq_rig_advance(rig, 2100);
-    EXCHANGE(client, "P 1", "A 1 3 c; A 2 5 e; P 1");
-}
-
 /* Each row lowers one limit so that it refuses the last of these acquires. */
 static const struct {
     struct lq_table_limits limits;

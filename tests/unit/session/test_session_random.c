@@ -81,7 +81,6 @@ static struct lq_rig_options draw_options(struct run *run)
     options.hub.watches_per_connection_max = PICK(run, 1, 3, 1000);
     options.hub.watches_max = PICK(run, 2, 1000, 1000);
     options.local.sweep_ms = PICK(run, 30, 300, 5000, 5000);
-    options.local.quarantine_s = PICK(run, 0, 0, 0, 1, 5);
     options.local.limits.keys = PICK(run, 1, 2, 1000, 1000);
     options.local.limits.waiters_per_key = PICK(run, 1, 3, 1000, 1000);
     options.local.limits.waiters = PICK(run, 0, 4, 1000, 1000);

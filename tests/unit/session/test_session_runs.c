@@ -87,17 +87,6 @@ LQ_TABLE_TEST(an_invalid_step_or_a_nul_in_the_key_is_out_of_range, out_of_range)
 
 LQ_FIXTURE(.teardown = lq_three_clients_teardown);
 
-LQ_TEST(the_quarantine_of_a_standalone_server_refuses_every_step)
-{
-    struct lq_rig_options options = lq_rig_defaults();
-    options.local.quarantine_s = 3;
-    lq_three_clients_begin(&options);
-    ask(a, "r 0 1 begin 5500 k; r 1 2 take-over 5500 k; r 1 3 finish 5500 0 k; r 1 4 forget k",
-        "F r 6 1 k; F r 6 2 k; F r 6 3 k; F r 6 4 k");
-    lq_rig_advance(rig, 3002);
-    ask(a, "r 0 5 begin 5500 k", "r 5 not holder, 0 0 0 0 '' k");
-}
-
 static uint64_t far_future(void *context)
 {
     (void)context;
@@ -119,4 +108,11 @@ LQ_LOOP_TEST(a_run_needs_level_6, 1, 7)
     lq_script.backend.level = (uint8_t)_i;
     ask(a, "r 1 7 begin 5500 k", _i < 6 ? "F r 3 7 k" : "");
     ck_assert_uint_eq(lq_script.n_submitted, _i == 6);
+}
+
+LQ_TEST(a_quarantine_refuses_a_step)
+{
+    ask(a, "r 0 1 begin 5500 k", "");
+    lq_script_answer(0, LQ_ANSWER_QUARANTINED, 0);
+    LQ_RECEIVES(a, "F r 6 1 k");
 }

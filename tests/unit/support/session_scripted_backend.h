@@ -6,7 +6,7 @@
 #include "lq_backend.h"
 #include "session_three_clients.h"
 
-#define LQ_SCRIPT_MAX 32
+#define LQ_SCRIPT_MAX 8192
 
 struct lq_script {
     struct lq_backend backend;

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** A standalone loquetd on a loopback port. Closing it also closes the clients that it has created. */
+/** An in-memory loquetd on a loopback port. Closing it also closes the clients that it has created. */
 public final class RealServer implements AutoCloseable {
     private static final Pattern LISTENING = Pattern.compile("msg=listening .*?address=(\\S+)\\s");
 
@@ -41,7 +41,7 @@ public final class RealServer implements AutoCloseable {
 
     /** Starts the server, on the same port as before. */
     public void start() throws Exception {
-        List<String> command = new ArrayList<>(List.of(Support.findLoquetd(), "--listen", endpoint, "--admin", ""));
+        List<String> command = new ArrayList<>(List.of(Support.findLoquetd(), "--in-memory", "--listen", endpoint, "--admin", ""));
         command.addAll(options);
         process = Support.process(command, log).start();
         Support.eventually("the server's start", () -> {

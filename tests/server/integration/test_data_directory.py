@@ -1,5 +1,5 @@
-"""A single server with a data directory: tokens grow even if the wall clock is set back, which it says; and the directories
-that it does not take."""
+"""A single server's data directory: tokens that grow even if the wall clock is set back, and the directories that it
+does not take. tests/deploy/site/test_server_defaults.py has the default directory."""
 
 import glob
 import os
@@ -9,7 +9,6 @@ import tempfile
 import unittest
 
 from tests.support import lqserver, lqwire
-from tests.support.faults import lqfaults
 from tests.support.lqcase import LoquetCase
 
 FAKETIME = next(iter(glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")), None)
@@ -29,7 +28,7 @@ class LateServer(lqserver.Server):
         }
 
 
-class RemembersCase(LoquetCase):
+class DirectoryCase(LoquetCase):
     starts_server = False
 
     def setUp(self):
@@ -45,7 +44,7 @@ class RemembersCase(LoquetCase):
 
     def token(self, server):
         with lqwire.Connection(server.address) as c:
-            return self.grant(c, self.key())
+            return self.grant(c, self.key(), wait=20)
 
     def refused(self, *options):
         status, _, err = lqserver.run_to_exit("--listen=127.0.0.1:0", *options)
@@ -55,24 +54,15 @@ class RemembersCase(LoquetCase):
 
 
 @unittest.skipIf(FAKETIME is None, "there is no libfaketime (package libfaketime)")
-class ClockSetBack(RemembersCase):
+class ClockSetBack(DirectoryCase):
     def check(self, end):
         server = self.begin()
         last = self.token(server)
-        self.assertNotIn("level=warn msg=\"the wall clock", server.story())
-        end(server)
-        for _ in range(2):  # it goes on saying so
-            server = self.begin(LateServer)
-            line = server.wait_for_log(lambda pairs: "behind_s" in pairs, 5)
-            self.assertIsNotNone(line, server.story())
-            self.assertAlmostEqual(int(line["behind_s"]), BEHIND, delta=60)
-            token = self.token(server)
-            self.assertGreater(token, last)
-            last = token
+        for kind in (LateServer, LateServer, lqserver.Server):
             end(server)
-        server = self.begin()  # the clock is right again
-        self.assertGreater(self.token(server), last)
-        self.assertNotIn("behind_s", server.story())
+            server = self.begin(kind)
+            last, before = self.token(server), last
+            self.assertGreater(last, before)
         server.stop()
 
     def test_after_an_orderly_stop(self):
@@ -86,45 +76,18 @@ class ClockSetBack(RemembersCase):
         self.check(kill)
 
 
-class Directory(RemembersCase):
-    def test_without_one_it_says_what_it_cannot_know(self):
-        with lqserver.Server() as server:
-            self.token(server)
-            lines = [line for line in server.lines if "--data-dir" in line]
-            self.assertEqual(len(lines), 1, server.story())
-            self.assertIn("level=info", lines[0])
-            server.stop()
-
+class Directory(DirectoryCase):
     def test_two_servers(self):
         server = self.begin()
         self.assertIn("in use by process %d" % server.pid, self.refused("--data-dir", self.data))
         self.token(server)
         server.stop()
 
-    def test_damaged(self):
-        self.begin().stop()
-        lqfaults.flip_bit(os.path.join(self.data, "tokens"), 25, 0)  # turns a digit of the last token into another
-        self.assertIn("tokens: the file is damaged", self.refused("--data-dir", self.data))
-        os.unlink(os.path.join(self.data, "tokens"))
-        self.begin().stop()
-
     def test_no_directory(self):
         with open(self.data, "wb"):
             pass
         self.assertIn(self.data, self.refused("--data-dir", self.data))
         self.assertIn("parent directory", self.refused("--data-dir", os.path.join(self.folder, "a", "b")))
-
-    def test_of_a_node(self):
-        """Whoever forgets --node-id is told, and changes nothing."""
-        node = lqserver.Server(
-            "--node-id=3", "--data-dir", self.data, "--peer=127.0.0.1:1", "--peer-listen=127.0.0.1:0", "--admin=",
-            "--bootstrap", "--initial-cluster=3=127.0.0.1:1",
-        )  # fmt: skip
-        self.addCleanup(node.kill)
-        node.start().stop()
-        before = sorted(os.listdir(self.data))
-        self.assertIn("--node-id 3", self.refused("--data-dir", self.data))
-        self.assertEqual(sorted(os.listdir(self.data)), before)
 
     @unittest.skipIf(os.geteuid() != 0, "only root can become another user")
     def test_made_for_the_user(self):
@@ -133,4 +96,4 @@ class Directory(RemembersCase):
             server = self.begin(lqserver.Server, "--user=nobody")
             self.token(server)
             server.stop()
-        self.assertNotEqual(os.stat(os.path.join(self.data, "tokens")).st_uid, 0)
+        self.assertNotEqual(os.stat(os.path.join(self.data, "identity")).st_uid, 0)
