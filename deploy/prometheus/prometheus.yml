@@ -13,7 +13,7 @@ scrape_configs:
     # scheme: https
     # tls_config: {cert_file: loquet/cert.pem, key_file: loquet/key.pem, ca_file: loquet/ca.pem}
     static_configs:
-      # The admin address of every node. Give a standalone server its own `cluster` label.
+      # The admin address of every node. Give a single server its own `cluster` label.
       - targets: ["10.0.0.1:7313", "10.0.0.2:7313", "10.0.0.3:7313"]
         labels:
           cluster: main

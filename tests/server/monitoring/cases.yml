@@ -1,6 +1,6 @@
 # For each alert: series on which it fires, and series just short of that. They are laid over those of two healthy nodes.
 # A name begins with its node. Values are in promtool's notation, one a minute for 40 minutes: 0+5x2 is 0 5 10.
-# fires_at is the first step at which the alert fires, counted from 0.
+# fires_at is the first step at which the alert fires, counted from 0. fires_instead lists other alerts of the silent series.
 
 LoquetUnavailable:
   fires_at: 2
@@ -58,9 +58,18 @@ LoquetInstancesDiffer:
     1 loquet_instance_info{instance_id="a"}: 1x40
   fires:
     2 loquet_instance_info{instance_id="b"}: 1x40
+  fires_instead: [LoquetStateReplaced]
   silent:
     2 loquet_instance_info{instance_id="b"}: 1 stale
     2 loquet_instance_info{instance_id="a"}: _ 1x39
+
+LoquetStateReplaced:
+  fires_at: 3
+  fires:
+    1 loquet_instance_info{instance_id="a"}: 1 1 stale
+    1 loquet_instance_info{instance_id="b"}: _ _ _ 1x37
+  silent:
+    1 loquet_instance_info{instance_id="a"}: 1 1 stale 1x37
 
 LoquetNotScraped:
   fires_at: 4

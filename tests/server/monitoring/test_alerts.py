@@ -76,4 +76,4 @@ class Rules(unittest.TestCase):
     def test_each_stays_silent(self):
         for name in promtool.RULES:
             with self.subTest(name):
-                replay(CASES[name], "silent", [])
+                replay(CASES[name], "silent", CASES[name].get("fires_instead", []))

@@ -63,6 +63,19 @@ groups:
             status` shows each node's instance. Keep the nodes of one instance and stop the rest. If the clusters are
             meant to be separate, give their targets different `cluster` labels.
 
+      - alert: LoquetStateReplaced
+        # Instances that serve at the same time are left to the previous alert.
+        expr: >-
+          count by (cluster) (count by (cluster, instance_id) (last_over_time(loquet_instance_info[1h]))) > 1
+          and count by (cluster) (count by (cluster, instance_id) (loquet_instance_info)) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.cluster }} has started with other data in the last hour'
+          description: >-
+            If you have restored or recovered it, silence this alert for an hour. Otherwise its data directory was empty
+            or missing, so it has forgotten its locks, runs, reservations and revocations, and grants locks that are still
+            held. Stop it, check that its volume is mounted, and see "A single node" in docs/disaster-recovery.md.
+
       - alert: LoquetNotScraped
         # Kubernetes removes the target of a pod that has no address, so such a cluster has no series at all.
         expr: >-
@@ -117,7 +130,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} started more than 3 times in 30 minutes'
           description: >-
-            On each restart, the node's clients lose their queue positions, and a standalone server loses all locks.
+            On each restart, the node's clients lose their queue positions.
             Check the node's log before the last start, and the kernel log for OOM kills. Liveness probes must use
             `/livez`, not `/readyz`.
 
@@ -166,7 +179,7 @@ groups:
           description: >-
             Losing any voter makes the cluster unavailable. Usually a node replacement or a recovery was left
             unfinished. List the members with `loquet status`, start the missing nodes empty, and run `loquet cluster join`.
-            A node that is meant to run alone should have `durable`, or only itself in `initial_cluster`.
+            A node that is meant to run alone should have no `node_id`, or only itself in `initial_cluster`.
 
       - alert: LoquetUpgradeUnfinished
         expr: >-
