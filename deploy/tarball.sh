@@ -38,7 +38,7 @@ Loquet $version, a distributed lock service, for Linux on $(uname -m) with glibc
     bin/loquetd &
     env -i bin/loquet run --config /dev/null --wait 10 inventory -- echo "one at a time"
 
-The web UI is at http://127.0.0.1:7313/. All programs have --help.
+The web UI is at http://127.0.0.1:7313/. The server keeps its locks in ~/.local/state/loquet. All programs have --help.
 
 The programs need the files in ../lib. To install or upgrade them, symlink the programs or copy both directories:
 

@@ -181,12 +181,14 @@ check_history() {
     echo "revisions $revisions" >>"$new/manifest"
 }
 
+# Refuses a single server that the operator has set up to keep. check_held_locks covers the default one, which every node
+# runs first.
 check_durable() {
-    [ "$(own_settings | value_of durable)" != true ] ||
-        refuse "$etc/loquetd.conf sets durable, and the bundle's cluster would not have that server's locks. To keep them, add" \
-            "certificates and nodes by hand: see docs/install.md and docs/growing.md. To give them up," \
-            "stop loquetd, move its data away, remove durable" \
-            "and data_dir, and give loquet cluster init a --quarantine of the longest lease or minimum hold (--keep-at-least) plus 1%"
+    [[ -z $(own_settings | names_among 'durable|data_dir|ca') || -n $(own_settings | value_of node_id)$(block_of "$etc/loquetd.conf") ]] ||
+        refuse "$etc/loquetd.conf sets up a single server, and the bundle's cluster would not have its locks. To keep them, add" \
+            "certificates and nodes by hand: see docs/install.md and docs/growing.md. To give them up, stop loquetd, move its" \
+            "data away, empty that file, and give loquet cluster init a --quarantine of the longest lease or minimum hold" \
+            "(--keep-at-least) plus 1%"
 }
 
 # Refuses data that belongs to another cluster or node. Sets $has_data. An update of the installed bundle
@@ -406,7 +408,7 @@ voter=''
 result="is up to date"
 ! differs "${secrets[@]}" || result="has new certificates, and loads them by itself"
 if [[ -z $prefix && -d /run/systemd/system ]]; then
-    [ -z "$is_new_node" ] || check_standalone
+    [ -z "$is_new_node" ] || check_held_locks
     plan
     [ -e "$installed" ] || touch "$todo/backups"
     install_files

@@ -6,6 +6,7 @@ import pathlib
 import re
 import shlex
 import shutil
+import uuid
 
 import yaml
 
@@ -53,6 +54,9 @@ class Engine(lqshell.Shell):
                 self.run(words)
             case ["stop", name]:
                 self.stop(name, 10)
+            case ["rm", "-f", name]:
+                self.containers[name].stop(0)
+                self.containers.pop(name).host.close()
             case ["compose", "up", "--wait"]:
                 self.up({variable: self.filled.get(value, value)})
             case ["compose", "run", "--rm", *words]:
@@ -95,6 +99,8 @@ class Engine(lqshell.Shell):
         parser.add_argument("command", nargs=argparse.REMAINDER)
         given = parser.parse_args(words)
         image = self.images[given.image]
+        if not any(volume.endswith(":" + image.volume) for volume in given.v):
+            given.v.append(f"{uuid.uuid4()}:{image.volume}")
         spec = Spec(given.name, given.command or image.command, image.user, environment=dict(pair.split("=", 1) for pair in given.e),
                     mounts=[mount(image, *volume.split(":")) for volume in given.v])
         self.start(image, spec, [port.split(":") for port in given.p])

@@ -31,7 +31,7 @@ class Image:
     def __init__(self, dockerfile=ROOT / "deploy/container/Dockerfile"):
         build, last = pathlib.Path(dockerfile).read_text().split("\nFROM scratch\n")
         self.root = pathlib.Path(tempfile.mkdtemp(dir=".")).resolve()
-        self.user, self.environment = (0, 0), {}
+        self.user, self.environment, self.volume = (0, 0), {}, None
         for instruction, rest in re.findall(r"^([A-Z]+) (.*)", last, re.M):
             if instruction == "COPY":
                 self.copy(build, rest)
@@ -39,6 +39,8 @@ class Image:
                 self.user = tuple(map(int, rest.split(":")))
             elif instruction == "ENV":
                 self.environment.update(pair.split("=", 1) for pair in rest.split())
+            elif instruction == "VOLUME":
+                self.volume = rest
             elif instruction == "CMD":
                 self.command = json.loads(rest)
             elif instruction == "HEALTHCHECK":

@@ -28,24 +28,26 @@ class Image(Case):
     @isolated
     def test_single_server(self):
         engine = built(self)
-        _, *commands, stop = lqmanual.commands_under(PAGE, "The image")
+        with self.assertRaisesRegex(AssertionError, "could release any lock.*LOQUETD_INSECURE=true"):
+            engine.type("docker run -d --name open loquet:local")
+        _, *commands = lqmanual.commands_under(PAGE, "The image")
         self.assertRegex("".join(map(engine.type, commands)), r"token \d{16}")
-        self.assertIn("single", engine.type("loquet ping && loquet status"))
+        self.assertIn("runs alone", engine.type("loquet ping && loquet status"))
         status = engine.type("docker exec loquet cat /proc/1/status")
         self.assertRegex(status, r"(?s)Name:\tloquetd\n.*Uid:\t65532\t.*CapEff:\t0{16}\n")
         for job in ('echo "one at a time"', "date", "env", "hostname", "true"):
             engine.type(f"docker exec loquet loquet run job -- {job}")
-        engine.type(stop)
+        engine.type("docker stop loquet")
 
     @isolated
     def test_addresses(self):
         """Each server must also pass the image's health check, which `docker run` waits for here."""
         engine = built(self)
         os.mkdir("settings")
-        pathlib.Path("settings/loquetd.conf").write_text('listen = "127.0.0.1:8001";')
+        pathlib.Path("settings/loquetd.conf").write_text('listen = "127.0.0.1:8001"; in_memory = true;')
         for arguments, addresses in {
             "loquet:local": "0.0.0.0:7311 0.0.0.0:7313",
-            "-e LOQUETD_LISTEN=127.0.0.1:8001 loquet:local": "127.0.0.1:8001 0.0.0.0:7313",
+            "-e LOQUETD_LISTEN=127.0.0.1:8001 -e LOQUETD_IN_MEMORY=true loquet:local": "127.0.0.1:8001 0.0.0.0:7313",
             "-e LOQUETD_ADMIN=127.0.0.2:8003 loquet:local": "0.0.0.0:7311 127.0.0.2:8003",
             "-e LOQUETD_ADMIN=[::]:8003 loquet:local": "0.0.0.0:7311 :::8003",
             "-e LOQUETD_ADMIN= loquet:local": "0.0.0.0:7311",
@@ -53,7 +55,7 @@ class Image(Case):
             "-v settings:/etc/loquet loquet:local loquetd --config /etc/loquet/loquetd.conf": "127.0.0.1:8001 127.0.0.1:7313",
         }.items():
             with self.subTest(arguments):
-                engine.type(f"docker run -d --name loquet {arguments}")
+                engine.type(f"docker run -d --name loquet -e LOQUETD_INSECURE=true {arguments}")
                 engine.until(f"docker exec loquet loquet ping --endpoints 127.0.0.1:{8001 if '8001' in addresses else 7311}")
                 self.assertCountEqual(re.findall(r"\S+:\d+", engine.type("docker exec loquet netstat -ltn")), addresses.split())
                 engine.type("docker exec loquet env LOQUETD_ADMIN=127.0.0.1:9 loquet-healthcheck", status=1)
@@ -63,9 +65,9 @@ class Image(Case):
     @isolated
     def test_a_durable_server_outlives_its_container(self):
         engine = built(self)
-        start, stop = lqmanual.commands_under(PAGE, "Keep locks in a volume")
+        start, (stop,) = lqmanual.commands_under(PAGE, "The image")[1], lqmanual.commands_under(PAGE, "Keep locks in a volume")
         engine.type(start)
-        engine.type("curl --fail --header 'Host: loquet-durable:7313' http://127.0.0.1:7313/metrics")
+        engine.type("curl --fail --header 'Host: loquet:7313' http://127.0.0.1:7313/metrics")
         engine.type("loquet run --wait 60 --lease 10m job -- timeout 500 sh -c 'until [ -e done ]; do sleep 0.1; done' &")
         engine.until("loquet who job")
         engine.type("loquet reserve frozen --reason audit")
@@ -159,7 +161,6 @@ class ComposeWithTls(Case):
     def test_page(self):
         engine = built(self)
         os.remove("bin/loquet")  # macOS and Windows have none
-        engine.section("Keep locks in a volume")
         self.assertEqual(engine.section("Compose").count("one at a time\n"), 2)
         engine.until("docker compose run --rm operator loquet status")
         tls = "--ca certificates/ca.pem --cert certificates/operator/cert.pem --key certificates/operator/key.pem"

@@ -37,8 +37,8 @@ class ContainerGuide(GuestCase):
     def test_from_top_to_bottom(self):
         guest = self.guest
         # What to check after the block that begins with these words.
-        checks = {"docker build": self.check_first_job, "docker run": self.check_durable_server,
-                  "export COMPOSE_FILE": self.check_cluster, "deploy/certificates.sh": self.check_cluster_with_tls}
+        checks = {"docker build": self.check_first_server, "export COMPOSE_FILE": self.check_cluster,
+                  "deploy/certificates.sh": self.check_cluster_with_tls}
         for block in lqmanual.all_blocks(PAGE):
             said = ""
             for command in block.commands:
@@ -50,18 +50,16 @@ class ContainerGuide(GuestCase):
                 checks.pop(beginning)(said)
         self.assertFalse(checks, "the page no longer has these blocks")
 
-    def check_first_job(self, said):
+    def check_first_server(self, said):
         self.assertRegex(said, r"token \d{16}")
-
-    def check_durable_server(self, _):
         guest = self.guest
-        token = guest.type("docker exec loquet-durable loquet acquire --wait 5m --lease 1h kept").split()[-1]
+        token = guest.type("docker exec loquet loquet acquire --wait 5m --lease 1h kept").split()[-1]
         guest.reboot()
-        self.assertEqual(guest.type("docker ps --format '{{.Names}}'"), "loquet-durable\n")
-        guest.until(f"docker exec loquet-durable loquet check kept {token}")
-        guest.until("docker inspect --format '{{.State.Health.Status}}' loquet-durable | grep -x healthy")
-        guest.type("docker network create monitoring && docker network connect monitoring loquet-durable")
-        guest.type("docker run --rm --no-healthcheck --network monitoring loquet:local wget -O /dev/null loquet-durable:7313/metrics")
+        self.assertEqual(guest.type("docker ps --format '{{.Names}}'"), "loquet\n")
+        guest.until(f"docker exec loquet loquet check kept {token}")
+        guest.until("docker inspect --format '{{.State.Health.Status}}' loquet | grep -x healthy")
+        guest.type("docker network create monitoring && docker network connect monitoring loquet")
+        guest.type("docker run --rm --no-healthcheck --network monitoring loquet:local wget -O /dev/null loquet:7313/metrics")
 
     def check_cluster(self, said):
         self.assertIn("one at a time\n", said)

@@ -73,7 +73,7 @@ class PowerCuts(GuestCase):
         for letter, server in zip("cdefgh", self.servers, strict=True):
             port = server.port
             self.guest.type(f"mount --mkdir -o {server.mount_option} /dev/vd{letter} /mnt/{port} && "
-                            f"{{ loquetd --durable --data-dir /mnt/{port}/data --listen 127.0.0.1:{port} --admin 127.0.0.1:{port + 100} "
+                            f"{{ loquetd --data-dir /mnt/{port}/data --listen 127.0.0.1:{port} --admin 127.0.0.1:{port + 100} "
                             f"{server.option} {options} >/run/{port}.log 2>&1 & pid{port}=$!; }}")
         for server in self.servers:
             port = server.port

@@ -26,7 +26,7 @@ class Reboot(GuestCase):
         guest.type("cp deploy/loquetd.service deploy/loquet-backup.* scheduler.service /etc/systemd/system")
         guest.type("systemctl enable --now loquetd")
         guest.page = "docs/install.md"
-        guest.section("Make the server durable")
+        guest.section("Keep the single server")
         # No lease ends during the test, so only a release can free the scheduler's key.
         guest.type("""echo 'lease = "1h";' >/etc/loquet/loquet.conf""")
         guest.type("install -D -t /srv/app scheduler && systemctl enable --now scheduler")

@@ -5,10 +5,10 @@ import re
 from tests.support.lqmanual import section, sections
 
 SECTIONS = [
-    *sections("docs/install.md", "Build the packages", "Run a standalone server", "Make the server durable", "Secure the durable server",
+    *sections("docs/install.md", "Build the packages", "Run a server", "Keep the single server", "Secure the single server",
               "Set up one secure node", "Create a three-node cluster", "Install the client libraries",
               "Run several servers on one machine", "Finish an interrupted installation", "Remove"),
-    *sections("docs/growing.md", "From a node of loquet-setup", "From a durable server"),
+    *sections("docs/growing.md", "From a node of loquet-setup", "From a single server"),
     *sections("deploy/prometheus/README.md", "Scrape the nodes", "Send alerts to someone", "Test the delivery"),
     *sections("docs/membership.md", "If the node has lost its data", "If the machine is lost", "Replace a running node", "Move a node",
               "Grow from three to five", "Shrink from five to three"),

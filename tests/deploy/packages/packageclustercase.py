@@ -48,7 +48,7 @@ class ClusterCase(PackageCase):
         *self.nodes, self.spare, self.desk = at_once(lambda number: Machine(self.network, number, disk), [1, 2, 3, 4, 9])
         self.first = self.nodes[0]
         self.watchers = [self.run_beside(node, "watch_ports.py") for node in (*self.nodes, self.spare)]
-        at_once(lambda node: follow(node, "Run a standalone server"), [*self.nodes, self.spare])
+        at_once(lambda node: follow(node, "Run a server"), [*self.nodes, self.spare])
         self.desk.sh("apt install ./loquet_*.deb && [ ! -e /usr/bin/loquetd ]")
 
     def run_beside(self, machine, script, *arguments):

@@ -17,7 +17,7 @@ def build():
     RELEASED.mkdir(parents=True, exist_ok=True)
     if not os.environ.get("LQ_PACKAGES"):
         call("bash", "-ec", "%s %s" % (manual.commands("Build the packages").strip(), shlex.quote(str(NEW))), cwd=TOP, seconds=None)
-        call(HERE / "build_0_1_0_packages.sh", RELEASED, seconds=None)
+        call(HERE / "build_released_packages.sh", RELEASED, seconds=None)
 
 
 def bootstrap():

@@ -30,7 +30,7 @@ class ProcedureCase(PackageCase):
 
     def servers(self, *numbers):
         machines = self.boot(*numbers)
-        at_once(lambda machine: follow(machine, "Run a standalone server"), machines)
+        at_once(lambda machine: follow(machine, "Run a server"), machines)
         return machines
 
     def begin(self):

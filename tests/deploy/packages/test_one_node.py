@@ -14,32 +14,36 @@ class OneNode(PackageCase):
         disk = disk_with_ssh()
         self.nodes = at_once(lambda number: Machine(self.network, number, disk), [1, 2, 3])
         self.first = self.nodes[0]
-        at_once(lambda node: follow(node, "Run a standalone server"), self.nodes)
+        at_once(lambda node: follow(node, "Run a server"), self.nodes)
 
     def test_durable(self):
-        follow(self.first, "Make the server durable")
+        follow(self.first, "Keep the single server")
         self.operate()
-        self.first.sh("sed -i /^durable/d /etc/loquet/loquetd.conf")
-        self.assertIn("would start as a standalone server", self.first.sh("loquet-restart", 1))
         for node in self.nodes:
-            settings = manual.commands("From a durable server").replace("1", str(node.number), 1).replace("10.0.0.1", node.host, 1)
-            node.sh("echo %s >>/etc/loquet/loquetd.conf" % shlex.quote(settings))
-            follow(node, "From a durable server", 1)
-        steps = Procedure(self.first, "From a durable server")
+            settings = manual.commands("From a single server").replace("1", str(node.number), 1).replace("10.0.0.1", node.host, 1)
+            node.sh("echo %s >>/etc/loquet/loquetd.conf" % shlex.quote(settings + '\nca = "";'))
+        self.assertIn("Set data_dir to /var/lib/loquet-default", self.first.sh("loquet-restart", 1))
+        follow(self.first, "From a single server", 1)
+        for node in self.nodes:
+            follow(node, "From a single server", 2)
+        steps = Procedure(self.first, "From a single server")
         steps.skip_to("loquet member update")
         steps.finish()
         self.lose_the_first()
 
     def test_secured(self):
         first = self.first
-        follow(first, "Make the server durable")
+        follow(first, "Keep the single server")
         held = first.sh("loquet acquire --wait 60 --lease 1h held 2>/dev/null")
-        follow(first, "Secure the durable server")
+        follow(first, "Secure the single server")
         first.until("loquet status")
         first.sh("systemctl start loquet-backup && loquet-restart && loquet renew --lease 1h held " + held)
 
     def test_from_setup(self):
         """The node is also the operator's machine."""
+        token = self.first.sh("loquet acquire --lease 1h held 2>/dev/null")
+        self.assertIn("holds 1 lock", follow(self.first, "Set up one secure node", status=1))
+        self.first.sh("loquet release --config /dev/null held " + token)
         follow(self.first, "Set up one secure node")
         self.operate()
         self.assertIn("node 1 on 10.0.0.1 restarted", Procedure(self.first, "From a node of loquet-setup").finish())

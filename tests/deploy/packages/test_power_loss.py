@@ -42,9 +42,9 @@ class Power(PackageCase):
                 machine = Machine(network, 1, disk_with_libraries())
                 self.cut(machine, moment)
                 if moment is not None:
-                    self.assertIn("dpkg --configure -a", follow(machine, "Run a standalone server", status=100))
+                    self.assertIn("dpkg --configure -a", follow(machine, "Run a server", status=100))
                     self.repair(machine)
-                machine.until("systemctl status loquetd | grep 'standalone server: ready'")
+                machine.until("systemctl status loquetd | grep 'leader: ready'")
 
     def test_upgrade(self):
         """Uses a single-node cluster, so that a surviving lock can only have come from this machine's disk."""

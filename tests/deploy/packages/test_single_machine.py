@@ -20,12 +20,12 @@ class Single(PackageCase):
 
     def install(self, machine):
         machine.sh("apt install ./loquetd_*.deb && : </dev/tcp/127.0.0.1/7311")
-        self.assertEqual(machine.show("StatusText"), "standalone server: ready")
+        machine.until("systemctl status loquetd | grep 'leader: ready'")
         self.assertEqual(machine.sh("stat -c %%U /proc/%s" % machine.show("MainPID")), "loquet")
-        self.assertIn("one at a time", follow(machine, "Run a standalone server"))
+        self.assertIn("one at a time", follow(machine, "Run a server"))
         self.assertEqual(machine.show("ActiveState", "loquet-backup.timer"), "inactive")
         machine.sh("sed -E 's/^#(node_id|listen|initial_cluster) /\\1 /' /etc/loquet/loquetd.conf >node.conf")
-        machine.sh("loquetd --config node.conf --election-ms 300 --check-config")  # only cluster nodes accept --election-ms
+        self.assertIn("the node's data directory", machine.sh("loquetd --config node.conf --insecure --check-config"))
 
     def check_units(self, machine):
         rating = re.search(r"exposure level for \S+ ([\d.]+)", machine.sh("systemd-analyze security loquetd"))[1]
@@ -65,7 +65,7 @@ class Single(PackageCase):
         token = machine.sh("loquet acquire --lease 1h held")
         said = machine.sh("apt install --reinstall ./loquetd_*.deb")
         for unit in ("loquetd", "loquetd@staging"):
-            self.assertIn(unit + " was not restarted: it is a standalone server", said)
+            self.assertIn(unit + " was not restarted: ", said)
         machine.sh("loquet release held " + token)
         for wrong in ("ssh", "--patience", "--patience 1x", "--now"):
             machine.sh("loquet-restart " + wrong, 64)
@@ -74,11 +74,12 @@ class Single(PackageCase):
     def remove(self, machine):
         follow(machine, "Remove", 0)
         self.assertEqual(machine.show("MainPID", "loquetd loquetd@staging").split(), ["0", "0"])
-        follow(machine, "Run a standalone server")
+        follow(machine, "Run a server")
         self.assertIn("mine", machine.sh("loquet status --json && loquet ping --endpoints 127.0.0.1:7321"))
         self.assertIn("keeping the data in /var/lib/loquet@staging", follow(machine, "Remove", 1))
-        self.assertEqual(sorted(machine.sh("find /etc /usr /var/lib/loquet* -path '*loquet*' ! -type d ! -iname lock").split()),
-                         ["/etc/loquet/loquetd@staging.conf", "/var/lib/loquet@staging/tokens"])
+        self.assertEqual(sorted(machine.sh("find /etc /usr /var/lib/loquet* -path '*loquet*' ! -type d "
+                                           "! -iname lock ! -name 'segment-*' ! -name 'snapshot-*' ! -name 'spare-*'").split()),
+                         ["/etc/loquet/loquetd@staging.conf", "/var/lib/loquet-default/identity", "/var/lib/loquet@staging/identity"])
 
     def test_installed_while_systemd_does_not_run(self):
         """Installs the packages the way a machine image is built."""
@@ -95,7 +96,7 @@ class Single(PackageCase):
                       adduser --system --group loquet
                       mkdir /etc/loquet && echo 'name = "mine";' >/etc/loquet/loquetd.conf
                       systemctl enable --now loquetd && systemctl reload loquetd""")
-        self.assertEqual(machine.show("StatusText"), "standalone server: ready")
+        machine.until("systemctl status loquetd | grep 'leader: ready'")
         machine.sh("systemctl disable --now loquetd && rm /usr/local/bin/loquetd /etc/systemd/system/loquetd.service")
         machine.sh("dpkg --install loquetd_*.deb loquet_*.deb")
         self.assertIn("mine", machine.sh("loquet status --json"))

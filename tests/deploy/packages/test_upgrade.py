@@ -20,6 +20,8 @@ class Upgrade(PackageCase):
         first.until("loquet status")
         first.sh("systemd-run --unit holder loquet run --wait 60 --lease 30 held -- sh -c 'touch /run/held && sleep infinity'")
         first.until("[ -e /run/held ]")
+        for node in self.nodes:  # Release 0.1.0 has no such option, and does not read the file again.
+            node.sh("""echo 'ca = "";' >>/etc/loquet/loquetd.conf""")
         token, files = self.token(first), first.sh("cat /etc/loquet/loquet{,d}.conf")
         self.upgrade()
         self.go_back(first)
@@ -55,9 +57,10 @@ class Upgrade(PackageCase):
         self.assertEqual(moments, sorted(moments), "two nodes were down at a time")
 
     def go_back(self, node):
-        node.sh("systemctl revert loquetd && cp /srv/released/*.deb .")
+        node.sh("systemctl revert loquetd && cp /srv/released/*.deb . && sed -i /^ca/d /etc/loquet/loquetd.conf")
         said = follow(node, "Roll back an upgrade", earlier="0.1.0")
         node.offer("new")
+        node.sh("""echo 'ca = "";' >>/etc/loquet/loquetd.conf""")
         self.assertEqual(node.running_version(), "0.1.0", said)
 
     def hold_back(self, node):
@@ -66,10 +69,12 @@ class Upgrade(PackageCase):
         node.sh("printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d && chmod +x /usr/sbin/policy-rc.d")
         follow(node, "Rolling upgrade", 0)
         node.sh("rm /usr/sbin/policy-rc.d && echo 'lissen = 1;' >>/etc/loquet/loquetd.conf")
-        self.assertRegex(node.sh("dpkg --install loquetd_*.deb"), "would fail to start: .*lissen")
+        self.assertRegex(node.sh("dpkg --install loquetd_*.deb", 1), "would fail to start: .*lissen")
         node.sh("sed -i /^lissen/d /etc/loquet/loquetd.conf")
         node.sh("cp /etc/loquet/loquetd.conf mine && cp /usr/share/loquet/loquetd.conf /etc/loquet")
-        self.assertIn("would start as a standalone server", node.sh("loquet-restart", 1))
+        self.assertIn("would not find its data", node.sh("loquet-restart", 1))
+        node.sh("""echo 'data_dir = "/var/lib/loquet";' >/etc/loquet/loquetd.conf""")
+        self.assertIn("has no node_id", node.sh("loquet-restart", 1))
         node.sh("cp mine /etc/loquet/loquetd.conf")
         self.assertIn("cannot reach it", node.sh("LOQUET_CONFIG=/dev/null loquet-restart", 1))
         self.assertIn("must name all members", node.sh("LOQUET_ADMIN=10.0.0.1,10.0.0.2 loquet-restart", 1))

@@ -93,8 +93,8 @@ class Tarball(unittest.TestCase):
         prepare.bootstrap()
         machine = Machine(self.enterContext(machines.Network()), 1)
         machine.sh("umask 077; cd loquet-*/\n" + copy + lqmanual.span("docs/install.md", "Install without the packages", "ln -s"))
-        self.assertIn("standalone server: ready", machine.sh("umask 077\n" + start))
-        machine.sh(lqmanual.block("docs/install.md", "Make the server durable").text + "sync --file-system /")
+        self.assertIn("leader: ready", machine.sh("umask 077\n" + start))
+        machine.sh(lqmanual.block("docs/install.md", "Keep the single server").text + "sync --file-system /")
         token = machine.sh("loquet acquire --wait 60 --lease 1h held 2>/dev/null")
         machine.lose_power()
         machine.boot()
@@ -112,5 +112,5 @@ class Tarball(unittest.TestCase):
         self.addCleanup(shutil.rmtree, shutil.copytree(glibc, f"{self.folder}/glibc", symlinks=True))
         root = "bwrap --ro-bind glibc /lib64 --ro-bind loquet-*/ /opt --proc /proc --dev /dev --setenv LD_BIND_NOW 1"
         self.check_in("/", f"""tar -xf loquet-*.tar.gz
-            {root} /opt/bin/loquetd &
+            {root} /opt/bin/loquetd --in-memory &
             {root} /opt/bin/loquet run --wait 30 key -- /lib64/libc.so.6""", "version 2.34")

@@ -182,7 +182,7 @@ class Configuration(AdviceCase):
     def line(self, node, options):
         host = f"127.0.0.{node}"
         members = ",".join(f"{number}={member}:7312" for number, member in enumerate(LOOPBACK, 1))
-        return (f"loquetd --node-id {node} --data-dir data{node} --listen {host}:7311 --peer {host}:7312 --admin {host}:7313 "
+        return (f"loquetd --insecure --node-id {node} --data-dir data{node} --listen {host}:7311 --peer {host}:7312 --admin {host}:7313 "
                 f"--initial-cluster {members} --election-ms 2000 --create-delay-ms 0 {options}")
 
     def launch(self, node, options):

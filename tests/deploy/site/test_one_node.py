@@ -3,7 +3,7 @@
 import pathlib
 import subprocess
 
-from tests.deploy.site import test_advice
+from tests.deploy.site import lqshell, test_advice
 from tests.deploy.site.lqshell import PATIENCE_S, isolated, until
 from tests.deploy.site.shown_output import assert_shown
 from tests.deploy.site.test_setup import HOSTS, PAGE
@@ -25,7 +25,7 @@ def tokens():
 
 
 def cluster_settings(number, host):
-    return lqmanual.block(GROWING, "From a durable server", "node_id").text.replace("1", str(number), 1).replace(FIRST, host, 1)
+    return lqmanual.block(GROWING, "From a single server", "node_id").text.replace("1", str(number), 1).replace(FIRST, host, 1)
 
 
 class OneNode(test_advice.AdviceCase):
@@ -41,8 +41,7 @@ class OneNode(test_advice.AdviceCase):
 
     def create_durable(self):
         self.prepare()
-        line = lqmanual.commands_under(PAGE, "Make the server durable")[0].split("'")[1]
-        self.configure(FIRST, line + ' listen = "0.0.0.0:7311"; admin = "0.0.0.0:7313";\n')
+        self.configure(FIRST, 'data_dir = "/var/lib/loquet"; listen = "0.0.0.0:7311"; admin = "0.0.0.0:7313"; ca = "";\n')
         self.start_durable()
         self.shell.type(f"export LOQUET_ENDPOINTS={FIRST} LOQUET_ADMIN={FIRST}")
         self.hold()
@@ -83,7 +82,8 @@ class OneNode(test_advice.AdviceCase):
         self.await_progress()
 
     def join(self):
-        *commands, status = lqmanual.commands_under(GROWING, "From a durable server")
+        move, *commands, status = lqmanual.commands_under(GROWING, "From a single server")
+        lqshell.typed[move] += 1  # These servers have a data_dir. tests/deploy/packages runs that command.
         for command in commands:
             self.shell.type(command)
         self.shell.until(status)
@@ -111,16 +111,16 @@ class OneNode(test_advice.AdviceCase):
         self.shell.until(status)
         self.lose_the_first()
 
-    @covers(GROWING, "From a durable server")
+    @covers(GROWING, "From a single server")
     @isolated
     def test_a_durable_server_grows(self):
         self.create_durable()
         self.start_load()
         for number, host in enumerate(HOSTS, 1):
-            self.configure(host, cluster_settings(number, host))
+            self.configure(host, cluster_settings(number, host) + 'ca = "";\n')
         self.start_all()
         self.shell.type("unset LOQUET_ENDPOINTS LOQUET_ADMIN")
-        self.shell.type(lqmanual.span(GROWING, "From a durable server", "mkdir"))
+        self.shell.type(lqmanual.span(GROWING, "From a single server", "mkdir"))
         self.shell.filled = {"/etc/": ".config/", "systemctl": ":"}
         self.join()
         self.lose_the_first()
@@ -149,7 +149,7 @@ class OneNode(test_advice.AdviceCase):
         self.shell.until(restart)
         self.assertIn("tester", self.shell.type(who))
 
-    @covers(PAGE, "Secure the durable server", "Check a client's access")
+    @covers(PAGE, "Secure the single server", "Check a client's access")
     @covers(GROWING, "Certificates for the new nodes")
     @isolated
     def test_a_durable_server_is_secured_with_its_locks(self):
@@ -159,7 +159,7 @@ class OneNode(test_advice.AdviceCase):
         self.shell.type(f"sed -i 's/ listen.*//' {etc}/loquet/loquetd.conf; unset LOQUET_ENDPOINTS LOQUET_ADMIN")
         self.shell.filled = {"loquet-certificates": "deploy/certificates.sh", "-g loquet-admin": "", "-g loquet": "", "/etc/": f"{etc}/",
                              "systemctl": ":"}
-        self.shell.section("Secure the durable server")
+        self.shell.section("Secure the single server")
         self.shell.filled = {}
         self.start_durable()
         self.shell.type("cp -r certificates/worker .")
@@ -170,7 +170,7 @@ class OneNode(test_advice.AdviceCase):
 
     def grow_with_certificates(self, etc):
         """The reader deletes each line that has a replaced setting, which must leave the ACL."""
-        kept = self.shell.type(f"grep -vE '(durable|listen|admin) =' {etc}/loquet/loquetd.conf").replace(str(etc), "/etc")
+        kept = self.shell.type(f"grep -vE '(data_dir|listen|admin) =' {etc}/loquet/loquetd.conf").replace(str(etc), "/etc")
         issue, install = lqmanual.commands_under(GROWING, "Certificates for the new nodes")
         self.shell.type("loquet-certificates() { deploy/certificates.sh \"$@\"; }")
         self.shell.type(issue)
@@ -196,7 +196,7 @@ class OneNode(test_advice.AdviceCase):
     @isolated
     def test_a_durable_server_refuses_a_bundle_and_is_repaired(self):
         self.create_durable()
-        self.assertIn("sets durable", self.shell.type(f"XDG_CONFIG_HOME=elsewhere loquet-setup {FIRST} --ssh root", 1))
+        self.assertIn("sets up a single server", self.shell.type(f"XDG_CONFIG_HOME=elsewhere loquet-setup {FIRST} --ssh root", 1))
         self.assertIn("use --recover or --restore", self.shell.type(RESET, 1))
         self.shell.type(f"echo 'quarantine = 0;' >>hosts/{FIRST}/etc/loquet/loquetd.conf")
         self.assertIn("use --recover or --restore", self.shell.type(RESET, 1))

@@ -54,7 +54,7 @@ def at_the_top_of_the_source(page):
 
 
 def run_the_example(case, shell):
-    *settings, server, client, curl, stop, undo = lqmanual.commands_under(PAGE, "Example")
+    *settings, server, client, acquire, release, stop, remove, undo = lqmanual.commands_under(PAGE, "Example")
     shell.filled["$PWD/build"] = f"'{BUILD}'"
     for command in settings:
         shell.type(command)
@@ -66,9 +66,12 @@ def run_the_example(case, shell):
     case.assertRegex(output, r"^working with fencing token \d+\n$")
     shell.type("loquet who inventory", status=76)
     shell.type("loquet status")
-    case.assertRegex(shell.type(curl), r'\{"token":"\d+"')
-    case.assertIn('"error":"held"', shell.type(curl, status=22))
+    for _ in range(2):
+        shell.type(acquire)
+        shell.type("loquet who deploy")
+        case.assertRegex(shell.type(release), r'\{"token":"\d+"')
     shell.type(stop)
+    shell.type(remove)
     shell.type(undo)
     case.assertNotIn("LOQUET_CONFIG", shell.variables())
 

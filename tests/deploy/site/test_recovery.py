@@ -95,7 +95,7 @@ class Recovery(Case):
         shell, lib = Shell(PAGE), pathlib.Path("var/lib").absolute()
         data, segment = lib / "loquet", f"segment-{1:020}"
         shell.type(f"mkdir -p etc/loquet {lib} && mount -t tmpfs -o size=1536K tmpfs {lib} && mkdir {data} && mount -t tmpfs tmpfs {data}")
-        pathlib.Path("etc/loquet/loquetd.conf").write_text(f'durable = true; data_dir = "{data}"; segment_bytes = "1M";')
+        pathlib.Path("etc/loquet/loquetd.conf").write_text(f'data_dir = "{data}"; segment_bytes = "1M";')
         shell.type("loquetd --config etc/loquet/loquetd.conf & server=$!")
         shell.until("loquet status")
         shell.type("for key in {1..30}; do loquet acquire $key; done; loquet snapshot save backup && loquet reserve --reason broken gpu")
@@ -115,8 +115,8 @@ class Recovery(Case):
         self.assertRegex(shell.type(f"{bad_block} {reset}"), "(?s)Reservations in the recovered state: 1.*WARNING.*zeros")
         (old,) = lib.glob("loquet.old.*")
         self.assertEqual((old / segment).read_bytes(), original[:8192] + bytes(4096) + original[12288:])
-        self.assertIn("old-copy", shell.type(f"loquetd --durable --data-dir {old}", status=3))
-        self.assertIn("Reservations in the recovered state: 1", shell.type(f"loquetd --durable --recover {old} --salvage --to again"))
+        self.assertIn("old-copy", shell.type(f"loquetd --data-dir {old}", status=3))
+        self.assertIn("Reservations in the recovered state: 1", shell.type(f"loquetd --recover {old} --salvage --to again"))
         self.assertIn("verdict: good", shell.type(f"loquetd --inspect {data}"))
 
     @isolated

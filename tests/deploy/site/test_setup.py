@@ -164,7 +164,7 @@ class Cluster(SetupCase):
     def test_the_watcher_notices_a_plaintext_port(self):
         self.prepare()
         watcher = self.beside("watch_ports.py")
-        subprocess.Popen(["loquetd", "--listen", "10.0.0.1:7311", "--admin", "10.0.0.1:7313"], stderr=subprocess.DEVNULL)
+        subprocess.Popen(["loquetd", "--insecure", "--listen", "10.0.0.1:7311", "--admin", "10.0.0.1:7313"], stderr=subprocess.DEVNULL)
         self.shell.until("loquet status --admin 10.0.0.1")
         self.assertEqual(sorted(watcher.communicate(timeout=120)[0].splitlines()), ["7311 unprotected", "7313 unprotected"])
 

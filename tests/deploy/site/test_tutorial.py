@@ -42,7 +42,7 @@ class Tutorial(Case):
             self.acquire(shell)
             self.wait_in_the_queue(shell)
             self.use_a_semaphore(shell)
-            self.crash_a_durable_server(shell)
+            self.crash_the_server(shell)
             self.fail_over(shell)
         self.assertNotIn("LOQUET_CONFIG", shell.variables())
         self.assertFalse(self.outputs, "the page shows output that this test did not compare")
@@ -69,12 +69,12 @@ class Tutorial(Case):
     def use_a_semaphore(self, shell):
         first, second, third = lqmanual.block(PAGE, "Use a semaphore", "loquet acquire --name worker-1").commands
         self.assertShown(shell.type(first) + shell.type(second) + shell.type(third, HELD))
-        shell.block("Use a semaphore", "kill")
 
-    def crash_a_durable_server(self, shell):
+    def crash_the_server(self, shell):
         commands = lqmanual.commands_under(PAGE, "Keep locks across a crash")
         said = [shell.type(command, 137 if "-KILL" in command else 0) for command in commands]
         self.assertShown("".join(said))
+        self.assertEqual(list(pathlib.Path(".local/state").iterdir()), [])
 
     def fail_over(self, shell):
         self.assertShown(shell.section("Start a three-node cluster"))

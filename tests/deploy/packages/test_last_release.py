@@ -1,0 +1,78 @@
+"""Upgrades each kind of server that the last release's manual teaches, and rolls it back, while a job holds a lock."""
+
+import time
+
+from tests.deploy.packages.packagecase import PackageCase
+
+INSTALL = "dpkg --install loquetd_*.deb loquet_*.deb"
+CONFIGURATION = "/etc/loquet/loquetd.conf"
+# It is about noon in this zone, so no day ends during a test.
+NIGHTLY = f"TZ=NOON{time.gmtime().tm_hour - 12:+} loquet run --once-per 1d --wait 60 nightly -- sh -c 'echo ran >>/root/runs'"
+
+
+class LastRelease(PackageCase):
+    def setUp(self):
+        super().setUp()
+        self.machine, = self.installed([1], "released/last")
+
+    def install(self, which, status=0):
+        self.machine.offer(which)
+        return self.machine.sh(INSTALL, status)
+
+    def configure(self, settings):
+        self.machine.sh(f"echo '{settings}' >{CONFIGURATION} && systemctl restart loquetd")
+
+    def start_job(self):
+        self.machine.sh("systemd-run -E HOME --unit job loquet run --wait 60 --lease 5m job -- sleep infinity")
+        self.machine.until("loquet who job")
+        self.machine.sh(NIGHTLY)
+
+    def assertKept(self):
+        self.machine.until("loquet who job")
+        self.machine.sh("loquet acquire --wait 0 job", 75)
+        self.assertEqual(self.machine.sh(NIGHTLY + " 2>/dev/null && cat /root/runs"), "ran")
+        self.assertEqual(self.machine.show("ActiveState", "job"), "active")
+
+    def roll_back_and_forward(self):
+        for which in ("released/last", "new"):
+            self.install(which)
+            self.machine.sh("systemctl restart loquetd")
+            self.assertKept()
+
+    def test_the_default_server(self):
+        machine = self.machine
+        self.assertIn("it is an in-memory server", self.install("new"))
+        machine.sh("systemctl restart loquetd")
+        self.start_job()
+        machine.sh("systemctl kill --signal=KILL loquetd")
+        self.assertKept()
+        self.assertIn("it is the only voter", self.install("new"))
+        self.assertIn("has kept its locks", machine.sh("loquet-restart --outdated"))
+        self.assertKept()
+        self.assertEqual(machine.sh(f"grep -v '^#' {CONFIGURATION}; ls /var/lib/loquet"), "")
+        self.roll_back_and_forward()
+
+    def test_a_durable_server(self):
+        self.configure('durable = true; data_dir = "/var/lib/loquet";')
+        self.start_job()
+        self.install("new")
+        self.machine.sh("loquet-restart --outdated")
+        self.assertKept()
+        self.roll_back_and_forward()
+
+    def test_a_server_on_the_network_needs_one_line_before_it_stops(self):
+        machine = self.machine
+        self.configure('durable = true; data_dir = "/var/lib/loquet"; listen = "0.0.0.0:7311";')
+        self.start_job()
+        pid = machine.show("MainPID")
+        self.assertRegex(self.install("new", 1), r'(?s)ca = "";.*no server was stopped')
+        self.assertEqual(machine.show("MainPID"), pid)
+        machine.sh("systemctl stop loquetd")
+        self.assertIn('ca = "";', machine.sh("dpkg --configure -a", 1))
+        machine.sh(f"""echo 'ca = "";' >>{CONFIGURATION} && dpkg --configure -a && systemctl start loquetd""")
+        self.assertKept()
+        self.roll_back_and_forward()
+
+    def test_a_relative_directory_is_named_before_the_server_stops(self):
+        self.configure('durable = true; data_dir = "var/lib/loquet";')
+        self.assertIn('it is "/var/lib/loquet"', self.install("new", 1))
