@@ -106,7 +106,8 @@ class Reset(DurableCase):
         self.save(self.restart(), name=self.backups / "b")
         self.assertRegex(self.reset("--restore", self.backups, status=1), "/a: .*index .* 1 locks\n.*/b: .* 0 locks\n.*created empty")
         (self.backups / "b").rename(self.backups / "b.snapshot")
-        self.assertRegex(self.assertRestores("b.snapshot"), "WARNING: .*created empty")
+        self.assertRegex(self.reset("--restore", self.backups, status=1), "created empty.*: name a file")
+        self.assertIn("b.snapshot: ", self.reset("--restore", self.backups / "b.snapshot"))
 
     def test_its_own_backup_is_preferred_to_those_of_unrelated_clusters(self):
         identities = {}
@@ -115,13 +116,16 @@ class Reset(DurableCase):
             shutil.rmtree(self.data)
             self.save(self.restart(), name=self.backups / name)
             identities[name] = (self.data / "identity").read_text()
-        for name, identity in identities.items():
-            (self.data / "identity").write_text(identity)
-            self.assertRestores(name)
+        (self.data / "identity").write_text(identities["z.snapshot"])
+        self.assertRestores("z.snapshot")
+        for name in ("a.snapshot", "m.snapshot"):  # Each may have started on a lost disk of an earlier cluster.
+            (self.data / "identity").write_text(identities[name])
+            self.assertRegex(self.reset("--restore", self.backups, status=1), "created empty.*: name a file")
+        self.reset("--restore", self.backups / "m.snapshot")
         self.wait_for_quarantine(self.node.start())
         self.save(self.end_quarantine(self.node), name=self.backups / "successor.snapshot")
         (self.data / "identity").write_text(identities["m.snapshot"])
-        self.assertIn("WARNING: the newest is not of this node's cluster", self.assertRestores("successor.snapshot"))
+        self.assertRegex(self.reset("--restore", self.backups, status=1), "the newest is not of this node's cluster.*: name a file")
 
     def test_the_directories_of_the_file_system_stay(self):
         self.restart()
@@ -131,7 +135,7 @@ class Reset(DurableCase):
         self.reset("--recover")
         self.assertLess(names, set(os.listdir(self.data)))
 
-    def test_it_needs_neither_loquet_nor_jq(self):
+    def test_it_needs_loquet_only_to_compare_backups_and_never_jq(self):
         tools = self.root / "bin"
         tools.mkdir()
         for name in "cat date dirname env find mkdir mktemp mv paste realpath rm sed sort sync tr xargs".split():
@@ -141,7 +145,8 @@ class Reset(DurableCase):
         self.assertRestores(".hidden", path=tools)
         for name in ("a.snapshot", "b.snapshot"):
             shutil.copy(self.backups / ".hidden", self.backups / name)
-        self.assertIn("cannot be compared", self.assertRestores("b.snapshot", path=tools))
+        self.assertRegex(self.reset("--restore", self.backups, status=1, path=tools), "cannot be compared.* name a file")
+        self.assertIn("b.snapshot: ", self.reset("--restore", self.backups / "b.snapshot", path=tools))
         (tools / "loquet").symlink_to(lqprograms.find("LOQUET"))
         (self.backups / "b.snapshot").write_text("?")
         self.assertRestores("a.snapshot", path=tools)
