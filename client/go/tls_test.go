@@ -38,7 +38,7 @@ func (a authority) config(endpoint, name string) Config {
 // setUpTLS starts a server on which the client "web" may lock web/*, and the client "old" is revoked.
 func setUpTLS(t *testing.T) (authority, string) {
 	t.Parallel()
-	a := authority(t.TempDir()).make(t, "--node", "n=127.0.0.1", "--client", "web=web/*", "--client", "gone")
+	a := authority(t.TempDir()).make(t, "--node", "n=127.0.0.1", "--client", "web=web/*", "--client", "gone=*")
 	// Keep a copy, because revoking a client deletes its directory.
 	ok(t, exec.Command("cp", "-r", a.file("gone"), a.file("old")).Run())
 	a.make(t, "--revoke", "gone")
@@ -67,7 +67,7 @@ func TestTLSPermissions(t *testing.T) {
 func TestTLSRefusalsEndAWait(t *testing.T) {
 	a, endpoint := setUpTLS(t)
 	plain, _ := serve(t)
-	other := authority(t.TempDir()).make(t, "--client", "web")
+	other := authority(t.TempDir()).make(t, "--client", "web=*")
 	stranger, misnamed := other.config(endpoint, "web"), a.config(endpoint, "web")
 	stranger.CAFile, misnamed.TLS = a.file("ca.pem"), &tls.Config{ServerName: "elsewhere"}
 	for text, config := range map[string]Config{
@@ -95,7 +95,7 @@ func TestTLSRefusalBesideADeadAddress(t *testing.T) {
 
 // This test is not parallel, because all tests share the working directory.
 func TestTLSFilesAreFoundAfterAChdir(t *testing.T) {
-	a := authority(t.TempDir()).make(t, "--client", "web")
+	a := authority(t.TempDir()).make(t, "--client", "web=*")
 	before, err := os.Getwd()
 	ok(t, err)
 	ok(t, os.Chdir(string(a)))

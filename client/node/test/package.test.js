@@ -92,7 +92,7 @@ test('errors.cjs', async (t) => {
 });
 
 test('tls.mjs', async (t) => {
-  const { endpoints } = await serveTls(t, certify(cwd, '--client', 'web'));
+  const { endpoints } = await serveTls(t, certify(cwd, '--client', 'web=*'));
   assert.equal(await run(t, 'tls.mjs', endpoints).succeeds(), 'web\n');
 });
 

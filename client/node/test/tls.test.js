@@ -12,8 +12,8 @@ const { Client } = require('..');
 const { Credentials } = require('../lib/credentials');
 const { certify, folder, open, serve, serveTls, start } = require('./helpers');
 
-const dir = certify(folder(), '--client', 'web=jobs/*', '--client', 'batch', '--client', 'gone');
-const foreign = certify(folder(), '--client', 'web');
+const dir = certify(folder(), '--client', 'web=jobs/*', '--client', 'batch=*', '--client', 'gone=*');
+const foreign = certify(folder(), '--client', 'web=*');
 // Keep a copy, because revoking deletes the directory.
 fs.cpSync(`${dir}/gone`, `${foreign}/gone`, { recursive: true });
 certify(dir, '--revoke', 'gone');

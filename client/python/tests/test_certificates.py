@@ -13,7 +13,7 @@ from support import Case
 class Certificates(Case):
     def setUp(self):
         super().setUp()
-        subprocess.run([ROOT / "deploy/certificates.sh", "--dir", self.folder / "pki", "--node", "n=127.0.0.1", "--client", "worker"],
+        subprocess.run([ROOT / "deploy/certificates.sh", "--dir", self.folder / "pki", "--node", "n=127.0.0.1", "--client", "worker=*"],
                        check=True, capture_output=True)
         self.files = {name: self.folder / f"pki/worker/{name}.pem" for name in ("cert", "key", "ca")}
 

@@ -69,7 +69,7 @@ class MutualTls(ConfigFiles):
     def setUp(self):
         self.pki = Path(self.enterContext(tempfile.TemporaryDirectory()))
         nodes = [word for number in (1, 2, 3) for word in ("--node", "n%d=127.0.0.1" % number)]
-        self.certificates(*nodes, "--client", "worker=jobs/*", "--client", "stolen", "--viewer", "monitor", "--admin", "ops")
+        self.certificates(*nodes, "--client", "worker=jobs/*", "--client", "stolen=*", "--viewer", "monitor", "--admin", "ops")
         self.revoked = self.files("stolen").context()
         self.certificates("--revoke", "stolen")
         super().setUp()

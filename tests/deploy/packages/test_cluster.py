@@ -25,7 +25,7 @@ class Cluster(ClusterCase):
             self.desk.sh("loquet renew --lease 1h held " + held)
             self.desk.sh("loquet-setup --ssh root")
         self.start_over()
-        self.desk.sh("loquet-setup --client another --ssh root")
+        self.desk.sh("loquet-setup --client 'another=*' --ssh root")
         self.assertPortsWereProtected()
 
     def refuse(self):

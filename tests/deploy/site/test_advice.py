@@ -73,7 +73,7 @@ class Repair(AdviceCase):
     def test_a_corrupt_journal(self):
         self.create()
         self.repair(self.damage(CORRUPT))
-        self.assertNotIn("loquet member", self.shell.type("loquet-setup --client search --ssh root"))
+        self.assertNotIn("loquet member", self.shell.type("loquet-setup --client 'search=*' --ssh root"))
 
 
 class Membership(AdviceCase):

@@ -59,7 +59,7 @@ class DnsName(SetupCase):
             name: re.sub(r"(?m)^(\s*).*with token.*", lambda line: f"{line[0]}\n{line[1]}{PAUSES[name]}",
                          re.sub("[\"']orders[\"']", f'"{name}"', block.text))
             for name, block in test_setup_libraries.EXAMPLES.items()})
-        self.shell.type(SETUP + " --client reports --ssh root")
+        self.shell.type(SETUP + " --client 'reports=*' --ssh root")
         for host in HOSTS:
             self.start(host)
         self.shell.type("loquet cluster init --wait 60")

@@ -216,7 +216,8 @@ class Input(SetupCase):
             ("1:::2", "invalid IPv6"), ("fe80::1%eth0", "without a zone"), ("0.0.0.0", "does not identify"), ("127.0.0.1", "loopback"),
             ("'*.example'", "invalid host name"), ("$'c\\e[2J'", "'c?[2J'"), ("bücher", "ASCII"), ("c --lifetime 90", "a unit"),
             ("c --lock-quota 0", "invalid quota"), ("c --lock-quota x=1,x=2", "two quotas"), ("c --client operator", "reserved"),
-            ("c --client", "needs a value"), ("c --add d", "there is no cluster"),
+            ("c --client x", "'x=*' for all keys"), ("c --token x", "'x=*' for all keys"), ("c --client", "needs a value"),
+            ("c --add d", "there is no cluster"),
             ("c --client 'x=jobs/*/nightly'", "only allowed at the end"),
             *((f"c --dns-name {name}", why) for name, why in (
                 ("'*.example'", "wildcard"), ("x:7311", "a port"), ("https://x/", "a URL"), ("localhost", "such as"), ("bücher", "ASCII"),
@@ -241,7 +242,7 @@ class Input(SetupCase):
     def test_later_runs(self):
         self.prepare()
         self.shell.type("mkdir -p .config/loquet && echo 'lease = 60; // ca = 1' >.config/loquet/loquet.conf && "
-                        + SETUP + " --client worker")
+                        + SETUP + " --client 'worker=*'")
         before = contents("loquet-cluster/certificates")
         self.shell.type("loquet-setup 10.0.0.3,10.0.0.1,10.0.0.2")
         for words, status, why in (("a b c", 64, "use --move"), ("--move a=b", 64, "no node is on a"), ("--add a", 1, "running cluster"),
@@ -289,7 +290,7 @@ class Input(SetupCase):
         for lifetime in ("365d", "1s", "1s", "40d", "1h"):
             if lifetime == "40d":
                 self.shell.until("! openssl x509 -checkend 0 -in certificates/x/cert.pem && sleep 1")
-            self.shell.type(f"deploy/certificates.sh --renew --client x --lifetime {lifetime}")
+            self.shell.type(f"deploy/certificates.sh --renew --client 'x=*' --lifetime {lifetime}")
             issued.append(pathlib.Path("certificates/x/cert.pem").read_text())
         self.shell.type("deploy/certificates.sh --revoke x")
         revoked = pathlib.Path("certificates/revoked.pem").read_text()
@@ -298,7 +299,7 @@ class Input(SetupCase):
     @isolated
     def test_certificates_adds_a_rule_to_an_empty_file(self):
         self.prepare()
-        self.shell.type("mkdir certificates && touch certificates/rights && deploy/certificates.sh --client x")
+        self.shell.type("mkdir certificates && touch certificates/rights && deploy/certificates.sh --client 'x=*'")
         self.assertEqual(pathlib.Path("certificates/rights").read_text(), "lock x *\n")
 
     @isolated

@@ -44,7 +44,7 @@ class Access(RunningCase):
     @lqmanual.covers(REVOCATION, "Revoke by hand", "Offboard a client", "Free the locks of a revoked client", "Reinstate a client")
     @isolated
     def test_the_tasks_in_the_manual(self):
-        self.create("--client reports --client 'billing=billing/*'", HOSTS[:1])
+        self.create("--client 'reports=*' --client 'billing=billing/*'", HOSTS[:1])
         browser = lqmanual.block(ACCESS, "Connect probes, Prometheus and browsers", "loquet-setup")
         self.assertIn("desk/browser.p12", self.shell.type(*browser.commands))
         install, denied = lqmanual.section(ACCESS, "Change the permissions of a client").blocks
@@ -89,6 +89,7 @@ class Access(RunningCase):
         self.assertLockedOut("billing")
 
         self.assertIn("add --reinstate billing", self.shell.type("loquet-setup --token billing", 1))
+        self.assertIn("say which keys", self.shell.type("loquet-setup --reinstate billing --token billing", 64))
         self.shell.type("loquet-setup --reinstate billing --token 'billing=billing/*'")
         self.shell.type(INSTALL)
         self.reload()
@@ -98,7 +99,7 @@ class Access(RunningCase):
     @lqmanual.covers("docs/CHANGELOG.md", "Repair credentials")
     @isolated
     def test_the_repairs_of_the_upgrade_note(self):
-        self.create("--token 'billing=billing/*' --client wide")
+        self.create("--token 'billing=billing/*' --client 'wide=*'")
         rules = self.shell.type(lqmanual.block("docs/CHANGELOG.md", "Repair credentials", "grep").commands[0])
         self.assertIn("wide", rules)
         self.assertNotIn("billing", rules)
@@ -131,7 +132,7 @@ class Access(RunningCase):
 
     @isolated
     def test_what_is_reported_is_in_force(self):
-        self.create("--client billing --client search")
+        self.create("--client 'billing=*' --client 'search=*'")
         self.shell.type(f"cp -r {PKI}/billing {PKI}/node1 .")
         # The directory has not seen the cluster yet, and a node's certificate does not get its status.
         self.shell.type("cp -r loquet-cluster cut-off && cp node1/{cert,key}.pem cut-off/certificates/operator/")
@@ -153,9 +154,9 @@ class Access(RunningCase):
 
     @isolated
     def test_only_an_unrecorded_certificate_of_our_ca_shows_a_restore(self):
-        self.create("--client billing --client search")
+        self.create("--client 'billing=*' --client 'search=*'")
         self.shell.type(f"deploy/certificates.sh --dir elsewhere --node node1={HOSTS[0]} && cat elsewhere/ca.pem >>{PKI}/ca.pem")
-        self.shell.type("loquet-setup --client third --ssh root")
+        self.shell.type("loquet-setup --client 'third=*' --ssh root")
         self.shell.type(f"cp elsewhere/node1/{{cert,key}}.pem hosts/{HOSTS[0]}/etc/loquet/bundle/tls/")
         self.reload()
         self.shell.until("loquet status")
@@ -248,7 +249,7 @@ class Copies(RunningCase):
 
     @isolated
     def test_an_outdated_copy_can_revoke_once_it_has_caught_up(self):
-        self.create("--client billing", HOSTS[:1])
+        self.create("--client 'billing=*'", HOSTS[:1])
         self.outlast_new_cas()
         self.shell.type(f"cp -r loquet-cluster stale && {self.REPLACE} && cp -r loquet-cluster halfway && loquet-setup --renew --ssh root")
         self.reload()
@@ -265,7 +266,7 @@ class Copies(RunningCase):
 
     @isolated
     def test_the_revocation_list_of_a_node_does_not_complete_a_restored_directory(self):
-        self.create("--client billing", HOSTS[:1])
+        self.create("--client 'billing=*'", HOSTS[:1])
         self.outlast_new_cas()
         self.shell.type(f"cp -r loquet-cluster restored && {self.REPLACE} --ssh root && loquet-setup --dir restored")
         self.shell.type(f"cp hosts/{HOSTS[0]}/etc/loquet/bundle/tls/revoked.pem restored/certificates && loquet-setup --dir restored")
@@ -273,8 +274,8 @@ class Copies(RunningCase):
 
     @isolated
     def test_a_backup_of_another_cluster_does_not_show_a_restored_directory(self):
-        self.create("--client billing", HOSTS[:1])
-        self.shell.type(f"loquet-setup --dir staging {HOSTS[1]} --client billing --ssh root && cp -r staging restored")
+        self.create("--client 'billing=*'", HOSTS[:1])
+        self.shell.type(f"loquet-setup --dir staging {HOSTS[1]} --client 'billing=*' --ssh root && cp -r staging restored")
         self.outlast_new_cas()
         self.shell.type(f"{self.REPLACE} && loquet snapshot save backup")
         self.shell.type(f"loquetd --restore backup --drill --to hosts/{HOSTS[1]}/var/lib/loquet --node-id 1 --peer {HOSTS[1]}:7312")
@@ -289,7 +290,7 @@ class Advice(RunningCase):
 
     @isolated
     def test_an_outage_leads_to_the_recovery_and_never_to_deleting_the_directory(self):
-        self.create("--client billing")
+        self.create("--client 'billing=*'")
         self.shell.type("cp -r loquet-cluster unaware")  # No run in this copy has seen the cluster.
         self.assertNotIn(self.RECOVERY, self.shell.type("loquet-setup --offboard billing && loquet status && cp -r loquet-cluster spare"))
         self.assertNotIn(self.RECOVERY, self.shell.type("loquet-setup --dir spare --move 10.0.0.3=10.0.0.13"))
@@ -316,7 +317,7 @@ class Advice(RunningCase):
     @isolated
     def test_a_run_says_who_needs_new_files(self):
         self.prepare()
-        self.assertNotIn("hand out", self.shell.type(SETUP + " --client billing && loquet-setup --new-ca"))
+        self.assertNotIn("hand out", self.shell.type(SETUP + " --client 'billing=*' && loquet-setup --new-ca"))
         self.assertRegex(self.shell.type("loquet-setup --renew"), "hand out .* to billing prometheus:")
         self.assertIn("hand out the new ca.pem", self.shell.type("loquet-setup --drop-old-ca"))
         self.assertRegex(self.shell.type("loquet-setup --move 10.0.0.3=10.0.0.13"), "hand out the new addresses .* restart")
@@ -336,7 +337,7 @@ class DnsNames(RunningCase):
 
     @isolated
     def test_a_shared_name_is_nobody_elses(self):
-        self.create("--client billing --client gone --import-tokens <(printf 'ci sha256:%064d' 2)")
+        self.create("--client 'billing=*' --client 'gone=*' --import-tokens <(printf 'ci sha256:%064d' 2)")
         self.shell.type(f"echo 'lock team-* *' >>{PKI}/rights && echo 'see * *' >>{PKI}/rights && loquet revoke stolen")
         self.shell.type("loquet member add 9 by-hand.example:7312 --no-wait")
         self.shell.type("loquet-setup --offboard gone --move 10.0.0.3=first.example && loquet-setup --dns-name locks.example")
@@ -361,7 +362,7 @@ class DnsNames(RunningCase):
     @isolated
     def test_the_nodes_keep_the_names_until_they_are_dropped(self):
         self.prepare()
-        self.shell.type("loquet-setup 10.0.0.1 10.0.0.2 n3.example --client billing")
+        self.shell.type("loquet-setup 10.0.0.1 10.0.0.2 n3.example --client 'billing=*'")
         plain, certificate = contents(PKI + "/billing"), pathlib.Path(PKI, "billing/cert.pem").read_bytes()
         self.shell.type("cp -r loquet-cluster old")
         said = self.shell.type("loquet-setup --dns-name $' Locks.Example.\\r\\n b' --dns-name=c --client billing")
@@ -418,7 +419,7 @@ class Files(test_setup.SetupCase):
         run_current("--revoke sam")
         before = contents("hosts")
         self.assertIn("differ: revoked.pem", run_old_copy("", 1))
-        self.assertIn("another copy", run_old_copy("--client other", 1))
+        self.assertIn("another copy", run_old_copy("--client 'other=*'", 1))
         self.assertEqual(contents("hosts"), before)
         run_old_copy("--revoke sam --overwrite", 0)
 
@@ -433,12 +434,12 @@ class Files(test_setup.SetupCase):
             self.shell.type("rm -rf copy && cp -r old copy && sed -i \"s/^serial .*/$(grep ^serial loquet-cluster/cluster)/\" copy/cluster")
             return self.shell.type(f"tool/setup/setup.sh --dir copy {words} && {INSTALL.replace('loquet-cluster', 'copy')}", status)
 
-        self.shell.type(f"tool/setup/setup.sh {' '.join(HOSTS)} && {INSTALL} && tool/setup/setup.sh --client a && {INSTALL}")
+        self.shell.type(f"tool/setup/setup.sh {' '.join(HOSTS)} && {INSTALL} && tool/setup/setup.sh --client 'a=*' && {INSTALL}")
         self.shell.type(f"loquet-setup && {INSTALL} && cp -r loquet-cluster old")
         run_old_tool("", 0)
         self.shell.type("sed -i 's/^serial /&1/' loquet-cluster/cluster")
         self.assertIn("earlier release", run_old_tool("--lock-quota 5", 1))
-        self.shell.type(f"loquet-setup --client search && {INSTALL}")
+        self.shell.type(f"loquet-setup --client 'search=*' && {INSTALL}")
         before = contents("hosts")
         self.assertIn("differ: rights", run_old_tool("", 1))
         self.assertEqual(contents("hosts"), before)
@@ -446,13 +447,13 @@ class Files(test_setup.SetupCase):
     @isolated
     def test_tokens_that_were_made_by_hand_are_imported(self):
         self.prepare()
-        self.shell.type(f"{SETUP} --client gone && {INSTALL}")
+        self.shell.type(f"{SETUP} --client 'gone=*' && {INSTALL}")
         a, b, c = (digit * 64 for digit in "abc")
         pathlib.Path("tokens").write_text(f"\ufeff# ours\r\n\r\n kept\tSHA256:{a.upper()} - # CI\r\nold\\b sha256:{b}\rgone sha256:{c}")
         configuration = f"hosts/{HOSTS[0]}/etc/loquet/loquetd.conf"
         self.shell.type(f"""echo 'http = "{HOSTS[0]}:7314"; http_tokens = "'$PWD/tokens'";' >>{configuration}""")
-        self.assertIn("--import-tokens", self.shell.type(f"loquet-setup --token new --offboard gone; {INSTALL}", 1))
-        self.assertIn("kept keeps its bearer token", self.shell.type("loquet-setup --import-tokens tokens --token kept"))
+        self.assertIn("--import-tokens", self.shell.type(f"loquet-setup --token 'new=*' --offboard gone; {INSTALL}", 1))
+        self.assertIn("kept keeps its bearer token", self.shell.type("loquet-setup --import-tokens tokens --token 'kept=*'"))
         self.shell.type(r"loquet-setup --revoke-token 'old\b' --reinstate gone")
         self.assertIn("left out a token of gone", self.shell.type("loquet-setup --import-tokens <(cat tokens)"))
         self.shell.type(f"sed -i '$d' {configuration} && {INSTALL}")
@@ -472,7 +473,7 @@ class Files(test_setup.SetupCase):
     @isolated
     def test_quotas_and_tokens(self):
         self.prepare()
-        self.shell.type(SETUP + " --lock-quota a=1 --token x")
+        self.shell.type(SETUP + " --lock-quota a=1 --token 'x=*'")
         token = pathlib.Path(PKI, "x/token").read_text()
         self.assertIn("lock_quota is 100000,b=2,a=1", self.shell.type("loquet-setup --lock-quota b=2 --token x"))
         self.assertEqual(pathlib.Path(PKI, "x/token").read_text(), token)

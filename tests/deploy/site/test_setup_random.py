@@ -16,7 +16,7 @@ import time
 from tests.deploy.site import test_setup
 from tests.deploy.site.credentials import IMPLIED, Credential, matches
 from tests.deploy.site.lqshell import isolated, until
-from tests.deploy.site.test_setup import HOSTS, SETUP
+from tests.deploy.site.test_setup import HOSTS, SETUP, contents
 from tests.support.lqseed import SEED
 
 ROUNDS = int(os.environ.get("LQ_SETUP_ROUNDS", "1"))
@@ -120,9 +120,16 @@ class Sequences(test_setup.SetupCase):
         """Gives a name the options, which are pairs of an option and a key or None."""
         if name in self.offboarded and not self.reinstate(name):
             return
+        has_rule = any(pattern != "*" and matches(pattern, name) for _, pattern, _ in self.rules)
+        is_new = name not in self.known and not has_rule and not any(key for _, key in options)
+        if is_new and any(PERMISSIONS[option] == "lock" for option, _ in options):
+            command = shlex.join(("loquet-setup", *before, *(word for option, _ in options for word in (option, name))))
+            print(command)
+            files = contents("loquet-cluster")
+            self.assertIn("say which keys", self.shell.type(command, 64))
+            self.assertEqual(contents("loquet-cluster"), files)
+            options = [(option, "*") for option, _ in options]
         for option, key in options:
-            has_rule = any(pattern != "*" and matches(pattern, name) for _, pattern, _ in self.rules)
-            is_new = name not in self.known and not has_rule and not any(key for _, key in options)
             if key or is_new:
                 self.rules.add((PERMISSIONS[option], name, key or "*"))
             self.known.add(name)

@@ -83,11 +83,11 @@ class Manual(ManualCase):
         self.shell(MAKE)
         for words, status, why in (
             ("--node n4", 64, "needs at least one host"), ("--node n4=10.0.0.4:7312", 64, "without a port"),
-            ("--client ../x", 64, "invalid name"),
+            ("--client ../x", 64, "invalid name"), ("--client other", 64, "'other=*' for all keys"),
             ("--days 1y", 64, "takes a number"), ("--node n1=10.0.0.9", 1, "--renew"), ("--client n1", 1, "--renew"),
             ("--revoke nobody", 1, "no certificate was issued"), ("--client $'x=a\\nadmin x *'", 64, "needs a key"),
         ):
-            self.assertIn(why, self.shell("deploy/certificates.sh --client new " + words, status))
+            self.assertIn(why, self.shell("deploy/certificates.sh --client 'new=*' " + words, status))
         self.assertEqual(contents(), before)
 
     def test_the_script_neither_widens_acls_nor_locks_anyone_out(self):
