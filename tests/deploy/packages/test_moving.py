@@ -50,7 +50,7 @@ class Moving(ProcedureCase):
         self.start_jobs()
         self.desk.sh("cp -r loquet-cluster/certificates old")
         for node, name, host in zip(self.nodes, NAMES, NEW_HOSTS):
-            filled = {NAMES[0]: name, "node1": "node%d" % node.number, "replace 1": "replace %d" % node.number}
+            filled = {NAMES[0]: name, "replace 1": "replace %d" % node.number}
             steps = Procedure(self.desk, "Keep the host names", filled)
             steps.run_to("loquet-setup --revoke")
             self.point(name, host)

@@ -121,8 +121,13 @@ class Cluster(SetupCase):
 
     def move(self):
         self.stop("10.0.0.3")
+        self.shell.type("cp -rL hosts/10.0.0.3/etc/loquet/bundle before-move")
         self.shell.type("mv hosts/10.0.0.3 hosts/10.0.0.13 && sed -i s,hosts/10.0.0.3,hosts/10.0.0.13, hosts/10.0.0.13/etc/loquet/*.conf")
         self.change("Move a node", "10.0.0.13")
+        for folder in ("before-move/tls", "before-move/maintenance"):
+            ping = f"loquet ping --endpoints 10.0.0.1 --cert {folder}/cert.pem --key {folder}/key.pem"
+            self.assertIn("revoked", self.shell.type(ping, 79))
+        self.shell.until("loquet-setup --ssh root | grep 'has stored the revocations'")
 
     def replace(self):
         self.assertIn("is still running", self.shell.type("loquet-setup --replace 10.0.0.2=10.0.0.4", 1))

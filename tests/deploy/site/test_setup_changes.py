@@ -114,7 +114,7 @@ class Access(RunningCase):
 
     @lqmanual.covers(REVOCATION, "Replace a stolen credential")
     @isolated
-    def test_replacing_a_token_names_the_certificate_beside_it(self):
+    def test_revoking_a_client_ends_its_certificate_and_its_token(self):
         self.create("--token 'billing=billing/*'", HOSTS[:1])
         said = self.shell.type("loquet-setup --revoke-token billing --token billing --ssh root")
         self.assertIn("--revoke billing --client billing", said)
@@ -123,12 +123,32 @@ class Access(RunningCase):
         self.shell.type(*copy.commands)
         said = self.shell.type(*replace.commands)
         self.assertIn(lqmanual.span(REVOCATION, "Replace a stolen credential", "the cluster"), said)
+        self.assertIn("give billing that new token", said)
         self.assertNotRegex(said, "keeps its|may match nothing")
         self.reload()
         self.assertPrints(old_certificate, 79)
         self.assertPrints(old_token, 22)
         self.assertLockedOut("old-billing", HOSTS[:1])
         self.assertEqual(self.shell.type(CURL.format(PKI + "/billing", HOSTS[0])), "200")
+
+    @isolated
+    def test_a_node_that_is_moved_or_revoked_by_its_host_loses_both_keys(self):
+        self.prepare()
+        self.shell.type("loquet-setup 10.0.0.1 n2.example fd00::3 --client 'n2.example=*' --import-tokens <(printf 'ci sha256:%064d' 2)")
+        for words, names in (
+            ("--move 10.0.0.1=10.0.0.13", {"node1"}), ("--move 10.0.0.1=10.0.0.13", set()), ("--move 10.0.0.13=10.0.0.13", {"node1"}),
+            ("--revoke '[FD00:0::3]' --revoke node3 --move fd00::3=fd00::4", {"node3"}), ("--revoke N2.example.", {"node2"}),
+            ("--revoke n2.example --client n2.example", {"node2", "n2.example"}),
+            ("--revoke ci --client ci", set()),  # It has only a token, and no rule.
+        ):
+            before = {path.parent.name: path.read_text() for path in pathlib.Path(PKI).glob("*/cert.pem")}
+            self.shell.type("loquet-setup " + words)
+            revoked = pathlib.Path(PKI, "revoked.pem").read_text()
+            self.assertEqual({name for name, certificate in before.items() if certificate in revoked},
+                             names | {name + "-maintenance" for name in names if name.startswith("node")}, words)
+            self.assertEqual([name for name in before if pathlib.Path(PKI, name, "cert.pem").read_text() in revoked], [], words)
+        self.shell.type(f"grep -x sha256:{2:064} {PKI}/.revoked && ls {PKI}/ci/token && ! grep -w ci {PKI}/rights")
+        self.assertIn("no certificate was issued", self.shell.type("loquet-setup --revoke 10.0.0.1", 1))
 
     @isolated
     def test_what_is_reported_is_in_force(self):
@@ -477,7 +497,9 @@ class Files(test_setup.SetupCase):
         token = pathlib.Path(PKI, "x/token").read_text()
         self.assertIn("lock_quota is 100000,b=2,a=1", self.shell.type("loquet-setup --lock-quota b=2 --token x"))
         self.assertEqual(pathlib.Path(PKI, "x/token").read_text(), token)
-        self.assertIn("keeps its bearer token", self.shell.type("loquet-setup --lock-quota a=3 --revoke x --client x --ssh root"))
+        self.assertIn("give x that new token", self.shell.type("loquet-setup --lock-quota a=3 --revoke x --client x --ssh root"))
+        self.assertNotEqual(pathlib.Path(PKI, "x/token").read_text(), token)
+        token = pathlib.Path(PKI, "x/token").read_text()
         self.assertEqual((self.setting("lock_quota"), self.setting("http")), ("100000,a=3,b=2", HOSTS[0] + ":7314"))
         self.assertIn("removed: a=3", self.shell.type("loquet-setup --lock-quota 5,b=1 --revoke-token x --token x --http off --ssh root"))
         self.assertNotEqual(pathlib.Path(PKI, "x/token").read_text(), token)

@@ -217,17 +217,19 @@ class Sequences(test_setup.SetupCase):
 
     def revoke_certificate(self):
         name = self.one_of(self.certified, "--client")
-        effects = {"ends": lambda each: each.name == name and each.file, "is_incomplete": self.is_restored}
+        effects = {"ends": lambda each: each.name == name, "is_incomplete": self.is_restored}
         if self.random.random() < 0.5:
             self.grant(name, ("--client", None), before=("--revoke", name), **effects)
         else:
+            self.with_token.discard(name)
             self.setup("--revoke", name, installs=self.random.random() < 0.5, **effects)
 
     def revoke_own(self):
-        node = f"node{HOSTS.index(self.random.choice(sorted(self.servers))) + 1}"
-        name = self.random.choice(("operator", "prometheus", node, node + "-maintenance"))
-        self.setup("--revoke", name, "--client", name, ends=lambda each: each.name in (name, name + "-maintenance"),
-                   is_incomplete=self.is_restored)
+        host = self.random.choice(sorted(self.servers))
+        node = f"node{HOSTS.index(host) + 1}"
+        choices = [(name, ("--revoke", name, "--client", name)) for name in ("operator", "prometheus", node, node + "-maintenance")]
+        name, words = self.random.choice([*choices, (node, ("--revoke", host))])
+        self.setup(*words, ends=lambda each: each.name in (name, name + "-maintenance"), is_incomplete=self.is_restored)
 
     def revoke_by_hand(self):
         """Gives a token to commands that also take names, perhaps with a stray character."""
@@ -286,7 +288,7 @@ class Sequences(test_setup.SetupCase):
         """Goes back to a backup of the directory that lacks a renewal, or the replacement of a certificate, which is then repeated."""
         self.all_nodes_up()
         name = self.random.choice((None, self.one_of(self.certified, "--client")))
-        words, ends = ("--revoke", name, "--client", name), lambda each: each.name == name and each.file
+        words, ends = ("--revoke", name, "--client", name), lambda each: each.name == name
         if name and not (PKI / name / "cert.pem").exists():  # An earlier step has left no certificate to replace.
             self.grant(name, ("--client", None))
         self.shell.type("cp -r loquet-cluster backup")
