@@ -151,6 +151,18 @@ class Access(RunningCase):
         self.assertIn("no certificate was issued", self.shell.type("loquet-setup --revoke 10.0.0.1", 1))
 
     @isolated
+    def test_the_ca_of_a_browser_vouches_only_for_the_nodes(self):
+        self.prepare()
+        self.shell.type("loquet-setup 10.0.0.1 n2.example fd00::3 --dns-name locks.example --browser desk")
+        verify = f"openssl verify -purpose sslserver -trusted {PKI}/desk/browser-ca.pem "
+        for words in ("--move n2.example=n4.example", "--new-ca", "--renew"):
+            self.assertEqual("import the new browser-ca.pem" in self.shell.type("loquet-setup " + words), words.startswith("--move"))
+            self.shell.type(verify + f"{PKI}/node[123]/cert.pem")
+        for number, host in enumerate(("mail.example", "10.0.0.2", "fd00::4")):
+            self.shell.type(f"deploy/certificates.sh --dir other --signer {PKI} --node site{number}={host}")
+            self.assertIn("permitted subtree violation", self.shell.type(verify + f"other/site{number}/cert.pem", 2))
+
+    @isolated
     def test_what_is_reported_is_in_force(self):
         self.create("--client 'billing=*' --client 'search=*'")
         self.shell.type(f"cp -r {PKI}/billing {PKI}/node1 .")

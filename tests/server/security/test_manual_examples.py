@@ -105,6 +105,8 @@ class Browsers(ManualCase):
         self.grant(self.to(self.server, self.files("worker")), b"jobs/seen", lease=255)
 
     def test_with_a_certificate(self):
+        self.shell("cd certificates/desk && certutil -d sql:$HOME/.pki/nssdb -A -n Loquet -t C,, -i ca.pem\n" + IMPORT)
+        self.shell("deploy/certificates.sh --node other=mail.example")  # for loopback too, but the imported CA lacks this host
         site = "https://127.0.0.1:%d" % self.server.admin[1]
         # Have the browser select the client certificate without asking the user.
         chosen = {"auto_select_certificate": {site + ",*": {"setting": {"filters": [{}]}}}}
@@ -115,6 +117,13 @@ class Browsers(ManualCase):
         browser.set_page_load_timeout(60)
         browser.get(site)
         wait_until("the page shows the lock", lambda: "jobs/seen" in browser.page_source, 60)
+        other = "127.0.0.1:%d" % free_port()
+        serve = f"openssl s_server -www -accept {other} -cert cert.pem -key key.pem".split()
+        impostor = self.enterContext(subprocess.Popen(serve, cwd=self.made / "other", stdout=subprocess.PIPE, text=True))
+        self.addCleanup(impostor.kill)
+        self.assertIn("ACCEPT\n", impostor.stdout)
+        browser.get("https://" + other)
+        self.assertIn("ERR_CERT_INVALID", browser.page_source)
 
     def test_through_a_proxy(self):
         port = free_port()
