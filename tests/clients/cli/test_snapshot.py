@@ -120,8 +120,10 @@ class Snapshot(CliCase):
 
     def test_documented_commands(self):
         for line in lqmanual.commands_under("docs/backup.md", "Save a backup", "Verify a backup"):
-            done = self.shell(line.replace("loquet", "$LOQUET", 1))
+            done = self.shell("umask 022; " + line.replace("loquet", "$LOQUET", 1))
             self.assertEqual(done.returncode, 0, done)
+        for name in ("backup.snapshot", "backup.snapshot.gz"):
+            self.assertEqual(os.stat(os.path.join(self.folder, name)).st_mode & 0o777, 0o600, name)
 
     def test_inspect_invalid_files(self):
         flipped = self.good[:120] + bytes([self.good[120] ^ 1]) + self.good[121:]

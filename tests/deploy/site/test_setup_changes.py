@@ -163,6 +163,18 @@ class Access(RunningCase):
             self.assertIn("permitted subtree violation", self.shell.type(verify + f"other/site{number}/cert.pem", 2))
 
     @isolated
+    def test_the_manual_writes_secrets_and_backups_to_private_files(self):
+        self.prepare()
+        archive = lqmanual.block("docs/certificates.md", "Back up the setup directory")
+        self.shell.type("umask 022 && mkdir loquet-cluster && touch loquet-cluster.tar.gz")
+        self.shell.type(*archive.commands)
+        self.assertEqual(os.stat("loquet-cluster.tar.gz").st_mode & 0o777, 0o600)
+        for page in lqmanual.pages():
+            for command in (*(each for block in lqmanual.all_blocks(page) for each in block.commands), *lqmanual.all_spans(page)):
+                if written := re.search(r"> ?(\S+\.(snapshot|token|key)\b[\w.]*)", command):
+                    self.assertIn(f"(umask 077 && rm -f {written[1]} && ", command, page)
+
+    @isolated
     def test_what_is_reported_is_in_force(self):
         self.create("--client 'billing=*' --client 'search=*'")
         self.shell.type(f"cp -r {PKI}/billing {PKI}/node1 .")
