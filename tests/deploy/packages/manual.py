@@ -17,7 +17,7 @@ SECTIONS = [
     *sections("docs/access.md", "Add a client", "Use bearer tokens over HTTP"),
     *sections("docs/disaster-recovery.md", "Recover from a surviving disk", "Restore a backup", "Restore from a node's own backups",
               "Start over", "A single node"),
-    section("docs/CHANGELOG.md", "Remove bootstrap"),
+    *sections("docs/CHANGELOG.md", "Remove bootstrap", "Roll back to 0.12.0"),
     *sections("docs/maintenance.md", "Rolling upgrade", "Roll back an upgrade", "Raise the feature level", "If a node was not restarted"),
     section("docs/revocation.md", "Offboard a client"),
     *sections("docs/certificates.md", "Renew certificates", "If the certificates have expired", "Rotate the CA",

@@ -2,7 +2,7 @@
 
 import time
 
-from tests.deploy.packages.packagecase import PackageCase
+from tests.deploy.packages.packagecase import PackageCase, follow
 
 INSTALL = "dpkg --install loquetd_*.deb loquet_*.deb"
 CONFIGURATION = "/etc/loquet/loquetd.conf"
@@ -50,6 +50,13 @@ class LastRelease(PackageCase):
         self.assertIn("has kept its locks", machine.sh("loquet-restart --outdated"))
         self.assertKept()
         self.assertEqual(machine.sh(f"grep -v '^#' {CONFIGURATION}; ls /var/lib/loquet"), "")
+        self.roll_back_and_forward()
+
+    def test_the_default_server_is_prepared_for_a_rollback_by_hand(self):
+        self.install("new")
+        self.machine.sh("systemctl restart loquetd")
+        self.start_job()
+        follow(self.machine, "Roll back to 0.12.0")
         self.roll_back_and_forward()
 
     def test_a_durable_server(self):

@@ -54,7 +54,7 @@ def at_the_top_of_the_source(page):
 
 
 def run_the_example(case, shell):
-    *settings, server, client, acquire, release, stop, remove, undo = lqmanual.commands_under(PAGE, "Example")
+    *settings, server, client, curl, stop, remove, undo = lqmanual.commands_under(PAGE, "Example")
     shell.filled["$PWD/build"] = f"'{BUILD}'"
     for command in settings:
         shell.type(command)
@@ -67,9 +67,7 @@ def run_the_example(case, shell):
     shell.type("loquet who inventory", status=76)
     shell.type("loquet status")
     for _ in range(2):
-        shell.type(acquire)
-        shell.type("loquet who deploy")
-        case.assertRegex(shell.type(release), r'\{"token":"\d+"')
+        case.assertRegex(shell.type(curl), r'\{"token":"\d+","key":"deploy"}')
     shell.type(stop)
     shell.type(remove)
     shell.type(undo)

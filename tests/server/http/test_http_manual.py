@@ -20,7 +20,7 @@ POOL = lqmanual.block(PAGE, "Take an item from a pool").text
 CHECK = lqmanual.block(PAGE, "Check a token").text
 CLAIMS = examples.SHELL
 READS = lqmanual.block(PAGE, "Read and watch a key").text
-README = lqmanual.block("README.md", "Example", "curl").text
+README = lqmanual.block("README.md", "Example", "grant=").text
 EXAMPLES = {"locks": LOCKS, "curl --json": LOCKS.replace(" -d ", " --json "), "claims": CLAIMS}
 SHELLS = (["bash", "-c"], ["bash", "-ec"], ["bash", "-euo", "pipefail", "-c"])
 
