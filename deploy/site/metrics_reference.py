@@ -32,7 +32,7 @@ def scrapes() -> Iterator[tuple[str, str, str]]:
             server.tls = ca.client("worker").context()
             yield "TLS", "These exist only with [TLS](../security.md).", server.ask("GET", "/metrics", timeout=lqadmin.PATIENCE)[1]
     with lqcluster.Cluster(options=["--election-ms=1500"]) as cluster:
-        yield ("Raft cluster", "A standalone server omits these.",
+        yield ("Raft cluster", "An in-memory server omits these.",
                cluster.wait_for_leader().ask("GET", "/metrics", timeout=lqadmin.PATIENCE)[1])
 
 

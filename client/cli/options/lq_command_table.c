@@ -638,7 +638,7 @@ const struct lq_cli_command lq_cli_commands[] = {
                "  75    it was not started: another change is in progress, or the node has not\n"
                "        caught up\n"
                "  78    it is impossible, as for an unknown member, the last voter, a reused ID,\n"
-               "        an update that would cost the quorum, a transfer to a failed node, or a\n"
+               "        an update that would cost the quorum, a transfer to a failed node, or an\n"
                "        in-memory server\n"},
      .wordings = {WAIT_FOR_CHANGE},
      .group = LQ_CLI_CLUSTER,

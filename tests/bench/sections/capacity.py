@@ -15,7 +15,7 @@ CONNECTIONS = 10_000
 
 # For each row: its series, field and title.
 ROWS = (
-    ("standalone", "bytes_per_lock", "Memory per lock on a standalone server, bytes"),
+    ("standalone", "bytes_per_lock", "Memory per lock on an in-memory server, bytes"),
     ("loquet", "bytes_per_lock", "Memory per lock on a cluster node, including its log, bytes"),
     ("loquet", "bytes_per_connection", "Memory per idle connection, without the kernel's socket, bytes"),
     ("loquet", "pairs_per_s", "Pipelined pairs/s on other keys"),

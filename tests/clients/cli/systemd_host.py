@@ -36,7 +36,7 @@ class Host(Machine):
         super().__init__(network, 1)
 
     def set_up(self):
-        self.add_unit("loquetd.service", "[Service]\nExecStart=loquetd")
+        self.add_unit("loquetd.service", "[Service]\nExecStart=loquetd --in-memory")
         self.sh("systemctl start loquetd")
         self.until("/usr/local/bin/loquet ping")
 

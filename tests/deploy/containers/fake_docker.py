@@ -6,6 +6,7 @@ import pathlib
 import re
 import shlex
 import shutil
+import signal
 import uuid
 
 import yaml
@@ -55,7 +56,7 @@ class Engine(lqshell.Shell):
             case ["stop", name]:
                 self.stop(name, 10)
             case ["rm", "-f", name]:
-                self.containers[name].stop(0)
+                self.containers[name].stop(10, signal.SIGKILL)
                 self.containers.pop(name).host.close()
             case ["compose", "up", "--wait"]:
                 self.up({variable: self.filled.get(value, value)})

@@ -142,9 +142,9 @@ class Container:
         """Describes how the container ended, in one line, because a test report may show no more than that."""
         return f"with status {self.process.returncode}: " + " | ".join(self.log.read_text().splitlines()[-2:])
 
-    def stop(self, grace_s):
+    def stop(self, grace_s, number=signal.SIGTERM):
         if self.runs():
-            os.kill(self.pid, signal.SIGTERM)
+            os.kill(self.pid, number)
         return self.process.wait(grace_s)
 
 

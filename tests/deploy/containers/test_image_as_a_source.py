@@ -50,7 +50,7 @@ class BaseImages(Case):
         self.assertEqual({name: variables.pop(name) for name in self.image.environment}, self.image.environment)
         self.assertEqual([name for name in variables if not name.startswith("LOQUET_")], ["PWD"])
         self.loquet("reserve", "key", "--reason=audit")  # looks up the user
-        self.assertIn("single", self.loquet("status"))  # uses libcurl
+        self.assertIn("runs alone", self.loquet("status"))  # uses libcurl
 
     @isolated
     def test_without_libc_or_shell(self):

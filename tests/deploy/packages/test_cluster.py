@@ -31,7 +31,7 @@ class Cluster(ClusterCase):
     def refuse(self):
         self.assertIn("the bundle is for 10.0.0.2", self.desk.sh(INSTALL.format("10.0.0.2").replace("@10.0.0.2", "@10.0.0.1"), 1))
         token = self.first.sh("loquet acquire --lease 1h local")
-        self.assertIn("holds 1 lock", self.desk.sh(INSTALL.format("10.0.0.1"), 1))
+        self.assertIn("has 1 lock", self.desk.sh(INSTALL.format("10.0.0.1"), 1))
         self.first.sh("loquet release local %s && cmp /etc/loquet/loquetd.conf /usr/share/loquet/loquetd.conf" % token)
 
     def wait_for_init(self):

@@ -50,6 +50,7 @@ class LastRelease(PackageCase):
         self.assertIn("has kept its locks", machine.sh("loquet-restart --outdated"))
         self.assertKept()
         self.assertEqual(machine.sh(f"grep -v '^#' {CONFIGURATION}; ls /var/lib/loquet"), "")
+        machine.sh(f"echo '// data_dir = x' >>{CONFIGURATION}")
         self.roll_back_and_forward()
 
     def test_the_default_server_is_prepared_for_a_rollback_by_hand(self):
@@ -79,6 +80,10 @@ class LastRelease(PackageCase):
         machine.sh(f"""echo 'ca = "";' >>{CONFIGURATION} && dpkg --configure -a && systemctl start loquetd""")
         self.assertKept()
         self.roll_back_and_forward()
+
+    def test_a_second_unit_needs_its_own_directory(self):
+        self.machine.sh("""echo 'listen = "127.0.0.2:7311"; admin = "";' >/etc/loquet/loquetd@b.conf && systemctl start loquetd@b""")
+        self.assertIn("Set data_dir to /var/lib/loquet@b", self.install("new", 1))
 
     def test_a_relative_directory_is_named_before_the_server_stops(self):
         self.configure('durable = true; data_dir = "var/lib/loquet";')

@@ -42,8 +42,9 @@ class OneNode(PackageCase):
     def test_from_setup(self):
         """The node is also the operator's machine."""
         token = self.first.sh("loquet acquire --lease 1h held 2>/dev/null")
-        self.assertIn("holds 1 lock", follow(self.first, "Set up one secure node", status=1))
-        self.first.sh("loquet release --config /dev/null held " + token)
+        self.first.sh("loquet reserve early --reason audit")
+        self.assertIn("has 2 lock(s) or reservation(s)", follow(self.first, "Set up one secure node", status=1))
+        self.first.sh("export LOQUET_CONFIG=/dev/null; loquet unreserve early && loquet release held " + token)
         follow(self.first, "Set up one secure node")
         self.operate()
         self.assertIn("node 1 on 10.0.0.1 restarted", Procedure(self.first, "From a node of loquet-setup").finish())

@@ -35,6 +35,7 @@ class Machines:
         folder.mkdir(exist_ok=True)
         text = lqmanual.block(PAGE, "Start a cluster", "node_id").text.replace("node_id = 1", f"node_id = {node}")
         text = text.replace('"10.0.0.1:', f'"10.0.0.{machine}:')
+        text = re.sub(r"(?s)cert = .*", 'ca = "";\n', text)  # as the page says for a cluster without certificates
         if join_config:
             text = re.sub(r"(?m)^(node_id|peer|initial_cluster) .*", "", text) + "".join(re.findall(r"\w+ = [^;]*;", join_config))
         # Use a long election timeout, so that a busy machine does not cause an election between two commands.

@@ -83,7 +83,7 @@ class Site(Case):
         for variable in ("LOQUETD_MAX_KEYS", "LOQUETD_SWEEP_MS"):
             least, most = map(int, re.search(variable + r" .* from (\d+) to (\d+)", text).groups())
             for value, status in ((least - 1, 64), (least, 0), (most, 0), (most + 1, 64)):
-                run(LOQUETD, "--check-config", env={variable: str(value)}, status=status)
+                run(LOQUETD, "--in-memory", "--check-config", env={variable: str(value)}, status=status)
 
     def check_header(self, header, document):
         """Checks that each function has a heading and that every word of the header appears on the page."""

@@ -17,7 +17,7 @@ initial_cluster = "1=127.0.0.1:7312,2=127.0.0.2:7312,3=127.0.0.3:7312"; create_d
 
 
 class Symptoms(Case):
-    def standalone(self, options=""):
+    def single(self, options=""):
         self.shell = Shell(PAGE)
         self.shell.type(f"loquetd {options} & server=$!")
         self.shell.until("loquet ping")
@@ -37,7 +37,7 @@ class Symptoms(Case):
     @covers(PAGE, "A lock was lost")
     @isolated
     def test_a_lost_lock(self):
-        self.standalone()
+        self.single()
         self.shell.type("token=$(loquet acquire --name web-3 --lease 1s nightly)")
         self.shell.until("loquet why nightly | grep ' ago because '")
         self.shell.type("loquet release nightly $token", status=76)
@@ -50,7 +50,7 @@ class Symptoms(Case):
     @covers(PAGE, BUSY, "A lock is stuck")
     @isolated
     def test_a_held_lock(self):
-        self.standalone("--lock-quota 1")
+        self.single("--lock-quota 1")
         self.shell.type("loquet renew --lease 4m nightly $(loquet acquire --name web-3 --lease 4m nightly)")
         self.assertIn(span(PAGE, BUSY, "has reached its lock quota (lock_quota)"), self.shell.type("loquet acquire other", status=75))
         self.assertIn("100% of its lock_quota", self.shell.type("loquet status"))
@@ -64,7 +64,7 @@ class Symptoms(Case):
     @covers(PAGE, "Deadlocks")
     @isolated
     def test_a_deadlock(self):
-        self.standalone()
+        self.single()
         for own, other in ("ab", "ba"):
             inner = f"until loquet who {other} >/dev/null; do sleep 0.1; done; loquet run --name job-{own} --wait 60 {other} -- true"
             self.shell.type(f"loquet run --name job-{own} {own} -- sh -c '{inner}' & {own}=$!")
@@ -78,7 +78,7 @@ class Symptoms(Case):
     @covers(PAGE, NO_CONNECTION)
     @isolated
     def test_no_connection(self):
-        self.standalone()
+        self.single()
         (ping,) = lqmanual.commands_under(PAGE, NO_CONNECTION)
         assert_shown(PAGE, NO_CONNECTION, self.shell.type(ping))
         self.assertIn(span(PAGE, NO_CONNECTION, "Connection refused"), self.shell.type(f"LOQUET_ENDPOINTS=127.0.0.2 {ping}", status=69))
@@ -100,7 +100,7 @@ class Symptoms(Case):
     @covers(PAGE, "The leader keeps changing")
     @isolated
     def test_the_time_that_a_server_waits_for_a_cpu(self):
-        self.standalone()
+        self.single()
         self.shell.filled = {"sleep 10": "loquet ping"}
         first_ns = int(self.shell.type("cat /proc/$server/schedstat").split()[1])
         before_ms, after_ms = map(int, re.findall(r"waited (\d+) ms", self.shell.section("The leader keeps changing")))

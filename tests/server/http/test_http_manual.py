@@ -64,7 +64,7 @@ class Manual(HttpCase):
 
     def test_a_free_key(self):
         start, wait = START.splitlines()
-        self.assertEqual((start, self.shell(wait, self.node).returncode), ("loquetd --http 127.0.0.1:7314 &", 0))
+        self.assertEqual((start, self.shell(wait, self.node).returncode), ("loquetd --in-memory --http 127.0.0.1:7314 &", 0))
         self.assertWorked(self.runs(self.node))
         self.assertEqual(self.shell(READS, self.node).stdout.count('"holder":null'), 2)
 
@@ -74,7 +74,9 @@ class Manual(HttpCase):
         self.assertStopped(self.runs(self.node), '"error":"held"')
         self.assertEqual(self.shell(READS, self.node).stdout.count('"value":"other"'), 2)
         self.assertEqual(c.post("release", key="job", token=token).status, 200)
-        self.assertEqual([self.shell(README, self.node).returncode for _ in range(2)], [0, 22])
+        self.assertEqual([self.shell(README, self.node).returncode for _ in range(2)], [0, 0])
+        c.hold("deploy")
+        self.assertEqual(self.shell(README, self.node).returncode, 22)
 
     def test_a_pool(self):
         c = self.http()

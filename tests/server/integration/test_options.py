@@ -116,8 +116,8 @@ class Flags(OptionsCase):
         self.assertRefused(("--lis\x1bten\n",), "--lis?ten?: unknown")
 
     def test_cluster_options_need_a_node_id(self):
-        for name in ("create-delay-ms", "heartbeat-ms"):
-            self.assertRefused(ANY_PORT + ("--" + name, "50"), "--%s: only valid in cluster mode" % name)
+        for name in ("create-delay-ms", "cluster-name"):
+            self.assertRefused(("--" + name, "50"), "--%s: only valid in cluster mode" % name)
 
     def test_stray_argument(self):
         self.assertRefused(ANY_PORT + ("stray",), "stray")

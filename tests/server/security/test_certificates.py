@@ -219,7 +219,7 @@ class Start(SecureCase):
         ):
             for more in ("--check-config", "--listen=127.0.0.1:0"):
                 with self.subTest(why=why, more=more):
-                    status, _, said = lqserver.run_to_exit(*options, "--in-memory", "--admin=", more)
+                    status, _, said = lqserver.run_to_exit(*lqserver.Server(*options).options, "--admin=", more)
                     self.assertIn(status, (1, 64))
                     self.assertIn(why, said)
 

@@ -180,7 +180,7 @@ class Warnings(SecureCase):
                             (self.flags, None)):
             for host in ("127.0.0.1", "0.0.0.0"):
                 with self.subTest(lack=lack, host=host):
-                    server = self.single(f"--listen={host}:0", flags=flags)
+                    server = self.single(f"--listen={host}:0", flags=flags if len(flags) > len(encrypted) else [*flags, "--insecure"])
                     server.tls = server.tls if flags else None
                     message = self.warnings(server).get("no_tls")
                     if lack and host == "0.0.0.0":
