@@ -95,7 +95,7 @@ static bool receive(struct lq_admin_conn *conn)
 
 /* ---- Writing. */
 
-/* Writes once, after fetching the next block of a download. Returns false on failure. */
+/* Writes once, after fetching the next block of a download or a scrape. Returns false on failure. */
 static bool write_output(struct lq_admin_conn *conn)
 {
     enum lq_stream_result result;
@@ -107,6 +107,9 @@ static bool write_output(struct lq_admin_conn *conn)
             return conn->awaits_disk;
         }
         conn->since_ms = lq_clock_ms();
+    }
+    if (conn->out.len == 0 && conn->is_scraping) {
+        lq_admin_http_continue(conn);
     }
     if (conn->out.len == 0) {
         return true;
@@ -127,6 +130,7 @@ static bool write_output(struct lq_admin_conn *conn)
 static bool end_response(struct lq_admin_conn *conn)
 {
     bool is_response_sent = conn->phase == LQ_ADMIN_WRITING && conn->out.len == 0 &&
+                            !conn->is_scraping &&
                             (conn->job == NULL || !lq_admin_snapshot_has_more(conn->job));
     if (!is_response_sent) {
         return true;

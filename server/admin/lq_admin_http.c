@@ -1,5 +1,6 @@
 /* Turns a connection's input into requests for the routes, and their responses into its output. */
 #include "lq_admin_impl.h"
+#include "lq_admin_runs.h"
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_log.h"
@@ -30,7 +31,12 @@ static void add_head(struct lq_admin_conn *conn, const struct lq_admin_response 
                      const char *type, uint64_t len)
 {
     lq_http_head_begin(&conn->out, (enum lq_status)response->status, lq_clock_http_date());
-    lq_http_head_add_content(&conn->out, response->type != NULL ? response->type : type, len);
+    if (response->has_runs) {
+        lq_http_head_add(&conn->out, "Content-Type", response->type);
+        lq_http_head_add(&conn->out, "Transfer-Encoding", conn->is_http_1_0 ? NULL : "chunked");
+    } else {
+        lq_http_head_add_content(&conn->out, response->type != NULL ? response->type : type, len);
+    }
     lq_http_head_add(&conn->out, "Content-Security-Policy",
                      response->policy != NULL ? response->policy : "default-src 'none'");
     lq_http_head_add(&conn->out, "Allow", response->allow);
@@ -48,11 +54,38 @@ static void add_message(struct lq_admin_conn *conn, const struct lq_admin_respon
     }
 }
 
+static void begin_scrape(struct lq_admin_conn *conn, const struct lq_admin_response *response)
+{
+    conn->keeps_alive = conn->keeps_alive && !conn->is_http_1_0;
+    conn->is_scraping = !conn->is_head;
+    conn->scraped_key_len = 0;
+    add_head(conn, response, NULL, 0);
+    if (conn->is_scraping) {
+        lq_http_add_chunk(&conn->out, response->text, strlen(response->text), conn->is_http_1_0);
+        lq_http_add_chunk(&conn->out, "\n", 1, conn->is_http_1_0);
+    }
+}
+
+void lq_admin_http_continue(struct lq_admin_conn *conn)
+{
+    struct lq_buffer block;
+    conn->is_scraping = lq_admin_continue_scrape(conn, &block);
+    if (block.len > 0) {
+        lq_http_add_chunk(&conn->out, block.bytes, block.len, conn->is_http_1_0);
+    }
+    if (!conn->is_scraping) {
+        lq_http_add_chunk(&conn->out, "", 0, conn->is_http_1_0);
+    }
+    lq_buffer_done(&block);
+}
+
 void lq_admin_http_respond(struct lq_admin_conn *conn, struct lq_admin_response response)
 {
     bool is_download = response.json == NULL && response.text == NULL;
     if (is_download) {
         add_head(conn, &response, "application/octet-stream", lq_admin_snapshot_len(conn->job));
+    } else if (response.has_runs) {
+        begin_scrape(conn, &response);
     } else if (response.json != NULL) {
         char *text = json_dumps(response.json, JSON_INDENT(2));
         add_message(conn, &response, "application/json", text);

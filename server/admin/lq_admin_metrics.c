@@ -324,7 +324,6 @@ struct lq_admin_response lq_admin_metrics(const struct lq_admin_request *request
     expose_server(&out, view);
     expose_process(&out, view);
     expose_table(&out, view);
-    lq_admin_expose_runs(&out, request);
     lq_admin_expose_usage(&out, view);
     expose_locks(&out, &view->monitor->counts);
     expose_clients(&out, &view->hub);
@@ -342,9 +341,11 @@ struct lq_admin_response lq_admin_metrics(const struct lq_admin_request *request
         lq_admin_expose_drift(&out, view);
         lq_admin_expose_backups(&out, view);
     }
+    bool has_runs = lq_admin_expose_runs(&out, view->locks);
     out.text.bytes[out.text.len - 1] = '\0'; /* the HTTP layer appends the final newline */
     return (struct lq_admin_response){.status = LQ_STATUS_OK,
                                       .text = (const char *)out.text.bytes,
                                       .memory = out.text.bytes,
+                                      .has_runs = has_runs,
                                       .type = "text/plain; version=0.0.4; charset=utf-8"};
 }

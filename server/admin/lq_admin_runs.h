@@ -12,7 +12,12 @@ void lq_admin_set_run(json_t *object, const struct lq_admin_job *job,
 /* GET /v1/runs */
 struct lq_admin_response lq_admin_runs(const struct lq_admin_request *request);
 
-/* Writes the metrics of the records, and omits the keys that the caller may not see. */
-void lq_admin_expose_runs(struct lq_prometheus_text *out, const struct lq_admin_request *request);
+/* Writes the metrics of the records, which must come last, but not the sample of each key. Returns true
+ * if there are such samples. They can take megabytes, so lq_admin_continue_scrape makes them in blocks. */
+bool lq_admin_expose_runs(struct lq_prometheus_text *out, const struct lq_table *table);
+
+/* Makes the next block of samples for the connection, without the keys that its client may not see. The
+ * caller frees `ret_block`, which may be empty. Returns true if more blocks follow. */
+bool lq_admin_continue_scrape(struct lq_admin_conn *conn, struct lq_buffer *ret_block);
 
 #endif

@@ -41,6 +41,16 @@ void lq_http_add_number(struct lq_buffer *out, uint64_t number, unsigned base, s
     lq_buffer_add(out, digits + sizeof digits - len, len);
 }
 
+void lq_http_add_chunk(struct lq_buffer *out, const void *bytes, size_t len, bool is_http_1_0)
+{
+    if (!is_http_1_0) {
+        lq_http_add_number(out, len, 16, 1);
+        lq_http_add(out, "\r\n");
+    }
+    lq_buffer_add(out, bytes, len);
+    lq_http_add(out, is_http_1_0 ? "" : "\r\n");
+}
+
 void lq_http_head_begin(struct lq_buffer *out, enum lq_status status, const char *date)
 {
     LQ_CHECK(status < sizeof phrases / sizeof *phrases && phrases[status] != NULL);

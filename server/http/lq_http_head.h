@@ -46,4 +46,8 @@ void lq_http_head_add_content(struct lq_buffer *out, const char *type, uint64_t 
 /* Appends the Connection header, if one is needed, and the empty line. */
 void lq_http_head_end(struct lq_buffer *out, bool keeps_alive, bool is_http_1_0);
 
+/* Appends a part of a body whose length is unknown. An empty part ends the body. HTTP/1.0 has no chunks,
+ * so there the body ends with the connection. */
+void lq_http_add_chunk(struct lq_buffer *out, const void *bytes, size_t len, bool is_http_1_0);
+
 #endif

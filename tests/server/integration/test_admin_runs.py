@@ -1,6 +1,8 @@
 """The records of runs in the admin API and the metrics of a single server."""
 
+import http.client
 import json
+import socket
 
 from tests.server.integration.admin_openapi import ask
 from tests.support import lqruns
@@ -98,3 +100,23 @@ class Listing(RunsCase):
         self.assertEqual(self.get("status")["limits"]["run_records"], {"used": 4096, "limit": 4096})
         text = self.server.ask("GET", "/metrics", timeout=PATIENCE)[1]
         self.assertEqual([line for line in text.split("\n") if "{key=" in line], [GAUGE % key.replace("\\", "\\\\") + " 0" for key in keys])
+        self.check_many_scrapes(text.partition("\nloquet_run_success")[2])
+
+    def check_many_scrapes(self, samples):
+        """Each would take 8 MB, and its share of one iteration, if the server made its whole response at once."""
+        before = self.server.resident_bytes()
+        links = [self.enterContext(socket.create_connection(self.server.admin, PATIENCE)) for _ in range(30)]
+        for link in links:
+            link.sendall(b"GET /metrics HTTP/1.0\r\nConnection: keep-alive\r\n\r\n")
+        for link in links:
+            self.assertEqual(link.recv(12), b"HTTP/1.1 200")
+        self.assertLess(self.server.resident_bytes() - before, 30 * len(samples) / 4)
+        self.assertTrue(links[0].makefile().read().endswith(samples))
+
+    def test_a_connection_is_reused_after_a_scrape(self):
+        self.host.run("job")
+        link = http.client.HTTPConnection(*self.server.admin, timeout=PATIENCE)
+        self.addCleanup(link.close)
+        for method, n in (("GET", 1), ("HEAD", 0), ("GET", 1)):
+            link.request(method, "/metrics")
+            self.assertEqual(link.getresponse().read().count(b"{key="), n)
