@@ -18,9 +18,11 @@ struct lq_client_identity {
     struct lq_ranked connections; /* counts open connections, except those over the quota */
     uint64_t n_watches;           /* those that count toward the limits */
     uint64_t hash;
-    uint32_t n_users;    /* sessions, including those whose connection is closed */
-    uint32_t list_bytes; /* see LQ_PENDING_LISTS_BYTES */
-    uint8_t len;         /* 0 if the client is unknown */
+    uint32_t n_users;       /* sessions, including those whose connection is closed */
+    uint32_t list_bytes;    /* see LQ_PENDING_LISTS_BYTES */
+    uint64_t runs_limit_ms; /* when `runs_limit` was computed */
+    uint16_t runs_limit;    /* see lq_session_runs_limit; 0 before the first use */
+    uint8_t len;            /* 0 if the client is unknown */
     uint8_t name[];
 };
 

@@ -45,6 +45,10 @@
  * without a new feature level. */
 #define LQ_RUNS_MAX 4096
 
+/* An identity with a lock quota spares one in this many of the records that others leave free. A sole
+ * identity then gets 3,584, which is still enough for the warnings at 80% to come first. */
+#define LQ_RUNS_SPARED 8
+
 /* A full table may replace a record whose run began this long ago, which spares monthly jobs. The launch
  * of a run may be LQ_RUN_SKEW_MS ahead of a node's clock. A record may be twice as far ahead of another
  * node's, whose clock is as much behind. All three are part of the state machine. */

@@ -3,6 +3,9 @@
 #include "lq_test.h"
 #include "support/session_scripted_backend.h"
 
+#include <inttypes.h>
+#include <string.h>
+
 static void ask(struct lq_rig_client *client, const char *requests, const char *responses)
 {
     lq_rig_send_text(client, "%s", requests);
@@ -86,6 +89,37 @@ LQ_TABLE_TEST(an_invalid_step_or_a_nul_in_the_key_is_out_of_range, out_of_range)
 /* ---- Servers with other options. */
 
 LQ_FIXTURE(.teardown = lq_three_clients_teardown);
+
+/* Begins runs on new keys until one is refused, and returns how many have begun. */
+static size_t fill(struct lq_rig_client *client, const char *identity)
+{
+    size_t n = 0;
+    lq_session_set_client(client->session, identity);
+    for (;; n++) {
+        uint64_t token = lq_rig_counts(rig).last_token + 1;
+        lq_rig_send_text(client,
+                         "A 0 5 1 %s/%zu; r %" PRIu64 " 2 begin 5500 %s/%zu; R %" PRIu64 " %s/%zu",
+                         identity, n, token, identity, n, token, identity, n);
+        lq_rig_advance(rig, 1);
+        if (strstr(lq_rig_recv_text(client), "r 2 ok") == NULL) {
+            return n;
+        }
+    }
+}
+
+LQ_LOOP_TEST(an_identity_with_a_quota_leaves_records_for_others, 0, 2)
+{
+    struct lq_rig_options options = lq_rig_defaults();
+    options.hub.lock_quota.limit = 10 * (uint32_t)_i;
+    lq_three_clients_begin(&options);
+    ck_assert_uint_eq(fill(a, "10.0.0.1"), _i == 0 ? 4096 : 3584);
+    ck_assert_uint_eq(fill(b, "10.0.0.10"), _i == 0 ? 0 : 448);
+    ck_assert_uint_eq(fill(c, "10.0.0.3"), _i == 0 ? 0 : 56);
+    lq_rig_send_text(a, "A 0 5 1 10.0.0.1/7; r %" PRIu64 " 2 take-over 5500 10.0.0.1/7",
+                     lq_rig_counts(rig).last_token + 1);
+    lq_rig_run_until_idle(rig);
+    ck_assert_ptr_nonnull(strstr(lq_rig_recv_text(a), "r 2 ok"));
+}
 
 static uint64_t far_future(void *context)
 {
