@@ -69,7 +69,7 @@ def generate_traffic(seconds: float) -> None:
     deadline = time.monotonic() + seconds
     while time.monotonic() < deadline:
         for key in BUSY_KEYS:
-            run(LOQUET, "release", key, run(LOQUET, "acquire", "--name=api-1", key))
+            run(LOQUET, "release", key, run(LOQUET, "acquire", "--lease=30", "--name=api-1", key))
 
 
 def take_screenshot() -> bytes:

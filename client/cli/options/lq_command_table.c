@@ -34,13 +34,20 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "should reject lower tokens. If the lock is already held, loquet names the holder\n"
                 "and exits with 75.\n"
                 "\n"
+                "Nothing renews this lock, so choose a lease that outlasts your work, with\n"
+                "--lease or in a configuration file.\n"
+                "\n"
                 "With --pool, the token is followed by a space and the item, or for a size by the\n"
                 "number of the slot. Several are joined by commas. Every command that takes a\n"
                 "token accepts this whole line.\n"
                 "\n"
                 "Waiting works as described in loquet help run.\n",
      .examples = {"token=$(loquet acquire --wait 1m --lease 10m deploy)"},
-     .wordings = {WAIT_FOR_LOCK, COUNT_OF_ITEMS},
+     .wordings =
+         {WAIT_FOR_LOCK,
+          COUNT_OF_ITEMS,
+          {"lease",
+           "lease (TTL): the lock expires after this time; from 1 s to the servers' max_lease"}},
      .group = LQ_CLI_LOCKING,
      .options = ACQUIRER,
      .acquires = true,

@@ -89,6 +89,7 @@ class Run(subprocess.Popen):
 class CliCase(unittest.TestCase):
     serverless = False
     options = ()  # of the server
+    lease = 30  # for an `acquire` that names none; None adds no option
     spread = True
     seconds = 90
 
@@ -110,6 +111,9 @@ class CliCase(unittest.TestCase):
     def start(self, *args, prefix=(), **kwargs):
         kwargs = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE,
                   "text": True, "errors": "replace", "env": self.environment, **kwargs}  # fmt: skip
+        if "acquire" in args and args[0] != "help" and self.lease and not any(str(a).startswith("--lease") for a in args):
+            at = args.index("acquire") + 1
+            args = (*args[:at], f"--lease={self.lease}", *args[at:])
         run = Run([*prefix, program(), *(a if isinstance(a, bytes) else str(a) for a in args)], **kwargs)
         self.addCleanup(self.clean_up, run)
         return run

@@ -147,8 +147,8 @@ class Usage(CliCase):
 
     def test_an_unset_variable_does_not_make_the_key_the_pool(self):
         for name in ("env", "/bin/sh"):
-            self.assertSays(self.loquet("run", "--pool", "gpus", "--", name, "true"), 64, "--pool may be missing")
-        for words in (("gpu0", "--", "gpus"), ("gpu0", "env", "--"), ("gpu0,", "--", "env")):
+            self.assertSays(self.loquet("run", "--pool", "gpus", "--", name, "true"), 64, "value of an option may be missing")
+        for words in (("gpu0", "--", "gpus"), ("gpu0", "env", "--"), ("gpu0,", "--", "env", "--")):
             self.assertEqual(self.output("run", "--pool", *words, *SHOW), "0 gpu0\n")
 
     def test_an_unset_variable_does_not_make_an_option_the_pool(self):

@@ -59,9 +59,21 @@ class Keys(KeysCase):
                 self.assertSays(self.loquet("run", "a", option, following, "true"), 64, "requires a value", option + "=" + following)
         self.assertEqual(self.output("run", "a", "--also=--", "--also", "--x", "--name", "--", "printenv", "LOQUET_KEY_2"), "--\n")
 
+    def test_a_program_does_not_become_the_key(self):
+        for words in (("--", "nice", "echo", "ran"), ("--once-per", "1d", "--", "/bin/sh", "-c", "echo ran")):
+            self.assertSays(self.loquet("run", *words), 64, "it is a program", "put -- after it")
+        self.assertEqual(self.output("run", "--", "nice", "--", "printenv", "LOQUET_KEY"), "nice\n")
+        self.assertEqual(self.output("run", "--", "-k", "printenv", "LOQUET_KEY"), "-k\n")
+        self.assertSays(self.loquet("run", "--", "k", "--"), 64, "too few arguments")
+
+    def test_a_key_from_a_windows_file_is_refused_but_can_be_freed(self):
+        for words in (("run", "k\r", "true"), ("run", "a", "--also=k\r", "true"), ("acquire", "k\r")):
+            self.assertSays(self.loquet(*words), 64, "carriage return", "Unix line endings")
+        self.assertIn("Windows", self.ask("release", "k\r", self.take("k\r")[1])["warning"])
+
     def test_warns_of_each_suspicious_key(self):
         self.assertIn("the key 'b ' starts or ends", self.loquet("run", "a", "--also=b ", "--verbose", "true")[2])
-        self.assertRegex(self.ask("run", "a", "--also=b\r", "true")["warning"], "^a key of --also ends with a carriage return")
+        self.assertRegex(self.ask("run", "a", "--also=b\t", "true")["warning"], "^a key of --also starts or ends")
         self.take("b ")
         self.assertIn("whitespace", self.ask("run", "b ", "--also=a", "true", code=75)["warning"])
 

@@ -71,7 +71,13 @@ class Settings(CliCase):
         self.environment["LOQUET_CONFIG"] = ""
         self.assertIn("127.0.0.1:1:", self.where())
 
+    def test_acquire_needs_a_lease_from_somewhere(self):
+        self.lease = None
+        self.assertSays(self.loquet("acquire", "k"), 64, "acquire needs --lease", "nothing renews")
+
     def test_lease_and_wait(self):
+        self.lease = None
+
         def script(peer):
             peer.grant(peer.request())
             peer.idle()
@@ -83,6 +89,7 @@ class Settings(CliCase):
                 self.assertEqual((server.heard[0].wait, server.heard[0].lease), (wait, lease))
 
     def test_times_with_units(self):
+        self.lease = None
         with FakeServer(well_behaved) as server:
             self.write_user('endpoints = "%s"; wait = "1.5 min"; lease = "2m";\n' % server.endpoint)
             self.assertEqual(self.loquet("acquire", "k")[0], 0)

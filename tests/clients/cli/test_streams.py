@@ -20,12 +20,12 @@ class Unwritable(CliCase):
     def test_token_that_gets_lost(self):
         """The token can't be printed, so nobody would ever know it, and the lock is given back."""
         for command in (
-            '"$0" acquire k >&-',
-            '"$0" --json acquire k >&-',
-            '"$0" acquire k >&- 2>&- <&-',
-            '"$0" acquire k >/dev/full',
-            '"$0" --json acquire k >/dev/full',
-            '"$0" acquire k 1</dev/null',
+            '"$0" acquire --lease 30 k >&-',
+            '"$0" --json acquire --lease 30 k >&-',
+            '"$0" acquire --lease 30 k >&- 2>&- <&-',
+            '"$0" acquire --lease 30 k >/dev/full',
+            '"$0" --json acquire --lease 30 k >/dev/full',
+            '"$0" acquire --lease 30 k 1</dev/null',
         ):
             with self.subTest(command):
                 status, _, err = self.shell(command)
@@ -43,7 +43,7 @@ class Unwritable(CliCase):
             self.assertFalse(self.is_held("k"))
 
     def test_closed_input_or_error_is_no_trouble(self):
-        for command in ('"$0" acquire k 2>&-', '"$0" acquire k <&-', '"$0" acquire k <&- 2>&-'):
+        for command in ('"$0" acquire --lease 30 k 2>&-', '"$0" acquire --lease 30 k <&-', '"$0" acquire --lease 30 k <&- 2>&-'):
             with self.subTest(command):
                 status, out, _ = self.shell(command)
                 self.assertEqual(status, 0)
@@ -81,7 +81,7 @@ class Unwritable(CliCase):
     def test_failure_counts_more(self):
         """74 would say that nothing is held."""
         self.take("k")
-        self.assertEqual(self.shell('"$0" --json acquire k >&-')[0], 75)
+        self.assertEqual(self.shell('"$0" --json acquire --lease 30 k >&-')[0], 75)
         self.assertEqual(self.shell('"$0" --json release k 5 >/dev/full')[0], 76)
 
 

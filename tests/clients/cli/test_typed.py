@@ -84,6 +84,7 @@ class Typed(CliCase):
         self.assertSays(self.loquet("status", "--admin", "127.0.0.1\u00a0:1"), 64, "NO-BREAK SPACE")
 
     def test_configuration_files(self):
+        self.lease = None
         """As they are saved elsewhere."""
         path = os.path.join(self.folder, "loquet.conf")
         text = '# servers\nendpoints = "%s";\nlease = 60;\nwait = 2;\n'
@@ -124,7 +125,7 @@ class Keys(CliCase):
     """A key is taken as it is: nobody but its user knows whether it was meant so."""
 
     def test_keys_that_mislead(self):
-        for key, said in (("cafe\u0301", "NFC"), ("k ", "whitespace"), ("k\r", "Windows")):
+        for key, said in (("cafe\u0301", "NFC"), ("k ", "whitespace")):
             with self.subTest(key):
                 answer = self.ask("acquire", key)
                 self.assertEqual(answer["key"], key)

@@ -19,6 +19,6 @@ class Quarantine(OperatorCase):
         self.wait_for_quarantine(new.start())
         wait_until("it takes requests", lambda: new.status()["serving"])
         for wait in ("0", "0.3"):
-            self.assertIn("in quarantine", self.ask(new, "acquire", "--wait", wait, "free", code=69)["message"])
+            self.assertIn("in quarantine", self.ask(new, "acquire", "--lease=30", "--wait", wait, "free", code=69)["message"])
         self.assertEqual(self.ask(new, "release", "held", str(token))["result"], "released")
-        self.ask(self.end_quarantine(new, "--force"), "acquire", "held")
+        self.ask(self.end_quarantine(new, "--force"), "acquire", "--lease=30", "held")

@@ -102,7 +102,7 @@ class Init(Case):
 
     def test_waiting_clients_do_not_prevent_it(self):
         self.start(self.first)
-        waiter = self.start_cli("acquire", "--wait=60", "--value=v", "key")
+        waiter = self.start_cli("acquire", "--lease=30", "--wait=60", "--value=v", "key")
         wait_until("they have solicited renewals", lambda: all(node.status()["uptime_ms"] > 3000 for node in self.first))
         self.assertEqual(self.init(self.first)["quarantine_ms"], 0)
         self.assertEqual(waiter.wait(30), 0)

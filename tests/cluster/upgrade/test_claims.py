@@ -48,7 +48,7 @@ class Claims:
         self.assertEqual(granted, set("ASVQ"))
 
     def start_command(self, version, node, key):
-        command = [version.loquet, "acquire", "--wait", "60", key]
+        command = [version.loquet, "acquire", "--lease=30", "--wait", "60", key]
         environment = {"LOQUET_ENDPOINTS": "%s:%d" % node.client}
         process = self.enterContext(subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, text=True))
         self.addCleanup(process.kill)

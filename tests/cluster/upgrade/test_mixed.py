@@ -110,8 +110,8 @@ class CommandLines:
 
         status, token = run("acquire", "--lease", "60", "job")
         self.assertEqual(status, 0)
-        self.assertEqual(run("acquire", "job")[0], 75)
-        self.assertEqual(run("acquire", "--wait", "1", "job")[0], 75)
+        self.assertEqual(run("acquire", "--lease=30", "job")[0], 75)
+        self.assertEqual(run("acquire", "--lease=30", "--wait", "1", "job")[0], 75)
         self.assertEqual(run("renew", "--lease", "60", "job", token)[0], 0)
         self.assertEqual(run("release", "job", token)[0], 0)
         self.assertNotEqual(run("release", "job", token)[0], 0)

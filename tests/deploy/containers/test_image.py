@@ -74,7 +74,7 @@ class Image(Case):
         engine.type(stop)
         engine.type(start)
         engine.until("loquet status")
-        self.assertIn("audit", engine.type("loquet acquire frozen", status=75))
+        self.assertIn("audit", engine.type("loquet acquire --lease 30 frozen", status=75))
         engine.type("loquet who job && touch done && wait $!")
 
     def test_content(self):
@@ -165,4 +165,4 @@ class ComposeWithTls(Case):
         engine.until("docker compose run --rm operator loquet status")
         tls = "--ca certificates/ca.pem --cert certificates/operator/cert.pem --key certificates/operator/key.pem"
         engine.type(f"{LOQUET} run {ENDPOINTS} {tls} --wait 60 key -- true")
-        self.assertIn("TLS", engine.type(f"! {LOQUET} acquire {ENDPOINTS} key"))
+        self.assertIn("TLS", engine.type(f"! {LOQUET} acquire --lease 30 {ENDPOINTS} key"))

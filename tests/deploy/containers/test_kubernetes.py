@@ -82,7 +82,7 @@ class Kubernetes(KubernetesCase):
     def add_a_client(self):
         self.shell.block("Add a client to existing secrets", "deploy/certificates.sh --client")
         self.shell.type("tar -C certificates -c billing | kubectl -n locks exec -i loquet-admin-0 -- tar -C /tmp -x")
-        acquire = f"{LOQUET} acquire --cert /tmp/billing/cert.pem --key /tmp/billing/key.pem --endpoints"
+        acquire = f"{LOQUET} acquire --lease 30 --cert /tmp/billing/cert.pem --key /tmp/billing/key.pem --endpoints"
         self.assertIn("lacks the right", self.shell.type(f"! {acquire} loquet billing/first"))
         self.refresh_files()
         for name in NODES:

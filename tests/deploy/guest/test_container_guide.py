@@ -69,4 +69,4 @@ class ContainerGuide(GuestCase):
     def check_cluster_with_tls(self, said):
         self.assertIn("one at a time\n", said)
         self.guest.until(f"docker compose run --rm operator loquet check kept {self.token}")
-        self.assertIn("TLS", self.guest.type("! docker compose exec node1 loquet acquire other"))
+        self.assertIn("TLS", self.guest.type("! docker compose exec node1 loquet acquire --lease 30 other"))

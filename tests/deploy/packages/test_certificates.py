@@ -89,6 +89,6 @@ class Certificates(ProcedureCase):
         self.check_files()
         self.assertVoters(HOSTS)
         self.desk.sh("loquet release kept $(cat kept)")
-        self.assertIn("audit", self.desk.sh("loquet acquire frozen", 75))
+        self.assertIn("audit", self.desk.sh("loquet acquire --lease 30 frozen", 75))
         self.assertRefused(["lost/certificates/operator"], HOSTS, OTHER_CA)
         self.nodes[1].sh("systemctl start loquet-backup")

@@ -40,7 +40,7 @@ class Cluster(ClusterCase):
                          systemctl daemon-reload""")
         self.assertIn("was restarted and is waiting for loquet cluster init", self.first.sh("apt install --reinstall ./loquetd_*.deb"))
         self.assertWatchdogIsFed()
-        self.desk.sh("loquet acquire --wait 1 held", 69)
+        self.desk.sh("loquet acquire --lease 30 --wait 1 held", 69)
         self.first.sh("systemctl revert loquetd && loquet-restart")
 
     def assertWatchdogIsFed(self):
@@ -141,7 +141,7 @@ class Cluster(ClusterCase):
         self.assertVoters([1, 2, 3])
         self.first.until("systemctl status loquetd | grep 'in quarantine'")
         self.assertWatchdogIsFed()
-        self.assertIn("in quarantine", self.desk.sh("loquet acquire other", 69))
+        self.assertIn("in quarantine", self.desk.sh("loquet acquire --lease 30 other", 69))
         self.assertIn("is in quarantine, and cannot grant", self.first.sh("loquet-restart", 1))
         self.desk.sh("loquet cluster end-quarantine")
         self.assertGreater(self.token(self.desk), self.last_token)
@@ -169,7 +169,7 @@ class Cluster(ClusterCase):
         self.stop_old_cluster()
         steps = Procedure(self.desk, "Start over")
         steps.run_to("loquet cluster init")
-        self.desk.sh("loquet acquire --wait 3 held", 69)
+        self.desk.sh("loquet acquire --lease 30 --wait 3 held", 69)
         self.until_mail_has("LoquetNoCluster")
         steps.step()
         self.check_new_cluster()

@@ -29,7 +29,7 @@ class LastRelease(PackageCase):
 
     def assertKept(self):
         self.machine.until("loquet who job")
-        self.machine.sh("loquet acquire --wait 0 job", 75)
+        self.machine.sh("loquet acquire --lease 30 --wait 0 job", 75)
         self.assertEqual(self.machine.sh(NIGHTLY + " 2>/dev/null && cat /root/runs"), "ran")
         self.assertEqual(self.machine.show("ActiveState", "job"), "active")
 

@@ -37,7 +37,7 @@ class Upgrade(PackageCase):
         at_once(lambda node: follow(node, "Remove bootstrap"), self.nodes)
         self.assertNotIn("bootstrap", first.sh("loquet status"))
         self.assertEqual(first.show("ActiveState", "holder"), "active")
-        first.sh("loquet acquire --wait 0 held", 75)
+        first.sh("loquet acquire --lease 30 --wait 0 held", 75)
         first.sh("loquet member demote 3")
         self.assertIn("fewer than three voters", first.sh("loquet-restart", 1))
 

@@ -127,7 +127,7 @@ class DnsName(SetupCase):
 
     def outlast_a_lease(self, keys):
         """Fails if a rival gets one of the keys."""
-        rivals = {key: subprocess.Popen(["loquet", "acquire", "--wait", str(LEASE_S + 5), key]) for key in keys}
+        rivals = {key: subprocess.Popen(["loquet", "acquire", "--lease=30", "--wait", str(LEASE_S + 5), key]) for key in keys}
         self.assertEqual({key: rival.wait(PATIENCE_S) for key, rival in rivals.items()}, dict.fromkeys(keys, 75))
 
     def move(self):

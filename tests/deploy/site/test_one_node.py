@@ -60,7 +60,7 @@ class OneNode(test_advice.AdviceCase):
 
     def assertKept(self):
         self.shell.type("loquet renew --lease 1h kept $kept")
-        self.assertIn("audit", self.shell.type("loquet acquire frozen", 75))
+        self.assertIn("audit", self.shell.type("loquet acquire --lease 30 frozen", 75))
 
     def start_load(self):
         self.shell.type(f"loquet run {ALL} job -- timeout 500 sh -c 'until [ -e done ]; do sleep 0.1; done' 2>>jobs.log & jobs=$!")

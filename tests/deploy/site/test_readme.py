@@ -139,4 +139,4 @@ class Readme(Case):
         shell.type("kill $!; wait $!", 143)
         shell.until("loquet who --json orders | jq -e '.waiters == 0'")
         shell.type("kill $holder; wait $holder", 143)
-        shell.type("test ! -s second && loquet acquire -n orders", 75)
+        shell.type("test ! -s second && loquet acquire --lease 30 -n orders", 75)

@@ -110,9 +110,9 @@ class CommandLine(Case):
         shell = self.shell
         token = shell.type("loquet acquire --wait 60 --lease 3 nightly").strip()
         shell.type("loquet acquire --name 'web-3/4711 deploy' --wait 60 --lease 10m nightly")
-        shell.type("loquet acquire --name db-1 --wait 10m nightly &")
+        shell.type("loquet acquire --lease 30 --name db-1 --wait 10m nightly &")
         shell.until("loquet show nightly | grep db-1")
-        self.assertIn("'nightly' is held by web-3/4711 deploy", shell.type("loquet acquire nightly", status=75))
+        self.assertIn("'nightly' is held by web-3/4711 deploy", shell.type("loquet acquire --lease 30 nightly", status=75))
         for command, tables in {
             "who nightly": {"HOLDER ADDRESS HELD FOR LEASE LEFT"},
             "locks --rows 2": {LOCK_TABLE},
@@ -131,7 +131,7 @@ class CommandLine(Case):
         shell, self.shell.page = self.shell, INSPECTING
         shell.type("loquet member transfer 1; loquet run --name web-3 --wait 60 nightly -- sleep 600 & holder=$!")
         shell.until("loquet who nightly")
-        shell.type("loquet acquire --name web-1 --wait 10m nightly &")
+        shell.type("loquet acquire --lease 30 --name web-1 --wait 10m nightly &")
         shell.until("loquet show nightly >shown && grep web-1 shown && grep 'web-3.* ago' shown")  # the first renewal
         shell.transcript("See who holds a lock", "$ loquet locks")
         shell.transcript("See who holds a lock", "$ loquet show")

@@ -33,7 +33,7 @@ class RunningCase(test_setup.SetupCase):
 class Access(RunningCase):
     def assertLockedOut(self, folder, hosts=HOSTS):
         for host in hosts:
-            self.shell.type(f"loquet acquire --config {folder}/loquet.conf --endpoints {host} billing/a", 79)
+            self.shell.type(f"loquet acquire --lease 30 --config {folder}/loquet.conf --endpoints {host} billing/a", 79)
             self.assertIn(self.shell.type(CURL.format(folder, host)), ("401", "403"))
 
     def assertPrints(self, block, status=0):
@@ -84,7 +84,7 @@ class Access(RunningCase):
         self.start(HOSTS[2])
         self.shell.until("loquet status")
         self.assertLockedOut("billing")
-        self.shell.type(f"loquet acquire --config search/loquet.conf --endpoints {HOSTS[2]} search/a", 79)
+        self.shell.type(f"loquet acquire --lease 30 --config search/loquet.conf --endpoints {HOSTS[2]} search/a", 79)
         self.restore()
         self.assertLockedOut("billing")
 
@@ -185,7 +185,7 @@ class Access(RunningCase):
         self.assertIn("is not revoked", self.shell.type("loquet-setup --reinstate biling"))
         self.shell.type("loquet revoke billing")
         self.assertIn("work again", self.shell.type("loquet-setup --reinstate billing"))
-        self.shell.type("loquet acquire --config billing/loquet.conf --wait 30 billing/a")
+        self.shell.type("loquet acquire --lease 30 --config billing/loquet.conf --wait 30 billing/a")
 
         output = self.shell.type("loquet-setup --revoke node1 --ssh root")
         self.assertIn("but those of nodes", output)

@@ -79,7 +79,7 @@ class Durable(RevocationCase):
         self.assertEqual(by_token.receive().status, 401)
         self.assertEqual(holder.renew(b"k", token), lqwire.renewed(b"k", token))
         self.assertLockedOut(self.server, self.ca.client("other", names=["spiffe://example.org/a", "billing"]))
-        result = self.run_loquet(self.billing, "acquire", "b", LOQUET_ENDPOINTS="%s:%d" % self.server.address)
+        result = self.run_loquet(self.billing, "acquire", "--lease=30", "b", LOQUET_ENDPOINTS="%s:%d" % self.server.address)
         self.assertEqual(result.returncode, DENIED_EXIT)
         line = self.server.logged("a revocation came into force", subject="billing", reason="contract ended")
         self.assertRegex(line["revoked_by"], "^ops ")

@@ -96,7 +96,7 @@ class PlainCommonNames(DifferentialCase):
 
     def test_the_refusal_names_the_option(self):
         server = self.single()
-        result = self.run_loquet(self.plain, "acquire", "--endpoints", "%s:%d" % server.address, "job")
+        result = self.run_loquet(self.plain, "acquire", "--lease=30", "--endpoints", "%s:%d" % server.address, "job")
         self.assertRegex(" ".join(result.stderr.split()), "violates its CA's constraints.* trust_plain_cn")
         self.assertLogged(server, REFUSED, "--trust-plain-cn", claims="worker")
 

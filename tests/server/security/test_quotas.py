@@ -42,11 +42,11 @@ class Locks(QuotaCase):
         self.assertRefusals(server, "locks", 210)
         self.assertLogged(server, OVER_LOCKS, "", identity="leaky")
         self.assertEqual(self.acquire_many(server, self.worker, 160), 150)
-        self.assertEqual(self.loquet(server, self.ops, "acquire", "--wait=30", "restart").returncode, 0)
+        self.assertEqual(self.loquet(server, self.ops, "acquire", "--lease=30", "--wait=30", "restart").returncode, 0)
         c = self.to(server, self.leaky)
         c.probe_level_3()
         self.assertEqual(c.share(b"more", 1, wait_ms=30000), lqwire.not_done("S", LOCK_QUOTA, 1, b"more"))
-        done = self.loquet(server, self.leaky, "acquire", "--wait=30", "more")
+        done = self.loquet(server, self.leaky, "acquire", "--lease=30", "--wait=30", "more")
         self.assertEqual(done.returncode, 75, done.stderr)
         self.assertIn("has reached its lock quota", done.stderr)
 
@@ -96,7 +96,7 @@ class Connections(QuotaCase):
         """The leaking client neither sends anything nor closes a connection."""
         kept = [self.probed(server, self.leaky) for _ in range(10)]
         leaked = [self.to(server, self.leaky) for _ in range(25)]
-        self.assertEqual(self.loquet(server, self.worker, "acquire", "--wait=30", "job").returncode, 0)
+        self.assertEqual(self.loquet(server, self.worker, "acquire", "--lease=30", "--wait=30", "job").returncode, 0)
         wait_until("the excess connections are closed", lambda: all(c.try_receive(0) is None and c.ended for c in leaked))
         for c in kept:
             self.assertEqual(c.ping().op, "P")
@@ -104,13 +104,13 @@ class Connections(QuotaCase):
         self.assertLogged(server, OVER_CONNECTIONS, "", identity="leaky")
 
         def is_told():  # The server waits only a second for the first frame, which a busy machine may miss.
-            done = self.loquet(server, self.leaky, "acquire", "other")
+            done = self.loquet(server, self.leaky, "acquire", "--lease=30", "other")
             self.assertEqual(done.returncode, 69, done.stderr)
             return "has reached its connection quota" in done.stderr
 
         wait_until("the client names the quota", is_told)
         kept[0].close()
-        wait_until("the connection is free again", lambda: self.loquet(server, self.leaky, "acquire", "other").returncode == 0)
+        wait_until("the connection is free again", lambda: self.loquet(server, self.leaky, "acquire", "--lease=30", "other").returncode == 0)
 
     def test_standalone(self):
         self.leak(self.single("--max-connections=30", "--connection-quota=10"))
