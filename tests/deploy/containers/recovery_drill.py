@@ -44,7 +44,7 @@ class Drill:
     def check_that_empty_nodes_wait(self):
         self.wait_for_all("empty nodes", lambda node: node["cluster_id"] is None)
         time.sleep(CREATE_DELAY_S)
-        self.shell.type(f"{self.loquet} acquire --wait 1 saved", status=69)
+        self.shell.type(f"{self.loquet} acquire --lease 30 --wait 1 saved", status=69)
         self.case.assertEqual([node["creation"]["state"] for node in self.nodes()], 3 * ["awaits_init"])
 
     def rebuild(self, step):

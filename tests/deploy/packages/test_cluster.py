@@ -57,7 +57,7 @@ class Cluster(ClusterCase):
             found = self.first.sh("cd / && runuser -u %s -- find /etc/loquet/bundle/ -name key.pem -readable 2>/dev/null" % user, None)
             self.assertEqual(found, "/etc/loquet/bundle/%s/key.pem" % readable if readable else "")
         self.assertEqual(self.first.sh("find /etc/loquet ! -type l -a '(' ! -user root -o -perm /022 ')'"), "")
-        for command in ("acquire other", "member demote 3", "force-release --yes held"):
+        for command in ("acquire --lease 30 other", "member demote 3", "force-release --yes held"):
             self.assertIn("node1-maintenance lacks the right", self.first.sh("loquet " + command, 79))
 
     def reload(self):

@@ -169,7 +169,7 @@ class CommandLine(Case):
     def test_configuration_file(self):
         Machines()
         pathlib.Path("loquet.conf").write_text(lqmanual.block(PAGE, "Configuration files").text + "json = true;\n")
-        self.assertIn("token", json.loads(Shell().type("loquet acquire --config loquet.conf --wait 10m key")))
+        self.assertIn("token", json.loads(Shell().type("loquet acquire --config loquet.conf --lease 30 --wait 10m key")))
         Shell().until("loquet status --config loquet.conf")
 
     @isolated

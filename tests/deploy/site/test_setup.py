@@ -100,7 +100,7 @@ class Cluster(SetupCase):
     def check_privileges(self):
         on_node = "LOQUET_CONFIG=hosts/10.0.0.1/etc/loquet/loquet.conf loquet "
         self.shell.type(on_node + "run --wait 60 loquet/restart -- true && " + on_node + "snapshot save --wait 60 backup")
-        for command in ("acquire other", "member demote 3"):
+        for command in ("acquire --lease 30 other", "member demote 3"):
             self.assertIn("lacks the right", self.shell.type(on_node + command, 79))
         ca_key = pathlib.Path("loquet-cluster/certificates/ca.key").read_bytes()
         for folder in ("loquet-cluster/bundles", "loquet-cluster/prometheus", "hosts"):
