@@ -38,9 +38,9 @@ import (
 
 // Config holds the server addresses and the client's identity. Empty strings are filled in from the environment.
 type Config struct {
-	// Endpoints is "HOST[:PORT][,HOST[:PORT]...]". The default is $LOQUET_ENDPOINTS, then 127.0.0.1:7311.
-	// If the latter applies although loquet.conf gives the loquet command other endpoints, New logs a warning once per
-	// process, to Logger or else to [slog.Default].
+	// Endpoints is "HOST[:PORT][,HOST[:PORT]...]". The default is $LOQUET_ENDPOINTS, then the loquet.conf that
+	// $LOQUET_CONFIG names, which then also has the last defaults for TLS. Otherwise the client uses 127.0.0.1:7311, and
+	// New fails with [ErrInvalid] if the loquet command's own files name other servers.
 	Endpoints string
 
 	// Name is shown to other clients as the name of the holder. The default is $LOQUET_NAME, then "HOST/PID PROGRAM".
@@ -107,8 +107,11 @@ type Client struct {
 func New(config Config) (*Client, error) {
 	config.fillDefaults()
 	if config.Endpoints == "" {
-		config.Endpoints = defaultHost
-		warnOfCommandConfig(config.Logger)
+		settings, err := readCommandConfig()
+		if err != nil {
+			return nil, err
+		}
+		settings.applyTo(&config)
 	}
 	endpoints, err := parseEndpoints(config.Endpoints)
 	if err != nil {

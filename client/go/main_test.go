@@ -30,6 +30,7 @@ func TestMain(m *testing.M) {
 			os.Unsetenv(name)
 		}
 	}
+	os.Setenv("LOQUET_CONFIG", os.DevNull) // The user's files may name a real cluster.
 	status, stacks := m.Run(), ""
 	if !eventually(2*time.Second, func() bool {
 		buffer := make([]byte, 1<<22)

@@ -25,8 +25,9 @@ export interface TlsOptions {
 
 export interface ClientOptions {
   /**
-   * Up to 16 `HOST[:PORT]` entries, comma-separated or as an array. Default: `LOQUET_ENDPOINTS`, or else
-   * `127.0.0.1:7311`.
+   * Up to 16 `HOST[:PORT]` entries, comma-separated or as an array. Default: `LOQUET_ENDPOINTS`, or else the
+   * `loquet.conf` that `LOQUET_CONFIG` names, which then also has the defaults for `tls`. Otherwise the client uses
+   * `127.0.0.1:7311`, and throws an {@link InvalidError} if the `loquet` command's own files name other servers.
    */
   endpoints?: string | readonly string[] | undefined;
   /** The holder name shown to other clients; `''` sends no name. Default: `LOQUET_NAME`, or else `HOST/PID SCRIPT`. */
@@ -39,8 +40,8 @@ export interface ClientOptions {
   /**
    * Receives reconnects (info) and losses (error). It is warned of failed renewals and background releases, leaked locks,
    * work that waits for its own key, and why no server was ever reached. Tokens are never logged. Default: none, unless
-   * `NODE_DEBUG=loquet`, which logs to stderr. Two warnings go to the console by default: that a leaked lock is being
-   * renewed, and that the client uses the default endpoint, while `loquet.conf` gives the `loquet` command others.
+   * `NODE_DEBUG=loquet`, which logs to stderr. One warning goes to the console by default: that a leaked lock is being
+   * renewed.
    */
   logger?: Logger | undefined;
   /** Called for every event, like the subscribers of the diagnostics channel `loquet`. Its errors are only logged. */

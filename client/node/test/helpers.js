@@ -12,6 +12,7 @@ const { Client } = require('..');
 const { ROOT, findLoquetd } = require('./programs');
 
 for (const name of Object.keys(process.env)) if (/^LOQUETD?_/.test(name)) delete process.env[name];
+process.env.LOQUET_CONFIG = '/dev/null'; // The user's files may name a real cluster.
 
 async function until(condition) {
   for (const end = performance.now() + 60_000; performance.now() < end; await sleep(5)) {

@@ -14,6 +14,7 @@ from doc_examples import ROOT
 
 for name in [name for name in os.environ if name.startswith("LOQUET_") or name == "LQ_TLS"]:
     del os.environ[name]
+os.environ["LOQUET_CONFIG"] = os.devnull  # The user's files may name a real cluster.
 sys.path.append(str(ROOT))
 from tests.support import lqserver, lqwait  # noqa: E402
 

@@ -6,6 +6,7 @@ import gc
 import os
 import pickle
 import signal
+import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
@@ -198,14 +199,15 @@ class Pickling(Case):
         rounds = [[each._running("k")[0] for each in copies] for _ in range(3)]
         self.assertEqual(rounds[-1], rounds[-2])
 
-    def test_a_copy_warns_once_that_it_keeps_the_default_endpoint(self):
-        with mock.patch.dict(os.environ, LOQUET_ENDPOINTS=""):
-            default, explicit = copy.copy(loquet.Client()), loquet.Client("127.0.0.1")
-        with mock.patch.dict(os.environ, LOQUET_ENDPOINTS="elsewhere"), mock.patch("loquet._command_config.logger") as logger:
-            copy.copy(explicit)
-            logger.warning.assert_not_called()
-            self.assertEqual({repr(copy.copy(default)) for _ in range(2)}, {repr(explicit)})
-            logger.warning.assert_called_once_with(mock.ANY, "elsewhere")
+    def test_a_copy_chooses_its_endpoints_only_if_nothing_had_set_them(self):
+        with tempfile.NamedTemporaryFile("w") as config, mock.patch.dict(os.environ, LOQUET_ENDPOINTS=""):
+            print('endpoints = "team.invalid";', file=config, flush=True)
+            clients = [copy.copy(loquet.Client()), loquet.Client("127.0.0.1")]
+            os.environ["LOQUET_CONFIG"] = config.name
+            clients.append(loquet.Client())
+        with mock.patch.dict(os.environ, LOQUET_ENDPOINTS="worker.invalid"):
+            self.assertEqual([repr(copy.copy(each)) for each in clients],
+                             [f"<loquet.Client {host}:7311>" for host in ("worker.invalid", "127.0.0.1", "team.invalid")])
 
     def test_errors_keep_their_fields(self):
         lock = self.other.lock("k")

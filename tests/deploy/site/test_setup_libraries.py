@@ -64,14 +64,18 @@ class Libraries(SetupCase):
         self.prepare()
         add, *exports = lqmanual.commands_under(PAGE, HEADING)
         names = re.findall(r"LOQUET_\w+", " ".join(exports))
-        self.assertEqual(re.findall(r"LOQUET_\w+", self.shell.type(SETUP)), names)
-        [printed] = re.findall(r"LOQUET_ENDPOINTS=.*", self.shell.type(add))
+        self.assertIn("--client NAME=KEY", self.shell.type(SETUP))
+        [printed] = re.findall(r"LOQUET_CONFIG=.*", self.shell.type(add))
+        self.assertEqual(re.findall(r"LOQUET_\w+", printed), names)
         build(self.shell, {name: block.text for name, block in EXAMPLES.items()})
         for host in HOSTS:
             self.start(host)
         self.shell.type("loquet cluster init")
         self.shell.until("loquet status")
         self.shell.type("cp -r loquet-cluster/certificates/shop shop")
+        self.shell.type("unset " + " ".join(names))
+        for program in PROGRAMS:  # The operator's own file names the cluster, and has the administrator's certificate.
+            self.assertIn("set LOQUET_CONFIG=", self.shell.type(program, 1))
         self.shell.filled["/etc/shop/loquet"] = "$PWD/shop"
         for commands in (exports, ["export " + printed]):
             for command in ("unset " + " ".join(names), *commands):

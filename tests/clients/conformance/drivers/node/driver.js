@@ -92,7 +92,7 @@ const commands = {
   cancel: ({ call }) => calls.get(call)?.abort(),
   async release({ lock: name }) {
     const lock = locks.get(name);
-    return await (lock.resign?.() ?? lock.release()) ? ['ok'] : ['lost', { text: 'it was no longer held' }];
+    await (lock.resign?.() ?? lock.release());
   },
   renew: ({ lock, lease }) => locks.get(lock).renew({ lease: Number(lease) }),
   check({ lock }) {

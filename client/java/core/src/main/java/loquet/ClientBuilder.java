@@ -17,7 +17,6 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import javax.net.ssl.SSLContext;
 import loquet.internal.core.Endpoint;
-import loquet.internal.io.CommandConfig;
 import loquet.internal.io.Credentials;
 import loquet.internal.io.Supervisor;
 import loquet.internal.wire.Protocol;
@@ -38,7 +37,10 @@ public final class ClientBuilder {
         this.environment = environment;
     }
 
-    /** Sets up to 16 servers as {@code HOST[:PORT]}, also comma-separated. Default: {@code LOQUET_ENDPOINTS}, or 127.0.0.1:7311. */
+    /**
+     * Sets up to 16 servers as {@code HOST[:PORT]}, also comma-separated. Default: {@code LOQUET_ENDPOINTS}, or the loquet.conf that
+     * {@code LOQUET_CONFIG} names, which then also has the last defaults for TLS. Otherwise the client uses 127.0.0.1:7311.
+     */
     public ClientBuilder endpoints(String... servers) {
         return endpoints(List.of(servers));
     }
@@ -105,14 +107,15 @@ public final class ClientBuilder {
     /**
      * Returns a new client, which connects on first use.
      *
-     * @throws InvalidRequestException if a setting, environment variable or TLS file is invalid
+     * @throws InvalidRequestException if a setting, environment variable or file is invalid, or if the client would use the default
+     *     endpoint while the {@code loquet} command's own files name other servers
      */
     public LoquetClient build() {
-        List<Endpoint> servers = endpoints != null ? endpoints : Endpoints.parse(variable("LOQUET_ENDPOINTS").orElse("127.0.0.1"));
-        Supervisor.Settings settings = new Supervisor.Settings(List.copyOf(servers), clientName(), credentials(), hook);
-        if (endpoints == null && variable("LOQUET_ENDPOINTS").isEmpty()) {
-            CommandConfig.warnOnce(environment);
-        }
+        Optional<String> listed = variable("LOQUET_ENDPOINTS");
+        Map<String, String> config = endpoints == null && listed.isEmpty() ? CommandConfig.read(environment) : Map.of();
+        List<Endpoint> servers =
+                endpoints != null ? endpoints : Endpoints.parse(listed.orElse(config.getOrDefault("endpoints", "127.0.0.1")));
+        Supervisor.Settings settings = new Supervisor.Settings(List.copyOf(servers), clientName(), credentials(config), hook);
         return new LoquetClient(Supervisor.start(settings), servers.toString());
     }
 
@@ -120,14 +123,14 @@ public final class ClientBuilder {
         return Optional.ofNullable(environment.get(variableName)).map(String::strip).filter(value -> !value.isEmpty());
     }
 
-    private Path file(Path given, String setting, String variableName) {
+    private Path file(Path given, String setting, String variableName, String configured) {
         if (given != null) {
             refuseContent(setting, given.toString());
             return given;
         }
         Optional<String> value = variable(variableName);
         value.ifPresent(text -> refuseContent(variableName, text));
-        return value.map(Path::of).orElse(null);
+        return value.or(() -> Optional.of(configured)).filter(text -> !text.isEmpty()).map(Path::of).orElse(null);
     }
 
     /** Errors show the path of a file, so they must never get a private key in its place. */
@@ -138,7 +141,7 @@ public final class ClientBuilder {
     }
 
     /** Returns null without TLS. */
-    private Credentials credentials() {
+    private Credentials credentials(Map<String, String> config) {
         boolean hasFile = certFile != null || keyFile != null || caFile != null;
         if (Boolean.FALSE.equals(tls)) {
             if (hasFile || sslContext != null) {
@@ -152,11 +155,13 @@ public final class ClientBuilder {
             }
             return Credentials.of(sslContext);
         }
-        Path cert = file(certFile, "certFile", "LOQUET_TLS_CERT");
-        Path key = file(keyFile, "keyFile", "LOQUET_TLS_KEY");
-        Path ca = file(caFile, "caFile", "LOQUET_TLS_CA");
+        String configuredCert = config.getOrDefault("cert", "");
+        boolean isCertReplaced = !configuredCert.isEmpty() && (certFile != null || variable("LOQUET_TLS_CERT").isPresent());
+        Path cert = file(certFile, "certFile", "LOQUET_TLS_CERT", configuredCert);
+        Path key = file(keyFile, "keyFile", "LOQUET_TLS_KEY", isCertReplaced ? "" : config.getOrDefault("key", ""));
+        Path ca = file(caFile, "caFile", "LOQUET_TLS_CA", config.getOrDefault("ca", ""));
         boolean hasNoFiles = cert == null && key == null && ca == null;
-        if (tls == null && !tlsVariable() && hasNoFiles) {
+        if (tls == null && !tlsVariable(config.getOrDefault("tls", "0")) && hasNoFiles) {
             return null;
         }
         if (ca == null && System.getProperty("javax.net.ssl.trustStore") == null) {
@@ -166,8 +171,8 @@ public final class ClientBuilder {
     }
 
     /** An unrecognized value is an error, so that a typo cannot disable encryption. It is not shown, since it may be a key. */
-    private boolean tlsVariable() {
-        String text = variable("LOQUET_TLS").orElse("0");
+    private boolean tlsVariable(String otherwise) {
+        String text = variable("LOQUET_TLS").orElse(otherwise);
         return switch (text.toLowerCase(Locale.ROOT)) {
             case "1", "true", "yes", "on" -> true;
             case "0", "false", "no", "off" -> false;

@@ -72,8 +72,8 @@ class ArgumentsTest {
     @Test
     void tlsSettings() throws Exception {
         SSLContext context = SSLContext.getDefault();
-        assertInvalid("LOQUET_TLS must be", () -> new ClientBuilder(Map.of("LOQUET_TLS", "ture")).build());
-        assertInvalid("no such file", () -> new ClientBuilder(Map.of("LOQUET_TLS_CA", "missing.pem")).build());
+        assertInvalid("LOQUET_TLS must be", () -> Support.builder("LOQUET_TLS", "ture").build());
+        assertInvalid("no such file", () -> Support.builder("LOQUET_TLS_CA", "missing.pem").build());
         assertInvalid("without its certificate", () -> Support.builder().keyFile(Path.of("key.pem")).build());
         assertInvalid("switched off", () -> Support.builder().tls(false).caFile(Path.of("ca.pem")).build());
         assertInvalid("not both", () -> Support.builder().sslContext(context).caFile(Path.of("ca.pem")).build());
@@ -86,12 +86,12 @@ class ArgumentsTest {
         Stream<String> encoded = Stream.of(pem, " " + pem, "\r\n" + pem)
                 .map(each -> Base64.getEncoder().encodeToString(each.getBytes(UTF_8)));
         Stream.concat(Stream.of(pem, pem.replace("\n", "\\n"), " '" + pem.replace('\n', ' '), body), encoded).forEach(text -> {
-            Exception error = assertThrows(InvalidRequestException.class, new ClientBuilder(Map.of("LOQUET_TLS_KEY", text))::build);
+            Exception error = assertThrows(InvalidRequestException.class, Support.builder("LOQUET_TLS_KEY", text)::build);
             assertEquals("LOQUET_TLS_KEY must be the path of a file, not its content", error.getMessage());
             assertNull(error.getCause());
             assertInvalid("certFile must be the path", () -> Support.builder().certFile(Path.of(text)).build());
             assertInvalid("not the content of a file", () -> Endpoints.parse(text));
-            error = assertThrows(InvalidRequestException.class, new ClientBuilder(Map.of("LOQUET_TLS", text))::build);
+            error = assertThrows(InvalidRequestException.class, Support.builder("LOQUET_TLS", text)::build);
             assertEquals("LOQUET_TLS must be 1 or 0", error.getMessage());
         });
     }

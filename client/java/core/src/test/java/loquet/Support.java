@@ -43,9 +43,14 @@ public final class Support {
         return new Random(seed);
     }
 
-    /** Returns a builder that ignores the environment. */
+    /** Returns a builder that ignores the environment, and this machine's loquet.conf. */
     public static ClientBuilder builder() {
-        return new ClientBuilder(Map.of());
+        return new ClientBuilder(Map.of("LOQUET_CONFIG", "/dev/null"));
+    }
+
+    /** Like {@link #builder()}, with one variable. */
+    static ClientBuilder builder(String variable, String value) {
+        return new ClientBuilder(Map.of("LOQUET_CONFIG", "/dev/null", variable, value));
     }
 
     /** Throws a checked exception without declaring it. */

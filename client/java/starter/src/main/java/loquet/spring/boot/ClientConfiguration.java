@@ -56,12 +56,9 @@ final class ClientConfiguration {
         return client;
     }
 
-    /**
-     * Returns whether nothing sets the endpoints. The builder then chooses the same default, and warns if loquet.conf differs. It would
-     * prefer a LOQUET_ENDPOINTS that the application hides from Spring, as with an environment prefix.
-     */
+    /** Returns whether no property sets the endpoints. The builder then chooses the same servers as the loquet command, or refuses. */
     private boolean isDefault(List<String> endpoints) {
-        return endpoints.equals(List.of(LoquetProperties.DEFAULT_ENDPOINT)) && System.getenv("LOQUET_ENDPOINTS") == null
+        return endpoints.equals(List.of(LoquetProperties.DEFAULT_ENDPOINT))
                 && !Binder.get(environment).bind("loquet.endpoints", Bindable.listOf(String.class)).isBound();
     }
 
@@ -85,8 +82,8 @@ final class ClientConfiguration {
     private static LoquetClient build(ClientBuilder builder) {
         try {
             return builder.build();
-        } catch (InvalidRequestException e) { // All properties have been checked, so only the variables remain.
-            throw new InvalidSettingException("LOQUET_TLS variables", e.getMessage(), e);
+        } catch (InvalidRequestException e) { // All properties have been checked, so only the variables and their files remain.
+            throw new InvalidSettingException("LOQUET_* variables", e.getMessage(), e);
         }
     }
 

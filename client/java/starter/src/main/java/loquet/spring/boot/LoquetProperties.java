@@ -11,7 +11,7 @@ import org.springframework.boot.convert.DurationUnit;
  * The settings under {@code loquet}. An unknown one is an error, so that a typo cannot select the default server or disable TLS.
  *
  * @param enabled Whether to configure Loquet's beans.
- * @param endpoints Servers, as HOST[:PORT]. At most 16.
+ * @param endpoints Servers, as HOST[:PORT]. At most 16. If unset, those in the file that LOQUET_CONFIG names come first.
  * @param name Name that other clients see. Defaults to "HOST/PID PROGRAM". An empty name sends none.
  * @param shutdownTimeout How long a shutdown waits for a server to confirm the releases of finished work.
  * @param ssl TLS settings.
@@ -39,7 +39,7 @@ public record LoquetProperties(
     /**
      * The settings under {@code loquet.ssl}.
      *
-     * @param enabled Whether to use TLS. By default, it is on if a bundle or one of the LOQUET_TLS variables is set.
+     * @param enabled Whether to use TLS. By default, it is on if a bundle, a LOQUET_TLS variable or LOQUET_CONFIG's file says so.
      * @param bundle Name of the SSL bundle with the CAs to trust and, for mTLS, the client's certificate.
      */
     public record Ssl(Boolean enabled, String bundle) {

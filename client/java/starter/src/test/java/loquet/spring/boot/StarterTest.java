@@ -12,14 +12,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.logging.Logger;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import loquet.LoquetClient;
@@ -63,20 +61,12 @@ class StarterTest {
         });
     }
 
-    /** The warning comes once per process, so no other test may use the default. Neither client connects. */
+    /** Neither client connects. */
     @Test
-    void onlyTheDefaultEndpointWarnsOfTheCommandsFile() {
-        List<String> messages = new ArrayList<>();
-        Logger logger = Logger.getLogger("loquet");
-        logger.setFilter(each -> !messages.add(each.getMessage()));
-        try {
-            runner().withPropertyValues("loquet.endpoints[0]=127.0.0.1:7311").run(context -> context.getBean(LoquetClient.class));
-            assertEquals(List.of(), messages);
-            runner().run(context -> context.getBean(LoquetClient.class));
-            assertContains("src/test/loquet.conf", messages.toString());
-        } finally {
-            logger.setFilter(null);
-        }
+    void withoutEndpointsTheClientFollowsTheCommandsFile() {
+        runner().withPropertyValues("loquet.endpoints[0]=127.0.0.1:7311")
+                .run(context -> assertContains("127.0.0.1:7311", context.getBean(LoquetClient.class).toString()));
+        runner().run(context -> assertContains("team.invalid:7311", context.getBean(LoquetClient.class).toString()));
     }
 
     @Test
