@@ -21,6 +21,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiConsumer;
@@ -142,6 +143,27 @@ class ScopeTest {
         assertFalse(work.isDone());
         work.complete("stopped");
         eventually("the release", () -> isFree("job"));
+    }
+
+    @Test
+    void theLockOfCanceledWorkIsStillRenewed() throws Exception {
+        Semaphore renewals = new Semaphore(0);
+        ClientBuilder builder = server.builder().onEvent(event -> renewals.release(event.kind() == Event.Kind.RENEWED ? 1 : 0));
+        try (LoquetClient hooked = builder.build()) {
+            CompletableFuture<String> result = hooked.withLockAsync("job", OPTIONS.withLease(Duration.ofSeconds(3)), lock -> {
+                started.complete(lock);
+                return work;
+            });
+            CompletableFuture<LockLostException> told = new CompletableFuture<>();
+            started.get().onLost(told::complete);
+            result.cancel(true);
+            assertContains("canceled", told.get().getMessage());
+            renewals.drainPermits();
+            eventually("a renewal", renewals::tryAcquire);
+            assertFalse(started.get().isHeld());
+            work.complete("stopped");
+            eventually("the release", () -> isFree("job"));
+        }
     }
 
     /** Ignores interrupts, like a JDBC query. */

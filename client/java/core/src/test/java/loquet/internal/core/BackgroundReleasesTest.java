@@ -221,7 +221,7 @@ class BackgroundReleasesTest {
         Lease late = scene.hold(60_000, false);
         Lease lost = scene.hold(60_000, false);
         scene.run(() -> {
-            lost.cancel();
+            lost.lose("its lease may have expired");
             lost.releaseAt(scene.now + 20);
             early.releaseAt(scene.now + 20);
             exact.releaseAt(scene.now + 60);
