@@ -201,8 +201,9 @@ export interface Lock {
    */
   renew(options?: { lease?: number | undefined }): Promise<void>;
   /**
-   * Releases the lock. Resolves to false if the lock was lost or detached. If no server answers within 5 s, the call
-   * rejects and the release continues in the background. Safe to call again.
+   * Releases the lock. Resolves to true, or to false if the lock was detached. Rejects with a {@link LostError} if the
+   * lock was lost, so that the work may have been unprotected. If no server answers within 5 s, the call rejects too, and
+   * the release continues in the background. Safe to call again.
    */
   release(): Promise<boolean>;
   /**

@@ -96,17 +96,31 @@ test('a loss that the work finds by its own release is not swallowed', async (t)
   const { client } = await serve(t);
   await assert.rejects(client.using('k', async (lock) => {
     await client.release('k', lock.token);
-    await lock.release();
+    await lock.release().catch(() => {});
   }), { code: 'LOQUET_LOST', certain: true });
 });
 
-test('the release of a lost lock is false, whatever the server says', async (t) => {
+test('a release rejects if it finds the lock, the set or the term lost', async (t) => {
+  const { client } = await serve(t);
+  for (const take of [
+    () => client.acquire('k'), () => client.lockAll(['j', 'k']), () => client.election('k').campaign(''),
+  ]) {
+    const lock = await take();
+    await client.release('k', lock.token ?? lock.tokens.get('k'));
+    const release = () => lock.resign?.() ?? lock.release();
+    for (const call of [release, release]) await assert.rejects(call, { code: 'LOQUET_LOST', key: 'k', certain: true });
+    assert.equal((await client.who('j')).holders, 0);
+  }
+});
+
+test('the release of a lost lock rejects, whatever the server says', async (t) => {
   const { client } = await serve(t);
   const lock = await client.acquire('k', { lease: 2000, renew: false });
   // Extends the lease on the server; `lock` does not learn of it.
   await client.adopt('k', lock.token, { renew: false });
   await until(() => !lock.held);
-  assert.deepEqual([await lock.release(), (await client.who('k')).holders], [false, 0]);
+  await assert.rejects(lock.release(), { code: 'LOQUET_LOST', certain: false });
+  assert.equal((await client.who('k')).holders, 0);
 });
 
 test('a release in a finally leaves a detached lock to its next holder', async (t) => {

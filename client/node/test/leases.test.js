@@ -245,8 +245,8 @@ test('a released lock is not lost when its lease would have ended', async (t) =>
 
 test('disposal reports a loss only if no earlier attempt may have released the lock', async (t) => {
   for (const [first, releases, disposal] of [
-    ['N', [], 'LOQUET_LOST'], ['N', [false], 'LOQUET_LOST'], [RESET, [], 'ok'], [RESET, [true], 'ok'], [SILENCE, [], 'ok'],
-    [SILENCE, ['LOQUET_UNKNOWN'], 'ok'], [SILENCE, ['LOQUET_UNKNOWN', true], 'ok'],
+    ['N', [], 'LOQUET_LOST'], ['N', ['LOQUET_LOST'], 'LOQUET_LOST'], [RESET, [], 'ok'], [RESET, [true], 'ok'],
+    [SILENCE, [], 'ok'], [SILENCE, ['LOQUET_UNKNOWN'], 'ok'], [SILENCE, ['LOQUET_UNKNOWN', true], 'ok'],
   ]) {
     const world = await hold(t, [], { renew: false });
     world.releaseScript = [first, 'N'];

@@ -66,5 +66,6 @@ test('the loss of one key is the loss of the set, and the others stay held until
   assert.deepEqual([set.held, set.remaining, set.signal.reason.key, heldKeys()], [false, 0, 'b', ['c']]);
   assert.throws(set.check, { code: 'LOQUET_LOST', key: 'b' });
   await assert.rejects(set[Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose')](), { code: 'LOQUET_LOST', key: 'b' });
-  assert.deepEqual([await set.release(), heldKeys()], [false, []]);
+  await assert.rejects(set.release(), { code: 'LOQUET_LOST', key: 'b' });
+  assert.deepEqual(heldKeys(), []);
 });

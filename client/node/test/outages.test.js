@@ -77,7 +77,7 @@ test('releases during and after close outlast an outage, but that of a bare toke
   const [during, after] = await Promise.all(['a', 'b'].map((key) => client.acquire(key, { lease: 200_000 })));
   server.setAvailable(false);
   await Promise.all([assert.rejects(during.release(), /continues in the background/), client.close()]);
-  assert.equal(await after.release(), false);
+  await assert.rejects(after.release(), { code: 'LOQUET_LOST', message: /client was closed/ });
   await assert.rejects(client.release('b', after.token), { code: 'LOQUET_CLOSED' });
   server.setAvailable(true);
   await until(() => server.holders().length === 0);
@@ -136,7 +136,7 @@ test('at its maximum hold time every kind of lock is lost, and stays held until 
     await until(() => signal.aborted);
     assert.match(signal.reason.message, /maximum hold time/);
     assert.equal(server.holders('k').length, 1);
-    assert.equal(await (lock.resign?.() ?? lock.release()), false);
+    await assert.rejects(lock.resign?.() ?? lock.release(), { code: 'LOQUET_LOST', message: /maximum hold time/ });
     assert.deepEqual(server.holders(), []);
   }
   await assert.rejects(client.using('k', options, ({ signal }) => once(signal, 'abort')), /maximum hold time/);
