@@ -67,7 +67,9 @@ func ExampleClient_LockAll() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer locks.Release()
 	fmt.Println(locks.Tokens())
+	if err := locks.Release(); err != nil { // ErrLost if the work may have been unprotected
+		log.Fatal(err)
+	}
 	// Output: map[alice:1 bob:2]
 }

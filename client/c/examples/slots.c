@@ -27,6 +27,7 @@ static int run(struct loquet_client *client, const char *job, uint32_t limit, ui
                                           .holder = &holder};
     struct loquet_ticket *ticket;
     struct loquet_why why;
+    enum loquet_result result;
     uint64_t began_ms;
 
     if (loquet_lock(client, &request, &ticket, &why) != LOQUET_ACQUIRED) {
@@ -36,8 +37,12 @@ static int run(struct loquet_client *client, const char *job, uint32_t limit, ui
     began_ms = loquet_now_ms();
     work();
     (void)printf("ran %" PRIu64 " %" PRIu64 "\n", began_ms, loquet_now_ms());
-    (void)loquet_release(ticket, NULL); /* if this fails, the lease expires anyway */
+    result = loquet_release(ticket, NULL); /* if no server responds, the lease expires */
     loquet_ticket_free(ticket);
+    if (result == LOQUET_NOT_HELD) {
+        (void)printf("the lock was lost during the work\n");
+        return 1;
+    }
     return 0;
 }
 

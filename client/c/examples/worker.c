@@ -53,9 +53,12 @@ static int run_once(struct loquet_client *client, const char *job)
     atomic_store(&must_stop, false);
     (void)loquet_keep(ticket, on_lost, NULL); /* the job may take longer than the lease */
     is_done = work();
+    /* The lock may have been lost during the last step. If no server responds, the lease expires. */
+    if (loquet_release(ticket, NULL) == LOQUET_NOT_HELD || atomic_load(&must_stop)) {
+        is_done = false;
+    }
     (void)printf("%s %llu\n", is_done ? "done" : "stopped",
                  (unsigned long long)loquet_ticket_token(ticket));
-    (void)loquet_release(ticket, NULL); /* if this fails, the lease expires anyway */
     loquet_ticket_free(ticket);
     return is_done ? 0 : 1;
 }

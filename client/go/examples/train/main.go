@@ -17,17 +17,18 @@ func main() {
 	}
 	defer client.Close()
 
-	lock, err := client.Acquire(ctx, "gpus", loquet.Pool("gpu0", "gpu1", "gpu2"), loquet.WaitForever())
+	err = client.Do(ctx, "gpus", func(ctx context.Context, token uint64) error {
+		_, gpu, _ := loquet.SlotFromContext(ctx)
+		fmt.Println("training on", gpu)
+
+		check, err := client.Check(ctx, "gpus", token) // any process with the token may ask
+		if err != nil {
+			return err
+		}
+		fmt.Println("still held:", check.Held)
+		return nil
+	}, loquet.Pool("gpu0", "gpu1", "gpu2"), loquet.WaitForever())
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer lock.Release()
-	fmt.Println("training on", lock.Item())
-
-	check, err := client.Check(ctx, "gpus", lock.Token()) // any process with the token may ask
-	if err != nil {
-		log.Print(err)
-		return
-	}
-	fmt.Println("still held:", check.Held)
 }
