@@ -104,7 +104,8 @@ test('a confirmation that a stall kept unread still extends the lease', async (t
 
 test('the first acquire after a name has moved succeeds', async (t) => {
   const { server, port } = await serve(t);
-  await start(t, findLoquetd(), ['--in-memory', '--listen', `127.0.0.2:${port}`, '--admin', '']).waitForOutput(/msg=listening/);
+  await start(t, findLoquetd(), ['--in-memory', '--listen', `127.0.0.2:${port}`, '--admin', ''])
+    .waitForOutput(/msg=listening/);
   let address = '127.0.0.1';
   let pending = 0;
   t.mock.method(dns, 'lookup', (host, _, done) => {
