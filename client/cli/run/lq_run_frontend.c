@@ -212,6 +212,7 @@ static void recover_from_supervisor_death(struct lq_run_frontend *frontend)
     report->number = SIGKILL;
     report->n_signals = frontend->n_signals;
     report->lost = report->killed = true;
+    report->unstoppable = *lq_descendants_unstoppable();
     (void)snprintf(report->why, sizeof report->why,
                    "loquet's supervisor process (lq-keeper) was killed");
     if (all_exited) {
@@ -261,6 +262,11 @@ static void read_supervisor_messages(struct lq_run_frontend *frontend)
         case LQ_RUN_ENDED_BYSTANDERS:
             if (lq_out_can_warn()) { /* a full pipe must not hold up the next signal */
                 lq_run_output_signaled(frontend->run, &message.report, LQ_RUN_BYSTANDERS);
+            }
+            break;
+        case LQ_RUN_CANNOT_STOP:
+            if (lq_out_can_warn()) {
+                lq_run_output_unstoppable(frontend->run, &message.report);
             }
             break;
         case LQ_RUN_REPORT:
