@@ -42,11 +42,19 @@ class Self(CliCase):
             (("nice", "-n", "5", job), "nightly.sh"),
             (("sh", "-c", "exit 0; secret"), "sh"),
             (("/bin/echo", job), "echo"),
-            (("env", "PASSWORD=secret", "true"), "env"),
+            (("env", "PASSWORD=secret", "true"), "true"),
+            (("timeout", "-s", "INT", "1h", "nice", "sh", job), "nightly.sh"),
         ):
             with self.subTest(words):
                 run = self.start("run", "k", "--", *words)
                 self.assertEqual(run.end()[0], 0)
+                self.assertEqual(self.said(), "%s/%d %s" % (self.host, run.pid, name))
+
+    def test_word_that_is_no_program_is_not_told(self):
+        for words, name in ((("PASSWORD=secret", "true"), "loquet"), (("mysql -psecret",), "loquet"), (("nice", "secret"), "nice")):
+            with self.subTest(words):
+                run = self.start("run", "k", "--", *words)
+                self.assertEqual(run.end()[0], 127)
                 self.assertEqual(self.said(), "%s/%d %s" % (self.host, run.pid, name))
 
     def test_script_that_calls(self):
