@@ -2,6 +2,7 @@
  * within their limits, and no control sequence may reach the terminal. */
 #include "lq_check.h"
 #include "lq_duration.h"
+#include "lq_job_name.h"
 #include "lq_mem.h"
 #include "lq_number.h"
 #include "lq_pool_option.h"
@@ -91,6 +92,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     lq_text_non_ascii_hint(odd, sizeof odd, text);
     lq_text_non_ascii_hint_for_line(odd, sizeof odd, text, 2);
     LQ_CHECK(memchr(odd, '\0', sizeof odd) != NULL);
+    (void)lq_job_name_parse_recorded(text);
     (void)lq_text_key_warning(text);
     (void)lq_text_has_blank(text);
     lq_free(text);

@@ -10,7 +10,9 @@
  * The default is "HOST/PID PROGRAM", chosen to help an operator find the holder. For `loquet run`,
  * PROGRAM is the child command, and PID is that of loquet, which forwards signals to the child.
  * Other subcommands exit immediately, so for them the default names the calling script or shell.
- * Arguments are never included, because they may contain secrets. */
+ * Arguments are never included, because they may contain secrets.
+ *
+ * With --once-per, any name ends with the time zone (lq_job_name.h). */
 void lq_client_name_get(const struct lq_cli *cli, char *ret_name, size_t cap);
 
 /* Returns "USER@HOST" for the servers' audit logs, as single-line UTF-8 of at most LQ_NAME_MAX

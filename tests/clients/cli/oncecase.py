@@ -45,6 +45,10 @@ class OnceCase(CliCase):
         return self.start("run", *endpoints, "--name", host, "--once-per", "1d", *options, "job", "--", "sh", "-c", job, "sh", host,
                           cwd=self.folder)
 
+    def name(self, host):
+        """The holder name of a call in the zone of setUp."""
+        return "%s UTC%+03d00" % (host, -int(self.environment["TZ"].removeprefix("NOON")))
+
     def network(self, kind=Network):
         return self.enterContext(kind(self.server.address))
 

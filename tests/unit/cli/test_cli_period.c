@@ -76,6 +76,56 @@ LQ_TEST(repeated_hour_counts_twice_for_short_periods)
     expect(PARIS, HOUR, "2026-10-25 01:30:00", "2026-10-25 01:00:00", "2026-10-25 02:00:00");
 }
 
+static bool is_late(uint32_t period_s, const char *run, const char *call)
+{
+    struct lq_run_step step = step_at("UTC0", period_s, utc_ms(call));
+    return lq_period_is_late_for(period_s, &step, utc_ms(run));
+}
+
+LQ_TEST(call_is_late_for_a_run_within_the_slack)
+{
+    ck_assert(is_late(DAY, "2026-01-09 23:59:00", "2026-01-10 00:04:00"));
+    ck_assert(!is_late(DAY, "2026-01-09 23:59:00", "2026-01-10 00:04:01"));
+    ck_assert(is_late(HOUR, "2026-01-10 10:59:00", "2026-01-10 11:01:00"));
+    ck_assert(!is_late(HOUR, "2026-01-10 10:59:00", "2026-01-10 11:01:01"));
+    ck_assert(!is_late(60, "2026-01-10 10:59:00", "2026-01-10 11:00:00"));
+    ck_assert(!is_late(DAY, "2026-01-10 00:00:00", "2026-01-10 00:00:10"));
+}
+
+/* The run's zone is `hours` east of UTC. */
+static bool repeats(uint32_t period_s, const char *run, int hours, const char *call,
+                    const char *zone)
+{
+    struct lq_run_step step = step_at(zone, period_s, utc_ms(call));
+    return lq_period_repeats_other_zone(period_s, &step, utc_ms(run), hours * HOUR);
+}
+
+LQ_TEST(same_local_time_in_another_zone_repeats_the_run)
+{
+    ck_assert(repeats(DAY, "2026-01-10 02:00:00", 0, "2026-01-10 07:05:00", "EST5"));
+    ck_assert(repeats(DAY, "2026-01-10 02:00:00", 0, "2026-01-10 06:55:00", "EST5"));
+    ck_assert(repeats(DAY, "2026-01-10 02:00:00", 0, "2026-01-11 01:00:00", PARIS));
+    ck_assert(repeats(DAY, "2026-01-09 15:00:00", 9, "2026-01-10 10:00:00", "HST10"));
+    ck_assert(repeats(HOUR, "2026-01-10 02:00:00", 0, "2026-01-10 02:30:00", "IST-5:30"));
+}
+
+LQ_TEST(other_calls_in_another_zone_do_not)
+{
+    ck_assert(!repeats(DAY, "2026-01-10 02:00:00", 0, "2026-01-10 07:05:01", "EST5"));
+    ck_assert(!repeats(DAY, "2026-01-10 02:00:00", 0, "2026-01-11 02:00:00", "EST5"));
+    ck_assert(!repeats(DAY, "2026-01-10 02:00:00", 0, "2026-01-11 07:00:00", "EST5"));
+    ck_assert(!repeats(DAY, "2026-01-10 01:00:00", 1, "2026-01-10 02:00:00", "UTC0"));
+    ck_assert(!repeats(HOUR, "2026-01-10 02:58:00", 0, "2026-01-10 03:00:00", "EST5"));
+}
+
+LQ_TEST(daylight_saving_is_no_other_zone)
+{
+    ck_assert(!repeats(DAY, "2026-03-28 03:00:00", 1, "2026-03-29 02:00:00", PARIS));
+    ck_assert(!repeats(DAY, "2026-10-24 02:00:00", 2, "2026-10-25 03:00:00", PARIS));
+    /* The attempt whose name the record has took over after the change. */
+    ck_assert(!repeats(DAY, "2026-03-28 22:00:00", 2, "2026-03-29 22:00:00", PARIS));
+}
+
 LQ_FIXTURE(.timeout_s = 60);
 
 /* Otherwise two hosts could disagree on whether their calls belong together. */
