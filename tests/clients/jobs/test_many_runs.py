@@ -15,7 +15,9 @@ from tests.support.lqseed import SEED
 
 KEYS, HOSTS, PERIOD_S, LEASE_S = 24, 3, 15, 3
 # What happens to the cluster in each period.
-FAULTS = ["none"] * 3 + ["failover"] * 5 + ["outage"] * 3 + ["long outage"]
+FAULTS = ["none"] * 2 + ["failover"] * 4 + ["outage"] * 3 + ["long outage"] + ["reboot"] * 2
+# A reboot is an outage of over a minute. It takes up several periods, and hits daily jobs, whose hosts wait for its end.
+REBOOT_S, REBOOT_PERIODS = 70, 6
 # What happens to a host, and how often. One host of each run is always healthy.
 FATES = {"healthy": 35, "fails": 25, "crashes at any time": 20, "crashes in the work": 15, "crashes after the work": 5}
 LAST_LAUNCH_S = 9  # A later call could reach the next period, so a host that a slow machine has delayed this long counts as down.
@@ -58,6 +60,9 @@ class Run:
         """A host that could not record its success prints a warning."""
         return any(self.outcomes.get(name) == (0, "") for name in self.began[:-1])
 
+    def drops_a_success(self):
+        return any(status == 0 and "no server confirmed" in output for status, output in self.outcomes.values())
+
 
 class ManyRuns(JobCase):
     def launch(self, run, start, command, crash_after_s):
@@ -89,6 +94,8 @@ class ManyRuns(JobCase):
             self.events.enterabs(at, 0, self.take_down, (self.cluster.running, self.random.uniform(0.5, 2) * LEASE_S))
         elif fault == "long outage":  # It ends at about the time at which the hosts give up.
             self.events.enterabs(start - 0.5, 0, self.take_down, (self.cluster.running, PERIOD_S))
+        elif fault == "reboot":  # It begins while most jobs work.
+            self.events.enterabs(start + self.random.uniform(0.5, 1.5), 0, self.take_down, (self.cluster.running, REBOOT_S))
 
     def plan_run(self, run, start, options):
         for fate in ("healthy", *self.random.choices(list(FATES), FATES.values(), k=HOSTS - 1)):
@@ -104,21 +111,23 @@ class ManyRuns(JobCase):
         self.begin()
         script("job", JOB)
         self.random, self.events = random.Random(SEED), sched.scheduler(time.time, time.sleep)
-        first, runs = (time.time() + 1) // PERIOD_S + 1, []
+        start, runs = ((time.time() + 1) // PERIOD_S + 1) * PERIOD_S, []
         for period, fault in enumerate(self.random.sample(FAULTS, len(FAULTS))):
-            start = (first + period) * PERIOD_S
+            is_daily = fault == "reboot"
             self.plan_fault(fault, start)
             for key in range(KEYS):
-                runs.append(Run(f"job{key}", period, fault))
-                self.plan_run(runs[-1], start, ("--once-per", f"{PERIOD_S}s", *options))
+                runs.append(Run(f"daily{period}-{key}" if is_daily else f"job{key}", period, fault))
+                self.plan_run(runs[-1], start, ("--once-per", "1d" if is_daily else f"{PERIOD_S}s", *options))
+            start += (REBOOT_PERIODS if is_daily else 1) * PERIOD_S
         while (pause_s := self.events.run(blocking=False)) is not None:
-            self.assertLess(time.time(), start + 8 * PERIOD_S, "a host does not end")
+            self.assertLess(time.time(), start + 7 * PERIOD_S, "a host does not end")
             time.sleep(pause_s)
         for run in runs:
             run.conclude()
         self.print_figures(runs)
         self.assertEqual([run for run in runs if run.misleads()], [], "a host exited with 0 for an unfinished run")
         self.assertEqual([run for run in runs if run.is_missed_silently()], [], "no host reported a missed run")
+        self.assertEqual([run for run in runs if run.fault == "reboot" and run.drops_a_success()], [], "a success was not recorded")
         self.assertTrue([run for run in runs if run.finished and len(run.outcomes) == HOSTS], "no run was completed")
         self.assertTrue([run for run in runs if not run.finished and run.outcomes], "the faults prevented no run")
         return runs
