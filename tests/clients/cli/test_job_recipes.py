@@ -234,6 +234,14 @@ class Scripts(ScriptCase):
     def test_cron_job_gives_loquet_the_schedules_time_zone(self):
         self.assertIn({"name": "TZ", "value": yaml.safe_load(CRON_JOB)["spec"]["timeZone"]}, self.container()["env"])
 
+    def test_cron_job_avoids_the_hours_that_daylight_saving_skips(self):
+        self.assertIn(int(yaml.safe_load(CRON_JOB)["spec"]["schedule"].split()[1]), range(4, 22))
+
+    def test_a_job_keeps_the_hosts_time_zone(self):
+        self.script("nightly", 'echo "${TZ-unset}"')
+        command = lqmanual.span(PAGE, "Choose the time zone", "-- env")
+        self.assertEqual(self.shell("loquet run --once-per 1d nightly " + command).end(), (0, "unset\n", ""))
+
     def test_cron_job_names_the_keys_of_the_charts_secrets(self):
         for variable in self.container()["env"][2:]:
             name, path = variable["name"], variable["value"]

@@ -7,20 +7,20 @@ from tests.clients.cli.oncecase import OnceCase
 from tests.support import lqmanual, lqwire
 from tests.support.lqadmin import Single
 
-ROWS = {result.strip("`"): (int(code), words.strip("`")) for code, words, result, _ in lqmanual.rows("docs/run.md", "Once per period")}
+ROWS = [(int(code), result.strip("`"), words.strip("`")) for code, words, result, _ in lqmanual.rows("docs/run.md", "Once per period")]
 DAY_MS = 86400_000
 
 
 class Outcomes(OnceCase):
     def assertListed(self, run, result):
         status, _, err = run.end()
-        report, (code, words) = json.loads(err), ROWS[result]
-        self.assertEqual((status, report["result"]), (code, result))
-        self.assertIn(words, report["message"])
+        report = json.loads(err)
+        self.assertEqual([row[:2] for row in ROWS if row[2] in report["message"]], [(status, result)])
+        self.assertEqual(report["result"], result)
 
     def test_troubleshooting_has_every_message(self):
         spans = lqmanual.section("docs/troubleshooting.md", "A scheduled job did not run").spans
-        self.assertEqual([words for _, words in ROWS.values() if words not in spans], [])
+        self.assertEqual([words for _, _, words in ROWS if words not in spans], [])
 
     def test_a_recorded_run(self):
         self.call("a", job="false").end()

@@ -6,8 +6,8 @@ from tests.support import lqmanual
 
 
 def normalize(text):
-    """Hides numbers, IDs, durations and the widths of columns."""
-    return re.sub(" +", " ", re.sub(r"\b[0-9a-f]{16}\b|\d+(\.\d+)*( m?s\b| min\b)?", "N", text))
+    """Hides numbers, IDs, durations, offsets from UTC and the widths of columns."""
+    return re.sub(" +", " ", re.sub(r"\b[0-9a-f]{16}\b|(?<=UTC)[-+]\d{4}|\d+(\.\d+)*( m?s\b| min\b)?", "N", text))
 
 
 def assert_shown(page, heading, said):

@@ -148,7 +148,7 @@ class CommandLine(Case):
         block = lqmanual.block(INSPECTING, "Check a scheduled job", "$ loquet runs")
         said = shell.type(*block.commands)
         self.assertEqual(said.splitlines()[0].split(), block.text.splitlines()[1].split())
-        self.assertRegex(said, r"(?m)^nightly +failed +\d{4}-\d\d-\d\d [\d:]{8} +[\d.]+ m?s +3 +1 +web2 \(127\.0\.0\.1\)$")
+        self.assertRegex(said, r"(?m)^nightly +failed +\d{4}-\d\d-\d\d [\d:]{8} +[\d.]+ m?s +3 +1 +web2 UTC[-+]\d{4} \(127\.0\.0\.1\)$")
 
     @isolated
     def test_bulk_release(self):
