@@ -60,7 +60,8 @@ class Self(CliCase):
     def test_script_that_calls(self):
         """acquire, renew and release end at once: the script is the holder, also from within a subshell."""
         for shell in ("sh", "bash"):
-            for call in ("%s acquire --lease 30 k", "token=$(%s acquire --lease 30 k)", "(echo; (%s renew k 5; echo))", "%s release k 5; exit"):
+            for call in ("%s acquire --lease 30 k", "token=$(%s acquire --lease 30 k)",
+                         "(echo; (%s renew k 5; echo))", "%s release k 5; exit"):
                 with self.subTest(call, shell=shell):
                     path = self.script("deploy", (call % program()) + "\necho", "/usr/bin/env " + shell)
                     run = subprocess.Popen([path, "secret"], env=self.environment, stdout=subprocess.DEVNULL)

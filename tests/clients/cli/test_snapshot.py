@@ -260,7 +260,8 @@ class Snapshot(CliCase):
         old, single = admins.Cluster(1).start(self), Single()
         self.addCleanup(single.kill)
         single.start()
-        self.assertSays(self.save("--admin", single.admin_text()), 78, "in-memory server, which has no snapshots: start it without --in-memory")
+        self.assertSays(self.save("--admin", single.admin_text()), 78,
+                        "in-memory server, which has no snapshots: start it without --in-memory")
         self.assertSays(self.save("--admin", old.admins), 69, "earlier release")
         self.assertSays(self.save("--admin", "%s:%d," % self.node.admin + old.admins), 78, "a different cluster")
         old.not_ready = {1: "no leader is known"}

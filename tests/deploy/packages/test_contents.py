@@ -37,4 +37,5 @@ class Contents(unittest.TestCase):
         self.assertEqual([f"{page.relative_to(root)}: {fault}" for page, link in links if (fault := link_fault(page, link))], [])
 
     def test_instances_differ_by_their_name_alone(self):
-        self.assertEqual([re.sub("[@ ]%i", "", line) for line in settings("loquetd@.service")], settings("loquetd.service"))
+        single = [line.removesuffix(" loquet-default") for line in settings("loquetd.service")]  # Instances must name their own data_dir.
+        self.assertEqual([re.sub("[@ ]%i", "", line) for line in settings("loquetd@.service")], single)

@@ -98,7 +98,8 @@ class Recovery(Case):
         pathlib.Path("etc/loquet/loquetd.conf").write_text(f'data_dir = "{data}"; segment_bytes = "1M";')
         shell.type("loquetd --config etc/loquet/loquetd.conf & server=$!")
         shell.until("loquet status")
-        shell.type("for key in {1..30}; do loquet acquire --lease 30 $key; done; loquet snapshot save backup && loquet reserve --reason broken gpu")
+        shell.type("for key in {1..30}; do loquet acquire --lease 30 $key; done")
+        shell.type("loquet snapshot save backup && loquet reserve --reason broken gpu")
         shell.type(f"kill $server; wait $server; mkdir {data}/lost+found && ln {data}/{segment} {data}/lost+found/bad")
         original = (data / segment).read_bytes()
         reset = "deploy/setup/reset-node.sh --prefix . --recover --salvage"

@@ -52,7 +52,8 @@ class Symptoms(Case):
     def test_a_held_lock(self):
         self.single("--lock-quota 1")
         self.shell.type("loquet renew --lease 4m nightly $(loquet acquire --name web-3 --lease 4m nightly)")
-        self.assertIn(span(PAGE, BUSY, "has reached its lock quota (lock_quota)"), self.shell.type("loquet acquire --lease 30 other", status=75))
+        self.assertIn(span(PAGE, BUSY, "has reached its lock quota (lock_quota)"),
+                      self.shell.type("loquet acquire --lease 30 other", status=75))
         self.assertIn("100% of its lock_quota", self.shell.type("loquet status"))
         for column in (span(PAGE, "A lock is stuck", "RENEWED"), span(PAGE, "A lock is stuck", "LEFT")):
             self.assertIn(column, self.shell.section(BUSY))
@@ -92,7 +93,8 @@ class Symptoms(Case):
         self.cluster()
         (status,) = lqmanual.commands_under(PAGE, NO_LEADER)
         self.assertIn(span(PAGE, NO_LEADER, "its data directory is empty"), self.shell.type(status, status=77))
-        self.assertIn(span(PAGE, NO_LEADER, "has no leader"), self.shell.type("loquet acquire --lease 30 --endpoints 127.0.0.1 nightly", status=69))
+        self.assertIn(span(PAGE, NO_LEADER, "has no leader"),
+                      self.shell.type("loquet acquire --lease 30 --endpoints 127.0.0.1 nightly", status=69))
         self.create()
         self.shell.type("kill -KILL $node2 $node3")
         self.shell.until(f"{{ {status} || true; }} | grep 'not ready: no leader is known'")

@@ -207,6 +207,7 @@ class Options(HttpCase):
             self.assertIn(text, error)
 
     def test_a_port_in_use_prevents_the_start(self):
-        status, _, error = lqserver.run_to_exit("--in-memory", "--listen=127.0.0.1:0", "--admin=", "--http=%s:%d" % http_address(self.server))
+        status, _, error = lqserver.run_to_exit("--in-memory", "--listen=127.0.0.1:0", "--admin=",
+                                                "--http=%s:%d" % http_address(self.server))
         self.assertEqual(status, 1)
         self.assertIn("--http", error)

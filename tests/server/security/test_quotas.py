@@ -110,7 +110,8 @@ class Connections(QuotaCase):
 
         wait_until("the client names the quota", is_told)
         kept[0].close()
-        wait_until("the connection is free again", lambda: self.loquet(server, self.leaky, "acquire", "--lease=30", "other").returncode == 0)
+        wait_until("the connection is free again",
+                   lambda: self.loquet(server, self.leaky, "acquire", "--lease=30", "other").returncode == 0)
 
     def test_standalone(self):
         self.leak(self.single("--max-connections=30", "--connection-quota=10"))
