@@ -48,7 +48,9 @@ func (c routedConn) Write(b []byte) (int, error) {
 	if c.route.frozen.Load() {
 		return len(b), nil
 	}
-	return c.Conn.Write(b)
+	// One server stands for all nodes, so it must not learn that the client has several endpoints.
+	_, err := c.Conn.Write(bytes.Replace(b, []byte("Ploquet?+\n"), nil, 1))
+	return len(b), err
 }
 
 func (r *route) dial(ctx context.Context) (net.Conn, error) {

@@ -22,6 +22,7 @@ func TestASlowNameDelaysNoOtherAddress(t *testing.T) {
 	endpoint, _ := serve(t)
 	c := open(t, Config{Endpoints: "slow.invalid," + endpoint})
 	c.router.at = 0
+	c.router.dialSocket = func(ctx context.Context, _ string) (net.Conn, error) { return (&route{target: endpoint}).dial(ctx) }
 	c.router.resolve = func(ctx context.Context, _ string) ([]string, error) {
 		<-ctx.Done()
 		return nil, ctx.Err()

@@ -24,6 +24,10 @@ STOP_SECONDS = 10.0
 # mean, so they are kept from them.
 extra_environment = {}
 
+# Makes a server a cluster of one, which accepts a client with several endpoints. Nobody dials its peer address.
+ONE_NODE = ("--node-id=1", "--bootstrap", "--create-delay-ms=0", "--initial-cluster=1=127.0.0.1:1", "--peer=127.0.0.1:1",
+            "--peer-listen=127.0.0.1:0")
+
 started = []  # the servers whose logs the report of a failed test shows
 
 # What sanitizers and failed checks leave on stderr, whatever the exit status.
@@ -71,12 +75,12 @@ class Server:
 
     def __init__(self, *options, listen="127.0.0.1:0", prefix=()):
         """prefix: a command that executes the program in its own place, such as ("prlimit", "--nofile=256:4096").
-        It runs in memory unless an option says otherwise. With only --durable, it gets a temporary data directory."""
+        It runs in memory unless an option says otherwise. With only --durable or ONE_NODE, it gets a temporary data directory."""
         self.prefix = list(prefix)
         self.program = None  # another one than LOQUETD
         self.options = ["--listen", listen] + [str(o) for o in options]
         names = {option.partition("=")[0] for option in self.options}
-        if "--durable" in names and "--data-dir" not in names:
+        if names & {"--durable", "--bootstrap"} and "--data-dir" not in names:
             folder = tempfile.mkdtemp(prefix="lqserver-")
             weakref.finalize(self, shutil.rmtree, folder, True)
             self.options.append("--data-dir=" + folder)
@@ -128,6 +132,9 @@ class Server:
             if line is None:
                 raise ServerTrouble("no line msg=listening on stderr." + self.story())
             self.address = parse_address(line["address"])
+            is_one_node = set(ONE_NODE) <= set(self.options)
+            if is_one_node and not self.wait_for_log(lambda pairs: pairs.get("msg") == "serves clients", START_SECONDS):
+                raise ServerTrouble("the node did not become ready." + self.story())
         except BaseException:
             self.kill()
             raise

@@ -9,7 +9,7 @@ const test = require('node:test');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { Client } = require('..');
 const { parseEndpoints } = require('../lib/arguments');
-const { open, serve, until } = require('./helpers');
+const { open, serve, serveNode, until } = require('./helpers');
 
 test('endpoints are parsed leniently, and mistakes are explained', () => {
   assert.deepEqual(parseEndpoints([' a, HTTP://b:1/\r\n', '[::1]\t[::1]:2,,']).map(({ label }) => label),
@@ -162,7 +162,7 @@ test('in an outage tryAcquire rejects, and a failed release does not fail the wo
 });
 
 test('host names: one that hangs, one that is not found at first, one with a broken address', async (t) => {
-  const { port } = await serve(t);
+  const { port } = await serveNode(t);
   const broken = net.createServer((socket) => socket.destroy()).listen(port, '127.0.0.2');
   t.after(() => broken.close());
   let found = null;

@@ -11,7 +11,7 @@ const { InvalidError } = require('..');
 const { Election } = require('../lib/election');
 const { Lease } = require('../lib/lease');
 const { FakeServer } = require('../testing');
-const { open, serve, start, until } = require('./helpers');
+const { open, serve, serveNode, start, until } = require('./helpers');
 
 function fake(t) {
   const server = new FakeServer();
@@ -197,7 +197,7 @@ test('an adopted read lock ignores other readers, but notices a forced release',
 });
 
 test('an early-notice watch stops dialing once nothing else keeps the process alive', async (t) => {
-  const { server, endpoints } = await serve(t);
+  const { server, endpoints } = await serveNode(t);
   // A stopped listener with a full backlog leaves connects pending.
   const silent = start(t, process.execPath, ['-e', `const listener = require('node:net').createServer();
     listener.listen({ host: '127.0.0.1', port: 0, backlog: 1 }, () => {

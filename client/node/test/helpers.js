@@ -66,8 +66,18 @@ function open(t, options) {
   return client;
 }
 
-async function serve(t, ...options) {
-  const server = start(t, findLoquetd(), ['--in-memory', '--listen', '127.0.0.1:0', '--admin', '', ...options]);
+const serve = (t, ...options) => serveAs(t, '--in-memory', ...options);
+
+/** Starts a cluster of one, which accepts a client with several endpoints. Nobody dials its peer address. */
+async function serveNode(t) {
+  const node = await serveAs(t, '--data-dir', folder(), '--node-id=1', '--bootstrap', '--create-delay-ms=0',
+    '--initial-cluster=1=127.0.0.1:1', '--peer=127.0.0.1:1', '--peer-listen=127.0.0.1:0');
+  await node.server.waitForOutput(/serves clients/);
+  return node;
+}
+
+async function serveAs(t, ...options) {
+  const server = start(t, findLoquetd(), ['--listen', '127.0.0.1:0', '--admin', '', ...options]);
   const [, endpoints, port] = await server.waitForOutput(/msg=listening .*?(127\.0\.0\.1:(\d+))\s/);
   return { server, endpoints, port, client: open(t, { endpoints, name: 'tester' }) };
 }
@@ -82,4 +92,4 @@ function serveTls(t, dir) {
   return serve(t, ...files, '--rights', `${dir}/n1/rights`);
 }
 
-module.exports = { ROOT, until, block, seededRandom, folder, start, open, serve, certify, serveTls };
+module.exports = { ROOT, until, block, seededRandom, folder, start, open, serve, serveNode, certify, serveTls };

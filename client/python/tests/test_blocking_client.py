@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import loquet
-from support import TIMEOUT, Case, until
+from support import TIMEOUT, Case, lqserver, until
 
 
 class Threads(Case):
@@ -154,14 +154,15 @@ class Threads(Case):
                 raise socket.gaierror(socket.EAI_NONAME, "no such name")
             return [(socket.AF_INET, type, 0, "", server.address)]
 
-        server, done = self.server, threading.Event()
+        first, _ = self.serve(*lqserver.ONE_NODE)
+        server, done = first, threading.Event()
         self.addCleanup(done.set)
         with mock.patch("socket.getaddrinfo", resolve), mock.patch("loquet._limits.TLS_STAGGER_MAX", 0.05):
             self.assertRaisesRegex(loquet.Unavailable, "cannot resolve host 'missing'", self.open("missing").lock, "k")
             client = self.open("hangs,missing,moves")
             client.lock("k").release()
-            server, _ = self.serve()
-            self.server.kill()
+            server, _ = self.serve(*lqserver.ONE_NODE)
+            first.kill()
             self.assertIsNone(client.who("k"))
 
     def test_a_resolver_may_raise_anything(self):

@@ -2,6 +2,7 @@
 
 #include <check.h>
 #include <fcntl.h>
+#include <ftw.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +14,7 @@
 /* Reads the server's log up to the line that contains its listen address. */
 static void read_address(struct server *server)
 {
+    static const char prefix[] = "msg=listening address=";
     char log[4096], *address;
     size_t len = 0;
 
@@ -21,10 +23,9 @@ static void read_address(struct server *server)
         ck_assert_msg(n > 0, "loquetd ended: %.*s", (int)len, log);
         len += (size_t)n;
         log[len] = '\0';
-        address = strstr(log, "address=");
-        if (strstr(log, "msg=listening") != NULL && address != NULL &&
-            strpbrk(address, " \n") != NULL) {
-            address += strlen("address=");
+        address = strstr(log, prefix);
+        if (address != NULL && strchr(address, '\n') != NULL) {
+            address += strlen(prefix);
             (void)snprintf(server->endpoint, sizeof server->endpoint, "%.*s",
                            (int)strcspn(address, " \n"), address);
             return;
@@ -44,14 +45,29 @@ void server_start(struct server *server)
     if (server->pid == 0) {
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
         (void)dup2(fds[1], STDERR_FILENO);
-        (void)execle(program, program, "--in-memory", "--listen", listen, (char *)NULL,
-                     server->is_bare ? (char *[]){NULL} : environ);
+        char **variables = server->is_bare ? (char *[]){NULL} : environ;
+        if (server->data_dir[0] == '\0') {
+            (void)execle(program, program, "--in-memory", "--listen", listen, (char *)NULL,
+                         variables);
+        } else {
+            (void)execle(program, program, "--data-dir", server->data_dir, "--listen", listen,
+                         "--admin=", "--node-id=1", "--bootstrap", "--create-delay-ms=0",
+                         "--initial-cluster=1=127.0.0.1:1", "--peer=127.0.0.1:1",
+                         "--peer-listen=127.0.0.1:0", (char *)NULL, variables);
+        }
         _exit(127);
     }
     ck_assert_int_gt(server->pid, 0);
     (void)close(fds[1]);
     server->log_fd = fds[0];
     read_address(server);
+}
+
+void server_start_node(struct server *server)
+{
+    (void)snprintf(server->data_dir, sizeof server->data_dir, "/tmp/loquet-node-XXXXXX");
+    ck_assert_ptr_nonnull(mkdtemp(server->data_dir));
+    server_start(server);
 }
 
 static void send_signal(const struct server *server, int number)
@@ -73,6 +89,14 @@ void server_thaw(struct server *server)
     send_signal(server, SIGCONT);
 }
 
+static int remove_entry(const char *path, const struct stat *status, int type, struct FTW *at)
+{
+    (void)status;
+    (void)type;
+    (void)at;
+    return remove(path);
+}
+
 void server_kill(struct server *server)
 {
     if (server->pid > 0) {
@@ -80,5 +104,9 @@ void server_kill(struct server *server)
         ck_assert_int_eq(waitpid(server->pid, NULL, 0), server->pid);
         (void)close(server->log_fd);
         server->pid = 0;
+    }
+    if (server->data_dir[0] != '\0') {
+        ck_assert_int_eq(nftw(server->data_dir, remove_entry, 4, FTW_DEPTH | FTW_PHYS), 0);
+        server->data_dir[0] = '\0';
     }
 }

@@ -156,6 +156,8 @@ LQ_TEST(slow_name_delays_no_other)
     char endpoints[128];
     uint64_t unused;
 
+    server_kill(&server);
+    server_start_node(&server);
     is_found_at_once = true;
     (void)snprintf(endpoints, sizeof endpoints, "slow.test:1,missing.test,cluster.test%s",
                    strrchr(server.endpoint, ':'));

@@ -19,6 +19,7 @@ import unittest
 from tests.support import lqprograms, lqwire
 from tests.support.lqadmin import Single
 from tests.support.lqprocess import stat_fields, state_of
+from tests.support.lqserver import ONE_NODE
 from tests.support.lqwait import wait_until
 
 HOLDER = os.path.join(os.path.dirname(os.path.abspath(__file__)), "holder.py")
@@ -103,8 +104,15 @@ class CliCase(unittest.TestCase):
         self.environment["LQ_TEST_FOLDER"] = self.folder
         self.server = None
         if not self.serverless:
-            self.server = self.enterContext(Single(*self.options))
-            self.environment["LOQUET_ENDPOINTS"] = "%s:%d" % self.server.address
+            self.use_server(*self.options)
+
+    def use_server(self, *options):
+        self.server = self.enterContext(Single(*options))
+        self.environment["LOQUET_ENDPOINTS"] = "%s:%d" % self.server.address
+
+    def use_node(self):
+        """Replaces the server with a cluster of one, for a test that lists it beside other endpoints."""
+        self.use_server(*ONE_NODE)
 
     # Running loquet
 

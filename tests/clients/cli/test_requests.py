@@ -86,6 +86,7 @@ class Requests(CliCase):
         self.assertTrue(0 < answer["round_trip_us"] < 1e6 * PATIENCE)
 
     def test_endpoints(self):
+        self.use_node()
         good = self.environment.pop("LOQUET_ENDPOINTS")
         dead = free_endpoint()
         for i in range(8):  # they are tried from a random one on

@@ -22,6 +22,7 @@ class SilentNameServer(CliCase):
             subprocess.run(["mount", "--bind", path, "/etc/" + name], check=True)
 
     def test_a_slow_name_is_awaited_only_if_the_known_addresses_fail(self):
+        self.use_node()
         self.silence(4)
         named = "known.example:%d" % self.server.address[1]
         self.assertEqual(self.loquet("ping", "--endpoints", "%s,%s:%d" % (named, *self.server.address), timeout=SLACK)[0], 0)
@@ -37,6 +38,7 @@ class SilentNameServer(CliCase):
                 self.assertIn('"interrupted"', run.end(timeout=1 + SLACK)[1])
 
     def test_a_wait_outlasts_a_failing_name_server(self):
+        self.use_node()
         self.silence(1)
         services, named = pathlib.Path("/etc/nsswitch.conf"), "known.example:%d" % self.server.address[1]
         services.write_text("hosts: dns\n")

@@ -261,6 +261,7 @@ class HostNames(CliCase):
                 self.assertEqual(connection.makefile("rb").readline().split()[1], status)
 
     def test_without_threads(self):
+        self.use_node()
         known, endpoints = self.resolve_by("files"), "host.example,known.example:%d" % self.server.address[1]
         for args in (("status", "--admin", known), ("ping", "--endpoints", endpoints)):
             status, out, err = self.loquet(*args, prefix=lqsandbox.without("clone3", "EPERM"))

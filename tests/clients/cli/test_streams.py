@@ -89,6 +89,7 @@ class Quiet(CliCase):
     """Cron mails whatever is printed."""
 
     def test_success_says_nothing_on_standard_error(self):
+        self.use_node()
         good = self.environment["LOQUET_ENDPOINTS"]
         dead = free_endpoint()
         self.environment["LOQUET_ADMIN"] = Cluster(1).start(self).admins

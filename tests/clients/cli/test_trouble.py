@@ -7,7 +7,7 @@ import time
 from tests.clients.cli.clicase import SLACK, CliCase, boottime
 from tests.support.lqadmin import Single
 from tests.support.lqports import free_port
-from tests.support.lqscripted import FakeServer
+from tests.support.lqscripted import FakeServer, well_behaved
 
 
 class NoServer(CliCase):
@@ -92,8 +92,9 @@ class Frozen(CliCase):
 
     def test_others_do_its_work(self):
         """One of three is frozen. Chance says which of them a run tries first; the frozen one gets no acquire."""
-        with Single() as second, Single() as third:
-            endpoints = ",".join("%s:%d" % server.address for server in (self.server, second, third))
+        self.use_node()
+        with FakeServer(well_behaved) as second, FakeServer(well_behaved) as third:
+            endpoints = ",".join((self.environment["LOQUET_ENDPOINTS"], second.endpoint, third.endpoint))
             keys = ["k%d" % i for i in range(15)]
             self.server.freeze()
             for run in [self.start("acquire", key, "--endpoints", endpoints) for key in keys]:

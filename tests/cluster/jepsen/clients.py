@@ -45,17 +45,13 @@ class Process:
 
 class Clients:
     def __init__(self, folder, places, seed, prefix=(), **options):
-        """places: {number: (host, port)}. Options: mix, rate, threads (of libloquet), users (their program), http (like
-        places), and further ones of driver.py."""
+        """places: {number: (host, port)}. Options: mix, rate, http (like places), and further ones of driver.py."""
         self.folder, self.places, self.prefix = folder, places, prefix
         self.processes, self.store = [], None
         self.log = os.path.join(folder, "clients.log")
-        threads, users = options.pop("threads", 0), options.pop("users", None)
         try:
             self._start_store()
             self._start_driver(seed, options)
-            if threads:
-                self._start_users(users, threads, seed)
         except BaseException:
             self.kill()
             raise
@@ -79,7 +75,8 @@ class Clients:
             command += ["--" + option.replace("_", "-"), str(value)]
         self.processes.append(Process("driver", command, self._path("driver"), self.log, self.prefix))
 
-    def _start_users(self, program, threads, seed):
+    def start_users(self, program, threads, seed):
+        """Adds threads that use libloquet, with all places as its endpoints."""
         endpoints = ",".join("%s:%d" % address for address in self.places.values())
         command = [program, "--endpoints", endpoints, "--out", self._path("library"), "--threads", str(threads)]
         command += ["--seed", str(seed)]

@@ -36,7 +36,7 @@ def run_interrupted(strike, n_crashes, *words):
     run(*command)
 
 
-def grow(strike):
+def make_nodes(strike):
     places = strike.world.voters()
     first = places[0]
     crash(strike, [first])
@@ -45,6 +45,10 @@ def grow(strike):
     for place in places[1:]:
         place.start()
     restart(strike, [first])
-    run_interrupted(strike, 1, "member", "update", "1", first.peer_text)
+
+
+def join(strike):
+    places = strike.world.voters()
+    run_interrupted(strike, 1, "member", "update", "1", places[0].peer_text)
     run_interrupted(strike, 2 * len(places[1:]), "cluster", "join")  # each node is added, and then promoted
     strike.wait_ready(places)

@@ -258,14 +258,23 @@ class Run:
         prefix = self.net.prefix("clients") if self.net else ()
         self.clients = Clients(
             self.folder, places, self.options.seed, prefix, mix=self.options.mix, rate=self.options.rate,
-            threads=self.options.threads, users=self.build.users,
             http={place.number: place.http for place in self.world.places.values()},
         )  # fmt: skip
+        if not self.growing:
+            self.start_users()
         self.clients.wait_flowing()
+
+    def start_users(self):
+        if self.options.threads:
+            self.clients.start_users(self.build.users, self.options.threads, self.options.seed)
 
     def hurt(self):
         if self.growing:
-            growth.grow(Strike(self.schedule, 0, None))
+            strike = Strike(self.schedule, 0, None)
+            growth.make_nodes(strike)
+            self.start_users()  # A single server would have refused their list of endpoints.
+            self.clients.wait_flowing()
+            growth.join(strike)
             self.schedule.faults.end(self.growing)
         if self.forces_snapshot:
             strike = Strike(self.schedule, 0, None)
