@@ -13,6 +13,9 @@ var (
 	errNoLeader   = errors.New("no leader")
 	errQuarantine = errors.New("quarantine")
 	errOverQuota  = errors.New("this client's identity has reached its connection quota (connection_quota)")
+
+	errSingleServer = errors.New("is a single server, which shares no locks with the other endpoints: " +
+		"list only one server, or only the nodes of one cluster")
 )
 
 // Read reads from the stream for c.responses, which calls it only after all buffered frames have been handled.

@@ -220,6 +220,8 @@ func dialError(e endpoint, err error) *Error {
 	switch {
 	case errors.Is(err, errNeedsTLS):
 		return fail(ErrTLS, "%s %v", e, err)
+	case errors.Is(err, errSingleServer):
+		return fail(ErrInvalid, "%s %v", e, err)
 	case errors.As(err, &unverified):
 		return fail(ErrTLS, "the certificate of %s is not trusted: %v", e, unverified.Err).because(err)
 	case errors.As(err, new(tls.RecordHeaderError)):

@@ -77,8 +77,9 @@ func parseEndpoint(text string) (endpoint, error) {
 	if err != nil || isInvalidHost {
 		return endpoint{}, errors.New("missing or invalid host; expected HOST:PORT")
 	}
-	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
+	n, err := strconv.ParseUint(port, 10, 16)
+	if err != nil || n == 0 {
 		return endpoint{}, errors.New("the port must be a number from 1 to 65535; expected HOST:PORT")
 	}
-	return endpoint{host, port}, nil
+	return endpoint{host, strconv.FormatUint(n, 10)}, nil
 }

@@ -34,7 +34,7 @@ func (rt *router) expectContact(now time.Time) {
 // checkContact warns as soon as every address has failed, because a program may exit when its first call does.
 func (rt *router) checkContact() {
 	allFailed := !slices.ContainsFunc(rt.servers, func(s *server) bool { return s.why == nil })
-	if allFailed && (rt.allRefuseTLS() || !rt.mayHaveOtherNodes()) {
+	if allFailed && (rt.allDeny() || !rt.mayHaveOtherNodes()) {
 		rt.warnOfNoContact()
 	}
 }

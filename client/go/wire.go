@@ -102,18 +102,20 @@ var limitReasons = map[byte]string{
 
 // Codes in an ERROR frame, other than those for malformed frames.
 const (
-	codeStopping    = 6
-	codeNoLeader    = 7
-	codeNoRight     = 9
-	codeNeedsTLS    = 10
-	codeCertificate = 11
-	codeOverQuota   = 12
+	codeStopping     = 6
+	codeNoLeader     = 7
+	codeNoRight      = 9
+	codeNeedsTLS     = 10
+	codeCertificate  = 11
+	codeOverQuota    = 12
+	codeSingleServer = 14
 )
 
 // Ping nonces, which identify the purpose of a ping.
 const (
 	probeNonce  = 0x6c6f717565743f32 // "loquet?2"
 	probe3Nonce = 0x6c6f717565743f33 // "loquet?3"
+	listNonce   = 0x6c6f717565743f2b // "loquet?+", which says that the client has several endpoints
 	watchNonce  = 1
 	callNonce   = 2
 )

@@ -5,11 +5,12 @@ import struct
 
 PROBE = int.from_bytes(b"loquet?2", "big")
 PROBE_3 = int.from_bytes(b"loquet?3", "big")
+PROBE_LIST = int.from_bytes(b"loquet?+", "big")
 NO_RIGHT, RANGE, LEVEL, NO_LEADER, STOPPING, QUARANTINE = range(1, 7)  # reasons in a FAILED frame
 MAX_WATCHES, SUPERSEDED, SILENT, OTHER_POOL, NEEDS_LIST = 13, 14, 15, 16, 17  # more such reasons
 EVERY_CHANGE, FORCED_RELEASES, ONCE = range(3)  # modes of a watch
 VALUE_MAX, LIST_MAX = 1024, 16384
-SHUTTING_DOWN, NEEDS_TLS, CERTIFICATE = 6, 10, 11  # codes in an ERROR frame
+SHUTTING_DOWN, NEEDS_TLS, CERTIFICATE, SINGLE_SERVER = 6, 10, 11, 14  # codes in an ERROR frame
 EXPIRED = 2  # the readiness in an INFO frame
 OTHER_HOLDER = "web-3/4711 rollout"
 

@@ -29,7 +29,7 @@ class Peer:
                 self.server.names.append(request.key.decode())
             else:
                 request.at = time.clock_gettime(time.CLOCK_BOOTTIME)
-                if request.number not in (frames.PROBE, frames.PROBE_3):  # the latter gets only a pong, as from released servers
+                if request.number not in (frames.PROBE, frames.PROBE_3, frames.PROBE_LIST):  # the last two get only a pong
                     self.server.heard.append(request)
                 elif self.server.level and request.number == frames.PROBE:
                     self.send(frames.info(1, self.server.level))

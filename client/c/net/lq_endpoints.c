@@ -156,6 +156,20 @@ bool lq_endpoints_parse(struct lq_endpoints *ret_endpoints, const char *text,
     return true;
 }
 
+bool lq_endpoints_are_several(const struct lq_endpoints *endpoints)
+{
+    const struct lq_endpoint *first = &endpoints->items[0];
+
+    for (size_t i = 1; i < endpoints->n; i++) {
+        const struct lq_endpoint *other = &endpoints->items[i];
+        if (strcmp(other->host, first->host) != 0 ||
+            strtoul(other->port, NULL, 10) != strtoul(first->port, NULL, 10)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Returns how many addresses endpoint `i` may add to the list. One slot stays free for each
  * endpoint after it. */
 static size_t room_for(const struct lq_endpoints *endpoints, size_t i)

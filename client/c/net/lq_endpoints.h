@@ -39,6 +39,9 @@ struct lq_endpoints {
 bool lq_endpoints_parse(struct lq_endpoints *ret_endpoints, const char *text,
                         const char *default_port, char *ret_error, size_t error_cap);
 
+/* Returns whether some endpoints differ in their host, as it is written, or in their port. */
+bool lq_endpoints_are_several(const struct lq_endpoints *endpoints);
+
 /* Resolves the hosts, blocking for as long as the system resolver does. If no host has an address,
  * returns false and writes the reason to `ret_error`. */
 bool lq_endpoints_resolve(struct lq_endpoints *endpoints, char *ret_error, size_t error_cap);

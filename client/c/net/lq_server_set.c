@@ -52,6 +52,9 @@ static void replace_endpoints(struct lq_server_set *cluster, const struct lq_end
     if (cluster->core == NULL) {
         cluster->core = lq_core_new(endpoints->n_addresses, random_u64(),
                                     (struct lq_claim_source){.draw = draw_claim});
+        if (lq_endpoints_are_several(endpoints)) {
+            lq_core_announce_list(cluster->core);
+        }
     } else {
         lq_core_set_addresses(cluster->core, endpoints->n_addresses, moved);
     }

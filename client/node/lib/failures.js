@@ -13,6 +13,7 @@ const { ATTEMPTS, ErrorCode, Op, READS, Reason } = require('./wire');
  * @property {'again' | 'elsewhere' | 'never'} retry retry until the deadline, once per server, or not at all
  * @property {boolean} [leaderless] the server is reachable, but not ready
  * @property {boolean} [quarantined] the cluster accepts only releases
+ * @property {boolean} [denied] the handshake has failed, and will until the client or the server is set up differently
  * @property {boolean} [overQuota] the server allows this identity no further connection
  * @property {boolean} [noDescriptor] this process cannot open another socket
  * @property {boolean} [silent] a timeout, which a stall of this process can cause too
@@ -28,7 +29,7 @@ const CLOSED = { type: ClosedError, retry: 'never', text: 'the client was closed
 const unreachable = (text, cause) => ({ type: UnavailableError, retry: 'again', text, cause });
 
 /** @type {(text: string, cause?: unknown) => Failure} */
-const insecure = (text, cause) => ({ type: TlsError, retry: 'again', text, cause });
+const insecure = (text, cause) => ({ type: TlsError, retry: 'again', text, cause, denied: true });
 
 /** @type {(text: string) => Failure} */
 const refused = (text) => ({ type: UnavailableError, retry: 'elsewhere', text });
@@ -66,6 +67,15 @@ const overQuota = (server) => ({
   ...unreachable(`${server} closed the connection: `
     + "this client's identity has reached its connection quota (connection_quota)"),
   overQuota: true,
+});
+
+/** @type {(server: string) => Failure} */
+const singleServer = (server) => ({
+  type: InvalidError,
+  retry: 'again',
+  denied: true,
+  text: `${server} is a single server, which shares no locks with the other endpoints: `
+    + 'list only one server, or only the nodes of one cluster',
 });
 
 /** @type {Map<number, string>} A FAILED acquire with one of these reasons means BUSY, and names the limit. */
@@ -157,6 +167,7 @@ function ofError({ code, text }, server) {
     case ErrorCode.NEEDS_TLS: return insecure(`${server} requires TLS: set the tls option, LOQUET_TLS_CA or LOQUET_TLS=1`);
     case ErrorCode.CERTIFICATE: return unreachable(`${server} no longer accepts the certificate of this connection`);
     case ErrorCode.CONNECTION_QUOTA: return overQuota(server);
+    case ErrorCode.SINGLE_SERVER: return singleServer(server);
     default: return refused(`${server} closed the connection with error ${code}: ${text}`);
   }
 }

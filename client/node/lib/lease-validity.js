@@ -67,7 +67,7 @@ class LeaseValidity {
       this.#countFrom(result.sentAt);
     } else if (result.response) {
       return false;
-    } else if (result.failure.type === InvalidError && lease === this.lease && !this.#capped) {
+    } else if (result.failure.type === InvalidError && !result.failure.denied && lease === this.lease && !this.#capped) {
       this.#capped = true;
     } else {
       this.renewAt = this.earliestRenewal = startedAt + Math.min(lease / 10, this.lease / 10, RENEW_RETRY_MAX_MS);

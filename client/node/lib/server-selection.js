@@ -6,7 +6,6 @@
 const { dns, net } = require('./builtins').builtins();
 const { now, runningTime } = require('./clock');
 const { withoutContext } = require('./context');
-const { TlsError } = require('./errors');
 const failures = require('./failures');
 const { ADDRESSES_MAX, BACKOFF_MIN_MS, LOOKUP_GAP_MS, LOOKUP_MS, REDIALS_MAX, TLS_BACKOFF_MS } = require('./limits');
 const { soon } = require('./real-timers');
@@ -23,7 +22,7 @@ const { soon } = require('./real-timers');
  * @property {Failure} [failure] the last failure, unless the server has been ready since
  * @property {number} failureNumber the value of `failureCount` at the last failure
  * @property {number} failedAt the running time of the last failure
- * @property {number} refusedUntil after a TLS failure, the server is not dialed before this time
+ * @property {number} refusedUntil after it has denied this client, the server is not dialed before this time
  * @property {number} responseTime how long its latest response took; a waiting acquire only lowers this
  * @property {number} [movedAt] the running time at which a known name gained this address, until a race has dialed it
  */
@@ -127,7 +126,7 @@ class ServerSelection {
     server.failure = failure;
     if (counts) server.failureNumber = ++this.failureCount;
     server.failedAt = runningTime();
-    if (failure.type === TlsError) server.refusedUntil = now() + TLS_BACKOFF_MS * (0.75 + Math.random() / 2);
+    if (failure.denied) server.refusedUntil = now() + TLS_BACKOFF_MS * (0.75 + Math.random() / 2);
   }
 
   next() {
@@ -172,11 +171,11 @@ class ServerSelection {
   }
 
   /**
-   * Returns whether TLS has failed with every endpoint. One TLS failure per endpoint is enough if its other addresses
+   * Returns whether every endpoint has denied this client. One denial per endpoint is enough if its other addresses
    * are unreachable, as is common for localhost.
    */
-  allRefuseTls() {
-    const refusing = new Set(this.#all.filter(({ failure }) => failure?.type === TlsError).map(({ endpoint }) => endpoint));
+  allDeny() {
+    const refusing = new Set(this.#all.filter(({ failure }) => failure?.denied).map(({ endpoint }) => endpoint));
     return this.#all.every(({ failure, endpoint }) => failure && !failure.leaderless && refusing.has(endpoint));
   }
 
@@ -184,8 +183,8 @@ class ServerSelection {
   explain() {
     const known = this.#all.flatMap(({ failure }) => failure ?? []);
     const best = known.find((failure) => failure.quarantined) ?? known.find((failure) => failure.leaderless)
-      ?? known.find((failure) => failure.type === TlsError || failure.overQuota) ?? known[0];
-    if (best && this.allRefuseTls()) return best;
+      ?? known.find((failure) => failure.denied || failure.overQuota) ?? known[0];
+    if (best && this.allDeny()) return best;
     const silent = this.current.address ? this.current : this.#all.find(({ address }) => address);
     const main = best ?? (silent && failures.timedOut(silent.endpoint.label));
     const lookups = this.#all.filter(({ address }) => !address)

@@ -3,7 +3,7 @@
 'use strict';
 
 const { Backoff, now, pause } = require('./clock');
-const { BusyError, TlsError, UnavailableError } = require('./errors');
+const { BusyError, UnavailableError } = require('./errors');
 const { DAY_MS } = require('./limits');
 const { Request } = require('./request');
 const { LEVEL_WATCH, watchFrame } = require('./wire');
@@ -64,7 +64,7 @@ async function keepWatching(router, watch) {
     const failure = await attempt(router, watch);
     if (!failure || isOver()) break;
     const isTransient = failure.type === UnavailableError || failure.retry === 'again'
-      || (isEarlyNotice ? failure.type === TlsError || failure.unsent
+      || (isEarlyNotice ? failure.denied || failure.unsent
         : failure.type === BusyError && router.notices.makeRoom());
     if (!isTransient) return failure;
     // If no server could take the watch, the next one that becomes ready ends the pause.

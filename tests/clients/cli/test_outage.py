@@ -64,6 +64,17 @@ class Outage(CliCase):
             both = one.endpoint + "," + two.endpoint
             self.check(COMMANDS, both, 69, "closed", "was not", "firewall", "frozen", "max_connections")
 
+    def test_single_servers_refuse_to_share_a_list(self):
+        """Beside an endpoint that is down, it may only have strayed into the list of a cluster."""
+        with lqserver.Server() as memory, lqserver.Server("--durable") as durable:
+            one, other = ("%s:%d" % server.address for server in (memory, durable))
+            commands = (("acquire", "k", "--lease=30"), ("run", "k", "--wait=1h", "--shared", "true"), *CHANGES, ("ping",))
+            self.check(commands, f"{one},{other}", 64, "invalid", "is a single server", "list only one")
+            for endpoints, code in (f"{one},{other}", 64), (f"{one},{self.dead()}", 69):
+                outcome = self.loquet("run", "--shared", "k", "--endpoints", endpoints, "true")
+                self.assertSays(outcome, code, "'k' was not acquired: ", "is a single server")
+                self.assertNotIn("loquetd is running", outcome[2])
+
     def test_released_server_without_leader(self):
         with FakeServer(without_leader) as server:
             self.check(ACQUIRES, server.endpoint, 69, "no_leader", server.endpoint, "no leader", "loquet status")

@@ -15,8 +15,8 @@ FIRST = HOSTS[0]
 ALL = "--endpoints " + ",".join(HOSTS)
 RESET = f"ssh {FIRST} loquet-reset-node "
 # mkdir fails if two workers hold the lock at once.
-WORKER = f"""(for turn in $(seq 100000); do [ ! -e done ] || exit 0
-    loquet run {ALL} --wait 100 counter -- sh -ec 'mkdir inside; echo $LOQUET_TOKEN >>tokens; rmdir inside' || exit
+WORKER = """(for turn in $(seq 100000); do [ ! -e done ] || exit 0
+    loquet run %s --wait 100 counter -- sh -ec 'mkdir inside; echo $LOQUET_TOKEN >>tokens; rmdir inside' || exit
 done) 2>>jobs.log & jobs+=" $!" """
 
 
@@ -62,22 +62,32 @@ class OneNode(test_advice.AdviceCase):
         self.shell.type("loquet renew --lease 1h kept $kept")
         self.assertIn("audit", self.shell.type("loquet acquire --lease 30 frozen", 75))
 
-    def start_load(self):
-        self.shell.type(f"loquet run {ALL} job -- timeout 500 sh -c 'until [ -e done ]; do sleep 0.1; done' 2>>jobs.log & jobs=$!")
-        self.shell.until("loquet who job")
-        self.shell.type(f'touch tokens; loquet run {ALL} --wait 500 job -- test -e done 2>>jobs.log & jobs+=" $!"')
+    def start_holder(self, endpoints, key):
+        self.shell.type(f"loquet run {endpoints} {key} -- timeout 500 sh -c 'until [ -e done ]; do sleep 0.1; done' 2>>jobs.log &"
+                        ' jobs+=" $!"')
+        self.shell.until(f"loquet who {key}")
+
+    def start_load(self, endpoints=ALL):
+        self.start_holder(endpoints, "job")
+        self.shell.type(f'touch tokens; loquet run {endpoints} --wait 500 job -- test -e done 2>>jobs.log & jobs+=" $!"')
         for _ in range(3):
-            self.shell.type(WORKER)
+            self.shell.type(WORKER % endpoints)
         self.await_progress()
+
+    def end_load(self):
+        self.shell.type("touch done; failed=; for job in $jobs; do wait $job || failed=yes; done; cat jobs.log; rm done; jobs=;"
+                        " [ -z $failed ]")
+        self.assertEqual(tokens(), sorted(set(tokens())))
 
     def await_progress(self):
         before = len(tokens())
         until("more grants", lambda: len(tokens()) > before + 5)
 
-    def start_all(self):
-        self.servers[FIRST].terminate()
-        self.assertEqual(self.servers[FIRST].wait(PATIENCE_S), 0)
-        for host in HOSTS:
+    def restart(self, *hosts):
+        for host in hosts:
+            if host in self.servers:
+                self.servers[host].terminate()
+                self.assertEqual(self.servers[host].wait(PATIENCE_S), 0)
             self.start(host)
         self.await_progress()
 
@@ -96,8 +106,7 @@ class OneNode(test_advice.AdviceCase):
         self.start_empty(FIRST)
         self.shell.type(f"! loquet cluster init --admin {FIRST} && loquet member replace 1")
         self.assertEqual([member["role"] for member in self.members().values()], ["voter"] * 3)
-        self.shell.type("touch done; failed=; for job in $jobs; do wait $job || failed=yes; done; cat jobs.log; [ -z $failed ]")
-        self.assertEqual(tokens(), sorted(set(tokens())))
+        self.end_load()
 
     @covers(GROWING, "From a node of loquet-setup")
     @isolated
@@ -106,7 +115,7 @@ class OneNode(test_advice.AdviceCase):
         self.start_load()
         setup, join, status = lqmanual.commands_under(GROWING, "From a node of loquet-setup")
         self.assertTrue(self.shell.type(setup).endswith(f":\n    {join}\n"))
-        self.start_all()
+        self.restart(*HOSTS)
         self.shell.type(join)
         self.shell.until(status)
         self.lose_the_first()
@@ -114,15 +123,25 @@ class OneNode(test_advice.AdviceCase):
     @covers(GROWING, "From a single server")
     @isolated
     def test_a_durable_server_grows(self):
+        """The new machines run single servers at first, as they do once the package is installed."""
         self.create_durable()
-        self.start_load()
+        self.start_load(f"--endpoints {FIRST}")
+        for host in HOSTS[1:]:
+            options = (f"--data-dir=single-{host}", f"--listen={host}:7311", "--admin=", "--insecure")
+            self.servers[host] = subprocess.Popen(["loquetd", *options])
+            self.shell.until(f"loquet ping --endpoints {host}")
         for number, host in enumerate(HOSTS, 1):
             self.configure(host, cluster_settings(number, host) + 'ca = "";\n')
-        self.start_all()
+        self.restart(FIRST)
+        self.start_holder(ALL, "listed")
+        self.restart(FIRST)  # The job looks for another server, and must not ask the single ones.
+        self.restart(*HOSTS[1:])
         self.shell.type("unset LOQUET_ENDPOINTS LOQUET_ADMIN")
         self.shell.type(lqmanual.span(GROWING, "From a single server", "mkdir"))
         self.shell.filled = {"/etc/": ".config/", "systemctl": ":"}
         self.join()
+        self.end_load()
+        self.start_load()
         self.lose_the_first()
 
     @covers(PAGE, "With only one machine", "Check the node")

@@ -1,6 +1,6 @@
 """The probe, which asks for the frames I and F, and the name that a client gives."""
 
-from tests.support import lqwire
+from tests.support import frames, lqwire
 from tests.support.lqcase import LoquetCase
 
 
@@ -40,6 +40,14 @@ class Probe(LoquetCase):
         for nonce in (lqwire.PROBE - 1, lqwire.PROBE + 2, int.from_bytes(b"loquet?1", "big")):
             self.assertEqual(c.ping(nonce), lqwire.pong(nonce))
         self.assertQuiet(c)
+
+
+class SeveralEndpoints(LoquetCase):
+    def test_a_single_server_executes_nothing_more(self):
+        c, key = self.connect(), self.key()
+        c.send(lqwire.ping_frame(frames.PROBE_LIST) + lqwire.acquire_frame(key, self.owner()))
+        self.assertErrorEnd(c, lqwire.ERROR_SINGLE_SERVER)
+        self.assertFree(self.connect(), key)
 
 
 class Name(LoquetCase):

@@ -7,7 +7,7 @@ from math import inf
 from typing import Any, NamedTuple
 
 from .. import _limits as limits
-from .._errors import TlsError, Unavailable
+from .._errors import Invalid, TlsError, Unavailable
 from .request import Failure
 
 Address = tuple[int, tuple[Any, ...]]  # the address family, and the argument for connect()
@@ -43,7 +43,8 @@ class Server:
         return self.endpoint.unresolved("the DNS lookup timed out")
 
     def is_denied(self) -> bool:
-        return self.failure is not None and self.failure.error is TlsError
+        """Returns whether TLS has failed, or this is a single server that refuses a client with several endpoints."""
+        return self.failure is not None and self.failure.error in (TlsError, Invalid)
 
     def fail(self, failure: Failure, now: float, rng: random.Random) -> None:
         self.failure = failure
@@ -91,9 +92,9 @@ class ServerSelection:
         return True
 
     def all_deny(self, since: float) -> bool:
-        """Returns whether TLS has failed with every endpoint since the time `since`, or shortly before it.
+        """Returns whether every endpoint has denied this client since the time `since`, or shortly before it.
 
-        An endpoint counts if TLS failed on one of its addresses and the others are unreachable, as is common for
+        An endpoint counts if one of its addresses has done so and the others are unreachable, as is common for
         localhost. The result is false if some server merely has no leader, because that server is worth waiting for.
         """
         denying = {server.endpoint for server in self.rotation if server.is_denied() and since < server.not_before}
@@ -105,7 +106,7 @@ class ServerSelection:
         failures = [server.explain() for server in self.rotation if server.failure or server.dials]
         failures.sort(key=lambda failure: not failure.reached)
         text = "; ".join(dict.fromkeys(failure.text for failure in failures)) or "timed out before any server responded"
-        return Failure(TlsError if self.all_deny(-inf) else Unavailable, text)
+        return Failure(failures[0].error if self.all_deny(-inf) else Unavailable, text)
 
     def replace(self, endpoint: Endpoint, addresses: list[Address]) -> Server | None:
         """Replaces the addresses of a host name, and keeps the state of those that have not changed.

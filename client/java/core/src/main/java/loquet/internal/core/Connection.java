@@ -107,8 +107,7 @@ public final class Connection {
         identity = Objects.requireNonNullElse(certificateName, "this client");
         liveness.probed();
         server.redialFrom = scheduler.running;
-        write(Frame.of(Op.PING, "", Protocol.PROBE_3));
-        write(Frame.of(Op.PING, "", Protocol.PROBE));
+        Protocol.probes(core.config.endpoints().size()).forEach(nonce -> write(Frame.of(Op.PING, "", nonce)));
     }
 
     /** Reports a TLS failure that a retry with the same files cannot fix. */
@@ -379,7 +378,7 @@ public final class Connection {
     }
 
     private void handlePong(long nonce) throws ProtocolException {
-        if (established || nonce == Protocol.PROBE_3) {
+        if (established || nonce == Protocol.PROBE_3 || nonce == Protocol.PROBE_LIST) {
             return;
         }
         if (nonce != Protocol.PROBE) {
@@ -429,6 +428,8 @@ public final class Connection {
         String reason = Refusals.closing(code);
         if (code == ErrorCode.NEEDS_TLS && !established) {
             refused("requires TLS: call tls(true) or caFile, and for mTLS also certFile and keyFile");
+        } else if (code == ErrorCode.SINGLE_SERVER && !established) {
+            end(Failure.reported(Kind.INVALID, describe(Refusals.SINGLE_SERVER)));
         } else if (reason == null) {
             fail("closed the connection with error " + code + ": " + Text.printable(text));
         } else {

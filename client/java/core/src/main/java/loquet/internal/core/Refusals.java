@@ -10,6 +10,8 @@ import loquet.internal.wire.Text;
 final class Refusals {
     static final String NOT_READY = "has no leader, or is stopping";
     static final String LEVEL_TOO_LOW = "the cluster's feature level is too low: upgrade all servers, then raise the level";
+    static final String SINGLE_SERVER =
+            "is a single server, which shares no locks with the other endpoints: list only one server, or only the nodes of one cluster";
 
     private Refusals() {
     }

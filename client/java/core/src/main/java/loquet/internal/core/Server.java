@@ -44,8 +44,9 @@ final class Server {
         return Failure.of(Failure.Kind.UNAVAILABLE, "cannot resolve host '" + endpoint.host() + "': " + problem);
     }
 
+    /** Returns whether TLS has failed, or this is a single server that refuses a client with several endpoints. */
     boolean isDenied() {
-        return failure != null && failure.kind() == Failure.Kind.TLS;
+        return failure != null && (failure.kind() == Failure.Kind.TLS || failure.kind() == Failure.Kind.INVALID);
     }
 
     void fail(Failure cause, double now, SplittableRandom random) {

@@ -75,9 +75,9 @@ final class ServerSelection {
     }
 
     /**
-     * Returns whether TLS has failed with every endpoint since the given time, or shortly before it.
+     * Returns whether every endpoint has denied this client since the given time, or shortly before it.
      *
-     * <p>An endpoint counts if TLS failed on one of its addresses and the others are unreachable, as is common for localhost. The result
+     * <p>An endpoint counts if one of its addresses has done so and the others are unreachable, as is common for localhost. The result
      * is false if some server merely has no leader, because that server is worth waiting for.
      */
     boolean allDeny(double since) {
@@ -102,8 +102,10 @@ final class ServerSelection {
                 .map(Failure::text)
                 .distinct()
                 .collect(Collectors.joining("; "));
-        return Failure.of(allDeny(Limits.LONG_AGO) ? Failure.Kind.TLS : Failure.Kind.UNAVAILABLE,
-                text.isEmpty() ? "timed out before any server responded" : text);
+        Failure.Kind kind = allDeny(Limits.LONG_AGO)
+                ? rotation.stream().filter(Server::isDenied).findFirst().orElseThrow().failure.kind()
+                : Failure.Kind.UNAVAILABLE;
+        return Failure.of(kind, text.isEmpty() ? "timed out before any server responded" : text);
     }
 
     /**

@@ -7,6 +7,7 @@ public final class ErrorCode {
     public static final int NEEDS_TLS = 10;
     public static final int CERTIFICATE = 11;
     public static final int CONNECTION_QUOTA = 12;
+    public static final int SINGLE_SERVER = 14;
 
     private ErrorCode() {
     }

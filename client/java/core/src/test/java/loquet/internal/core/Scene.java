@@ -162,7 +162,7 @@ final class Scene {
                     inbox.add(new Sent(connection, request));
                     continue;
                 }
-                if (request.field(0) != Protocol.PROBE && request.field(0) != Protocol.PROBE_3) {
+                if (!List.of(Protocol.PROBE_3, Protocol.PROBE_LIST, Protocol.PROBE).contains(request.field(0))) {
                     pings.add(now);
                 }
                 if (frozen.contains(connection.endpoint())) {
