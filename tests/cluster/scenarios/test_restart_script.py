@@ -19,7 +19,7 @@ class FullNodes(OperatorCase):
         nodes = list(self.cluster.running())
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (folder / "loquet").symlink_to(lqprograms.find("LOQUET"))
-        for name, text in (("systemctl", f"case $* in *MainPID*) echo {nodes[0].pid} ;; esac"), ("setpriv", "")):
+        for name, text in (("systemctl", f"case $* in *MainPID*) echo {nodes[0].pid} ;; esac"), ("setpriv", 'shift 6; "$@"')):
             (folder / name).write_text(f"#!/bin/sh\n{text}\n")
             (folder / name).chmod(0o755)
         for node in nodes * CONNECTIONS:
