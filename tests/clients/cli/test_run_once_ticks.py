@@ -88,6 +88,7 @@ class Ticks(OnceCase):
 
         self.assertEqual([call("backup"), call("backup")], [SILENT] * 2)
         self.assertSays(call("report"), 0, "already done", " backup UTC", "give each job its own key")
+        self.assertEqual(self.loquet("run", "--once-per", "1d", "job", "--", "timeout", "6h", "./not-on-this-host"), SILENT)
 
     def test_period_that_is_longer_than_the_schedules_is_not_silent(self):
         self.let_exit()
