@@ -7,7 +7,7 @@ if [ "$(uname -s)" != Linux ]; then
 Loquet builds only on Linux. On macOS and Windows, run it in a container (docs/containers.md), from the top of the source tree:
 
     docker build -f deploy/container/Dockerfile -t loquet:local .
-    docker run -d --name loquet -p 127.0.0.1:7311:7311 -p 127.0.0.1:7313:7313 loquet:local
+    docker run -d --name loquet -p 127.0.0.1:7311:7311 -p 127.0.0.1:7313:7313 -v loquet-data:/var/lib/loquet -e LOQUETD_INSECURE=true loquet:local
     docker exec loquet loquet run --wait 10 inventory -- echo "one at a time"
 
 These work in PowerShell too. The web UI is then at http://127.0.0.1:7313/, and `docker rm -f loquet` removes the server.
