@@ -421,7 +421,9 @@ class DistantLoquet(Loquet):
 
     def prepare(self, node):
         super().prepare(node)
-        node.extra.append("--peer-listen=%s:%d" % (slow_link.NEAR, node.peer[1]))
+        with open(node.data_dir + ".conf", "w", encoding="utf-8") as config:
+            config.write('ca = "";')  # Unlike --insecure, this also works with an earlier release.
+        node.extra += ["--config=" + config.name, "--peer-listen=%s:%d" % (slow_link.NEAR, node.peer[1])]
         node.peer = (slow_link.FAR, node.peer[1])
 
 

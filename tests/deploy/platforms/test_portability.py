@@ -18,7 +18,7 @@ BUNDLES = ("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.c
            "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem")
 # Prints the exit status of a command that uses the lock protocol, and of one that uses libcurl.
 CONNECT = """
-"$0" --cert certificates/node/cert.pem --key certificates/node/key.pem &
+"$0" --in-memory --cert certificates/node/cert.pem --key certificates/node/key.pem &
 until "$1" locks --ca certificates/ca.pem &>/dev/null; do sleep 0.05; done
 for command in ping locks; do LOQUET_TLS=1 "$1" $command >&2; echo $?; done
 """
