@@ -252,7 +252,19 @@ struct lq_admin_response check_and_respond(const struct lq_admin_request *reques
     return response;
 }
 
-/* Checks that the output is one response, whose body has the declared length. */
+static void check_chunks(const char *at)
+{
+    while (*at != '\0') {
+        char *end;
+        size_t len = strtoul(at, &end, 16);
+        LQ_CHECK(len > 0 && strlen(end) >= len + 4);
+        LQ_CHECK(strncmp(end, "\r\n", 2) == 0 && strncmp(end + 2 + len, "\r\n", 2) == 0);
+        at = end + len + 4;
+    }
+}
+
+/* Checks that the output is one response, whose body has the declared length, or is the first chunks of
+ * a scrape. */
 static void check_output(void)
 {
     const char *text, *body, *length;
@@ -260,7 +272,16 @@ static void check_output(void)
     text = (const char *)conn.out.bytes;
     body = strstr(text, "\r\n\r\n");
     length = strstr(text, "\r\nContent-Length: ");
-    LQ_CHECK(strstr(text, "HTTP/1.1 ") == text && body != NULL && length != NULL && length < body);
+    LQ_CHECK(strstr(text, "HTTP/1.1 ") == text && body != NULL);
+    if (length == NULL) {
+        LQ_CHECK(conn.is_scraping == !conn.is_head && (body[4] == '\0') == conn.is_head);
+        if (!conn.is_http_1_0) {
+            LQ_CHECK(strstr(text, "\r\nTransfer-Encoding: chunked\r\n") != NULL);
+            check_chunks(body + 4);
+        }
+        return;
+    }
+    LQ_CHECK(length < body);
     LQ_CHECK(strlen(body + 4) == (conn.is_head ? 0 : strtoul(strchr(length, ' '), NULL, 10)));
 }
 

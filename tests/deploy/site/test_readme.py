@@ -15,6 +15,7 @@ from tests.support.lqprograms import BUILD
 PAGE = "README.md"
 BUILDING = "docs/building.md"
 LIBRARY = "docs/client-library.md"
+ENDPOINTS = "10.0.0.1,10.0.0.2,10.0.0.3"
 JOB = """#include <loquet.h>
 #include <stdio.h>
 static void work(uint64_t token) { puts(token > 0 ? "worked" : "no token"); fflush(stdout); getchar(); }
@@ -119,7 +120,7 @@ class Readme(Case):
 
     def build_a_program(self):
         shell = Shell(LIBRARY)
-        pathlib.Path("job.c").write_text(JOB % lqmanual.block(LIBRARY, "Take a lock").text.replace("10.0.0.1,", "127.0.0.1,"))
+        pathlib.Path("job.c").write_text(JOB % lqmanual.block(LIBRARY, "Take a lock").text.replace(ENDPOINTS, "127.0.0.1"))
         for command in lqmanual.commands_under(LIBRARY, "Compiling and linking"):
             if command.startswith("find_package"):
                 lines = ["cmake_minimum_required(VERSION 3.25)", "project(job C)", "add_executable(job job.c)", *command.split("  ")]

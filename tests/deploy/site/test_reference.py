@@ -53,7 +53,8 @@ class CommandLine(Case):
         command = re.sub(r"\b[A-Z]+\b", lambda word: str(values[word[0]]), command)
         name = command.split()[1]
         options = {"top": "--count 1", "force-release": "--yes", "reserve": "--reason why --pool worker --item worker",
-                   "unreserve": "--item worker", "fence": "--state state", "bench": "--seconds 1 --connections 2"}
+                   "unreserve": "--item worker", "fence": "--state state", "bench": "--seconds 1 --connections 2",
+                   "acquire": "--lease 30"}
         command = command.replace(f"loquet {name}", f"loquet {name} {options.get(name, '')}")
         return self.shell.type(command + (" | head -n 1 || [ $? = 74 ]" if name == "watch" else ""), status)
 
