@@ -169,7 +169,7 @@ class Machine(unittest.TestCase):
             advice = [line.strip() for line in self.script(name, status=1).splitlines() if line.startswith("    ")]
             self.assertEqual(advice, lqmanual.commands_under("docs/install.md", "macOS and Windows"))
         for command in advice:  # It needs only Docker on the host, and means the same in PowerShell.
-            self.assertRegex(command, r'^docker [\w ./:"-]+$')
+            self.assertRegex(command, r'^docker [\w ./:="-]+$')
 
     def test_a_build_under_sudo_belongs_to_the_user_even_if_it_fails(self):
         self.program("cmake", "mkdir -p build/roots/etc && touch build/release/object; exit 1")
