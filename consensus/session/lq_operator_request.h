@@ -45,16 +45,15 @@ struct lq_operator_request {
 /* The caller must pass the result to lq_operator_request_drop. */
 struct lq_operator_request *lq_operator_request_new(const struct lq_operator_params *params);
 
-/* Queues the release of one grant for the next event loop iteration. Requires feature level 2 or
- * higher, a valid key and a nonzero token. */
+/* Queues the release of one grant for the next event loop iteration. Requires a valid key and a
+ * nonzero token. */
 void lq_operator_release(struct lq_operator_request *operation, struct lq_hub *hub,
                          const uint8_t *key, size_t key_len, uint64_t token);
 
 /* Queues a RESERVE or UNRESERVE, at most once per `operation`. `change` has its type, a valid key and
  * the item in `value`. A RESERVE also has `wall_ms`, and optionally `pool`, `limit`, `index` and `list`
  * (lq_command.h). All are copied, and the name and reason are those of `operation`. Returns false, and
- * queues nothing, if the command is malformed (lq_command_is_valid_reservation). Below feature level
- * 5, the outcome is LQ_OPERATOR_REFUSED. */
+ * queues nothing, if the command is malformed (lq_command_is_valid_reservation). */
 bool lq_operator_change_reservation(struct lq_operator_request *operation, struct lq_hub *hub,
                                     const struct lq_command *change);
 

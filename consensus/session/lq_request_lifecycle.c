@@ -93,13 +93,12 @@ static uint8_t answer_op(enum lq_answer_kind kind)
     return 0;
 }
 
-/* Returns the reason to report for a rejected request. Clients of release 0.2.0 understand
- * LQ_REASON_QUARANTINE only in response to a holder query (WHO). For their other requests, a
- * quarantine is reported as LQ_REASON_NO_LEADER. */
+/* Returns the reason to report for a rejected request. Without LQ_PROBE_3_NONCE, a client gets
+ * LQ_REASON_QUARANTINE only in response to WHO and RUN, and otherwise LQ_REASON_NO_LEADER. */
 static enum lq_wire_reason reason_of(const struct lq_request *request, enum lq_answer_kind kind)
 {
     bool supports_quarantine =
-        request->op == LQ_OP_WHO || request->op == LQ_OP_RUN || request->session->supports_level_3;
+        request->op == LQ_OP_WHO || request->op == LQ_OP_RUN || request->session->has_probed_3;
     return kind == LQ_ANSWER_SUPERSEDED                           ? LQ_REASON_SUPERSEDED
            : kind == LQ_ANSWER_TOO_LONG                           ? LQ_REASON_RANGE
            : kind == LQ_ANSWER_QUARANTINED && supports_quarantine ? LQ_REASON_QUARANTINE

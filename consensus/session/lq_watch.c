@@ -82,7 +82,7 @@ size_t lq_watch_put_event(struct lq_watch *watch)
     struct lq_applied applied = hub->backend->ops->applied(hub->backend);
     struct lq_holder holder = lq_watched_key_state(applied.table, watch->key);
     size_t before = session->out.unread;
-    size_t name_len = session->supports_level_3
+    size_t name_len = session->has_probed_3
                           ? holder.name_len
                           : lq_name_len_without_address(holder.name, holder.name_len);
     lq_session_put(session, &(struct lq_frame){.op = LQ_OP_WATCH,

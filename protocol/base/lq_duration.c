@@ -134,8 +134,7 @@ bool lq_duration_parse(const char *text, uint64_t max_ms, uint64_t *ret_ms)
 
 /* ---- Formatting. */
 
-/* Durations up to this length are printed in seconds, to match release 0.1.0. That release printed
- * all leases in seconds, and its longest lease was 255 s. */
+/* Durations up to this length are printed in seconds: the longest lease of a basic frame. */
 #define SECONDS_MS (255 * SECOND_MS)
 
 /* Appends formatted text, preceded by a space if `text` is not empty. */

@@ -130,7 +130,7 @@ static struct lq_admin_response not_leader(const struct lq_node_view *view)
     return response;
 }
 
-/* Clients of earlier releases ignore `done`, and go on to look for the leader. */
+/* A client that ignores `done` goes on to look for the leader. */
 static struct lq_admin_response done_elsewhere(const struct lq_node_view *view)
 {
     struct lq_admin_response response = not_leader(view);

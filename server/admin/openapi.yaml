@@ -217,7 +217,7 @@ paths:
                   - $ref: '#/components/schemas/Reservations'
                   - {type: object, properties: {result: {type: string, enum: [released]}}}
         '409':
-          description: "`not_held`: the token does not hold the key. `level`: the feature level is below 2."
+          description: "`not_held`: the token does not hold the key."
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/Unknown'}
@@ -267,7 +267,7 @@ paths:
           description: The request has started. It keeps at most 512 releases in flight.
           content: {application/json: {schema: {$ref: '#/components/schemas/BulkRelease'}}}
         '409':
-          description: "`other_table`: as for the preview. `level`: the feature level is below 2."
+          description: "`other_table`: as for the preview."
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         '503':
           description: "`unavailable`: the node is not ready, or has not seen the token `up_to`."
@@ -348,7 +348,7 @@ paths:
           description: >-
             `no_list`: the server does not know the key's pool, so send `pool`. `no_item`: the pool has no such item.
             `pool_mismatch`: `pool` does not agree with the key's, and `message` says where. `too_many`: there are 1,000
-            reservations already. `level`: the feature level is below 5.
+            reservations already.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/Unknown'}
@@ -365,9 +365,6 @@ paths:
         content: {application/json: {schema: {type: object, required: [], properties: {item: *item, by: *by}}}}
       responses:
         '200': *reserved
-        '409':
-          description: "`level`: the feature level is below 5."
-          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/Unknown'}
         default: {$ref: '#/components/responses/Refused'}
@@ -773,7 +770,7 @@ components:
               anyOf: [{$ref: '#/components/schemas/Usage'}, {type: 'null'}]
               description: The identity that is closest to its quota, or null if the option is not set.
             connection_quota: *quota
-        lock_quota_enforced: {type: boolean, description: Only with a `lock_quota`. The feature level allows the quota.}
+        lock_quota_enforced: {type: boolean, description: Present and true if there is a `lock_quota`.}
         largest_users:
           type: [object, 'null']
           description: Null unless the caller has `see` on `*`.

@@ -16,8 +16,8 @@
 /* ---- Cluster creation. */
 
 /* The `creation` file: one line that records an empty node's progress in creating a cluster
- * (lq_cluster_creation.h). Releases before 0.3.0 ignore it. The line says either that the node was
- * told to create the cluster, or that it must never create one:
+ * (lq_cluster_creation.h). The line says either that the node was told to create the cluster, or
+ * that it must never create one:
  *
  *   initialized MEMBERS_HASH QUARANTINE_MS   kept until the first feature level entry is applied
  *   forbidden                                kept until the directory is emptied */
@@ -91,7 +91,6 @@ bool lq_datadir_write_creation(struct lq_datadir *dir, const struct lq_datadir_c
 /* ---- Rejoining under a new id. */
 
 /* The `rejoin` file: one line with the id that `loquet member replace` assigned to this directory.
- * Releases before 0.3.0 ignore it.
  *
  *   node 4 configured 2 replaces 2 cluster 0123456789abcdef */
 
@@ -184,7 +183,7 @@ bool lq_datadir_discard_identity(struct lq_datadir *dir)
 /* A node stops when it learns that its data directory was rolled back to an old copy. The
  * `old-copy` file records this and prevents the node from starting again. Without the file, a
  * service manager would restart the node, which might then reach only peers that cannot detect the
- * rollback. Only the file's presence matters. Releases 0.1.0 and 0.2.0 ignore it. */
+ * rollback. Only the file's presence matters. */
 
 bool lq_datadir_mark_rolled_back(struct lq_datadir *dir, const char *reason)
 {

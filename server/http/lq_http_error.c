@@ -25,7 +25,6 @@ static const struct lq_http_status statuses[] = {
     [LQ_HTTP_CONTENT_TYPE] = {LQ_STATUS_UNSUPPORTED_MEDIA_TYPE, "content_type"},
     [LQ_HTTP_BUSY] = {LQ_STATUS_TOO_MANY_REQUESTS, "busy"},
     [LQ_HTTP_HEAD_TOO_LARGE] = {LQ_STATUS_HEADERS_TOO_LARGE, "headers_too_large"},
-    [LQ_HTTP_UNSUPPORTED] = {LQ_STATUS_NOT_IMPLEMENTED, "unsupported"},
     [LQ_HTTP_UNAVAILABLE] = {LQ_STATUS_SERVICE_UNAVAILABLE, "unavailable"},
     [LQ_HTTP_UNKNOWN] = {LQ_STATUS_GATEWAY_TIMEOUT, "unknown"},
 };

@@ -20,7 +20,6 @@ static const char *const phrases[] = {
     [LQ_STATUS_TOO_MANY_REQUESTS] = "Too Many Requests",
     [LQ_STATUS_HEADERS_TOO_LARGE] = "Request Header Fields Too Large",
     [LQ_STATUS_INTERNAL_SERVER_ERROR] = "Internal Server Error",
-    [LQ_STATUS_NOT_IMPLEMENTED] = "Not Implemented",
     [LQ_STATUS_SERVICE_UNAVAILABLE] = "Service Unavailable",
     [LQ_STATUS_GATEWAY_TIMEOUT] = "Gateway Timeout",
 };

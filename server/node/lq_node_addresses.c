@@ -15,7 +15,7 @@
 
 #define REFRESH_MS 100
 
-/* How long a starting node waits to be dialed. Peers dial at least once per second. */
+/* How long a node waits to be reached before it logs a mismatch. Peers dial every second. */
 #define AWAIT_DIAL_MS   1500
 #define MISMATCH_LOG_MS 600000
 
@@ -42,17 +42,11 @@ bool lq_node_has_address_mismatch(const struct lq_node *node)
     return own->listed[0] != '\0' && !own->is_reached && strcmp(own->listed, own->configured) != 0;
 }
 
-static void confirm_own_address(struct lq_node *node)
-{
-    node->addresses.own.is_reached = true;
-    lq_links_postpone_dialing(node->links, 0);
-}
-
 void lq_node_addresses_on_hello(struct lq_node *node, const struct lq_hello *hello)
 {
     uint64_t to = hello->to == LQ_PROBE_TO_REQUESTER ? hello->boot : hello->to;
     if (hello->cluster == node->cluster && to == node->id && !node->addresses.own.has_moved) {
-        confirm_own_address(node);
+        node->addresses.own.is_reached = true;
     }
 }
 
@@ -163,7 +157,7 @@ static void on_probed(void *context, const char *address, const struct lq_probe_
         return;
     }
     if (responder == node->id && strcmp(address, node->addresses.own.listed) == 0) {
-        confirm_own_address(node);
+        node->addresses.own.is_reached = true;
     }
     for (size_t i = 0; i < update->members.n; i++) {
         const struct lq_member *member = &update->members.items[i];
@@ -300,8 +294,6 @@ void lq_node_addresses_start(struct lq_node *node, uv_loop_t *loop, struct lq_se
     set_text(node->addresses.own.configured, node->config->peer);
     track_own_address(node);
     if (lq_node_has_address_mismatch(node)) {
-        /* Let the peers dial first. Releases before 0.3.0 send no probes on request. */
-        lq_links_postpone_dialing(node->links, node->now_ms + AWAIT_DIAL_MS);
         choose_probes(node);
     }
 }

@@ -90,8 +90,8 @@ static int print_result(int listener, pid_t server)
     }
     if (!has_result) {
         (void)fprintf(stderr,
-                      "loquetd: process %ld was signaled but reported no result: it is stalled, "
-                      "stopping, or older than 0.3.0; see its log\n",
+                      "loquetd: process %ld was signaled but reported no result: it is stalled or "
+                      "stopping; see its log\n",
                       (long)server);
         return 1;
     }

@@ -1,6 +1,5 @@
 /* Records in the data directory which revocations a server enforces, so that a truncated --revoked
- * file lifts none at its next start. The record is a file of its own, which earlier releases ignore.
- * These functions block, and may run on any thread. */
+ * file lifts none at its next start. These functions block, and may run on any thread. */
 #ifndef LQ_REVOCATION_RECORD_H
 #define LQ_REVOCATION_RECORD_H
 

@@ -11,6 +11,7 @@ usage: python3 -m tests.static.check_layers BUILD_FOLDER     (of preset release,
 5. Only one file touches the private fields of libraft's `struct raft`.
 6. The folders of the C client include only those below them.
 7. If a header lists the files of its module from the top down, each file calls only those below it.
+8. Only the code that reads or replays stored data knows the feature levels below LQ_LEVEL_MIN.
 """
 
 import collections
@@ -90,6 +91,13 @@ LIBRAFT_FIELDS_FILE = "consensus/replica/engine/lq_libraft_fields.c"
 # A field of a `struct raft`, or such a struct under another name than `raft`, which would hide its fields from this check.
 LIBRAFT_FIELD = re.compile(r"(?:\braft|(?<!\w)\([&*][\w>.-]*raft\))(?:\.(?!h\b)|->)\w+|\bstruct raft\b[\s*]+(?!raft\b)\w+")
 
+STORED_LEVELS = pathlib.PurePath("protocol/lq_stored_levels.h")
+KNOW_STORED_LEVELS = (
+    "protocol/lq_entry", "protocol/lq_feature_level.c", str(STORED_LEVELS), "consensus/table/",
+    "consensus/replica/log/lq_apply_entry.c", "consensus/replica/recovery/lq_disaster_recovery.c",
+    "server/disk/lq_offline_commands.c", "client/cli/files/lq_backup_verify.c", "tests/",
+)  # fmt: skip
+
 # The folders of client/c from the bottom up. Those of one rank must not see each other.
 CLIENT_RANKS = {"include": 0, "core": 1, "api": 2, "os": 2, "net": 3, "tls": 3, "held": 4, "blocking": 5, "uv": 5, "testing": 5}
 # The driver calls TLS through the table in this header, and TLS uses the sockets.
@@ -156,6 +164,17 @@ def check_libraft_fields(tally):
             tally.add("libraft's fields", [] if found else [f"{path} seems to use none, so this check is worth nothing"])
         elif found and tree.layer_of(path) == "replica":
             tally.add(path, [f"has `{text}`, but only {LIBRAFT_FIELDS_FILE} may touch libraft's fields" for text in found])
+
+
+def check_stored_levels(tally):
+    names = re.findall(r"^#define (LQ_LEVEL_\w+)", tree.read(STORED_LEVELS), re.M)
+    tally.add(STORED_LEVELS, [] if names else ["defines no level, so this check is worth nothing"])
+    by_name = rf"\b(?:{'|'.join(names)})\b"
+    by_number = r"(?:\blevel|_level\([^()]*\)|_in_log\([^()]*\)) (?:[<>]=?|[=!]=) [1-9]\b"
+    for path in tree.with_suffix(".c", ".h"):
+        if not str(path).startswith(KNOW_STORED_LEVELS):
+            found = re.findall(f"{by_name}|{by_number}", tree.read(path))
+            tally.add(path, [f"has `{text}`, but only the readers of stored data may know old levels" for text in found])
 
 
 def archive_symbols(archive, pure):
@@ -286,6 +305,7 @@ def main():
     headers = headers_by_layer()
     check_includes(tally, headers)
     check_libraft_fields(tally)
+    check_stored_levels(tally)
     check_symbols(tally, build)
     check_client_folders(tally)
     check_calls(tally, build)

@@ -57,8 +57,8 @@ bool lq_report_can_write(const struct lq_report *report)
     return report != NULL && !report->is_full && !report->is_hung;
 }
 
-/* Returns the report of `node`, or NULL if that node is unreachable. An earlier release sends no
- * reports, and is assumed to have the same kind of disk as this node. */
+/* Returns the report of `node`, or NULL if that node is unreachable. A peer that has not
+ * reported yet is assumed to have the same kind of disk as this node. */
 static const struct lq_report *report_of(struct lq_replica *replica, uint32_t node,
                                          const struct lq_report *own)
 {

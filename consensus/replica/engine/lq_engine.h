@@ -23,9 +23,7 @@ enum lq_entry_type {
     LQ_ENTRY_COMMANDS = 1,
     LQ_ENTRY_BARRIER = 2, /* libraft's no-op entry at the start of a term */
     LQ_ENTRY_MEMBERS = 3,
-    /* raises the feature level (lq_feature_level.h); releases that support only feature level 1 do
-     * not know this type */
-    LQ_ENTRY_LEVEL = 4,
+    LQ_ENTRY_LEVEL = 4,      /* raises the feature level (lq_feature_level.h) */
     LQ_ENTRY_REVOCATION = 5, /* adds or lifts a revocation (lq_revocation.h) */
 };
 

@@ -53,7 +53,7 @@ enum lq_member_health lq_health_own(const struct lq_replica *replica)
 }
 
 /* Returns whether this leader has waited too long for the peer to acknowledge anything. That shows a
- * hung disk before the peer reports it, and also on an earlier release, which reports nothing. */
+ * hung disk before the peer reports it. */
 static bool is_stalled(const struct lq_replica *replica, const struct lq_peer *peer)
 {
     uint64_t limit_ms =

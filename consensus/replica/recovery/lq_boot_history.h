@@ -2,9 +2,7 @@
  * the node's process (lq_boot_number.h). A boot is "active" once its number may appear in a Raft
  * log. The history consists of the latest boot and the recent active boots.
  *
- * Releases 0.1.0 and 0.2.0 must be able to read the journal after a downgrade. The history is
- * therefore encoded in two record patterns that those releases accept and that have no effect on
- * them:
+ * The history has no records of its own. It is encoded in two patterns of other records:
  *
  *   two BOOT records in one batch   A boot starts, and is not active yet. The second record holds
  *                                   its number.

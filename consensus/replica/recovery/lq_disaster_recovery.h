@@ -48,10 +48,6 @@
  * a million grants per second. */
 #define LQ_DISASTER_RECOVERY_TOKENS (UINT64_C(1) << 40)
 
-/* Recovery raises a lower feature level to this one, which has the quarantine. It raises no further,
- * so that an incident does not end the operator's chance to roll back an upgrade. */
-#define LQ_DISASTER_RECOVERY_LEVEL_MIN 5
-
 /* The index of a durable server's first snapshot. One at index 1 would never be sent to a new
  * member. */
 #define LQ_DURABLE_FIRST_INDEX 2

@@ -21,13 +21,12 @@ KINDS = {
     "CLOSE": (7, ("incarnation",), ""),
     "SUBMIT": (8, ("term",), "b"),
     "RESEND": (9, ("term", "incarnation", "next_seq"), ""),
-    "OUTCOMES": (10, ("term", "incarnation", "through"), "o"),
     "PING": (11, (), ""),
     "REMOVED": (12, ("index",), ""),
     "DIGEST": (13, ("index", "digest"), ""),
     "CHUNK": (14, ("term", "index", "index_term", "total", "check", "offset"), "b"),
     "CHUNK_RESULT": (15, ("term", "index", "check", "next"), "f"),
-    "OUTCOMES_2": (16, ("term", "incarnation", "through"), "o"),
+    "OUTCOMES": (16, ("term", "incarnation", "through"), "o"),
     "LAST_BOOT": (17, ("boot",), ""),
     "REPORT": (18, ("wall_us", "expected_sync_ms", "usual_sync_ms"), "f"),
 }
@@ -52,12 +51,6 @@ def pack_entry(entry):
 
 
 def pack_outcome(outcome):
-    members(outcome, ("kind", "lease", "seq", "token", "stamp_ms"))
-    numbers = (long(outcome, field) for field in ("seq", "token", "stamp_ms"))
-    return struct.pack(">BBQQQ", outcome["kind"], outcome["lease"], *numbers)
-
-
-def pack_outcome_2(outcome):
     members(outcome, ("kind", "lease_ms", "seq", "token", "stamp_ms", "slot"))
     numbers = (long(outcome, field) for field in ("seq", "token", "stamp_ms"))
     slot = struct.pack(">H", outcome["slot"]) if outcome["slot"] else b""
@@ -70,8 +63,7 @@ def pack_tail(tail, message):
     if tail == "e":
         return struct.pack(">I", len(message["entries"])) + b"".join(map(pack_entry, message["entries"]))
     if tail == "o":
-        pack = pack_outcome if message["kind"] == "OUTCOMES" else pack_outcome_2
-        return struct.pack(">I", len(message["outcomes"])) + b"".join(map(pack, message["outcomes"]))
+        return struct.pack(">I", len(message["outcomes"])) + b"".join(map(pack_outcome, message["outcomes"]))
     return bytes.fromhex(message["bytes"]) if tail == "b" else b""
 
 
@@ -84,13 +76,6 @@ def pack_message(message):
 
 
 def pack_hello(hello):
-    members(hello, ("flags", "cluster", "from", "to", "boot"))
-    return struct.pack(
-        ">4sBBHQIIQ", b"LQND", 1, hello["flags"], 0, long(hello, "cluster"), hello["from"], hello["to"], long(hello, "boot")
-    )
-
-
-def pack_hello_2(hello):
     members(hello, ("flags", "level", "cluster", "from", "to", "boot", "before", "since", "near"))
     lives = (long(hello, field) for field in ("boot", "before", "since", "near"))
     names = (long(hello, "cluster"), hello["from"], hello["to"])
@@ -104,20 +89,20 @@ def pack_refusal(refusal):
     return struct.pack(">4sBBHQ", b"LQNR", version, refusal["reason"], 0, long(refusal, "cluster"))
 
 
-PLACES = {"hello": pack_hello, "hello_2": pack_hello_2, "refusal": pack_refusal, "message": pack_message}
+PLACES = {"hello": pack_hello, "refusal": pack_refusal, "message": pack_message}
 
 
 def check_vector(vector):
     expect({"name", "hex"} <= set(vector), "name or hex is missing")
     kinds = set(vector) & {*PLACES, "refused", "more"}
-    expect(len(kinds) == 1 and len(vector) == 3, "wants exactly one of hello, hello_2, refusal, message, refused, more")
+    expect(len(kinds) == 1 and len(vector) == 3, "wants exactly one of hello, refusal, message, refused, more")
     data = bytes.fromhex(vector["hex"])
     expect(vector["hex"] == data.hex(), "hex is not plain lower case")
     for name, pack in PLACES.items():
         if name in vector:
             body = pack(vector[name])
             expect(struct.pack(">I", len(body)) + body == data, "struct packs it differently")
-    expect(vector.get("refused", "hello") in PLACES, "refused is neither hello, hello_2, refusal nor message")
+    expect(vector.get("refused", "hello") in PLACES, "refused is neither hello, refusal nor message")
     expect(vector.get("more", True) is True, "more is not true")
     if "more" in vector and len(data) >= 4:
         length = int.from_bytes(data[:4], "big")
@@ -131,10 +116,7 @@ def check_file(path):
     expect(content["format"] == 1 and content["direction"] == "node", "another format or direction")
     expect(len({vector["name"] for vector in content["vectors"]}) == len(content["vectors"]), "two of one name")
     kinds = {vector["message"]["kind"] for vector in content["vectors"] if "message" in vector}
-    if "hello_2" in {place for vector in content["vectors"] for place in vector}:
-        expected_kinds, expected_reasons = set(), {8, 9, 10}
-    else:
-        expected_kinds, expected_reasons = set(KINDS), set(range(1, 8))
+    expected_kinds, expected_reasons = set(KINDS), set(range(1, 11))
     expect(kinds == expected_kinds, f"kinds without a vector: {expected_kinds - kinds}")
     reasons = {vector["refusal"].get("reason") for vector in content["vectors"] if "refusal" in vector}
     expect(reasons == expected_reasons, f"reasons without a vector: {expected_reasons - reasons}")

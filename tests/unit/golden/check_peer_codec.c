@@ -38,7 +38,6 @@ static const char *const kinds[] = {
     [LQ_MESSAGE_DIGEST] = "DIGEST",
     [LQ_MESSAGE_CHUNK] = "CHUNK",
     [LQ_MESSAGE_CHUNK_RESULT] = "CHUNK_RESULT",
-    [LQ_MESSAGE_OUTCOMES_2] = "OUTCOMES_2",
     [LQ_MESSAGE_LAST_BOOT] = "LAST_BOOT",
     [LQ_MESSAGE_REPORT] = "REPORT",
 };
@@ -105,8 +104,7 @@ static void items_of(const json_t *json, struct expected *expected)
     {
         expected->outcomes[i] = (struct lq_message_outcome){
             .kind = (uint8_t)small_of(item, "kind"),
-            .lease_ms =
-                1000 * (uint32_t)small_of(item, "lease") + (uint32_t)small_of(item, "lease_ms"),
+            .lease_ms = small_of(item, "lease_ms"),
             .slot = (uint16_t)small_of(item, "slot"),
             .seq = number_of(item, "seq"),
             .token = number_of(item, "token"),
@@ -158,7 +156,6 @@ static void message_of(const json_t *json, struct expected *ret_expected)
 /* The kind of frame that the receiver expects at this point in the connection. */
 enum place {
     PLACE_HELLO,
-    PLACE_HELLO_2,
     PLACE_REFUSAL,
     PLACE_MESSAGE,
 };
@@ -168,9 +165,6 @@ static enum place place_of(const char *name)
     if (strcmp(name, "hello") == 0) {
         return PLACE_HELLO;
     }
-    if (strcmp(name, "hello_2") == 0) {
-        return PLACE_HELLO_2;
-    }
     return strcmp(name, "refusal") == 0 ? PLACE_REFUSAL : PLACE_MESSAGE;
 }
 
@@ -179,8 +173,6 @@ static size_t max_at(enum place place)
     switch (place) {
     case PLACE_HELLO:
         return LQ_HELLO_BYTES - LQ_MESSAGE_LEN_BYTES;
-    case PLACE_HELLO_2:
-        return LQ_HELLO_2_BYTES - LQ_MESSAGE_LEN_BYTES;
     case PLACE_REFUSAL:
         return LQ_REFUSAL_BYTES - LQ_MESSAGE_LEN_BYTES;
     case PLACE_MESSAGE:
@@ -197,7 +189,6 @@ static bool is_accepted(enum place place, const uint8_t *body, size_t len)
     struct lq_message message;
     switch (place) {
     case PLACE_HELLO:
-    case PLACE_HELLO_2:
         return lq_hello_decode(body, len, &hello);
     case PLACE_REFUSAL:
         return lq_refusal_decode(body, len, &refusal);
@@ -212,16 +203,13 @@ static bool is_same(const struct lq_buffer *out, const struct golden_bytes *byte
     return out->len == bytes->len && memcmp(out->bytes, bytes->at, bytes->len) == 0;
 }
 
-/* Checks a HELLO handshake of version 1 or 2. Version 1 has no feature level and ends after the
- * `boot` field. */
 static const char *check_hello(const struct golden_bytes *bytes, const json_t *json)
 {
-    bool is_first = json_object_get(json, "level") == NULL;
     const struct lq_hello expected = {.is_blank = (small_of(json, "flags") & 3) == 1,
                                       .is_fresh = (small_of(json, "flags") & 3) == 2,
                                       .is_probe = (small_of(json, "flags") & 4) != 0,
                                       .is_leaderless = (small_of(json, "flags") & 8) != 0,
-                                      .level = is_first ? 1 : (uint8_t)small_of(json, "level"),
+                                      .level = (uint8_t)small_of(json, "level"),
                                       .cluster = number_of(json, "cluster"),
                                       .from = small_of(json, "from"),
                                       .to = small_of(json, "to"),
@@ -285,8 +273,7 @@ static bool encodes(const struct expected *expected, const struct golden_bytes *
     bool is_encoded;
     lq_buffer_init(&out);
     lq_message_put(&out, &expected->message, kind == LQ_MESSAGE_APPEND ? expected->entries : NULL,
-                   kind == LQ_MESSAGE_OUTCOMES || kind == LQ_MESSAGE_OUTCOMES_2 ? expected->outcomes
-                                                                                : NULL);
+                   kind == LQ_MESSAGE_OUTCOMES ? expected->outcomes : NULL);
     is_encoded = is_same(&out, bytes);
     lq_buffer_done(&out);
     return is_encoded;
@@ -352,8 +339,7 @@ static const char *check_parts(const struct golden_bytes *bytes, size_t longest)
 
 static const char *check_vector(const struct golden_bytes *bytes, const json_t *vector)
 {
-    const json_t *first = json_object_get(vector, "hello");
-    const json_t *hello = first != NULL ? first : json_object_get(vector, "hello_2");
+    const json_t *hello = json_object_get(vector, "hello");
     const json_t *refusal = json_object_get(vector, "refusal");
     const json_t *message = json_object_get(vector, "message");
     const json_t *refused = json_object_get(vector, "refused");
