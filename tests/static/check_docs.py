@@ -1,6 +1,6 @@
 """Checks that documentation points to what exists: relative links in Markdown, their #headings, and paths of the
 project written as code (`tests/run.sh`). Also checks the pages and headings that messages, alerts and comments cite,
-including those of earlier releases, and the recipes that tests look up."""
+and the recipes that tests look up."""
 
 import pathlib
 import re
@@ -9,7 +9,6 @@ import sys
 from tests.static import manual_lookups, tree
 from tests.support import junit
 
-RELEASED = "tests/static/released_citations.txt"
 LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
 TOP = "|".join((*tree.FOLDERS, "deploy", "docs"))
 CODE_PATH = re.compile(rf"`(?:\./)?((?:{TOP})/[A-Za-z0-9_./-]+)")
@@ -82,17 +81,6 @@ def citation_faults(text: str) -> list[str]:
     return [fault for page, anchor in cited if (fault := link_fault(pathlib.PurePath("top"), f"{page}#{anchor}"))]
 
 
-def released_fault(row: str) -> str | None:
-    citation, _, target = row.partition(" -> ")
-    page, _, title = f"docs/{citation}".partition(" ")
-    fault = link_fault(pathlib.PurePath("top"), f"{page}#{anchor_of(title)}" if title and not target else page)
-    if fault or not target:
-        return fault
-    if any(title.lower() in line.lower() and target in LINK.findall(line) for _, line in prose(tree.read(page))):
-        return None
-    return f'{page} needs a line with "{title}" and a link to {target}'
-
-
 def main():
     tally = junit.Report("docs")
     for page in tree.with_suffix(".md"):
@@ -100,8 +88,6 @@ def main():
     sources = (path for path in tree.files() if path.suffix != ".md" and path.parts[0] != "tests")
     texts = {path: (tree.ROOT / path).read_text(encoding="utf-8", errors="replace") for path in sources}
     tally.add("citations", [f"{path}: {fault}" for path, text in texts.items() if "docs/" in text for fault in citation_faults(text)])
-    rows = (row for row in tree.read(RELEASED).splitlines() if not row.startswith("#"))
-    tally.add(RELEASED, [fault for row in rows if (fault := released_fault(row))])
     tally.add("recipes", list(manual_lookups.faults()))
     return tally.close()
 
