@@ -30,7 +30,7 @@ enum lq_http_code {
     LQ_HTTP_UNKNOWN,
 };
 
-#define LQ_HTTP_CODES 20
+#define LQ_HTTP_CODES 19
 
 struct lq_http_status {
     enum lq_status number;

@@ -100,8 +100,7 @@ static bool request_force_release(struct sim *sim, const struct sim_command *com
     uint8_t name[SIM_KEY_NAME];
     uint64_t token;
     uint32_t key;
-    if (replica == NULL || sim->nodes[command->node].is_leaving ||
-        lq_replica_status(replica).level < 2) {
+    if (replica == NULL || sim->nodes[command->node].is_leaving) {
         return true;
     }
     if (!sim_checks_find_lost_grant(sim->checks, &key, &token)) {

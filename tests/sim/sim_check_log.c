@@ -288,7 +288,7 @@ static void follow_level(const struct sim_observed_node *node)
     }
 }
 
-/* From feature level 4, an entry without commands may advance the token counter, but never beyond
+/* An entry without commands may advance the token counter, but never beyond
  * the true time. */
 static void follow_token_floor(const struct sim_observed_node *node, const struct sim_entry *entry)
 {

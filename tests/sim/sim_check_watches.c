@@ -197,8 +197,3 @@ void sim_checks_watch_alive(struct sim_checks *checks, struct sim_watch *watch, 
                  watch->awaited);
     }
 }
-
-bool sim_checks_has_watches(const struct sim_checks *checks)
-{
-    return checks->model.is_level_3;
-}

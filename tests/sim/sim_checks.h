@@ -248,9 +248,6 @@ void sim_checks_watch_alive(struct sim_checks *checks, struct sim_watch *watch, 
 /* Returns the revision that `watch` must reach to be up to date. */
 uint64_t sim_checks_watch_target(const struct sim_checks *checks, const struct sim_watch *watch);
 
-/* Returns whether the cluster's feature level supports watches. */
-bool sim_checks_has_watches(const struct sim_checks *checks);
-
 /* Returns the number of events that took a watch across the installation of a snapshot. */
 uint64_t sim_checks_watched_installs(const struct sim_checks *checks);
 

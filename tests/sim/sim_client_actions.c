@@ -81,8 +81,7 @@ struct sim_link *sim_client_link(struct sim_client *client)
     }
     sim_conn_identify(client->link->conn, client->number);
     if (chance(client, client->is_basic ? 40 : 90)) {
-        /* Send the two PINGs that opt in to newer frames. The first PING opts in to the frames of
-         * feature level 3. Some clients omit that PING, to behave like clients of release 0.2.0. */
+        /* Send the two PINGs that opt in to newer frames. Some clients omit the first. */
         if (!client->is_basic && client->number % 4 != 0) {
             sim_link_probe(client->link, LQ_PROBE_3_NONCE);
         }

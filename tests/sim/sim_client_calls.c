@@ -207,8 +207,7 @@ static bool is_in_doubt(const struct sim_call *call)
 {
     uint64_t now_us = now_of(call);
     if (!call->has_sent) {
-        return !sim_link_takes(call->link, &call->request) &&
-               now_us >= call->link->since_us + STEP_US;
+        return !call->link->is_ready && now_us >= call->link->since_us + STEP_US;
     }
     return (call->ping_us != 0 && now_us >= call->ping_us + DOUBT_US) ||
            (call->unready_us != 0 && now_us >= call->unready_us + DOUBT_US);
@@ -231,9 +230,9 @@ static void use_link(struct sim_call *call)
 {
     if (call->has_sent) {
         keep_waiting(call);
-    } else if (sim_link_takes(call->link, &call->request) && call->phase == SIM_CALL_SEEKING) {
+    } else if (call->link->is_ready && call->phase == SIM_CALL_SEEKING) {
         send_attempt(call);
-    } else if (sim_link_takes(call->link, &call->request)) {
+    } else if (call->link->is_ready) {
         send(call, &(struct sim_pending){.op = LQ_OP_ABANDON,
                                          .key = call->request.key,
                                          .owner = ++call->client->clients->last_owner,

@@ -140,7 +140,7 @@ void sim_client_wind_down(struct sim_client *client);
 /* Returns the client's connection, opening one if necessary, or NULL if the node refuses. */
 struct sim_link *sim_client_link(struct sim_client *client);
 
-/* Opens a further connection and probes it for all feature levels. Returns NULL if the node refuses.
+/* Opens a further connection and sends both probes. Returns NULL if the node refuses.
  */
 struct sim_link *sim_client_connect(struct sim_client *client, uint32_t node,
                                     const struct sim_link_user *link_user, void *owner);
@@ -159,18 +159,14 @@ void sim_client_stray_abandon(struct sim_client *client, uint32_t key,
 
 /* ---- sim_client_requests.c: builds requests from frames that the client and server support. */
 
-/* Returns whether to use the requests of feature level 2 (SHARE, EXTEND, WHO) on this connection.
- */
-bool sim_client_uses_level_2(struct sim_client *client, const struct sim_link *link);
-
 /* Queues an acquire with a random lease and a holder limit that suits the key. */
 void sim_client_acquire(struct sim_client *client, uint32_t key, uint64_t wait_s);
 
 /* Starts a call with a random lease and a holder limit that suits the key. Does nothing unless the
- * client's connection has reported a feature level with claims. */
+ * client's connection has reported LQ_LEVEL_MIN. */
 void sim_client_acquire_claimed(struct sim_client *client, uint32_t key, uint64_t wait_s);
 
-/* Queues `n` acquires with pools, which compete for the key's slots. Needs a level with pools. */
+/* Queues `n` acquires with pools, which compete for the key's slots. Needs LQ_LEVEL_MIN. */
 void sim_client_crowd_pool(struct sim_client *client, uint32_t key, uint64_t n);
 
 /* Queues an acquire with a near-minimum lease, shared if possible. The client will release or renew
@@ -188,12 +184,11 @@ void sim_client_outwait_readers(struct sim_client *client, uint32_t key, uint64_
 /* Queues a renewal of `hold`. Returns false if the connection does not support the needed frame. */
 bool sim_client_renew(struct sim_client *client, struct sim_link *link, struct sim_hold *hold);
 
-/* Queues a WHO or DETAILS query for the holders of `key`. Does nothing unless sim_client_uses_level_2() is
- * true. */
+/* Queues a WHO or DETAILS query for the holders of `key`. Does nothing for a basic client. */
 void sim_client_query_who(struct sim_client *client, uint32_t key);
 
 /* Queues a check of a token that some client holds or held last, or of a token that `key` never had.
- * Does nothing unless the connection has reported a feature level with checks. */
+ * Does nothing unless the connection has reported LQ_LEVEL_MIN. */
 void sim_client_check(struct sim_client *client, uint32_t key);
 
 /* ---- sim_client_hold.c: management of held locks. */

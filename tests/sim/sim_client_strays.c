@@ -28,7 +28,7 @@ static void end_at(struct sim_stray *stray, uint64_t us)
 static void on_info(struct sim_link *link)
 {
     struct sim_stray *stray = link->owner;
-    if (stray->has_sent || link->is_closing || !sim_link_takes(link, &stray->request)) {
+    if (stray->has_sent || link->is_closing || !link->is_ready) {
         return;
     }
     stray->has_sent = true;

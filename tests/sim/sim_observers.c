@@ -272,7 +272,7 @@ static bool has_converged(const struct observer *observer)
 
 bool sim_observers_have_converged(const struct sim_observers *observers)
 {
-    for (unsigned i = 0; i < N_OBSERVERS && sim_checks_has_watches(observers->checks); i++) {
+    for (unsigned i = 0; i < N_OBSERVERS; i++) {
         if (!has_converged(&observers->items[i])) {
             return false;
         }

@@ -97,7 +97,7 @@ class ContendedKey(ClusterCase):
         self.survive("stop", ["leader", "follower"])
 
     def test_workers_without_claims_break_the_progress_rule(self):
-        """This is the behavior of 0.3.0. The key escapes if the node freezes with the holder's release, so try again then."""
+        """The key escapes if the node freezes with the holder's release, so try again then."""
         for _ in range(7):
             case = self.lose("freeze", "follower", "claimless=9")
             if case.violations:

@@ -56,9 +56,7 @@ LQ_TEST(new_node_without_a_leader_is_not_ready)
     LQ_RECEIVES(prober, "I 2 0 ; I 2 1 ");
 }
 
-/* A client announces support for feature level 3 with a special ping, the level 3 probe. Only such
- * a client is sent the cluster's instance id (a D frame) and is told that the level is 3. Clients
- * of release 0.2.0 would understand neither. */
+/* Only a client that sends the probe "loquet?3" is sent the cluster's instance id (a D frame) and is told the true level. */
 LQ_TEST(only_a_level_3_probe_gets_the_instance_id)
 {
     char expected[80];

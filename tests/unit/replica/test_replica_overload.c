@@ -230,7 +230,7 @@ LQ_TEST(the_leader_paces_the_grants_of_all_nodes)
     ck_assert_uint_eq(lq_table_counts(replica_of(1)->table).keys, 3 * N_EACH);
 }
 
-/* A node of release 0.2.0 has no commit window. Node 2 imitates one. */
+/* Node 2 ignores its commit window. */
 LQ_TEST(the_leader_serves_nodes_in_turn)
 {
     struct lq_rig_client *holder;

@@ -1,11 +1,9 @@
-/* Tests the handshake between different releases. The old node is a plain socket that behaves like
- * release 0.1.0: it supports only version 1 of the HELLO, and closes the connection on any other.
- */
+/* Tests probes, and the handshake with a peer that dies or is too old. */
 #include "support/links_rig.h"
 
 static struct rig rig;
-static struct node *a; /* node 1, which supports both HELLO versions */
-static int port_fd;    /* listening socket of node 2, the old node */
+static struct node *a; /* node 1 */
+static int port_fd;    /* listening socket of node 2 */
 
 static void setup(void)
 {
@@ -13,7 +11,6 @@ static void setup(void)
     unsigned port;
     rig_init(&rig, lq_test_seed(), 7);
     a = &rig.nodes[1];
-    a->level = 2;
     port = free_port(&rig);
     port_fd = raw_listen(port);
     node_start(a);
@@ -30,7 +27,7 @@ static void teardown(void)
 
 LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
 
-/* Accepts the next connection to the old node and decodes its HELLO. Returns the socket. */
+/* Accepts the next connection to node 2 and decodes its HELLO. Returns the socket. */
 static int take_hello(struct lq_hello *ret_hello)
 {
     uint8_t bytes[LQ_HELLO_BYTES];
@@ -44,14 +41,11 @@ static int take_hello(struct lq_hello *ret_hello)
     return fd;
 }
 
-static const struct lq_hello old_hello = {.cluster = CLUSTER, .from = 2, .to = 1, .boot = 7};
-
 LQ_TEST(probe_gets_a_reply_but_no_link)
 {
-    struct lq_hello ask = old_hello, hello;
+    struct lq_hello ask = {.cluster = CLUSTER, .from = 2, .to = 1, .boot = 7}, hello;
     uint8_t bytes[LQ_HELLO_BYTES];
     int fd = raw_connect(a->port);
-    ask.level = 2;
     ask.since = ask.boot;
     ask.is_probe = true;
     raw_hello(fd, &ask);
@@ -59,15 +53,13 @@ LQ_TEST(probe_gets_a_reply_but_no_link)
     ck_assert(recv(fd, bytes, sizeof bytes, 0) == sizeof bytes);
     ck_assert(
         lq_hello_decode(bytes + LQ_MESSAGE_LEN_BYTES, sizeof bytes - LQ_MESSAGE_LEN_BYTES, &hello));
-    ck_assert(hello.from == 1 && hello.to == 2 && hello.level == 2);
+    ck_assert(hello.from == 1 && hello.to == 2 && hello.level == LQ_LEVEL_MAX);
     RUN_UNTIL(&rig, raw_is_closed(fd));
     ck_assert_uint_eq(a->events[2].ups, 0);
     close(fd);
 }
 
-/* ---- Tests in which the log requires a feature level that the old node does not support. */
-
-/* A current release that is killed between reading a HELLO and replying also closes cleanly. The
+/* A peer that is killed between reading a HELLO and replying closes cleanly. The
  * node must still learn at once that the process is gone, because fast elections depend on it. */
 LQ_TEST(peer_that_dies_before_its_reply_is_not_too_old)
 {
@@ -81,11 +73,9 @@ LQ_TEST(peer_that_dies_before_its_reply_is_not_too_old)
     ck_assert_uint_eq(log_lines(&rig, "refused a node"), 0);
 }
 
-/* A peer whose release knows LQ_REFUSAL_OLD_LEVEL gets a REFUSAL with that reason. */
-LQ_TEST(newer_node_receives_the_reason)
+LQ_TEST(a_peer_that_is_too_old_receives_the_reason)
 {
     struct node *b = &rig.nodes[2];
-    b->level = 2;
     a->verdicts[2] = LQ_LINK_OLD_LEVEL;
     node_start(b);
     node_join(b, 1);

@@ -92,8 +92,7 @@ struct lq_nodes {
     struct lq_replica_options options;            /* used by nodes that start from now on */
     uint64_t now_ms, latency_ms, salt;
     /* The wall clock, which does not advance. Fencing tokens start from this value, and test
-     * scripts give tokens relative to it. At feature level 1, tokens do not start from the clock,
-     * so tests of that level set this field to 0. */
+     * scripts give tokens relative to it. */
     uint64_t wall_us;
     bool is_cut[LQ_NODES_MAX + 1][LQ_NODES_MAX + 1];      /* [from][to]: messages are dropped */
     bool is_refusing[LQ_NODES_MAX + 1][LQ_NODES_MAX + 1]; /* see lq_nodes_refuse */
