@@ -637,19 +637,18 @@ LQ_TABLE_TEST(a_replacement_takes_exactly_what_the_withdrawn_grant_had, replacem
 
 /* A waiter for `count` of 2 slots is passed onto `slot`. The first slot may be reserved. */
 static const struct {
-    uint8_t level, count;
+    uint8_t count;
     uint16_t slot;
     bool is_reserved, has_plain_holder, is_fair;
 } passes_of_waiter[] = {
-    {5, 2, 2, false, false, true},  {5, 2, 1, true, false, true},   {5, 2, 1, false, false, false},
-    {5, 1, 1, true, false, false},  {5, 0, 2, false, false, false}, {5, 2, 2, false, true, false},
-    {4, 1, 2, false, false, false},
+    {2, 2, false, false, true}, {2, 1, true, false, true},   {2, 1, false, false, false},
+    {1, 1, true, false, false}, {0, 2, false, false, false}, {2, 2, false, true, false},
 };
 
 LQ_TABLE_TEST(detects_passing_that_takes_from_a_waiter, passes_of_waiter)
 {
     struct sim_model_lock *lock = &checks->model.locks[3];
-    sim_model_raise(&checks->model, passes_of_waiter[_i].level, 0);
+    sim_model_raise(&checks->model, LQ_LEVEL_MAX, 0);
     lock->reservations = lq_calloc(1, sizeof *lock->reservations);
     lock->n_reservations = passes_of_waiter[_i].is_reserved;
     if (passes_of_waiter[_i].has_plain_holder) {

@@ -93,7 +93,7 @@ LIBRAFT_FIELD = re.compile(r"(?:\braft|(?<!\w)\([&*][\w>.-]*raft\))(?:\.(?!h\b)|
 
 STORED_LEVELS = pathlib.PurePath("protocol/lq_stored_levels.h")
 KNOW_STORED_LEVELS = (
-    "protocol/lq_entry", "protocol/lq_feature_level.c", str(STORED_LEVELS), "consensus/table/",
+    "protocol/lq_entry", "protocol/lq_feature_level.c", "protocol/lq_snapshot_format.h", str(STORED_LEVELS), "consensus/table/",
     "consensus/replica/log/lq_apply_entry.c", "consensus/replica/recovery/lq_disaster_recovery.c",
     "server/disk/lq_offline_commands.c", "client/cli/files/lq_backup_verify.c", "tests/",
 )  # fmt: skip

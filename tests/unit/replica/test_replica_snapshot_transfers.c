@@ -30,7 +30,9 @@ static void make_node_3_lag(void)
 static void wait_for_node_3(void)
 {
     uint64_t until = nodes.now_ms + CATCH_UP_MS;
-    while (nodes.now_ms < until && !lq_nodes_status(&nodes, 3).is_serving) {
+    uint64_t index = lq_nodes_status(&nodes, 1).applied_index;
+    while (nodes.now_ms < until && (!lq_nodes_status(&nodes, 3).is_serving ||
+                                    lq_nodes_status(&nodes, 3).applied_index < index)) {
         lq_nodes_advance(&nodes, 10);
     }
     ck_assert(lq_nodes_status(&nodes, 3).is_serving);
