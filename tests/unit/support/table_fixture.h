@@ -1,4 +1,4 @@
-/* The lock table of a table test program, with a setup for each feature level. */
+/* The lock table of a table test program, at the highest feature level. */
 #ifndef LQ_TABLE_FIXTURE_H
 #define LQ_TABLE_FIXTURE_H
 
@@ -11,33 +11,9 @@ static struct lq_table_rig rig;
 #define DO(script, outcomes)        ck_assert_str_eq(lq_table_rig_do(&rig, script), outcomes)
 #define AFTER(ms, script, outcomes) ck_assert_str_eq(lq_table_rig_after(&rig, ms, script), outcomes)
 
-static inline void setup_level_1(void)
+static inline void setup_table(void)
 {
-    lq_table_rig_init(&rig);
-}
-
-static inline void setup_level_2(void)
-{
-    setup_level_1();
-    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
-}
-
-static inline void setup_level_3(void)
-{
-    setup_level_1();
-    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 3, .instance = 1});
-}
-
-static inline void setup_level_4(void)
-{
-    setup_level_1();
-    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 4, .instance = 1});
-}
-
-static inline void setup_level_6(void)
-{
-    setup_level_1();
-    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 6, .instance = 1});
+    lq_table_rig_init(&rig, LQ_LEVEL_MAX);
 }
 
 static inline void teardown(void)

@@ -21,7 +21,12 @@ struct lq_table_limits lq_table_rig_no_limits(void)
                                     .state_bytes = UINT64_MAX};
 }
 
-void lq_table_rig_init(struct lq_table_rig *rig)
+void lq_table_rig_raise(struct lq_table *table, uint8_t level)
+{
+    lq_table_raise_level(table, &(struct lq_level_entry){.level = level, .instance = 1});
+}
+
+void lq_table_rig_init(struct lq_table_rig *rig, uint8_t level)
 {
     static const uint8_t secret[16] = {1, 2, 3};
     *rig = (struct lq_table_rig){.stamp = {.time_ms = 1000, .limits = lq_table_rig_no_limits()},
@@ -29,6 +34,7 @@ void lq_table_rig_init(struct lq_table_rig *rig)
                                  .wall_ms = 1000000,
                                  .runs_max = UINT16_MAX};
     rig->table = lq_table_new(secret, 1);
+    lq_table_rig_raise(rig->table, level);
     lq_outcomes_init(&rig->outcomes);
     LQ_CHECK(strcmp(lq_table_rig_do(rig, "O 1; O 2"), "1/0 opened; 2/0 opened") == 0);
 }
@@ -74,7 +80,7 @@ static enum lq_command_type type_of(char letter)
     return (enum lq_command_type)(found - letters + 1);
 }
 
-/* Parses a pool of feature level 5. If the command has an item, finds its slot. */
+/* Parses a pool. If the command has an item, finds its slot. */
 static void pool(struct lq_table_rig *rig, const char **at, struct lq_command *command)
 {
     const char *word = lq_words_next(at), *item = word + (*word == '?' || *word == '#');

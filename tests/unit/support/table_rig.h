@@ -13,9 +13,6 @@
  *     X token key                                 expire
  *     O origin                                    open an origin
  *     Q origin                                    close an origin
- *
- * These commands need feature level 2:
- *
  *     S origin wait_ms lease_ms limit owner key   acquire with a holder limit
  *     L origin lease_ms token key                 renew
  *     G origin token key                          force-release one grant
@@ -23,9 +20,9 @@
  *     D key                                       admit waiters
  *     I name                                      name the client of later commands ("-": none)
  *
- * At feature level 3, acquires carry the value in `rig->value`.
+ * Acquires carry the value in `rig->value`.
  *
- * These commands need feature level 4. A claim is written as a letter and the attempt, such as "c2".
+ * A claim is written as a letter and the attempt, such as "c2".
  *
  *     T origin claim wait limit key               acquire for 30 s, as an attempt of a claim
  *     T origin claim wait limit #digest key       the same in a pool
@@ -33,16 +30,15 @@
  *     U origin target                             suspend the acquire with the seq `target`
  *     M origin lease_ms token key                 confirm
  *
- * These commands need feature level 5. A pool is a size, or items such as "a,b,c". The items are sent,
- * unless "?" (they would be sent if asked) or "#" (they would not) precedes them. An item is "-" for the
- * whole key, and a pool "-" for none. The reason is `rig->reason`.
+ * A pool is a size, or items such as "a,b,c". The items are sent, unless "?" (they would be sent if
+ * asked) or "#" (they would not) precedes them. An item is "-" for the whole key, and a pool "-" for
+ * none. The reason is `rig->reason`.
  *
  *     J origin claim wait count pool key          acquire slots for 30 s
  *     V origin item pool key                      reserve
  *     Y origin item key                           unreserve
  *
- * This command needs feature level 6. It has `rig->wall_ms` and `rig->runs_max`, and its outcome is the
- * verdict. See lq_words_step.
+ * A run has `rig->wall_ms` and `rig->runs_max`, and its outcome is the verdict. See lq_words_step.
  *
  *     N origin token step key                     run
  *
@@ -78,9 +74,12 @@ struct lq_table_rig {
 /* Returns table limits that can never be reached. */
 struct lq_table_limits lq_table_rig_no_limits(void);
 
-/* Creates a table at time 1000 whose first token is 1. Nodes 1 and 2 may already submit commands.
- */
-void lq_table_rig_init(struct lq_table_rig *rig);
+/* Raises the feature level of any table, without a change of its tokens and without a quarantine. */
+void lq_table_rig_raise(struct lq_table *table, uint8_t level);
+
+/* Creates a table at that feature level and time 1000, whose first token is 1. Nodes 1 and 2 may
+ * already submit commands. */
+void lq_table_rig_init(struct lq_table_rig *rig, uint8_t level);
 void lq_table_rig_done(struct lq_table_rig *rig);
 
 /* Runs a script and returns all outcomes as text, which is valid until the next call. After each

@@ -1,10 +1,13 @@
 /* Tests of table snapshots. A snapshot that is written incrementally between commands equals the
  * state at its start, byte for byte. A restored table behaves exactly like the original. A damaged
- * snapshot is rejected. The tests run at feature levels 1 and 2, and while the level is raised. */
+ * snapshot is rejected. A node may take a snapshot while it replays old entries, so the tests also
+ * start at the levels of the oldest formats, and raise the level during a snapshot. */
 #include "lq_mem.h"
 #include "lq_snapshot.h"
+#include "lq_stored_levels.h"
 #include "lq_test.h"
 #include "support/fast_assert.h"
+#include "support/table_rig.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -18,6 +21,7 @@
 
 static const uint8_t secret[16] = {1};
 static const uint8_t other_secret[16] = {2};
+static const uint8_t first_levels[] = {LQ_LEVEL_MAX, LQ_LEVEL_BASE, LQ_LEVEL_EXTENSIONS};
 
 /* One or two tables that receive the same random commands. */
 struct bench {
@@ -29,15 +33,11 @@ struct bench {
     char key[32], name[32];
 };
 
-static bool is_level_2(const struct bench *bench)
-{
-    return lq_table_level(bench->tables[0]) == 2;
-}
-
-static void bench_init(struct bench *bench, uint64_t stream)
+static void bench_init(struct bench *bench, uint64_t stream, uint8_t level)
 {
     *bench = (struct bench){.rand = lq_rand_of(lq_test_seed(), stream)};
     bench->tables[0] = lq_table_new(secret, 1);
+    lq_table_rig_raise(bench->tables[0], level);
     lq_outcomes_init(&bench->outcomes);
     bench->stamp = (struct lq_stamp){
         .time_ms = 1000,
@@ -76,7 +76,7 @@ static uint64_t guess_token(struct bench *bench)
     return last - lq_rand_below(&bench->rand, last < KEYS ? last + 1 : KEYS);
 }
 
-/* Randomizes the fields that feature level 2 adds to a command. */
+/* Randomizes the fields that only the long form of a command has. */
 static void draw_long_form(struct bench *bench, struct lq_command *command)
 {
     static const uint16_t limits[] = {1, 2, 3, 65535};
@@ -117,7 +117,7 @@ static void apply_from_origin(struct bench *bench)
     } else if (command.type != LQ_COMMAND_CANCEL && command.type != LQ_COMMAND_FORCE_RELEASE) {
         command.token = guess_token(bench);
     }
-    if (is_level_2(bench)) {
+    if (lq_table_level(bench->tables[0]) >= LQ_LEVEL_EXTENSIONS) {
         draw_long_form(bench, &command);
     }
     apply(bench, &command);
@@ -161,7 +161,7 @@ static void raise(struct bench *bench)
 {
     for (int i = 0; i < 2; i++) {
         if (bench->tables[i] != NULL) {
-            lq_table_raise_level(bench->tables[i], &(struct lq_level_entry){.level = 2});
+            lq_table_rig_raise(bench->tables[i], LQ_LEVEL_MAX);
         }
     }
 }
@@ -222,10 +222,10 @@ static void take_incrementally(struct bench *bench, bool is_raised)
 
 LQ_FIXTURE(.timeout_s = 300);
 
-LQ_TEST(an_incremental_snapshot_has_the_state_at_its_start)
+LQ_TABLE_TEST(an_incremental_snapshot_has_the_state_at_its_start, first_levels)
 {
     struct bench bench;
-    bench_init(&bench, 1);
+    bench_init(&bench, 1, first_levels[_i]);
     for (uint64_t i = 0; i < lq_test_number("LQ_OPS", 80000) / STEPS_USUAL; i++) {
         for (int n = 0; n < 50; n++) {
             step(&bench);
@@ -236,10 +236,10 @@ LQ_TEST(an_incremental_snapshot_has_the_state_at_its_start)
 }
 
 /* A restored table has a different hash secret, yet the same commands lead to the same states. */
-LQ_TEST(a_restored_table_behaves_like_the_original)
+LQ_TABLE_TEST(a_restored_table_behaves_like_the_original, first_levels)
 {
     struct bench bench;
-    bench_init(&bench, 2);
+    bench_init(&bench, 2, first_levels[_i]);
     for (uint64_t i = 0; i < lq_test_number("LQ_OPS", 80000) / STEPS_USUAL; i++) {
         struct lq_buffer bytes = take(bench.tables[0]), again;
         while (!lq_table_free_part(bench.tables[1], 7)) {
@@ -285,15 +285,11 @@ static struct lq_buffer draw_snapshot(struct bench *bench)
     return take(bench->tables[0]);
 }
 
-/* Runs once per feature level. */
-LQ_LOOP_TEST(every_bit_flip_and_truncation_is_rejected, 0, 2)
+LQ_TABLE_TEST(every_bit_flip_and_truncation_is_rejected, first_levels)
 {
     struct bench bench;
     struct lq_buffer bytes;
-    bench_init(&bench, 3);
-    if (_i == 1) {
-        raise(&bench);
-    }
+    bench_init(&bench, 3, first_levels[_i]);
     bytes = draw_snapshot(&bench);
     ck_assert(is_accepted(bytes.bytes, bytes.len));
     for (size_t i = 0; i < 8 * bytes.len; i++) {
@@ -310,11 +306,14 @@ LQ_LOOP_TEST(every_bit_flip_and_truncation_is_rejected, 0, 2)
     bench_done(&bench);
 }
 
-LQ_TEST(an_empty_table_has_a_snapshot_too)
+LQ_TABLE_TEST(an_empty_table_has_a_snapshot_too, first_levels)
 {
     struct lq_table *table = lq_table_new(secret, 77);
-    struct lq_buffer bytes = take(table);
-    struct lq_table *restored = lq_snapshot_restore(bytes.bytes, bytes.len, other_secret);
+    struct lq_buffer bytes;
+    struct lq_table *restored;
+    lq_table_rig_raise(table, first_levels[_i]);
+    bytes = take(table);
+    restored = lq_snapshot_restore(bytes.bytes, bytes.len, other_secret);
     ck_assert_ptr_nonnull(restored);
     ck_assert_uint_eq(lq_table_counts(restored).last_token, 76);
     lq_buffer_done(&bytes);

@@ -3,14 +3,12 @@
 #include "lq_test.h"
 #include "support/table_fixture.h"
 
-#define RUNS(script, wanted) ck_assert_str_eq(lq_table_rig_do(&rig, script), wanted)
-
 static struct lq_buffer bytes;
 
 /* Key k has an immune holder, and the waiters b, d and e. Claim c keeps a position between b and d. */
 static void setup(void)
 {
-    setup_level_4();
+    setup_table();
     lq_buffer_init(&bytes);
     lq_table_rig_do(&rig,
                     "I web; T 1 a1 0 1 k; K 1 30 1 k; T 1 b1 9 1 k; T 1 c1 9 1 k; T 1 d1 9 1 k; "
@@ -45,11 +43,11 @@ LQ_TEST(a_restored_table_continues_every_claim)
     lq_table_free(rig.table);
     rig.table = restore();
     ck_assert_ptr_nonnull(rig.table);
-    RUNS("T 2 z1 0 1 free; Z 2 a1 k; T 2 s2 0 2 shared",
-         "2/1 superseded; 2/2 abandoned; 2/3 granted 3");
-    RUNS("T 2 f1 9 1 k; T 2 c2 9 1 k; Z 2 b1 k",
-         "2/4 queued; 2/5 queued; 2/6 abandoned; 1/3 superseded");
-    RUNS("F 2 k; F 2 k", "2/7 released; 2/5 granted 4; 2/8 released; 1/5 granted 5");
+    DO("T 2 z1 0 1 free; Z 2 a1 k; T 2 s2 0 2 shared",
+       "2/1 superseded; 2/2 abandoned; 2/3 granted 3");
+    DO("T 2 f1 9 1 k; T 2 c2 9 1 k; Z 2 b1 k",
+       "2/4 queued; 2/5 queued; 2/6 abandoned; 1/3 superseded");
+    DO("F 2 k; F 2 k", "2/7 released; 2/5 granted 4; 2/8 released; 1/5 granted 5");
 }
 
 /* The changes start after _i records have been written. */

@@ -12,7 +12,7 @@ static struct lq_buffer bytes;
 /* At time 1700, the run of "a" has succeeded, that of "b" has failed, and that of "c" goes on. */
 static void setup(void)
 {
-    setup_level_6();
+    setup_table();
     lq_buffer_init(&bytes);
     lq_table_rig_do(&rig, "I web; A 1 0 30 7 a; A 1 0 30 7 b; A 1 0 30 7 c; N 1 1 begin 5500 a; "
                           "N 1 2 begin 5500 b; N 1 3 begin 5500 c");

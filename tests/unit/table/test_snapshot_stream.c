@@ -55,8 +55,7 @@ LQ_TEST(the_most_claim_records_and_revocations_are_restored)
     struct lq_table *restored;
     struct lq_buffer bytes = {0};
     struct lq_snapshot *snapshot;
-    lq_table_rig_init(&rig);
-    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = LQ_LEVEL_MAX, .instance = 1});
+    lq_table_rig_init(&rig, LQ_LEVEL_MAX);
     fill_claim_records(&rig);
     add_longest_revocations(rig.table);
     snapshot = lq_snapshot_begin(rig.table, &bytes);

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-LQ_FIXTURE(.setup = setup_level_1, .teardown = teardown, .timeout_s = 60);
+LQ_FIXTURE(.setup = setup_table, .teardown = teardown, .timeout_s = 60);
 
 static struct lq_table_counts counts(void)
 {
@@ -186,11 +186,13 @@ LQ_TEST(cancel_of_what_is_not_queued)
 
 /* ---- Expire. */
 
-LQ_TEST(expire_needs_token_and_time)
+LQ_TEST(expire_needs_the_key_and_the_time_but_not_the_token)
 {
     DO("A 1 0 5 7 k; X 1 k", "1/1 granted 1; stale");
     AFTER(5000, "X 1 k", "stale");
-    AFTER(1, "X 2 k; X 1 j; X 1 k; X 1 k", "stale; stale; expired; stale");
+    AFTER(1, "X 1 j; X 1 k; X 1 k", "stale; expired; stale");
+    DO("A 1 0 5 7 k", "1/2 granted 2");
+    AFTER(5001, "X 1 k; X 2 k", "expired; stale");
     ck_assert_uint_eq(counts().keys, 0);
 }
 

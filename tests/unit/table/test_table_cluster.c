@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
-LQ_FIXTURE(.setup = setup_level_1, .teardown = teardown, .timeout_s = 60);
+LQ_FIXTURE(.setup = setup_table, .teardown = teardown, .timeout_s = 60);
 
 /* Runs a script and ignores its outcomes. */
 static void run_script(const char *script)
@@ -318,6 +318,10 @@ LQ_TABLE_TEST(closing_an_origin_removes_consecutive_waiters, closings)
         n_gone++;
     }
     DO("Q 1", "1/0 closed");
+    if (n_gone > LQ_DROP_MAX) {
+        check_origin(1, 1, false, n_gone, n_gone - LQ_DROP_MAX);
+        DO("Q 1", "1/0 closed");
+    }
     check_origin(1, 1, false, n_gone, 0);
     check_queue(closing->left);
     run_script("F 4 k; F 4 j");
@@ -369,6 +373,7 @@ LQ_TEST(recovery_closes_origins_and_raises_tokens)
 LQ_TEST(recovery_of_an_empty_table)
 {
     struct lq_table *table = lq_table_new((const uint8_t[16]){1}, 1);
+    lq_table_rig_raise(table, LQ_LEVEL_MAX);
     lq_table_disaster_recovery(table, 0, 0);
     ck_assert_uint_eq(lq_table_counts(table).last_token, 0);
     lq_table_disaster_recovery(table, UINT64_MAX, 0);

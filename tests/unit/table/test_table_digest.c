@@ -1,6 +1,6 @@
-/* Tests of the state digest: it depends on every field of the state, on nothing else, and is the
- * same on every machine. The fixture, and tests/sim/test_table_model.c, also check after each
- * command that the incremental digest equals the recomputed digest. */
+/* Tests of the state digest: it depends on every field of the state, and on nothing else.
+ * test_table_released_levels.c pins its values. The fixture, and tests/sim/test_table_model.c, also
+ * check after each command that the incremental digest equals the recomputed digest. */
 #include "lq_test.h"
 #include "support/table_rig.h"
 
@@ -11,7 +11,7 @@ static uint64_t digest_at(uint64_t time_ms, const char *script)
 {
     struct lq_table_rig rig;
     uint64_t digest;
-    lq_table_rig_init(&rig);
+    lq_table_rig_init(&rig, LQ_LEVEL_MAX);
     rig.stamp.time_ms = time_ms;
     (void)lq_table_rig_do(&rig, script);
     digest = lq_table_digest(rig.table);
@@ -64,21 +64,8 @@ LQ_TEST(distinguishes_states)
     }
 }
 
-/* Returns the digest after running a script at feature level 2. */
-static uint64_t digest_at_2(const char *script)
-{
-    struct lq_table_rig rig;
-    uint64_t digest;
-    lq_table_rig_init(&rig);
-    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
-    (void)lq_table_rig_do(&rig, script);
-    digest = lq_table_digest(rig.table);
-    lq_table_rig_done(&rig);
-    return digest;
-}
-
-/* Scripts whose resulting states differ in the fields that were added at feature level 2. */
-static const char *const others_2[] = {
+/* Scripts whose resulting states differ in names, milliseconds and holder limits. */
+static const char *const terms[] = {
     "I a; S 1 0 5000 1 7 key; S 1 9 5000 1 8 key",
     "I b; S 1 0 5000 1 7 key; I a; S 1 9 5000 1 8 key", /* name of the holder */
     "I -; S 1 0 5000 1 7 key; I a; S 1 9 5000 1 8 key", /* holder without a name */
@@ -93,47 +80,35 @@ static const char *const others_2[] = {
     "S 1 0 5000 3 6 j; I a; S 1 0 5000 3 7 key; R 1 1 j",
 };
 
-LQ_TEST(distinguishes_level_2_states)
+LQ_TEST(distinguishes_names_leases_and_limits)
 {
-    const size_t n = sizeof others_2 / sizeof *others_2;
+    const size_t n = sizeof terms / sizeof *terms;
     for (size_t i = 0; i < n; i++) {
         for (size_t j = 0; j < i; j++) {
-            ck_assert_msg(digest_at_2(others_2[i]) != digest_at_2(others_2[j]),
+            ck_assert_msg(digest_at(1000, terms[i]) != digest_at(1000, terms[j]),
                           "states %zu and %zu have the same digest", i, j);
         }
     }
-    /* The same script yields different digests at feature levels 1 and 2, because the level and the
-     * recorded grant times differ. */
-    ck_assert_uint_ne(digest_at_2(BASE), digest_at(1000, BASE));
-}
-
-static uint64_t digest_at_4(const char *script)
-{
-    struct lq_table_rig rig;
-    uint64_t digest;
-    lq_table_rig_init(&rig);
-    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 4, .instance = 1});
-    (void)lq_table_rig_do(&rig, script);
-    digest = lq_table_digest(rig.table);
-    lq_table_rig_done(&rig);
-    return digest;
 }
 
 LQ_TEST(distinguishes_the_pools_of_waiters)
 {
-    ck_assert_uint_ne(digest_at_4("A 1 0 5 7 k; T 1 a1 9 2 #5 k"),
-                      digest_at_4("A 1 0 5 7 k; T 1 a1 9 2 #6 k"));
+    ck_assert_uint_ne(digest_at(1000, "A 1 0 5 7 k; T 1 a1 9 2 #5 k"),
+                      digest_at(1000, "A 1 0 5 7 k; T 1 a1 9 2 #6 k"));
 }
 
-/* Different command sequences that lead to the same state have the same digest. */
+/* Different command sequences that lead to the same state have the same digest. The count of
+ * arrivals is part of the state, so both sequences of a pair queue equally many waiters. */
 LQ_TEST(does_not_depend_on_command_history)
 {
     ck_assert_uint_eq(digest_at(1000, "O 4; O 3; O 5"), digest_at(1000, "O 5; O 3; O 4"));
     ck_assert_uint_eq(digest_at(1000, "O 3; Q 3; O 3.2"), digest_at(1000, "O 3.2"));
     ck_assert_uint_eq(digest_at(1000, "A 1 0 5 7 k; A 1 9 5 8 k; C 1 2"),
-                      digest_at(1000, "A 1 0 5 7 k; A 1 0 5 8 k; C 1 2"));
+                      digest_at(1000, "A 1 0 5 7 k; A 1 9 6 9 k; C 1 2"));
     ck_assert_uint_eq(digest_at(1000, "A 1 0 5 7 k; A 1 9 5 8 k; A 2 9 5 9 k; A 1 9 5 9 k; C 1 2"),
-                      digest_at(1000, "A 1 0 5 7 k; A 1 0 5 8 k; A 2 9 5 9 k; A 1 9 5 9 k; C 1 2"));
+                      digest_at(1000, "A 1 0 5 7 k; A 1 9 6 9 k; A 2 9 5 9 k; A 1 9 5 9 k; C 1 2"));
+    ck_assert_uint_eq(digest_at(1000, "A 1 0 5 7 k; A 1 9 5 8 k; A 2 9 5 9 k; C 1 2"),
+                      digest_at(1000, "A 1 0 5 7 k; A 1 9 5 8 k; C 1 2; A 2 9 5 9 k"));
 }
 
 /* A refused command changes only the submitting node's sequence number. These commands change
@@ -158,6 +133,7 @@ LQ_TEST(does_not_depend_on_secret_or_map)
         struct lq_outcomes outcomes;
         struct lq_command command = {.type = LQ_COMMAND_ORIGIN_OPEN,
                                      .origin = {.node = 7, .incarnation = 3}};
+        lq_table_rig_raise(table, LQ_LEVEL_MAX);
         lq_outcomes_init(&outcomes);
         lq_table_apply(table, &command, &stamp, &outcomes);
         for (int i = 0; i < 3000; i++) {
@@ -180,10 +156,4 @@ LQ_TEST(does_not_depend_on_secret_or_map)
         lq_table_free(table);
     }
     ck_assert_uint_eq(digests[0], digests[1]);
-}
-
-/* Digests are compared across versions and machines, so this value must not change. */
-LQ_TEST(has_a_fixed_value)
-{
-    ck_assert_uint_eq(digest_at(1000, BASE), UINT64_C(16026286668612992767));
 }

@@ -18,7 +18,7 @@ static struct grant {
 
 static void setup(void)
 {
-    setup_level_2();
+    setup_table();
     memset(grants, 0, sizeof grants);
 }
 

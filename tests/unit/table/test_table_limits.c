@@ -3,7 +3,7 @@
 #include "lq_test.h"
 #include "support/table_fixture.h"
 
-LQ_FIXTURE(.setup = setup_level_1, .teardown = teardown, .timeout_s = 60);
+LQ_FIXTURE(.setup = setup_table, .teardown = teardown, .timeout_s = 60);
 
 LQ_TEST(keys)
 {

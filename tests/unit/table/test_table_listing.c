@@ -23,7 +23,7 @@ static struct seen present[KEYS];
 
 static void setup(void)
 {
-    setup_level_2();
+    setup_table();
     for (unsigned i = 0; i < KEYS; i++) {
         present[i] = (struct seen){0};
         (void)snprintf(present[i].key, sizeof present[i].key, "%c%u", 'a' + i % 3, i);

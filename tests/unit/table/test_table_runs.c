@@ -1,4 +1,4 @@
-/* Tests the rules for runs (feature level 6) in the lock table. The node's clock reads 1,000,000 ms, so
+/* Tests the rules for runs in the lock table. The node's clock reads 1,000,000 ms, so
  * a launch may be at 1,300,000 ms, and the horizon is at 1,600,000 ms. */
 #include "lq_table_runs.h"
 #include "support/table_fixture.h"
@@ -12,7 +12,7 @@
 #define SAYS(script, verdict) ck_assert_str_eq(verdict_of(script), verdict)
 #define HAS(key, text)        ck_assert_str_eq(record_of(key), text)
 
-LQ_FIXTURE(.setup = setup_level_6, .teardown = teardown);
+LQ_FIXTURE(.setup = setup_table, .teardown = teardown);
 
 /* Returns the last outcome of a script, without its origin. */
 static const char *verdict_of(const char *script)

@@ -1,14 +1,13 @@
 /* Tests shared locks, that is, semaphores and read-write locks (docs/protocol.md). The tests check
  * which acquires are granted and which wait. They also check that the first waiter is admitted
  * whenever a slot becomes free. */
-#include "lq_feature_level.h"
 #include "lq_heap.h"
 #include "lq_test.h"
 #include "support/table_fixture.h"
 
 #include <string.h>
 
-LQ_FIXTURE(.setup = setup_level_2, .teardown = teardown, .timeout_s = 60);
+LQ_FIXTURE(.setup = setup_table, .teardown = teardown, .timeout_s = 60);
 
 static bool has_admit(void)
 {
@@ -108,10 +107,12 @@ LQ_TEST(each_holder_has_its_own_lease)
     DO("L 1 8000 2 k", "1/5 renewed");
     ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_LEASES_CONTENDED), holder(2).end_ms);
     AFTER(8001, "L 1 8000 2 k", "1/6 not held"); /* expired, although no EXPIRE was applied yet */
-    ck_assert(lq_table_key_due(rig.table, (const uint8_t *)"k", 1, rig.stamp.time_ms, &expire));
-    lq_table_apply(rig.table, &expire, &rig.stamp, &rig.outcomes);
+    for (int i = 0; i < 2; i++) { /* The first EXPIRE ends tokens 2 and 3, and each removes one. */
+        ck_assert(lq_table_key_due(rig.table, (const uint8_t *)"k", 1, rig.stamp.time_ms, &expire));
+        lq_table_apply(rig.table, &expire, &rig.stamp, &rig.outcomes);
+        ck_assert_uint_eq(holder(0).n_holders, 1);
+    }
     ck_assert(!lq_table_key_due(rig.table, (const uint8_t *)"k", 1, rig.stamp.time_ms, &expire));
-    ck_assert_uint_eq(holder(0).n_holders, 1);
     ck_assert_uint_eq(holder(0).token, 1);
 }
 
@@ -121,8 +122,8 @@ LQ_TEST(expired_shared_grants_end_together)
 {
     DO("S 1 0 2000 9 1 k; S 1 0 1500 9 2 k; S 1 0 9000 9 3 k; S 1 0 1000 9 4 k; S 1 900 5000 3 5 k",
        "1/1 granted 1; 1/2 granted 2; 1/3 granted 3; 1/4 granted 4; 1/5 queued");
-    AFTER(1600, "X 1 k", "stale"); /* token 1 has not expired, so no grant ends */
-    DO("X 2 k", "expired; 1/5 granted 5");
+    AFTER(1600, "X 1 k", "expired; 1/5 granted 5"); /* ends tokens 2 and 4, but not token 1 */
+    ck_assert_uint_eq(holder(0).token, 1);
     ck_assert_uint_eq(holder(0).n_holders, 3);
     AFTER(9000, "A 1 9 5 6 k; X 5 k", "1/6 queued; expired; 1/6 granted 6");
     ck_assert_uint_eq(holder(0).n_holders, 1);

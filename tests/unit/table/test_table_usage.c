@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-LQ_FIXTURE(.setup = setup_level_3, .teardown = teardown, .timeout_s = 60);
+LQ_FIXTURE(.setup = setup_table, .teardown = teardown, .timeout_s = 60);
 
 /* Runs a script as the client `name`, which may contain spaces. */
 static const char *run_as(const char *name, const char *script)

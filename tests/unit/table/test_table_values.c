@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-LQ_FIXTURE(.setup = setup_level_3, .teardown = teardown, .timeout_s = 60);
+LQ_FIXTURE(.setup = setup_table, .teardown = teardown, .timeout_s = 60);
 
 static const char *run_with(const char *value, const char *script)
 {
@@ -164,7 +164,7 @@ LQ_LOOP_TEST(a_snapshot_has_the_value_and_the_digest_covers_it, 0, 3)
     lq_buffer_done(&bytes);
 }
 
-/* The digests of the next two snapshots are valid. */
+/* The digest of this snapshot is valid. */
 LQ_TEST(a_snapshot_with_an_empty_value_is_rejected)
 {
     struct lq_buffer bytes;
@@ -174,17 +174,6 @@ LQ_TEST(a_snapshot_with_an_empty_value_is_rejected)
     name = lq_buffer_extend(&bytes, 3) - sizeof(uint64_t) - 1;
     memmove(name + 3, name, 1 + sizeof(uint64_t));
     memcpy(name, (const uint8_t[]){255, 0, 0}, 3);
-    ck_assert_ptr_null(restore(&bytes));
-    lq_buffer_done(&bytes);
-}
-
-LQ_TEST(a_snapshot_of_level_2_with_a_value_is_rejected)
-{
-    struct lq_buffer bytes;
-    teardown();
-    setup_level_2();
-    run_with("x", "A 1 0 5 1 a");
-    bytes = take_snapshot();
     ck_assert_ptr_null(restore(&bytes));
     lq_buffer_done(&bytes);
 }

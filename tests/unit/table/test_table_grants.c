@@ -1,13 +1,12 @@
-/* Tests of what feature level 2 adds to an exclusive lock (millisecond leases, max_lease, the
- * holder's name and the grant time), and of the effect of raising the level. */
-#include "lq_heap.h"
+/* Tests of what the grant of an exclusive lock has: a lease in milliseconds that max_lease limits,
+ * the holder's name, the time of the grant, and a token. */
 #include "lq_test.h"
 #include "support/table_fixture.h"
 
 #include <stdio.h>
 #include <string.h>
 
-LQ_FIXTURE(.setup = setup_level_1, .teardown = teardown, .timeout_s = 60);
+LQ_FIXTURE(.setup = setup_table, .teardown = teardown, .timeout_s = 60);
 
 static struct lq_holder holder(const char *key)
 {
@@ -28,27 +27,8 @@ static uint64_t size(void)
     return lq_table_counts(rig.table).state_bytes;
 }
 
-LQ_TEST(raising_the_level_changes_no_lock)
-{
-    uint64_t before_bytes;
-    DO("A 1 0 5 1 a; A 2 9 5 2 a", "1/1 granted 1; 2/1 queued");
-    before_bytes = size();
-    ck_assert_uint_eq(lq_table_level(rig.table), 1);
-    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2, .token = 100});
-    ck_assert_uint_eq(lq_table_level(rig.table), 2);
-    ck_assert_uint_eq(size(), before_bytes);
-    ck_assert_uint_eq(lq_table_digest(rig.table), lq_table_digest_recomputed(rig.table));
-    ck_assert_uint_eq(holder("a").granted_ms, LQ_NEVER);
-    DO("K 1 5 1 a; R 1 1 a", "1/2 renewed; 1/3 released; 2/1 granted 101");
-    ck_assert_uint_eq(holder("a").granted_ms, 1000);
-    lq_table_raise_level(
-        rig.table, &(struct lq_level_entry){.level = 2, .token = 7}); /* tokens never decrease */
-    DO("R 1 101 a; A 1 0 5 1 a", "1/4 released; 1/5 granted 102");
-}
-
 LQ_TEST(leases_are_rounded_up)
 {
-    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
     DO("S 1 0 1001 1 1 a", "1/1 granted 1");
     ck_assert_uint_eq(rig.outcomes.items[0].lease_ms, 1008);
     ck_assert_uint_eq(holder("a").end_ms, 1000 + 1008 + 1);
@@ -64,20 +44,18 @@ LQ_TEST(leases_are_rounded_up)
 
 LQ_TEST(max_lease_is_enforced)
 {
-    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
     rig.stamp.limits.lease_ms = 60001;
     DO("S 1 0 60002 1 1 a; S 1 0 60001 1 1 a; S 1 0 60002 1 1 a; S 1 9 60002 1 1 a",
        "1/1 too long; 1/2 granted 1; 1/3 too long; 1/4 too long");
     DO("L 1 60002 1 a; L 1 60002 9 a; L 1 60000 1 a", "1/5 too long; 1/6 too long; 1/7 renewed");
     rig.stamp.limits.lease_ms = 30000;
-    /* A renewal with lease 0 reuses the lock's current lease duration. At feature level 2,
-     * max_lease does not apply to such a renewal. */
-    DO("L 1 0 1 a; L 1 60000 1 a", "1/8 renewed; 1/9 too long");
+    /* A renewal with lease 0 reuses the lock's current lease duration, which is now too long. */
+    DO("L 1 0 1 a; L 1 60000 1 a; L 1 30000 1 a; L 1 0 1 a",
+       "1/8 too long; 1/9 too long; 1/10 renewed; 1/11 renewed");
 }
 
 LQ_TEST(holder_name_is_fixed_at_acquire_time)
 {
-    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
     DO("I web-1; A 1 0 5 1 a; I web-2; A 1 9 5 1 a; I web-3; K 1 5 1 a; A 1 0 5 1 b",
        "1/1 granted 1; 1/2 queued; 1/3 renewed; 1/4 granted 2");
     assert_name("a", "web-1");
@@ -90,7 +68,6 @@ LQ_TEST(holder_name_is_fixed_at_acquire_time)
 LQ_TEST(a_name_counts_once_toward_the_state_size)
 {
     uint64_t plain_bytes = LQ_LOCK_BYTES + 1, name_bytes = LQ_NAME_BYTES + 5;
-    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
     DO("I web-1; A 1 0 5 1 a; A 1 0 5 1 b", "1/1 granted 1; 1/2 granted 2");
     ck_assert_uint_eq(size(), 2 * plain_bytes + name_bytes);
     DO("A 1 9 5 1 b; R 1 2 b; R 1 1 a", "1/3 queued; 1/4 released; 1/3 granted 3; 1/5 released");
@@ -106,7 +83,6 @@ LQ_TEST(a_name_counts_once_toward_the_state_size)
 LQ_TEST(many_names)
 {
     char script[64];
-    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
     for (unsigned i = 0; i < 3000; i++) {
         (void)snprintf(script, sizeof script, "I client-%u; A 1 0 5 1 %u", i * 7 % 1000, i);
         (void)lq_table_rig_do(&rig, script);
@@ -126,6 +102,14 @@ LQ_TEST(many_names)
         (void)lq_table_rig_do(&rig, script);
     }
     ck_assert_uint_eq(size(), 0);
+}
+
+LQ_TEST(a_level_entry_never_lowers_the_tokens)
+{
+    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = LQ_LEVEL_MAX, .token = 100});
+    DO("A 1 0 5 1 a", "1/1 granted 101");
+    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = LQ_LEVEL_MAX, .token = 7});
+    DO("A 1 0 5 1 b", "1/2 granted 102");
 }
 
 LQ_TEST(tokens_keep_increasing_after_disaster_recovery)
