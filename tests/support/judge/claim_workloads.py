@@ -1,4 +1,4 @@
-"""Workloads that use claims, by "Rules for claims" in docs/protocol.md. Below feature level 4 they send S instead.
+"""Workloads that use claims, by "Rules for claims" in docs/protocol.md.
 
 They have one connection at a time, so they close a connection that is in doubt without racing it against another.
 """
@@ -6,6 +6,7 @@ They have one connection at a time, so they close a connection that is in doubt 
 import os
 import time
 
+from tests.support.judge.driver import PROBE_3
 from tests.support.judge.history import SILENT, SUPERSEDED
 from tests.support.judge.workloads import Client
 
@@ -38,7 +39,7 @@ class Worker(Client):
     It completes its last acquisition when the run ends, so a key that was blocked shortly before is noticed too.
     """
 
-    wants_more = wants_level_3 = True
+    probes = (PROBE_3,)
     uses_claims = is_persistent = True
     pause_s = hold_s = 0.002
     lease_ms, waits_ms = 30_000, (60_000,)
@@ -122,11 +123,11 @@ class Worker(Client):
         fields = {"owner": call.owner, "wait_ms": call.wait_ms(), "lease_ms": self.lease_ms, **call.terms}
         if self.is_persistent:
             fields["persistent"] = True
-        if call.claim or (self.uses_claims and self.wire.level >= 4):
+        if self.uses_claims:
             call.claim, call.attempt = call.claim or os.urandom(16).hex(), call.attempt + 1
             request = "Q", call.key, {**fields, "claim": call.claim, "attempt": call.attempt}
         else:
-            request = "V" if "value" in fields else "S", call.key, fields
+            request = "S", call.key, fields
         # The N for this release shows the checker that the attempt is in the queue.
         self.wire.ask(request, *[("R", call.key, {"token": UNUSED_TOKEN})] * call.waits)
 
@@ -180,7 +181,7 @@ class Worker(Client):
 
 
 class Claimless(Worker):
-    """A worker as release 0.3.0 has them. It cannot end a grant that it did not receive."""
+    """A simple client, which sends S. It cannot end a grant that it did not receive."""
 
     uses_claims = False
 
@@ -219,7 +220,7 @@ class Fickle(Worker):
     def send_attempt(self):
         super().send_attempt()
         owner = self.call.owner
-        if self.call.claim and self.random.random() < 0.5 and not self.driver.ending:
+        if self.random.random() < 0.5 and not self.driver.ending:
             self.driver.after(self.random.choice((0, self.random.expovariate(1 / 0.02))), lambda: self._give_up(owner))
 
     def _give_up(self, owner):

@@ -27,7 +27,7 @@ DRAIN_S = 12  # for what is open at the end
 # As docs/protocol.md wants it of a client: P after so much silence, and the end of the connection after so much more. TCP
 # alone is silent behind a cut network for as long again as that was cut.
 QUIET_S, PATIENCE_S, CONNECT_S = 2, 5, 3
-PROBE_3 = int.from_bytes(b"loquet?3", "big")
+PROBE_2, PROBE_3 = int.from_bytes(b"loquet?2", "big"), int.from_bytes(b"loquet?3", "big")
 QUIET_KEY = "quiet"  # Observers watch it, but no workload acquires it.
 
 
@@ -40,9 +40,7 @@ class Wire:
         self.driver, self.client, self.node = driver, client, node
         count = driver.count()
         self.number = "%s%d" % (driver.name, count)
-        self.is_plain = count % 2 == 0 and not client.wants_more  # does not know the frames I and F
-        self.is_known = False  # that the server knows I, S, L and W, at whatever level
-        self.level = 0
+        self.probe = client.probes[count % len(client.probes)]
         self.is_ready, self.ready_changed_at = False, time.monotonic()  # as the server last reported
         self.watches = {}  # ID -> (key, mode), of those that can have further events
         self.parser = lqwire.AnswerParser()
@@ -186,8 +184,9 @@ class Wire:
         self.client.connected()
 
     def greet(self):
-        if not self.is_plain:
-            self.out[:0] = lqwire.ping_frame(PROBE_3 if self.client.wants_level_3 else lqwire.PROBE)
+        if self.probe is not None:
+            self.driver.recorder.event("send", conn=self.number, op="I", name=self.client.name)
+            self.out[:0] = lqwire.ping_frame(self.probe) + lqwire.name_frame(self.client.name.encode("ascii"))
             self.flush()
 
     def _read(self):
@@ -208,27 +207,17 @@ class Wire:
         except lqwire.ProtocolViolation as problem:
             self.drop("no answer: %s" % problem)
             return
-        if not self.is_known and any(a.op == "I" for a in answers):
-            self._say_name()
         news = [a for a in answers if a.op == "I"]
-        self.level = max([self.level] + [a.level for a in news])
         if news and self.is_ready != bool(news[-1].ready):
             self.is_ready, self.ready_changed_at = not self.is_ready, time.monotonic()
         answers = [_as_recorded(a) for a in answers]
-        answers = [a for a in answers if a.op not in "ID" and a.nonce not in (lqwire.PROBE, PROBE_3)]
+        answers = [a for a in answers if a.op not in "ID" and a.nonce not in (PROBE_2, PROBE_3)]
         for answer in answers:
             self._record(answer, now)
         for answer in answers:
             self.client.answered(_in_old_words(answer))
         if news and self.is_ready and not self.is_dead:
             self.client.server_ready()
-
-    def _say_name(self):
-        self.is_known = True
-        if not self.is_shut:
-            self.driver.recorder.event("send", conn=self.number, op="I", name=self.client.name)
-            self.out += lqwire.name_frame(self.client.name.encode("ascii"))
-            self.flush()
 
     def _record(self, answer, now):
         fields = {name: value for name, value in answer._asdict().items() if value is not None and name != "text"}

@@ -1,5 +1,6 @@
 """Workloads for elections: candidates that acquire with a unique value, and observers that watch their keys."""
 
+from tests.support.judge.driver import PROBE_3
 from tests.support.judge.history import EVERY_CHANGE, ONCE
 from tests.support.judge.workloads import Client
 
@@ -9,18 +10,12 @@ RESUME_S = 0.1
 class Candidate(Client):
     """Campaigns for short terms. Sometimes it shares the key, renews once, or lets its lease expire."""
 
-    wants_more = wants_level_3 = True
+    probes = (PROBE_3,)
     pause_s, hold_s = 0.3, 0.05
     lease_ms, waits_ms = 2000, (0, 300, 5000)
 
     def key(self):
         return self.random.choice(self.driver.election_keys)
-
-    def act(self):
-        if self.is_up and self.wire.level < 3:
-            self.soon(self.act)
-        else:
-            super().act()
 
     def acquire(self, key):
         owner = self.driver.owner()
@@ -80,7 +75,7 @@ class Incumbent(Candidate):
 class Observer(Client):
     """Watches keys, and resumes each watch that fails. It changes nodes when a connection ends, and now and then by choice."""
 
-    wants_more = wants_level_3 = True
+    probes = (PROBE_3,)
 
     def keys(self):
         return [*self.driver.election_keys, self.driver.incumbents_key, self.driver.quiet_key]
@@ -91,8 +86,7 @@ class Observer(Client):
     def _resume(self, wire):
         def resume():
             if self.wire is wire and not self.driver.ending:
-                if wire.level >= 3:
-                    self.act()
+                self.act()
                 self.driver.after(RESUME_S, resume)
         return resume
 

@@ -49,7 +49,7 @@ from tests.support.judge.operations import (  # noqa: F401
 )
 
 ANY_NODE = 0  # of clients that go where they like
-LEVEL = 3  # reason of F: the cluster does not know that request yet
+LEVEL = 3  # reason of F: the feature level is too low
 SUPERSEDED, SILENT, OTHER_POOL, NEEDS_LIST = 14, 15, 16, 17  # reasons of F for an attempt of a claim
 NO_SLOT = 65535  # in the result of a check
 EVERY_CHANGE, ONCE = 0, 2  # modes of a watch

@@ -16,7 +16,7 @@ from tests.support.judge.election_workloads import Candidate, Observer, Resident
 from tests.support.judge.history import EVERY_CHANGE, ONCE
 from tests.support.judge.workloads import Hot, Long
 
-REASONS = {"unsupported": lqwire.REASON_LEVEL, "unavailable": lqwire.REASON_NO_LEADER, "busy": lqwire.REASON_MAX_WATCHES}
+REASONS = {"unavailable": lqwire.REASON_NO_LEADER, "busy": lqwire.REASON_MAX_WATCHES}
 
 
 def as_executed(op, key, fields):
@@ -119,7 +119,7 @@ class HttpWire(Wire):
 
     def __init__(self, driver, client, node):
         super().__init__(driver, client, node)
-        self.parser, self.level, self.deadline = ResponseParser(), 3, 0
+        self.parser, self.deadline = ResponseParser(), 0
         self.sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
         for option, value in ((socket.TCP_KEEPIDLE, QUIET_S), (socket.TCP_KEEPINTVL, 1), (socket.TCP_KEEPCNT, PATIENCE_S)):
             self.sock.setsockopt(socket.IPPROTO_TCP, option, value)

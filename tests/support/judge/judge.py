@@ -9,8 +9,8 @@ Rules: answers (each request once, and only what was asked), tokens (they rise w
 one holder (grants, releases, renewals and ends of leases have an order in which the key never has more holders than the
 smallest limit among them, and no lease is cut short), certain leases (no more clients than that are certain of a key), store
 (the fenced store), N (not for a token that certainly holds), R and K (only for one that may), fifo, T (nobody was passed
-over, or refused while there was room), B, late, fresh (a grant that is told is news), W (it tells what was so), levels (what
-a cluster can do it does not unlearn), in time, connections, leaders, progress, key progress (a grant that nobody received
+over, or refused while there was room), B, late, fresh (a grant that is told is news), W (it tells what was so), levels (no
+request is refused as unsupported), in time, connections, leaders, progress, key progress (a grant that nobody received
 does not block its key), disk progress (slow disks pause grants only for some syncs). For claims: superseded, silent, kept
 position. For watches: observed leader, first event, revisions, equal revisions, grant order, convergence. For pools and
 token checks: slots (one holder each, and pools that agree), other pool, reservations, checks (they are linearizable).
@@ -50,8 +50,8 @@ def judge(events, limits=None):
     rules_progress.check_key_progress(case)
     rules_disks.check_disk_progress(case)
     rules_look.check_looks(case)
-    rules_look.check_levels(case)
     rules_watch.check_watches(case)
+    rules_service.check_levels(case)
     rules_service.check_connections(case)
     rules_service.check_leaders(case)
     rules_service.check_answered(case)

@@ -1,7 +1,8 @@
-"""Workloads with pools and token checks. Below feature level 4, pools are semaphores and nothing is checked."""
+"""Workloads with pools and token checks."""
 
 from tests.support import lqwire
 from tests.support.judge.claim_workloads import Fickle
+from tests.support.judge.driver import PROBE_3
 from tests.support.judge.history import NEEDS_LIST
 from tests.support.judge.workloads import Client
 
@@ -26,7 +27,7 @@ class Pooler(Fickle):
     def terms(self, key):
         limit = SIZES[key.removeprefix(self.driver.prefix)]
         pool = self.random.choices((lqwire.pool_digest(limit), lqwire.pool_digest(limit, [b"x"]), 0), weights=(90, 5, 5))[0]
-        return {"limit": limit, "pool": pool} if self.wire.level >= 4 else {"limit": limit}
+        return {"limit": limit, "pool": pool}
 
     def granted(self, key, token):
         self.driver.tokens_to_check.append((key, token))
@@ -34,18 +35,18 @@ class Pooler(Fickle):
 
 
 class Grower(Pooler):
-    """Takes up to three slots of pools that grow, shrink and sometimes differ. Some of its calls are those of release 0.4.0."""
+    """Takes up to three slots of pools that grow, shrink and sometimes differ. Some of its calls send Q instead of J."""
 
     def key(self):
         return self.driver.prefix + self.random.choice((LISTS, LISTS, SIZES_ONLY))
 
     def terms(self, key):
         size = self.random.randint(2, len(ITEMS))  # The fenced store would take a limit of 1 for an exclusive lock.
-        if self.wire.level < 4 or self.random.random() < 0.03:
+        if self.random.random() < 0.03:
             return {"limit": self.random.choice((1, size))}
         usual, other = (ITEMS[:size], size) if key.endswith(LISTS) else (size, ITEMS[:size])
         terms = pool_terms(self.random.choices((usual, ITEMS[:size][::-1], other), weights=(90, 8, 2))[0])
-        if self.wire.level >= 5 and self.random.random() < 0.85:
+        if self.random.random() < 0.85:
             terms["count"] = min(size, self.random.choice((1, 1, 2, 3)))
         return terms
 
@@ -60,7 +61,7 @@ class Grower(Pooler):
 class Resource(Client):
     """Checks the latest tokens of the poolers, and stays with its node whether or not that is ready."""
 
-    wants_more = wants_level_3 = True
+    probes = (PROBE_3,)
 
     def __init__(self, driver, name):
         super().__init__(driver, name)
@@ -70,7 +71,7 @@ class Resource(Client):
         if not self.is_free():
             return
         tokens = self.driver.tokens_to_check
-        if self.wire.level < 4 or not tokens:
+        if not tokens:
             self.soon(self.act)
             return
         key, token = tokens[-1] if self.random.random() < 0.5 else self.random.choice(tokens)

@@ -1,10 +1,9 @@
-"""What a W tells was so at some moment between question and answer. And who was served at a feature level once is never
-told again that the cluster does not have it yet."""
+"""What a W tells was so at some moment between question and answer."""
 
 import bisect
 
 from tests.support.judge.case import FOREVER
-from tests.support.judge.history import LEVEL, NS
+from tests.support.judge.history import NS
 from tests.support.judge.room import Presence
 from tests.support.judge.rules_holds import untold_spans
 
@@ -12,8 +11,6 @@ UNKNOWN_AGE = (1 << 64) - 1
 SWEEP = 6 * NS  # simple mode: a lock may lie there for so long after its lease
 TRIES = 1000  # holds that are compared with one answer
 ROUNDING = 50_000_000
-LEVELS = {"S": 2, "W": 2, "V": 3, "Q": 4, "Z": 4, "H": 4}  # that requests need
-SERVED = ("A", "T", "W", "Z", "H")
 
 
 def check_looks(case):
@@ -77,22 +74,3 @@ class View:
             if hold.acquire.answered >= begin and claim in ("", hold.acquire.name):
                 return True
         return at > TRIES
-
-
-def _level_of(request, default):
-    return 5 if "count" in request.event else LEVELS.get(request.event["op"], default)
-
-
-def check_levels(case):
-    requests = case.history.acquires + case.history.looks + case.history.abandons + case.history.checks
-    known = {}  # level -> the time from which every node knows that the cluster has it
-    for level in {*LEVELS.values(), 5}:
-        served = [each.answered for each in requests if _level_of(each, 1) >= level and each.outcome in SERVED]
-        if served:
-            known[level] = case.stretch(min(served), min(served))
-    for each in requests:
-        level = _level_of(each, 2)  # What every level supports is no reason for F 3 at level 2 either.
-        if level in known:
-            case.checked["levels"] += 1
-            if each.answer is not None and each.answer.get("code") == LEVEL and each.sent > known[level]:
-                case.report("levels", "F 3, though others were served at level %d before" % level, each.event, each.answer)

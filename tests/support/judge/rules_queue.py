@@ -4,7 +4,7 @@ import bisect
 import itertools
 
 from tests.support.judge.case import FOREVER, was_ended
-from tests.support.judge.history import ANY_NODE, LEVEL, NEEDS_LIST, NS, OTHER_POOL, SILENT, SUPERSEDED, Acquire
+from tests.support.judge.history import ANY_NODE, NEEDS_LIST, NS, OTHER_POOL, SILENT, SUPERSEDED, Acquire
 from tests.support.judge.rules_holds import crossed_from, possible_holders, untold_spans
 from tests.support.judge.slot_room import may_pass
 
@@ -200,7 +200,7 @@ def check_busy(case):
     for acquire in case.history.acquires:
         if acquire.outcome == "B":
             case.checked["B"] += 1
-            has_own_rule = acquire.reason == LEVEL or (acquire.claim and acquire.reason in (SUPERSEDED, SILENT, OTHER_POOL, NEEDS_LIST))
+            has_own_rule = acquire.claim and acquire.reason in (SUPERSEDED, SILENT, OTHER_POOL, NEEDS_LIST)
             if not case.limits.busy and not has_own_rule and not case.in_fault(acquire.sent, acquire.answered):
                 case.report("B", "B, though no cap was near and no fault", acquire.event, acquire.answer)
 

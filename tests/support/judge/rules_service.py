@@ -1,13 +1,21 @@
 """The service as a whole: every request is answered at most once and in time, connections end for a reason, and after
 the faults everybody gets on."""
 
-from tests.support.judge.history import NS
+from tests.support.judge.history import LEVEL, NS
 
 
 def check_answers(case):
     for text, events in case.history.complaints:
         case.report("answers", text, *events)
     case.checked["answers"] += case.history.operations()
+
+
+def check_levels(case):
+    """Every server that is ready supports all requests that a history can have, so not even a fault excuses F 3."""
+    for event in case.history.events:
+        if event.get("op") == "F" and event.get("code") == LEVEL:
+            case.report("levels", "a request was refused for its feature level", event)
+    case.checked["levels"] += case.history.operations()
 
 
 def check_connections(case):

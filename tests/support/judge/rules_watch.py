@@ -13,7 +13,7 @@ import itertools
 from typing import NamedTuple
 
 from tests.support.judge.case import FOREVER, Key
-from tests.support.judge.history import ANY_NODE, EVERY_CHANGE, LEVEL, NS, Acquire
+from tests.support.judge.history import ANY_NODE, EVERY_CHANGE, NS, Acquire
 from tests.support.judge.room import Presence
 from tests.support.judge.rules_holds import untold_grants
 
@@ -246,7 +246,7 @@ def _check_served(case, watch):
     if first > case.stretch(watch.sent, watch.sent):
         case.report("in time", f"a watch had no event for {(first - watch.sent) / NS:.3f} s", watch.event, *watch.events[:1])
     failure = watch.failure
-    if failure and failure.get("code") != LEVEL:
+    if failure:
         since = watch.events[-1]["t"] if watch.events else watch.sent
         if not case.in_fault(max(since, failure["t"] - case.late), failure["t"]) and not case.excused(watch.conn.node, since, failure["t"]):
             case.report("convergence", "a watch failed without a fault", watch.event, failure)

@@ -153,11 +153,6 @@ class ResponseTest(StoryCase):
         self.bad("answers", "0.0 a > Q k 1 0 30 1 c 1\n0.1 a < Z k 1")
         self.bad("in time", "0.0 a > Z k 1 c 1\n9.0 - end")
 
-    def test_claims_are_not_unlearned(self):
-        story = "0.0 a > %s\n0.01 a < A k 1 5\n1.0 a > Q j 2 0 30 1 d 1\n1.01 a < FS j 2 3"
-        self.good(story % "S k 1 0 30 1")
-        self.bad("levels", story % "Q k 1 0 30 1 c 1")
-
     def test_an_attempt_number_is_used_once(self):
         with self.assertRaises(BadHistory):
             self.found(LOST + "0.2 b > Q k 2 60 30 1 c 1")

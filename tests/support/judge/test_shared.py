@@ -109,8 +109,8 @@ class LookTest(StoryCase):
         self.bad("W", "0.0 a > W k 0\n0.1 a < W k 0 1 1 0 50 950 x\n1.0 - end")
         self.bad("answers", "0.0 a > W k 0\n0.1 a < W k 1 0 0 0 0 0 x\n1.0 - end")
 
-    def test_levels(self):
-        unknown = "0.0 a > S k 1 0 10 3\n0.1 a < FS k 1 3\n"
-        served = "1.0 a > S k 2 0 10 3\n1.1 a < A k 2 5\n"
-        self.good(unknown + served + "5.0 - end", busy=False)
-        self.bad("levels", served + "4.0 b > S k 3 0 10 3\n4.1 b < FS k 3 3\n5.0 - end", busy=False)
+    def test_no_request_is_refused_for_its_level(self):
+        for request in ("S k 1 0 10 3", "Q k 1 0 30 1 c 1"):
+            story = "0.0 a > " + request + "\n0.05 - fault 1 1\n0.1 a < FS k 1 %d\n0.2 - healed 1\n5.0 - end"
+            self.good(story % 4, busy=False)
+            self.bad("levels", story % 3, busy=False)

@@ -1,7 +1,7 @@
 """What the clients of the driver do. Each client has one connection at a time and knows what it holds; when its connection
 ends it goes to another node and releases there what it held. Every holder writes to the fenced store, if there is one."""
 
-from tests.support.judge.driver import Wire, encode
+from tests.support.judge.driver import PROBE_2, Wire, encode
 
 RETRY_S = 0.05
 
@@ -14,8 +14,7 @@ class Client:
     pause_s = 0.02  # mean time between the end of one lock and the next acquire
     hold_s = 0.02  # mean time for which it is held
     receive_bytes = None  # of its sockets' buffers
-    wants_more = False  # than the frames of the first release
-    wants_level_3 = False
+    probes = (None, PROBE_2)  # Each connection sends one of these. With None, it also sends no name, and receives no I or F.
     wire_class = Wire
 
     def __init__(self, driver, name):
@@ -416,13 +415,11 @@ class Sleeper(Client):
 
 
 class Sharer(Client):
-    """Speaks S, L and W to servers that know them: several holders, times in milliseconds."""
+    """Speaks S, L and W: several holders, times in milliseconds."""
 
-    wants_more = True
+    probes = (PROBE_2,)
 
     def acquire(self, key):
-        if not self.wire.is_known:
-            return super().acquire(key)
         owner, limit = self.driver.owner(), self.limit()
         self.asking[owner], self.limits[owner] = key, limit
         times = {"wait_ms": self.random.choice((0, 300, 2000, 5000)), "lease_ms": self.random.choice((1000, 1500, 4000))}
@@ -432,7 +429,7 @@ class Sharer(Client):
         if self.is_free():
             key = self.key()
             asks = [self.acquire(key)]
-            if self.wire.is_known and self.random.random() < 0.3:
+            if self.random.random() < 0.3:
                 asks.append(("W", key, {"index": self.random.choice((0, 0, 1, 7))}))
             self.wire.ask(*asks)
 
@@ -443,7 +440,7 @@ class Sharer(Client):
             super().granted(key, token)
 
     def _prolong(self, key, token):
-        if self.is_up and self.wire.is_known and token in self.holds and not self.driver.ending:
+        if self.is_up and token in self.holds and not self.driver.ending:
             self.wire.ask(("L", key, {"token": token, "lease_ms": self.random.choice((0, 1200, 2500))}))
         else:
             self.release(key, token)
