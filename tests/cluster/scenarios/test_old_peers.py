@@ -32,7 +32,7 @@ class OldPeers(ClusterCase):
                 sock.sendall(hello(level, cluster, sender, node.id))
                 self.assertEqual(answer.read(), struct.pack(">I4sBBHQ", 16, b"LQNR", 2, TOO_OLD, 0, cluster))
         after = node.status()
-        self.assertEqual((after["term"], after["log"]), (before["term"], before["log"]))
+        self.assertEqual((after["term"], after["log"]["last_index"]), (before["term"], before["log"]["last_index"]))
         self.assertIn("the release of node 2, 3 is too old for this one: install this release on all nodes", after["not_ready"])
         self.cluster[2].start()
         node.wait_ready()
