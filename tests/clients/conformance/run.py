@@ -44,7 +44,7 @@ class Run:
             echo = await self.program.echo().gives("ok", "unsupported")
             if echo.ended - echo.began > STALL:
                 self.throttled_until = now() + 1
-        scene = Scene(self.program, case.traits)
+        scene = Scene(self.program)
         await scene.play(case)
         return scene
 

@@ -170,7 +170,7 @@ async def verdict(program, play, stall):
     attempts, report = [play], junit.Report("verdict")
     run = Run(program, SimpleNamespace(longest_since=lambda moment: 0), report)
     run.stall_since = stall_since
-    await run.check(Case(play.__name__, "", first_attempt_only, {}, False, {}))
+    await run.check(Case(play.__name__, "", first_attempt_only, {}, False))
     return ", ".join(report.counts)
 
 

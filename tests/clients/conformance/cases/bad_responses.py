@@ -37,7 +37,8 @@ async def to_an_acquire(s, response):
     request = await s.next("A")
     request.conn.send(MISMATCHED[response](request))
     await call.gives("unknown")
-    await s.only(1, "A", 0)
+    need(all(each.claim == request.claim for each in s.seen("A")), "the acquire was resent with another claim")
+    s.inbox.clear()
     await s.hold(client, wait=5)
 
 

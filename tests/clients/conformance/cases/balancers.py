@@ -2,7 +2,7 @@
 
 import asyncio
 
-from tests.clients.conformance.case_fixture import LEVEL_4, REDIALS, SLACK, between, case, took, until
+from tests.clients.conformance.case_fixture import REDIALS, SLACK, between, case, took, until
 from tests.clients.conformance.cases.quotas import CONNECTION_QUOTA
 from tests.clients.conformance.cases.tls import serving
 from tests.clients.conformance.driver_process import Late, need
@@ -14,7 +14,7 @@ FAULTS = {"frozen": {"is_frozen": True}, "hung": {"reads_after": 60}, "unready":
 async def behind_balancers(s, picks, addresses=1, tls=0):
     """Returns a client and a node. New connections reach that node for each "b" (bad) in `picks`, and otherwise a good one."""
     ca = tls and lqpki.Authority(s.folder())
-    await s.listen(2 + addresses, tls=ca and serving(ca.node()), **LEVEL_4)
+    await s.listen(2 + addresses, tls=ca and serving(ca.node()))
     bad, good, *balancers = s.servers
     picks = iter(picks)
     for balancer in balancers:
@@ -137,7 +137,7 @@ async def storm(s, stops):
 
 @case("In an outage, redials do not defeat the backoff from a server that is slow to say that it is not ready")
 async def slow_failures(s):
-    client = await s.start(ready=0, **LEVEL_4)
+    client = await s.start(ready=0)
     client.acquire(wait=60)
     await until("an outage", lambda: len(s.connections) > 2 + REDIALS)
     s.on_probe, before = lambda conn: asyncio.get_running_loop().call_later(0.6, conn.complete_handshake), len(s.connections)
@@ -162,7 +162,7 @@ async def redials_refused_beside_dead_servers(s):
     s.dead_server()
     s.on_probe = lambda conn: conn is s.connections[0] or conn.end(CONNECTION_QUOTA)
     s.serve("A")
-    call = (await s.start(**LEVEL_4)).acquire()
+    call = (await s.start()).acquire()
     await until("several redials", lambda: len(s.connections) > 4 or call.ended)
     s.connections[0].complete_handshake()
     await call.gives("ok")

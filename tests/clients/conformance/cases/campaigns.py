@@ -7,7 +7,7 @@ from .cancelling import stop
 from .leases import counts_from, lost, still_held
 from .two_clusters import connected_to_old
 
-from tests.clients.conformance.case_fixture import LEVEL_3, MAX_CLAIMED_FRACTION, REQUEST_TIMEOUT, between, case, sleep_until, until
+from tests.clients.conformance.case_fixture import MAX_CLAIMED_FRACTION, REQUEST_TIMEOUT, between, case, sleep_until, until
 from tests.clients.conformance.driver_process import Late, need
 from tests.support import frames
 
@@ -46,9 +46,9 @@ async def term(call, index, word, token=None):
     return notice
 
 
-@case("A leader renews its lock until it resigns", also_level_4=True)
+@case("A leader renews its lock until it resigns")
 async def resigns(s):
-    client = await s.start(**LEVEL_3)
+    client = await s.start()
     call = client.campaign(lease=3)
     request = await candidacy(s)
     need(request.lease == 3, f"unexpected acquire: {request}")
@@ -63,7 +63,7 @@ async def resigns(s):
 
 @case("A leader is told when its lock is lost, and does not campaign again by itself")
 async def deposed(s):
-    client = await s.start(**LEVEL_3)
+    client = await s.start()
     call = client.campaign(lease=3)
     await elected(s, call, await candidacy(s))
     s.on["K"] = lambda request: s.answer(request, "N")
@@ -71,17 +71,17 @@ async def deposed(s):
     await s.only(1, "A")
 
 
-@case("A campaign continues with a new acquire after every outcome that is not final", setback=SETBACKS, also_level_4=True)
+@case("A campaign continues with a new acquire after every outcome that is not final", setback=SETBACKS)
 async def continues(s, setback):
-    call = (await s.start(2, **LEVEL_3)).campaign()
+    call = (await s.start(2)).campaign()
     SETBACKS[setback](s, await candidacy(s))
     await elected(s, call, await candidacy(s))
 
 
-@case("A campaign outlasts an outage that is longer than any timeout, with backoff", setback=("T", "B", "F4", "reset"), also_level_4=True)
+@case("A campaign outlasts an outage that is longer than any timeout, with backoff", setback=("T", "B", "F4", "reset"))
 async def long_outage(s, setback):
     s.on["A"] = lambda request: SETBACKS[setback](s, request)
-    call = (await s.start(2, **LEVEL_3)).campaign()
+    call = (await s.start(2)).campaign()
     await asyncio.sleep(REQUEST_TIMEOUT + 1)
     need(len(s.seen("A")) >= 2 and len(s.seen("A")) + len(s.connections) < 200, f"{len(s.seen('A'))} acquires in 6 s", Late)
     del s.on["A"]
@@ -91,7 +91,7 @@ async def long_outage(s, setback):
 @case("A campaign waits until a server can be used", outage=("down", "no_leader", "quarantine", "connection_quota"))
 async def no_server_yet(s, outage):
     server, handshake = s.dead_server(), s.on_probe
-    vars(server).update(LEVEL_3, ready=int(outage in ("down", "connection_quota")))
+    server.ready = int(outage in ("down", "connection_quota"))
     server.reason = frames.QUARANTINE if outage == "quarantine" else frames.NO_LEADER
     s.on["A"] = lambda request: s.fail(request, server.reason)
     if outage == "connection_quota":
@@ -121,7 +121,7 @@ async def two_instances(s):
 @case("A grant after a wait longer than the lease is a win only if a renewal confirms it", answer=("K", "N", "none"))
 async def unconfirmed_grant(s, answer):
     s.serve("R")
-    client = await s.start(**LEVEL_3)
+    client = await s.start()
     call = client.campaign(lease=2)
     request = await candidacy(s)
     await asyncio.sleep(2.1)
@@ -137,7 +137,7 @@ async def unconfirmed_grant(s, answer):
 
 @case("After an unknown outcome, a holder with the candidate's own name and value is not a win")
 async def unknown_is_not_a_win(s):
-    call = (await s.start(**LEVEL_3)).campaign()
+    call = (await s.start()).campaign()
     first = await candidacy(s)
     name = b"127.0.0.1 " + first.conn.name
     s.on.update(W=lambda query: query.conn.send(frames.holder(query, name)), O=lambda watch: s.event(watch, name=name, value=b"me"))
@@ -151,13 +151,13 @@ async def unknown_is_not_a_win(s):
 @case("A denied or invalid campaign ends with an error", reason=(1, 2, 3), verb=("campaign", "lead"))
 async def refused(s, reason, verb):
     s.on["A"] = lambda request: s.fail(request, reason)
-    await getattr(await s.start(2, **LEVEL_3), verb)().gives("denied" if reason == frames.NO_RIGHT else "invalid")
+    await getattr(await s.start(2), verb)().gives("denied" if reason == frames.NO_RIGHT else "invalid")
     await s.only(1, "A")
 
 
 @case("A campaign with an invalid argument ends with an error")
 async def invalid(s):
-    client = await s.start(**LEVEL_3)
+    client = await s.start()
     for start in (client.campaign, client.lead):
         await start(key="a\nb").gives("invalid")
         await start(lease=0.999).gives("invalid")
@@ -165,13 +165,13 @@ async def invalid(s):
 
 @case("A TLS failure ends a campaign")
 async def tls_failure(s):
-    ca = await tls.listen(s, **LEVEL_3)
+    ca = await tls.listen(s)
     await tls.denied((await s.client(**ca.wrong("expired").given())).campaign(), "expired")
 
 
 @case("Ending a campaign leaves the queue, and releases a racing grant", verb=("campaign", "lead"), how=("cancel", "close"), answer="TA")
 async def ended(s, verb, how, answer):
-    client = await s.start(**LEVEL_3)
+    client = await s.start()
     call = getattr(client, verb)()
     request = await candidacy(s)
     results = await stop(client, call, how)
@@ -188,7 +188,7 @@ async def ended(s, verb, how, answer):
 @case("A campaign can be ended while it backs off", how=("cancel", "close"))
 async def ended_in_backoff(s, how):
     s.on["A"] = lambda request: s.answer(request, "B")
-    client = await s.start(**LEVEL_3)
+    client = await s.start()
     call = client.campaign()
     await asyncio.sleep(3)
     results = await stop(client, call, how)
@@ -197,11 +197,11 @@ async def ended_in_backoff(s, how):
     await s.expect_silence(1.5)
 
 
-@case("After each lost term the client campaigns again, and it resigns when it is canceled", also_level_4=True)
+@case("After each lost term the client campaigns again, and it resigns when it is canceled")
 async def repeated_terms(s):
     revoked = set()
     s.on["K"] = s.on["R"] = lambda request: s.answer(request, "N" if request.number in revoked else request.kind)
-    client = await s.start(2, **LEVEL_3)
+    client = await s.start(2)
     call = client.lead(lease=3)
     for index in (0, 2):
         token = s.grant(await candidacy(s))
@@ -220,7 +220,7 @@ async def repeated_terms(s):
 @case("A term ends before its lease does if no renewal is confirmed")
 async def term_expires(s):
     s.serve("CR")
-    call = (await s.start(**LEVEL_3)).lead(lease=4)
+    call = (await s.start()).lead(lease=4)
     request = await candidacy(s)
     await term(call, 0, "elected", s.grant(request))
     after = (await term(call, 1, "deposed")).at - request.at
@@ -231,7 +231,7 @@ async def term_expires(s):
 @case("Closing the client ends a term and the loop")
 async def closed_while_leading(s):
     s.serve("AKR")
-    client = await s.start(**LEVEL_3)
+    client = await s.start()
     call = client.lead()
     await term(call, 0, "elected")
     await call.gives(*await stop(client, call, "close"))

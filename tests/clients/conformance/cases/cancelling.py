@@ -22,7 +22,7 @@ async def stop(client, call, how="cancel"):
     return ("cancelled",)
 
 
-@case("Cancelling a wait removes it from the queue and does not affect other waits", also_level_4=True)
+@case("Cancelling a wait removes it from the queue and does not affect other waits")
 async def one_of_several(s):
     client = await start(s)
     calls = [client.acquire(f"job{i}", wait=20) for i in range(4)]
@@ -113,7 +113,7 @@ async def at_any_moment(s, wait):
     await until("exactly the unclaimed grants are released", lambda: granted - told == {each.number for each in s.seen("R")}, 5)
 
 
-@case("Closing a client stops its waits, renewals and connections", server=("answers", "frozen"), also_level_4=True)
+@case("Closing a client stops its waits, renewals and connections", server=("answers", "frozen"))
 async def closing(s, server):
     s.serve("CKR")
     client = await s.start()

@@ -6,7 +6,7 @@ from .cancelling import stop
 from .claims import SETBACKS, abandoned, next_attempt, unknown
 from .releases import OUTAGE
 
-from tests.clients.conformance.case_fixture import LEVEL_4, between, case, sleep_until, until
+from tests.clients.conformance.case_fixture import between, case, sleep_until, until
 from tests.clients.conformance.driver_process import need
 from tests.support import frames
 
@@ -14,7 +14,7 @@ from tests.support import frames
 async def unknown_attempt(s, servers=2, **fields):
     """Returns a client whose acquire has ended as unknown, and the attempt. The case must respond to Z."""
     del s.on["Z"]
-    client = await s.start(servers, **LEVEL_4)
+    client = await s.start(servers)
     call = client.acquire(**fields)
     attempt = await s.next("A")
     attempt.conn.cut()
@@ -74,7 +74,7 @@ async def in_the_background(s):
 @case("An attempt whose cancel gets no response is abandoned", why=("deadline", "cancel", "close"))
 async def unanswered_cancel(s, why):
     del s.on["Z"]
-    client = await s.start(2, **LEVEL_4)
+    client = await s.start(2)
     call = client.acquire(wait=1 if why == "deadline" else 20)
     attempt = await s.next("A")
     results = () if why == "deadline" else await stop(client, call, why)
@@ -86,7 +86,7 @@ async def unanswered_cancel(s, why):
 @case("A grant that races with ending the call is released or abandoned", how=("cancel", "close"))
 async def crossing_grant(s, how):
     s.serve("R")
-    client = await s.start(**LEVEL_4)
+    client = await s.start()
     call = client.acquire(wait=20)
     attempt = await s.next("A")
     results = await stop(client, call, how)
@@ -112,7 +112,7 @@ async def close_awaits(s):
 async def close_abandons(s):
     del s.on["Z"]
     s.serve("C")
-    client = await s.start(**LEVEL_4)
+    client = await s.start()
     call = client.acquire(wait=20)
     first = await s.next("A")
     first.conn.cut()

@@ -6,7 +6,7 @@ from time import monotonic as now
 from .claims import abandoned, granted, next_attempt, other_server, unknown
 from .stalls import stall
 
-from tests.clients.conformance.case_fixture import LEVEL_4, between, case, sleep_until, until
+from tests.clients.conformance.case_fixture import between, case, sleep_until, until
 from tests.clients.conformance.driver_process import Failure, Late, need
 from tests.support import frames
 
@@ -39,7 +39,7 @@ async def stayed(s, call, request):
 
 @case("A waiting claim pings each second, and stops when it is granted")
 async def each_second(s):
-    call = (await s.start(2, **LEVEL_4)).acquire(wait=20, lease=60)
+    call = (await s.start(2)).acquire(wait=20, lease=60)
     request = await s.next("A")
     await sleep_until(request.at + 3.5)
     times = [each.at for each in s.requests if each.conn is request.conn and each.at >= request.at] + [now()]
@@ -51,7 +51,7 @@ async def each_second(s):
 
 @case("A wait leaves a server that is in doubt for one that is ready, and avoids its other connections", how=("frozen", "not_ready"))
 async def leaves(s, how):
-    client = await s.start(2, **LEVEL_4)
+    client = await s.start(2)
     await s.hold(client, key="other")
     call = client.acquire(wait=20)
     first = await s.next("A")
@@ -71,7 +71,7 @@ async def leaves(s, how):
 
 @case("A new wait or a release leaves a frozen server after an early ping", kind="AR")
 async def early_ping(s, kind):
-    call = await s.start_call(await s.start(2, **LEVEL_4), kind)
+    call = await s.start_call(await s.start(2), kind)
     first = await s.next(kind)
     first.conn.server.is_frozen = True
     second = await s.next(kind)
@@ -83,7 +83,7 @@ async def early_ping(s, kind):
 
 @case("A release stays on a server that responds to the early ping, or while no other responds sooner", slow=("commit", "network"))
 async def early_ping_stays(s, slow):
-    call = await s.start_call(await s.start(2, **LEVEL_4), "R")
+    call = await s.start_call(await s.start(2), "R")
     release = await s.next("R")
     for server in s.servers:
         server.is_frozen = slow == "network"
@@ -98,7 +98,7 @@ async def early_ping_stays(s, slow):
 @case("After a slow pong, the early ping is allowed four times as long")
 async def early_ping_adapts(s):
     s.serve("AK")
-    client = await s.start(2, **LEVEL_4)
+    client = await s.start(2)
     locks = [await client.acquire(key).gives("ok") for key in "ab"]
     for lock, delay in zip(locks, (0.4, 0.9)):
         s.on_ping = lambda ping, delay=delay: asyncio.get_running_loop().call_later(delay, s.pong, ping)
@@ -112,7 +112,7 @@ async def early_ping_adapts(s):
 
 @case("A client with one address does not doubt its server early")
 async def early_ping_alone(s):
-    call = (await s.start(**LEVEL_4)).acquire(wait=20)
+    call = (await s.start()).acquire(wait=20)
     request = await s.next("A")
     request.conn.is_mute = True
     await sleep_until(request.at + 1.1)
@@ -123,7 +123,7 @@ async def early_ping_alone(s):
 
 @case("All waits of a dead connection move to a new connection to the same server")
 async def dead_connection(s):
-    client = await s.start(**LEVEL_4)
+    client = await s.start()
     calls = [client.acquire(f"job{i}", wait=20) for i in range(3)]
     attempts = [await s.next("A") for _ in calls]
     for request in attempts:
@@ -139,7 +139,7 @@ async def dead_connection(s):
 
 @case("A wait stays on a server that is in doubt while no other is ready", how=("frozen", "not_ready"), other=("down", "not_ready"))
 async def stays(s, how, other):
-    call = (await s.start(2, **LEVEL_4)).acquire(wait=20)
+    call = (await s.start(2)).acquire(wait=20)
     request = await s.next("A")
     server = request.conn.server
     if other == "down":
@@ -158,7 +158,7 @@ async def stays(s, how, other):
     if how == "frozen":
         request.conn.transport.resume_reading()
     else:
-        request.conn.send(frames.info(1, 4))
+        request.conn.send(frames.info(1, server.level))
     await asyncio.sleep(0.3)
     server.ready, server.reads_after = 1, 0
     await stayed(s, call, request)
@@ -166,7 +166,7 @@ async def stays(s, how, other):
 
 @case("A wait stays on a server that is late or not ready for less than a second", how=("late_pong", "not_ready"))
 async def brief_trouble(s, how):
-    call = (await s.start(2, **LEVEL_4)).acquire(wait=20)
+    call = (await s.start(2)).acquire(wait=20)
     request = await s.next("A")
     if how == "late_pong":
         ping = await held_back_ping(s, request)
@@ -182,7 +182,7 @@ async def brief_trouble(s, how):
 
 @case("On a slow link, a pong may take four times the round trip of the probe", which=("early", "later"))
 async def slow_link(s, which):
-    call = (await s.start(2, reads_after=0.7, **LEVEL_4)).acquire(wait=20)
+    call = (await s.start(2, reads_after=0.7)).acquire(wait=20)
     request = await s.next("A")
     for server in s.servers:
         server.reads_after = 0
@@ -194,7 +194,7 @@ async def slow_link(s, which):
 
 @case("A client that was stopped reads its socket before it doubts a server", which=("early", "later"))
 async def stopped_before_the_pong(s, which):
-    await s.listen(2, **LEVEL_4)
+    await s.listen(2)
     client = await s.isolated_client()
     call = client.acquire(wait=20)
     request = await s.next("A")
@@ -206,7 +206,7 @@ async def stopped_before_the_pong(s, which):
 
 @case("A client that was stopped finds that its waiter left the queue, and continues; nothing was unknown")
 async def stopped_and_silent(s):
-    await s.listen(2, **LEVEL_4)
+    await s.listen(2)
     client = await s.isolated_client()
     call = client.acquire(wait=20)
     first = await s.next("A")
@@ -220,7 +220,7 @@ async def stopped_and_silent(s):
 @case("A client that was stopped past its deadline treats F 15 as a timeout", earlier=("none", "unknown"))
 async def stopped_past_the_deadline(s, earlier):
     del s.on["Z"]
-    await s.listen(2, **LEVEL_4)
+    await s.listen(2)
     client = await s.isolated_client()
     call = client.acquire(wait=3)
     request = await s.next("A")

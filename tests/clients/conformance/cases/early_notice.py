@@ -8,7 +8,7 @@ import asyncio
 from .leases import lost, still_held
 from .observers import FINAL, INTERRUPTIONS
 
-from tests.clients.conformance.case_fixture import LEVEL_3, between, case, sleep_until, took, until
+from tests.clients.conformance.case_fixture import between, case, sleep_until, took, until
 from tests.clients.conformance.driver_process import Late, need
 from tests.support import frames
 
@@ -26,7 +26,7 @@ async def watched(s, count=1, **fields):
     """Returns a client, its lock and the lock's watch, which has had no event yet."""
     del s.on["O"]
     s.serve("R")
-    client = await s.start(count, **LEVEL_3)
+    client = await s.start(count)
     lock = await s.hold(client, **{"lease": 60, "keep": 1, **fields})
     return client, lock, await s.next("O")
 
@@ -47,7 +47,7 @@ async def starts(s, limit, wait):
 @case("Adopted locks, leaders and each key of a set are watched too", kind=("adopted", "leader", "set"))
 async def other_locks(s, kind):
     s.serve("AKR")
-    client = await s.start(**LEVEL_3)
+    client = await s.start()
     lock = await KEPT[kind](client).gives("ok")
     await until("the watches", lambda: len(s.watches()) == (2 if kind == "set" else 1), 3)
     await asyncio.sleep(0.3)
@@ -60,7 +60,7 @@ async def other_locks(s, kind):
 @case("A lock that is held briefly, or not renewed automatically, is not watched", keep=(0, 1))
 async def not_needed(s, keep):
     s.serve("R")
-    client = await s.start(**LEVEL_3)
+    client = await s.start()
     lock = await s.hold(client, lease=60, keep=keep)
     if keep:
         await client.release(lock).gives("ok")
@@ -68,7 +68,7 @@ async def not_needed(s, keep):
     need(not s.seen("O") and not s.seen("U"), "the client sent O or U", Late)
 
 
-@case("The first event causes a renewal, because the lock may have been lost before the watch began", limit=(1, 2), also_level_4=True)
+@case("The first event causes a renewal, because the lock may have been lost before the watch began", limit=(1, 2))
 async def first_event(s, limit):
     client, lock, watch = await watched(s, limit=limit)
     renewal = await renewal_after_event(s, watch)
@@ -178,31 +178,10 @@ async def frozen(s):
     between("the loss was reported", await lost(client, lock) - first.at, 0, 8.5)
 
 
-@case("A lock is watched once the feature level is raised", lease=(3, 60))
-async def level_is_raised(s, lease):
-    s.serve("K")
-    await s.hold(await s.start(level=2, instance=7), lease=lease, keep=1)
-    await asyncio.sleep(WATCH_AFTER + 0.7)
-    s.servers[0].level = 3
-    s.servers[0].announce(1)
-    await until("the watch", s.watches, 25 if lease == 60 else 3)
-
-
-@case("A watch that moves to a server below feature level 3 is not sent, and the lock stays")
-async def older_server(s):
-    s.serve("K")
-    client, lock, watch = await watched(s, lease=3)
-    s.servers[0].level = 2
-    watch.conn.cut()
-    await sleep_until(lock.request.at + 4.5)
-    await still_held(client, lock)
-    need(len(s.connections) < 20, "the client reconnected without a pause")
-
-
 @case("Shared locks of one client on one key are watched independently")
 async def two_holders(s):
     s.serve("AKR")
-    client = await s.start(**LEVEL_3)
+    client = await s.start()
     first, second = [await client.acquire(limit=2, lease=60, keep=1).gives("ok") for _ in range(2)]
     await until("a renewal of each", lambda: len({each.number for each in s.seen("K")}) == 2, 3)
     await client.release(first).gives("ok")

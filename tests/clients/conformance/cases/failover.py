@@ -3,7 +3,9 @@
 import asyncio
 import statistics
 
-from tests.clients.conformance.case_fixture import REQUEST_TIMEOUT, between, case, sleep_until, took
+from .claims import granted, next_attempt
+
+from tests.clients.conformance.case_fixture import REQUEST_TIMEOUT, between, case, sleep_until, took, until
 from tests.clients.conformance.driver_process import Late, need
 from tests.support import frames
 
@@ -19,7 +21,7 @@ async def spread(s):
     need(False, "all clients went to the same server")
 
 
-@case("A working connection is reused, and is not pinged while the client has nothing to send", wait=(0, 5), also_level_4=True)
+@case("A working connection is reused, and is not pinged while the client has nothing to send", wait=(0, 5))
 async def stays(s, wait):
     s.serve("AR")
     client = await s.start(3)
@@ -30,38 +32,27 @@ async def stays(s, wait):
     await s.only(len(s.seen("P")), "P", 3)
 
 
-@case("A wait at a frozen server is unknown after 7 s, and the next call goes elsewhere")
+@case("A wait leaves a frozen server after 7 s although no other is ready, and continues when one is")
 async def frozen_wait(s):
-    client = await s.start(2)
-    call = client.acquire(wait=60)
-    request = await s.next("A")
-    request.conn.server.is_frozen = True
-    took(await call.gives("unknown"), 7, 7.5)
-    await s.only(1, "A", 0)
-    await s.hold(client)
+    call = (await s.start()).acquire(wait=60)
+    first = await s.next("A")
+    s.servers[0].is_frozen = True
+    between("the connection was closed", await until("the connection is closed", lambda: first.conn.closed) - first.at, 5, 7.5)
+    s.servers[0].is_frozen = False
+    await granted(s, call, await next_attempt(s, first))
 
 
-@case("A wait continues as long as pings are answered, even after a server stall")
+@case("A wait continues on its connection after a stall of its only server")
 async def pause_of_the_server(s):
-    call = (await s.start(2)).acquire(wait=60)
+    call = (await s.start()).acquire(wait=60)
     request = await s.next("A")
+    s.servers[0].reads_after = 60
     request.conn.transport.pause_reading()
     await sleep_until(request.at + 4.5)
     request.conn.transport.resume_reading()
     await sleep_until(request.at + 8)
-    need(1 <= sum(ping.at > request.at for ping in s.seen("P")) <= 5, "a ping is due after 2 s without a byte", Late)
-    s.grant(request)
-    await call.gives("ok")
-
-
-@case("A wait stays on a server that reports not ready, because it may still be granted")
-async def wait_survives_not_ready(s):
-    call = (await s.start(2)).acquire(wait=20)
-    request = await s.next("A")
-    request.conn.server.announce(0)
-    await s.only(1, "A", 1)
-    s.grant(request)
-    await call.gives("ok")
+    await s.only(1, "A", 0)
+    await granted(s, call, request)
 
 
 @case("A release or renewal is retried when its connection breaks", kind="RK", servers=(1, 2))
@@ -128,7 +119,7 @@ async def no_storm(s):
     need(4 <= len(s.connections) <= 100, f"{len(s.connections)} connections in 3 s", Late)
 
 
-@case("When a server shuts down, all its waits move to another server", also_level_4=True)
+@case("When a server shuts down, all its waits move to another server")
 async def planned_stop(s):
     client = await s.start(2)
     calls = [client.acquire(f"job{i}", wait=20) for i in range(12)]

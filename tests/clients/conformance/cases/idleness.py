@@ -31,7 +31,7 @@ def strike(s, fate):
         FATES[fate][1](conn)
 
 
-@case("An acquire of a free key succeeds although the idle connection has died", fate=FATES, wait=(0, 1.5), also_level_4=True)
+@case("An acquire of a free key succeeds although the idle connection has died", fate=FATES, wait=(0, 1.5))
 async def dead_connection(s, fate, wait):
     client, _ = await idle_client(s, FATES[fate][0], wait)
     strike(s, fate)

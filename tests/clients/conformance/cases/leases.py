@@ -56,8 +56,7 @@ async def runs_out(s):
     await s.only(0, "K", 0)
 
 
-@case("After a wait longer than the lease, the acquire succeeds only if a renewal is confirmed", answer=("K", "N",
-      "none"), also_level_4=True)
+@case("After a wait longer than the lease, the acquire succeeds only if a renewal is confirmed", answer=("K", "N", "none"))
 async def long_wait(s, answer):
     client = await s.start()
     call = client.acquire(wait=10, lease=2)
@@ -76,12 +75,13 @@ async def long_wait(s, answer):
 
 @case("A lock is renewed at about a third of its lease, until it is released", lease=(3, 2.5))
 async def renewed(s, lease):
+    s.refuse_watches()
     s.serve("KR")
     client = await s.start()
     lock = await s.hold(client, lease=lease, keep=1)
     await until("four renewals", lambda: len(s.seen("K")) >= 4)
     for before, renewal in zip([lock.request] + s.seen("K"), s.seen("K")):
-        need(renewal.number == lock["token"] and renewal.lease in (0, lease), f"unexpected renewal: {renewal}")
+        need(renewal.number == lock["token"] and renewal.lease == lease, f"unexpected renewal: {renewal}")
         between("a renewal came", renewal.at - before.at, lease / 6, lease / 3)
     await still_held(client, lock)
     await client.release(lock).gives("ok")
@@ -90,7 +90,7 @@ async def renewed(s, lease):
     need(not client.losses(lock), "a loss was reported after the release")
 
 
-@case("A NOT_HELD response to a renewal is reported as a loss immediately", also_level_4=True)
+@case("A NOT_HELD response to a renewal is reported as a loss immediately")
 async def taken_away(s):
     client = await s.start()
     lock = await s.hold(client, lease=5, keep=1)
@@ -177,10 +177,11 @@ async def unanswered_renewal(s):
     client = await s.start(2)
     lock = await s.hold(client)
     call = client.renew(lock, 10)
+    s.answer(await s.next("K"), "X")
     stray = await s.next("K")
     s.serve("K")
     stray.conn.cut()
-    await call.gives("ok")
+    await call.gives("unknown")
     await client.renew(lock, 200).gives("unknown")
     await client.renew(lock, 10).gives("ok")
     await client.renew(lock, 200).gives("unknown")

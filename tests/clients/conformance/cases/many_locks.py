@@ -5,7 +5,7 @@ from time import monotonic as now
 
 from .leases import still_held
 
-from tests.clients.conformance.case_fixture import LEVEL_3, case, sleep_until, until
+from tests.clients.conformance.case_fixture import case, sleep_until, until
 from tests.clients.conformance.driver_process import need
 from tests.support import frames
 
@@ -22,7 +22,7 @@ async def hold_sets(client, count, lease):
 async def watches_are_capped(s):
     s.serve("AKR")
     s.on["O"] = lambda watch: None  # An event would only cause a renewal.
-    client = await s.start(**LEVEL_3)
+    client = await s.start()
     sets = await hold_sets(client, WATCHES_MAX // SET + 1, lease=60)
     await until("the watches", lambda: len(s.watches()) >= SET)
     # A first watch that is merely late would look like one that took a free watch.
@@ -43,7 +43,7 @@ async def room_for_observers(s, locks):
 
     s.serve("AKR")
     s.on["O"] = admit
-    client = await s.start(**LEVEL_3)
+    client = await s.start()
     held = [await client.acquire(f"shard/{i}", lease=60, keep=1).gives("ok") for i in range(locks)]
     await until("the watches", lambda: len(s.seen("O")) >= 6)
     await sleep_until(held[-1].ended + 1.3)
@@ -58,7 +58,7 @@ async def room_for_observers(s, locks):
 @case("Many locks survive the end of their server, on few connections", how=("crash", "stop"))
 async def server_ends(s, how):
     s.serve("AKR")
-    client = await s.start(2, **LEVEL_3)
+    client = await s.start(2)
     sets = await hold_sets(client, 2, lease=5)
     await until("the watches", lambda: len(s.watches()) >= SET)
     server, opened = s.watches()[0].conn.server, len(s.connections)

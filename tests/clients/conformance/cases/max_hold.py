@@ -4,7 +4,7 @@ import asyncio
 
 from .leases import lost, still_held
 
-from tests.clients.conformance.case_fixture import LEVEL_4, between, case, sleep_until
+from tests.clients.conformance.case_fixture import between, case, sleep_until
 from tests.clients.conformance.driver_process import need
 
 MAX_HOLD = 1.5  # seconds
@@ -28,7 +28,7 @@ async def reached(s, client, lock):
 @case("At its maximum hold time a lock is lost and no longer renewed, but only the application releases it", kind=HELD)
 async def ends(s, kind):
     s.serve("AKR")
-    client = await s.start(**LEVEL_4)
+    client = await s.start()
     lock = await HELD[kind](client, lease=4, max_hold=MAX_HOLD).gives("ok")
     at = await reached(s, client, lock)
     await sleep_until(at + 1.6)

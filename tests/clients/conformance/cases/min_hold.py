@@ -6,7 +6,7 @@ from .leases import lost
 from .real_server import Observer, serve
 from .releases import restore
 
-from tests.clients.conformance.case_fixture import LEVEL_4, SLACK, Skipped, between, case, sleep_until, until
+from tests.clients.conformance.case_fixture import SLACK, Skipped, between, case, sleep_until, until
 from tests.clients.conformance.driver_process import Late, need
 from tests.support.frames import RANGE
 
@@ -26,7 +26,7 @@ def ends_with_hold(renewal, hold_ends):
 async def leaves_to_expire(s, when):
     require_option(s)
     s.serve("KR")
-    client = await s.start(**LEVEL_4)
+    client = await s.start()
     lock = client.acquire_all(["a", "b"], wait=10, lease=60, keep_at_least=20)
     s.grant(await s.next("A"))
     request = await s.next("A")
@@ -44,11 +44,11 @@ async def leaves_to_expire(s, when):
     await s.only(0, "R", 0.2)
 
 
-@case("Every lease covers the hold, after which the lock is renewed and released as usual", level=(1, 4))
-async def longer_work(s, level):
+@case("Every lease covers the hold, after which the lock is renewed and released as usual")
+async def longer_work(s):
     require_option(s)
     s.serve("KR")
-    client = await s.start(**LEVEL_4 if level == 4 else {"level": 1})
+    client = await s.start()
     lock = await s.hold(client, lease=3, keep=1, keep_at_least=3.5)
     await client.renew(lock, lease=2).gives("ok")
     await sleep_until(lock.ended + 3.6)
@@ -75,7 +75,7 @@ async def after_a_loss(s):
 @case("After an outage, a release sets the lease to what is then left of the hold", sender=("call", "background"))
 async def after_an_outage(s, sender):
     require_option(s)
-    client = await s.start(**LEVEL_4)
+    client = await s.start()
     lock = await s.hold(client, lease=60, keep_at_least=30)
     s.servers[0].crash()
     await asyncio.sleep(0.2)
@@ -103,7 +103,7 @@ async def never_received(s):
 @case("The last renewal reports a loss like a release. If it is refused, the release follows when the hold ends")
 async def last_renewal_fails(s):
     require_option(s)
-    client = await s.start(**LEVEL_4)
+    client = await s.start()
     call = client.release(await s.hold(client, keep_at_least=20))
     s.answer(await s.next("K"), "N")
     await call.gives("lost")
@@ -117,7 +117,7 @@ async def last_renewal_fails(s):
 @case("A release waits for a renewal in flight. If that stays unanswered, the client warns, and releases when the hold ends")
 async def renewal_in_flight(s):
     require_option(s)
-    await s.listen(**LEVEL_4)
+    await s.listen()
     client = await s.isolated_client(log=1)
     for is_answered in (True, False):
         lock = await s.hold(client, key=str(is_answered), lease=60, keep=1, keep_at_least=4)

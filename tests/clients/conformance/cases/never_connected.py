@@ -3,7 +3,7 @@
 import asyncio
 import re
 
-from tests.clients.conformance.case_fixture import LEVEL_3, between, case, sleep_until, until
+from tests.clients.conformance.case_fixture import between, case, sleep_until, until
 from tests.clients.conformance.driver_process import need
 
 WARNS_WITHIN = 5  # seconds
@@ -19,7 +19,7 @@ async def warned(client, call):
 @case("A client that has never reached a ready server logs each endpoint's cause, once", call=("wait", "observe"))
 async def says_why(s, call):
     s.dead_server()
-    await s.listen(ready=0, **LEVEL_3)
+    await s.listen(ready=0)
     await s.listen(is_frozen=True)
     client = await s.isolated_client(log=1)
     first = client.acquire(wait=60) if call == "wait" else client.observe()

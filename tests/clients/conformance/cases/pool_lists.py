@@ -1,12 +1,12 @@
-"""The "validate a pool" rule at feature level 5: lists, counts and mismatches, and holders with items or a reservation."""
+"""The "validate a pool" rule: lists, counts and mismatches, and holders with items or a reservation."""
 
 import re
 
 from .cancelling import start
 from .claims import SETBACKS, abandoned, next_attempt, unknown
-from .pools import GPUS, POOLS, WRONG_GRANTS, has_slot
+from .pools import GPUS, PAIR, POOLS, grant_slots
 
-from tests.clients.conformance.case_fixture import LEVEL_4, LEVEL_5, case, sleep_until, took, until
+from tests.clients.conformance.case_fixture import case, sleep_until, until
 from tests.clients.conformance.driver_process import need
 from tests.support import frames
 
@@ -18,25 +18,6 @@ LISTS = {  # name -> (items, whether the server can keep them)
     "longest": (LONGEST, True),
     "too_long": ([*LONGEST[1:], "a" * 127, "b" * 128], False),
 }
-PAIR = {"items": GPUS, "count": 2}
-WRONG_RESPONSES = {  # name -> (driver fields, response)
-    "A": WRONG_GRANTS["no_slot"],
-    "G": ({"items": GPUS}, lambda request: frames.slot_grant(request, 7, 0)),
-    "J_to_Q": ({"limit": 3}, lambda request: frames.slots_grant(request, 7, [0])),
-    "M_to_Q": ({"limit": 3}, lambda request: frames.mismatch(request, b"differs")),
-    "too_few": (PAIR, lambda request: frames.slots_grant(request, 7, [0])),
-    "too_many": (PAIR, lambda request: frames.slots_grant(request, 7, [0, 1, 2])),
-    "repeated": (PAIR, lambda request: frames.slots_grant(request, 7, [1, 1])),
-    "descending": (PAIR, lambda request: frames.slots_grant(request, 7, [1, 0])),
-    "at_the_limit": (PAIR, lambda request: frames.slots_grant(request, 7, [0, 3])),
-    "F17_for_a_size": ({"pool": 3}, lambda request: frames.failure(request, frames.NEEDS_LIST)),
-}
-
-
-async def grant_slots(s, call, request, *slots):
-    token = next(s.tokens)
-    request.conn.send(frames.slots_grant(request, token, slots))
-    return await has_slot(call, token, *slots)
 
 
 async def ask_for_list(s, request, items=GPUS):
@@ -57,7 +38,7 @@ def described(call):
 
 @case("A pool is sent as J with its count, and the lock has all slots of the grant and their items")
 async def encoding(s):
-    client = await s.start(**LEVEL_5)
+    client = await s.start()
     for name, count, slots in (("items", {}, [2]), ("items", {"count": 1}, [1]), ("items", {"count": 3}, [0, 1, 2]),
                                ("many_items", {"count": 2}, [10, 299]), ("largest", {"count": 64}, [*range(2570, 2633), 65534])):
         fields, limit, digest = POOLS[name]
@@ -72,7 +53,7 @@ async def encoding(s):
 
 @case("A list within the server's limits follows F 17, also without a wait, and each call starts without it")
 async def limits(s):
-    client = await s.start(**LEVEL_5)
+    client = await s.start()
     for name, (items, fits) in [*LISTS.items(), ("verbatim", LISTS["verbatim"])]:
         call = client.acquire(items=items, value=b"me")
         request = await s.next("A")
@@ -83,7 +64,7 @@ async def limits(s):
 
 @case("F 17 is no failure of the server, and every later attempt has the list", how=("reset", "F15"))
 async def later_attempts(s, how):
-    call = (await s.start(2, **LEVEL_5)).acquire(wait=20, **PAIR)
+    call = (await s.start(2)).acquire(wait=20, **PAIR)
     first = await s.next("A")
     second = await ask_for_list(s, first)
     need(not first.conn.closed, "the client closed the connection after F 17")
@@ -95,7 +76,7 @@ async def later_attempts(s, how):
 @case("F 17 is definite, but makes no earlier unknown attempt definite", earlier=("none", "unknown"))
 async def then_held(s, earlier):
     del s.on["Z"]
-    call = (await s.start(**LEVEL_5)).acquire(wait=20, items=GPUS)
+    call = (await s.start()).acquire(wait=20, items=GPUS)
     request = await s.next("A")
     if earlier == "unknown":
         request.conn.cut()
@@ -111,7 +92,7 @@ async def then_held(s, earlier):
 
 @case("After the deadline, F 17 ends the call, which does not know whether the key is held")
 async def asked_too_late(s):
-    call = (await s.start(**LEVEL_5)).acquire(wait=1, items=GPUS)
+    call = (await s.start()).acquire(wait=1, items=GPUS)
     request = await s.next("A")
     await s.next("C")
     await sleep_until(request.at + 1)
@@ -122,7 +103,7 @@ async def asked_too_late(s):
 
 @case("No attempt follows an F 17 that crosses a cancellation")
 async def asked_while_cancelling(s):
-    client = await start(s, **LEVEL_5)
+    client = await start(s)
     call = client.acquire(wait=20, items=GPUS)
     request = await s.next("A")
     await client.cancel(call)
@@ -134,7 +115,7 @@ async def asked_while_cancelling(s):
 
 @case("F 17 for an attempt that had its list is a protocol error, and starts no tight loop", wait=(0, 2))
 async def asked_again(s, wait):
-    call = (await s.start(**LEVEL_5)).acquire(wait=wait, items=GPUS)
+    call = (await s.start()).acquire(wait=wait, items=GPUS)
     second = await ask_for_list(s, await s.next("A"))
     s.on["A"] = lambda request: s.fail(request, frames.NEEDS_LIST)
     s.take(second)
@@ -143,30 +124,9 @@ async def asked_again(s, wait):
     await until("the connection is closed", lambda: second.conn.closed, 2)
 
 
-@case("A response that does not fit the acquire gives no lock, and its attempt is abandoned", response=WRONG_RESPONSES)
-async def wrong_response(s, response):
-    del s.on["Z"]
-    fields, encode = WRONG_RESPONSES[response]
-    call = (await s.start(**LEVEL_5)).acquire(**fields)
-    request = await s.next("A")
-    request.conn.send(encode(request))
-    took(await unknown(s, call), 0, 1)
-    await until("the connection is closed", lambda: request.conn.closed, 2)
-    s.succeed(await abandoned(s, request))
-
-
-@case("Slots that are granted after the deadline are released")
-async def late_grant(s):
-    call = (await s.start(**LEVEL_5)).acquire(wait=1, **PAIR)
-    request = await s.next("A")
-    await s.next("C")
-    await s.expect_release(s.grant(request))
-    await call.gives("unknown")
-
-
 @case("M is a final error with the server's text, and does not make an earlier unknown attempt definite")
 async def mismatch(s):
-    client = await s.start(2, **LEVEL_5)
+    client = await s.start(2)
     text = "item 1 is 'gpü 1', not %s: " + "x" * 990 + " end"
     s.on["A"] = lambda request: request.conn.send(frames.mismatch(request, text.encode()))
     call = await client.acquire(wait=20, items=GPUS).gives("mismatch")
@@ -184,14 +144,14 @@ async def mismatch(s):
 @case("The text of M cannot control a terminal")
 async def hostile_mismatch(s):
     s.on["A"] = lambda request: request.conn.send(frames.mismatch(request, b"a\x1b[2J\nb"))
-    call = await (await s.start(**LEVEL_5)).acquire(items=GPUS).gives("mismatch", "unknown")
+    call = await (await s.start()).acquire(items=GPUS).gives("mismatch", "unknown")
     need(call.text.isprintable(), f"the message is {call.text!r}")
 
 
 @case("An invalid count is refused before anything is sent")
 async def wrong_count(s):
     s.serve("A")
-    client = await s.start(**LEVEL_5)
+    client = await s.start()
     for fields in ({"count": 2}, {"count": 2, "limit": 3}, {"count": 4, "items": GPUS}, {"count": 65, "pool": 100},
                    {"count": 257, "pool": 1000}):
         call = await client.acquire(**fields).gives("invalid")
@@ -199,63 +159,9 @@ async def wrong_count(s):
     await s.only(0, "A", 0)
 
 
-@case("At feature level 4, only a count above 1 is refused, and only until the level is raised")
-async def level_4(s):
-    s.serve("A")
-    client = await s.start(**LEVEL_4)
-    call = await client.acquire(wait=5, **PAIR).gives("invalid")
-    need(re.search("level|upgrade", call.text, re.IGNORECASE), f"the message does not say what to do: {call.text!r}")
-    await s.only(0, "A", 0)
-    await has_slot(client.acquire(items=GPUS, count=1), 1001, 0)
-    need(not any(described(await client.who().gives("ok"))), "a holder has details that the server did not send")
-    s.servers[0].level = 5
-    s.servers[0].announce(1)
-    await client.who().gives("ok")  # This round trip ensures that the client has processed the INFO frame.
-    await has_slot(client.acquire(**PAIR), 1002, 0, 1)
-
-
-def move(s, level):
-    """Cuts all connections. New ones reach a server with this level."""
-    s.servers[0].level = level
-    for conn in s.connections:
-        conn.cut()
-
-
-@case("Each attempt of a claim has the frame of its server's feature level", level=(4, 5))
-async def level_changes(s, level):
-    call = (await s.start(**(LEVEL_5 if level == 4 else LEVEL_4))).acquire(wait=20, items=GPUS)
-    first = await s.next("A")
-    if level == 4:
-        first = await ask_for_list(s, first)
-    move(s, level)
-    second = await next_attempt(s, first)
-    need(second.pool == first.pool, f"the next attempt has another pool: {second}")
-    await has_slot(call, s.grant(second), 0)
-
-
-@case("A count above 1 that moves to a server at feature level 4 is abandoned there")
-async def count_moves(s):
-    del s.on["Z"]
-    call = (await s.start(**LEVEL_5)).acquire(wait=2, **PAIR)
-    first = await s.next("A")
-    move(s, 4)
-    await unknown(s, call)
-    s.succeed(await abandoned(s, first))
-    await s.only(1, "A", 0)
-
-
-@case("A holder query that moves to a server at feature level 4 becomes W")
-async def query_moves(s):
-    call = await s.start_call(await s.start(**LEVEL_5), "W")
-    await s.next("W")
-    move(s, 4)
-    s.succeed(await s.next("W"))
-    await call.gives("ok")
-
-
-@case("At feature level 5, a holder has its slots, and its items if the server knows them all")
+@case("A holder has its slots, and its items if the server knows them all")
 async def holder(s):
-    client = await s.start(**LEVEL_5)
+    client = await s.start()
     for items, expected in (([], ["", "", ""]), ([(10, "gpü,1"), (2570, "x" * 255)], ["10,2570", "gpü,1\n" + "x" * 255, ""]),
                             ([(0, ""), (1, "")], ["0,1", "", ""]), ([(0, "a"), (1, "")], ["0,1", "", ""])):
         call = await s.start_call(client, "W")
@@ -273,7 +179,7 @@ async def reservation(s):
 
     reason = "deploy freeze %s, bis März"
     s.on.update(A=lambda request: s.answer(request, "T"), W=respond)
-    client = await s.start(**LEVEL_5)
+    client = await s.start()
     call = await client.who().gives("ok")
     need(described(call) == ["", "", reason], f"the holder is {call.fields}")
     call = await client.acquire().gives("held")

@@ -5,10 +5,9 @@ import re
 import struct
 
 from .cancelling import start
-from .claims import SETBACKS, abandoned, next_attempt, other_server, unknown
-from .values import OLDER_SERVERS
+from .claims import SETBACKS, abandoned, next_attempt, unknown
 
-from tests.clients.conformance.case_fixture import LEVEL_3, LEVEL_4, case, took, until
+from tests.clients.conformance.case_fixture import case, took, until
 from tests.clients.conformance.driver_process import need
 from tests.support import frames
 
@@ -31,13 +30,22 @@ WRONG = {
     "smaller_limit": {"items": GPUS, "limit": 2}, "larger_limit": {"pool": 3, "limit": 4}, "read_lock": {"items": GPUS, "limit": 65535},
     "read_lock_of_that_size": {"pool": 65535, "limit": 65535},
 }
-WRONG_GRANTS = {  # name -> (driver fields, response)
-    "no_slot": ({"items": GPUS}, lambda request: struct.pack(">cQQ", b"A", 7, request.number) + b"job\n"),
-    "no_pool": ({"limit": 3}, lambda request: frames.slot_grant(request, 7, 0)),
-    "at_the_limit": ({"items": GPUS}, lambda request: frames.slot_grant(request, 7, 3)),
-    "beyond_a_size": ({"pool": 65535}, lambda request: frames.slot_grant(request, 7, 65535)),
-    "other_owner": ({"items": GPUS}, lambda request: frames.slot_grant(request.but(number=request.number ^ 1 << 63), 7, 0)),
-    "other_key": ({"items": GPUS}, lambda request: frames.slot_grant(request.but(key=b"jog"), 7, 0)),
+PAIR = {"items": GPUS, "count": 2}
+WRONG_RESPONSES = {  # name -> (driver fields, response)
+    "A": ({"items": GPUS}, lambda request: struct.pack(">cQQ", b"A", 7, request.number) + b"job\n"),
+    "G": ({"items": GPUS}, lambda request: frames.slot_grant(request, 7, 0)),
+    "G_to_Q": ({"limit": 3}, lambda request: frames.slot_grant(request, 7, 0)),
+    "J_to_Q": ({"limit": 3}, lambda request: frames.slots_grant(request, 7, [0])),
+    "M_to_Q": ({"limit": 3}, lambda request: frames.mismatch(request, b"differs")),
+    "too_few": (PAIR, lambda request: frames.slots_grant(request, 7, [0])),
+    "too_many": (PAIR, lambda request: frames.slots_grant(request, 7, [0, 1, 2])),
+    "repeated": (PAIR, lambda request: frames.slots_grant(request, 7, [1, 1])),
+    "descending": (PAIR, lambda request: frames.slots_grant(request, 7, [1, 0])),
+    "at_the_limit": (PAIR, lambda request: frames.slots_grant(request, 7, [0, 3])),
+    "beyond_a_size": ({"pool": 65535}, lambda request: frames.slots_grant(request, 7, [65535])),
+    "F17_for_a_size": ({"pool": 3}, lambda request: frames.failure(request, frames.NEEDS_LIST)),
+    "other_owner": ({"items": GPUS}, lambda request: frames.grant(request.but(number=request.number ^ 1 << 63), 7)),
+    "other_key": ({"items": GPUS}, lambda request: frames.grant(request.but(key=b"jog"), 7)),
 }
 
 
@@ -51,29 +59,29 @@ async def has_slot(call, token, *slots):
     return call
 
 
-async def grant_slot(s, call, request, slot):
+async def grant_slots(s, call, request, *slots):
     s.serve("K")
     token = next(s.tokens)
-    request.conn.send(frames.slot_grant(request, token, slot))
-    return await has_slot(call, token, slot)
+    request.conn.send(frames.slots_grant(request, token, slots))
+    return await has_slot(call, token, *slots)
 
 
 @case("A pool is sent as its limit and digest, and the lock has the slot of the grant and its item", verb=("acquire", "try"))
 async def encoding(s, verb):
-    client = await s.start(**LEVEL_4)
+    client = await s.start()
     for name, (fields, limit, digest) in POOLS.items():
         for slot in {0, limit // 2, limit - 1}:
             call = client.acquire(verb=verb, value=b"me", **fields)
             request = await s.next("A")
             need((request.limit, request.pool) == (limit, digest), f"the pool {name} has the limit {limit} and digest {digest}: {request}")
             need((request.value, request.key) == (b"me", b"job"), "the value or the key was changed")
-            await grant_slot(s, call, request, slot)
+            await grant_slots(s, call, request, slot)
 
 
 @case("An acquire without a pool sends no digest and has no slot, also after one with a pool", limit=(1, 3))
 async def no_pool(s, limit):
     s.serve("R")
-    client = await s.start(**LEVEL_4)
+    client = await s.start()
     await client.release(await s.hold(client, items=GPUS)).gives("ok")
     lock = await s.hold(client, limit=limit)
     need(not lock.request.pool, f"an acquire without a pool has a digest: {lock.request}")
@@ -83,7 +91,7 @@ async def no_pool(s, limit):
 @case("An invalid pool is refused before anything is sent", argument=WRONG)
 async def refused(s, argument):
     s.serve("A")
-    client = await s.start(**LEVEL_4)
+    client = await s.start()
     call = await client.acquire(**WRONG[argument]).gives("invalid")
     need(call.text.isprintable(), f"the message is {call.text!r}")
     await s.only(0, "A", 0)
@@ -91,13 +99,13 @@ async def refused(s, argument):
 
 @case("Each of several waiters gets its own slot, in whatever order and fragments the grants arrive")
 async def several(s):
-    client = await s.start(**LEVEL_4)
+    client = await s.start()
     calls = [client.acquire(wait=20, value=bytes([slot]), pool=2571) for slot in range(3)]
     requests = sorted([await s.next("A") for _ in calls], key=lambda request: request.value)
     for index, slot in ((2, 0x0a0a), (0, 0x000a), (1, 0x0a00)):  # These slots contain line feeds.
         pings = []
         s.on_ping = pings.append  # A pong must not land inside the frame.
-        for byte in frames.slot_grant(requests[index], 70 + index, slot):
+        for byte in frames.slots_grant(requests[index], 70 + index, [slot]):
             requests[index].conn.send(bytes([byte]))
             await asyncio.sleep(0.002)
         s.on_ping = s.pong
@@ -108,9 +116,9 @@ async def several(s):
 
 @case("The lock keeps its slot through the second step of a long lease, and is released by its token")
 async def long_lease(s):
-    client = await s.start(**LEVEL_4)
+    client = await s.start()
     call = client.acquire(items=GPUS, lease=1800)
-    lock = await grant_slot(s, call, await s.next("A"), 2)
+    lock = await grant_slots(s, call, await s.next("A"), 2)
     release = client.release(lock)
     await s.expect_release(lock["token"])
     await release.gives("ok")
@@ -118,7 +126,7 @@ async def long_lease(s):
 
 @case("A full pool is held, and F 16 is a final error that names the pool", verb=("acquire", "try"), wait=(0, 20))
 async def mismatch(s, verb, wait):
-    client = await s.start(2, **LEVEL_4)
+    client = await s.start(2)
     s.on["A"] = lambda request: s.answer(request, "T")
     await client.acquire(verb=verb, items=GPUS).gives("none" if verb == "try" else "held")
     s.on["A"] = lambda request: s.fail(request, frames.OTHER_POOL)
@@ -133,7 +141,7 @@ async def mismatch(s, verb, wait):
 @case("F 16 does not make an earlier unknown attempt definite")
 async def mismatch_after_unknown(s):
     del s.on["Z"]
-    call = (await s.start(**LEVEL_4)).acquire(wait=20, items=GPUS)
+    call = (await s.start()).acquire(wait=20, items=GPUS)
     first = await s.next("A")
     first.conn.cut()
     second = await next_attempt(s, first)
@@ -143,11 +151,11 @@ async def mismatch_after_unknown(s):
     await s.only(2, "A", 0)
 
 
-@case("A grant that does not fit the acquire gives no lock, and its attempt is abandoned", response=WRONG_GRANTS)
-async def wrong_grant(s, response):
+@case("A response that does not fit the acquire gives no lock, and its attempt is abandoned", response=WRONG_RESPONSES)
+async def wrong_response(s, response):
     del s.on["Z"]
-    fields, encode = WRONG_GRANTS[response]
-    call = (await s.start(**LEVEL_4)).acquire(**fields)
+    fields, encode = WRONG_RESPONSES[response]
+    call = (await s.start()).acquire(**fields)
     request = await s.next("A")
     request.conn.send(encode(request))
     await unknown(s, call)
@@ -159,21 +167,21 @@ async def wrong_grant(s, response):
 
 @case("The next attempt has the same pool, and the lock has the slot of that attempt", how=("reset", "half_grant", "F14", "F5", "bad_slot"))
 async def superseded(s, how):
-    call = (await s.start(2, **LEVEL_4)).acquire(wait=20, items=GPUS)
+    call = (await s.start(2)).acquire(wait=20, items=GPUS)
     first = await s.next("A")
     if how == "bad_slot":
-        first.conn.send(frames.slot_grant(first, 7, 3))
+        first.conn.send(frames.slots_grant(first, 7, [3]))
     else:
         SETBACKS[how](first)  # The slot in half a grant is 0.
     second = await next_attempt(s, first)
     need(second.pool == first.pool, f"the next attempt has another pool: {second}")
-    await grant_slot(s, call, second, 2)
+    await grant_slots(s, call, second, 2)
     await s.only(0, "Z")
 
 
-@case("A slot that is granted after the deadline is released")
-async def late_grant(s):
-    call = (await s.start(**LEVEL_4)).acquire(wait=1, items=GPUS)
+@case("Slots that are granted after the deadline are released", count=(1, 2))
+async def late_grant(s, count):
+    call = (await s.start()).acquire(wait=1, items=GPUS, count=count)
     request = await s.next("A")
     await s.next("C")
     await s.expect_release(s.grant(request))
@@ -182,7 +190,7 @@ async def late_grant(s):
 
 @case("A slot whose grant races with a cancellation is released or abandoned")
 async def crossing_grant(s):
-    client = await start(s, **LEVEL_4)
+    client = await start(s)
     s.serve("R")
     call = client.acquire(wait=20, items=GPUS)
     request = await s.next("A")
@@ -191,38 +199,3 @@ async def crossing_grant(s):
     token = s.grant(request)
     await call.gives("cancelled", "unknown")
     await until("the slot is freed", lambda: s.seen("Z") or any(each.number == token for each in s.seen("R")))
-
-
-@case("Below feature level 4, a pool is refused with the reason, and never becomes a semaphore", server=(*OLDER_SERVERS, "level3"))
-async def unsupported(s, server):
-    s.serve("A")
-    client = await s.start(**OLDER_SERVERS.get(server, LEVEL_3))
-    for fields in ({"items": GPUS, "wait": 5}, {"pool": 1}):
-        call = await client.acquire(**fields).gives("invalid")
-        need(re.search("level|upgrade", call.text, re.IGNORECASE), f"the message does not say what to do: {call.text!r}")
-    await s.only(0, "A", 0)
-    await client.acquire().gives("ok")
-
-
-@case("Pools work as soon as the feature level is raised")
-async def level_is_raised(s):
-    s.serve("A")
-    client = await s.start(**LEVEL_3)
-    await client.acquire(items=GPUS).gives("invalid")
-    s.servers[0].level = 4
-    s.servers[0].announce(1)
-    await client.who().gives("ok")  # This round trip ensures that the client has processed the INFO frame.
-    await client.acquire(items=GPUS).gives("ok")
-
-
-@case("A pool that moves to a server below feature level 4 fails")
-async def moved(s):
-    call = (await s.start(2, **LEVEL_4)).acquire(wait=2, items=GPUS)
-    first = await s.next("A")
-    s.serve("A")
-    other_server(s, first).level = 3
-    for conn in other_server(s, first).connections():  # These have seen level 4.
-        conn.cut()
-    SETBACKS["F5"](first)
-    await call.gives("invalid", "unavailable")
-    await s.only(1, "A", 0)

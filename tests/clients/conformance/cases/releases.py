@@ -4,7 +4,7 @@ import asyncio
 
 from .leases import lost
 
-from tests.clients.conformance.case_fixture import CANCEL_MARGIN, LEVEL_4, Skipped, between, case, sleep_until, took, until
+from tests.clients.conformance.case_fixture import CANCEL_MARGIN, Skipped, between, case, sleep_until, took, until
 from tests.clients.conformance.driver_process import REQUEST_TIMEOUT, Late, need
 from tests.support import frames
 
@@ -46,7 +46,7 @@ def restore(s):
 async def unfinished(s, kind="lock", how="crash"):
     """Returns a client, a lock and its release, which has failed in an outage that has not ended yet."""
     s.serve("AK")
-    client = await s.start(**LEVEL_4)
+    client = await s.start()
     lock = await HELD[kind](client).gives("ok")
     interrupt(s, how)
     call = await client.release(lock).gives("unavailable", "unknown")
@@ -80,7 +80,7 @@ async def no_leader(s, how):
 @case("The release of a lock that was lost in the outage outlasts it too, because the servers may still count it as held")
 async def after_a_loss(s):
     s.serve("AK")
-    client = await s.start(**LEVEL_4)
+    client = await s.start()
     lock = await client.acquire(lease=2, keep=1).gives("ok")
     s.servers[0].crash()
     await lost(client, lock)
@@ -92,7 +92,7 @@ async def after_a_loss(s):
 
 @case("The release of a late grant outlasts an outage too")
 async def late_grant(s):
-    call = (await s.start(**LEVEL_4)).acquire(wait=0.5)
+    call = (await s.start()).acquire(wait=0.5)
     s.on["R"] = s.on["Z"] = lambda request: s.servers[0].crash()
     token = s.grant(await s.next("C"))
     await call.gives("unknown")
@@ -127,7 +127,7 @@ async def other_instance(s):
 @case("Closing the client finishes a background release, and releases no held lock")
 async def close_finishes(s):
     s.serve("AK")
-    client = await s.start(**LEVEL_4)
+    client = await s.start()
     released, _ = [await client.acquire(key, lease=60, keep=1).gives("ok") for key in ("job", "other")]
     s.servers[0].crash()
     await sleep_until((await client.release(released).gives("unavailable", "unknown")).began + OUTAGE)
@@ -139,7 +139,7 @@ async def close_finishes(s):
 
 @case("Closing the client awaits a release that is in progress, and resends it")
 async def close_awaits(s):
-    client = await s.start(2, **LEVEL_4)
+    client = await s.start(2)
     call = client.release(await s.hold(client))
     first = await s.next("R")
     closing = client.close()
@@ -167,7 +167,7 @@ async def after_close(s, kind):
     if s.program.driver.entry.get("close_frees_locks"):
         raise Skipped("closing the client frees its lock handles")
     s.serve("AKR")
-    client = await s.start(**LEVEL_4)
+    client = await s.start()
     lock = await HELD[kind](client).gives("ok")
     await client.close().gives("ok")
     await s.only(0, "R", 0.2)

@@ -29,7 +29,7 @@ async def lock_cycle(s, client, key="job", token=5):
     need([each.number for kind in "KR" for each in s.seen(kind)] == [token] * 2, "the token was changed")
 
 
-@case("Keys go over the wire byte for byte", key=KEYS, also_level_4=True)
+@case("Keys go over the wire byte for byte", key=KEYS)
 async def keys(s, key):
     await lock_cycle(s, await s.start(), key=KEYS[key])
 
@@ -54,7 +54,7 @@ async def refused(s, argument):
     await s.only(0, "A", 0)
 
 
-@case("Only a held key makes try return nothing", answer=("A", "T", "B", "F4", "reset"), also_level_4=True)
+@case("Only a held key makes try return nothing", answer=("A", "T", "B", "F4", "reset"))
 async def trying(s, answer):
     call = (await s.start()).acquire(verb="try")
     request = await s.next("A")
@@ -74,7 +74,7 @@ async def holder_is_named(s, wait):
     need(frames.OTHER_HOLDER in call.text and "job" in call.text, f"the message is {call.text!r}")
 
 
-@case("The message for a key that the same client holds says so, but only while that client holds it", wait=(0, 1), also_level_4=True)
+@case("The message for a key that the same client holds says so, but only while that client holds it", wait=(0, 1))
 async def held_by_this_client(s, wait):
     async def is_said(client, key="job"):
         text = (await client.acquire(key, wait=wait).gives("held")).text
@@ -138,7 +138,7 @@ async def any_order(s, piece, wait):
     async def answer_backwards(requests, answer):
         nonlocal was_hurried
         for conn in {request.conn for request in requests}:
-            data = b"".join(answer(request) + frames.info(1) for request in reversed(requests) if request.conn is conn)
+            data = b"".join(answer(request) + frames.info(1, conn.server.level) for request in reversed(requests) if request.conn is conn)
             for at in range(0, len(data), piece):
                 conn.send(data[at:at + piece])
                 # If the machine is slow, skip the delay and send the remaining bytes at once, so that the client does
@@ -172,20 +172,10 @@ async def same_token(s):
     await calls[first.key].gives("lost")
 
 
-@case("Requests that fit the basic acquire and renew frames work with every server version", server=("old", "level1", "level9"))
-async def other_versions(s, server):
-    client = await s.start(is_old=server == "old", level=9 if server == "level9" else 1)
-    s.on["W"] = lambda request: s.fail(request, frames.LEVEL)
+@case("A client works at the lowest feature level that it supports, and at one that it does not know", level=(5, 9))
+async def other_levels(s, level):
+    client = await s.start(level=level)
     s.serve("C")
     await lock_cycle(s, client)
     del s.on["A"]
     await client.acquire(wait=0.7).gives("held")
-    need(server == "level9" or not any(request.op in "SL" for request in s.requests), "the client sent S or L")
-
-
-@case("A request that an old server does not support is refused, not approximated", asked=("three", "who"))
-async def too_old(s, asked):
-    s.serve("A")
-    client = await s.start(is_old=True)
-    await (client.who() if asked == "who" else client.acquire(**NUMBERS[asked])).gives("invalid")
-    await client.acquire().gives("ok")

@@ -14,7 +14,7 @@ BAD_HANDSHAKES = {
     "reset": lambda conn: conn.cut(),
     "eof": lambda conn: conn.end(),
     "silence": lambda conn: None,
-    "half": lambda conn: conn.send(frames.info(1) + b"Ploq"),
+    "half": lambda conn: conn.send(frames.info(1, conn.server.level) + b"Ploq"),
     "http": lambda conn: conn.send(b"HTTP/1.1 400 Bad Request\r\n\r\n"),
     "stop": lambda conn: conn.end(frames.SHUTTING_DOWN),
 }
@@ -50,7 +50,7 @@ async def one_deadline_server_starts_late(s):
     took(await call.gives("ok"), 1.5, 3)
 
 
-@case("One deadline: the same deadline covers all attempts", also_level_4=True)
+@case("One deadline: the same deadline covers all attempts")
 async def one_deadline_for_all_attempts(s):
     call = (await s.start(2)).acquire(wait=4)
     first = await s.next("A")
@@ -60,7 +60,7 @@ async def one_deadline_for_all_attempts(s):
     took(await call.gives("held"), 4, 4.25)
 
 
-@case("Recompute the wait: the request carries the remaining time, rounded up", wait=(3.2, 6, 400), also_level_4=True)
+@case("Recompute the wait: the request carries the remaining time, rounded up", wait=(3.2, 6, 400))
 async def recompute_wait(s, wait):
     probed = []
     s.on_probe = probed.append
@@ -89,8 +89,7 @@ async def cancel_at_deadline_unsent(s, server):
     took(await (await s.client()).acquire(wait=1.5).gives("unavailable"), 1.5, 1.5)
 
 
-@case("Cancel at the deadline: if the cancel gets no response within the margin, close and report unknown", answer=("none",
-      "half"), also_level_4=True)
+@case("Cancel at the deadline: if the cancel gets no response within the margin, close and report unknown", answer=("none", "half"))
 async def cancel_at_deadline_unanswered(s, answer):
     call = (await s.start(2)).acquire(wait=1.2)
     request = await s.next("A")
@@ -123,7 +122,7 @@ async def cancel_at_deadline_few_waits_per_connection(s):
         await call.gives("ok")
 
 
-@case("Never resend an acquire: an acquire that may have been sent is never sent again",
+@case("Never resend an acquire: an acquire that may have been sent is followed only by the next attempt of a waiting claim",
       end=("reset", "eof"), wait=(0, 5), sent_bytes=(0, 9, 20))
 async def never_resend_acquire(s, end, wait, sent_bytes):
     call = (await s.start(2)).acquire(wait=wait)
@@ -132,18 +131,9 @@ async def never_resend_acquire(s, end, wait, sent_bytes):
     request.conn.send(frames.grant(request, 7)[:sent_bytes])
     await asyncio.sleep(0.05)
     BAD_HANDSHAKES[end](request.conn)
-    took(await call.gives("unknown"), 0, 1)
-    await s.only(1, "A")
-
-
-@case("Never resend an acquire: an ERROR from a server that sent no INFO does not prove that nothing was executed")
-async def never_resend_after_old_server_error(s):
-    call = (await s.start(2, is_old=True)).acquire(wait=5)
-    request = await s.next("A")
-    s.serve("A")
-    request.conn.end(frames.SHUTTING_DOWN)
-    await call.gives("unknown")
-    await s.only(1, "A")
+    took(await call.gives("ok" if wait else "unknown"), 0, 1)
+    await s.only(2 if wait else 1, "A")
+    need(not wait or call["token"] != 7 and s.seen("A")[1].claim == request.claim, "the wait did not continue with its claim")
 
 
 @case("Release a late grant: a grant that arrives after the deadline is released, and the result is unknown",
@@ -151,7 +141,7 @@ async def never_resend_after_old_server_error(s):
 async def late_grant_is_released(s, early_bytes, delay):
     call = (await s.start()).acquire(wait=1)
     request = await s.next("A")
-    grant = frames.grant(request, 77)
+    grant, s.on_ping = frames.grant(request, 77), lambda ping: None  # A pong must not land inside the frame.
     request.conn.send(grant[:early_bytes])
     await s.next("C")
     await asyncio.sleep(delay)
@@ -160,7 +150,7 @@ async def late_grant_is_released(s, early_bytes, delay):
     await call.gives("unknown")
 
 
-@case("Release a late grant: the release of a late grant is repeated if its connection breaks", also_level_4=True)
+@case("Release a late grant: the release of a late grant is repeated if its connection breaks")
 async def late_grant_release_is_retried(s):
     call = (await s.start(2)).acquire(wait=1)
     token = s.grant(await s.next("C"))
@@ -181,7 +171,7 @@ async def late_grant_after_process_pause(s):
 
 
 @case("Timeout and busy are definite: this also applies within the margin after the deadline",
-      op=REFUSALS, when=("wait0", "deadline", "margin"), also_level_4=True)
+      op=REFUSALS, when=("wait0", "deadline", "margin"))
 async def timeout_and_busy_are_definite(s, op, when):
     call = (await s.start(2)).acquire(wait=0 if when == "wait0" else 1)
     request = await s.next("A" if when == "wait0" else "C")
@@ -205,7 +195,7 @@ async def definite_timeout_if_holder_query_fails(s, then):
     took(await (await s.start()).acquire().gives("held"), 0, 0.75)
 
 
-@case("One attempt without a wait: the response may take several seconds", also_level_4=True)
+@case("One attempt without a wait: the response may take several seconds")
 async def one_attempt_slow_response(s):
     call = (await s.start(2)).acquire()
     request = await s.next("A")
@@ -262,7 +252,7 @@ async def ready_server_gets_the_retry(s, kind, how):
     await call.gives("ok")
 
 
-@case("Prefer a ready server: an unexecuted acquire without a wait is not retried", how=("F4", "F5", "E6"), also_level_4=True)
+@case("Prefer a ready server: an unexecuted acquire without a wait is not retried", how=("F4", "F5", "E6"))
 async def ready_server_no_retry_without_wait(s, how):
     call = (await s.start(2)).acquire()
     request = await s.next("A")
@@ -288,7 +278,7 @@ async def ready_server_is_awaited_with_backoff(s, ready, kind):
 
 
 @case("Start with a short lease: a long lease is acquired for a minute, and extended before the call returns",
-      wait=(0, 5), also_level_4=True)
+      wait=(0, 5))
 async def short_lease_is_extended(s, wait):
     client = await s.start()
     call = client.acquire(wait=wait, lease=1800)

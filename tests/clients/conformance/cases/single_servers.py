@@ -2,7 +2,7 @@
 
 from .real_server import serve
 
-from tests.clients.conformance.case_fixture import LEVEL_4, case, sleep_until, took, until
+from tests.clients.conformance.case_fixture import case, sleep_until, took, until
 from tests.clients.conformance.driver_process import Late, need
 from tests.support import frames
 
@@ -20,27 +20,28 @@ async def all_single(s):
         took(await refused(start(), "invalid"), 0, 2)
 
 
-@case("A client says that it has several endpoints between its probes, and only if they differ",
+@case("A client says that it has several endpoints after its probe, and only if they differ",
       hosts=("localhost", "127.0.0.1+127.0.0.1", "127.0.0.1+localhost"))
 async def announced(s, hosts):
-    await s.listen(**LEVEL_4)
+    await s.listen()
     hosts = hosts.split("+")
     lock = await s.hold(await s.client([(host, s.servers[0].address[1]) for host in hosts]), wait=5)
     nonces = [ping.number for ping in s.seen("P") if ping.conn is lock.request.conn]
-    expected = [frames.PROBE_3, *[frames.PROBE_LIST] * (len(set(hosts)) > 1), frames.PROBE]
-    need(nonces[:len(expected)] == expected, f"the probes were {[nonce.to_bytes(8, 'big') for nonce in nonces]}")
+    expected = [frames.PROBE_3, *[frames.PROBE_LIST] * (len(set(hosts)) > 1)]
+    need(nonces[:len(expected)] == expected and frames.PROBE_LIST not in nonces[len(expected):],
+         f"the probes were {[nonce.to_bytes(8, 'big') for nonce in nonces]}")
 
 
 @case("Single servers in the list of a cluster are skipped", wait=(0, 8))
 async def strays(s, wait):
-    await s.listen(4, level=4, instance=8, is_single=True)
-    await s.hold(await s.start(**LEVEL_4), wait=wait)
+    await s.listen(4, instance=8, is_single=True)
+    await s.hold(await s.start(), wait=wait)
 
 
 @case("A single server beside a node that is down is an outage, which a wait outlasts")
 async def stray_in_an_outage(s):
-    await s.listen(is_single=True, **LEVEL_4)
-    await s.listen(is_down=True, **LEVEL_4)
+    await s.listen(is_single=True)
+    await s.listen(is_down=True)
     client = await s.client()
     await refused(client.acquire(), "unavailable")
     s.serve("A")
@@ -53,7 +54,7 @@ async def stray_in_an_outage(s):
 
 @case("Automatic renewal goes on, with the same lease, once a single server has become a node")
 async def becomes_a_node(s):
-    client = await s.start(2, **LEVEL_4)
+    client = await s.start(2)
     lock = await s.hold(client, lease=9, keep=1)
     for server in s.servers:
         server.is_single = True

@@ -3,7 +3,7 @@
 import asyncio
 from time import monotonic as now
 
-from tests.clients.conformance.case_fixture import LEVEL_4, MAX_CLAIMED_FRACTION, REQUEST_TIMEOUT, between, case, sleep_until, took
+from tests.clients.conformance.case_fixture import MAX_CLAIMED_FRACTION, REQUEST_TIMEOUT, between, case, sleep_until, took
 from tests.clients.conformance.driver_process import Late, need
 
 COMMIT = 3.6  # seconds; too long for any attempt but the first of a call
@@ -16,7 +16,7 @@ def commit_in(s, seconds, kinds):
 @case("A lock is kept if renewals take a quarter of the lease", servers=(1, 3), verb=("acquire", "campaign"))
 async def lock_is_kept(s, servers, verb):
     commit_in(s, 1.5, "KO")
-    client = await s.start(servers, **LEVEL_4)
+    client = await s.start(servers)
     lock = client.campaign(lease=6) if verb == "campaign" else client.acquire(lease=6, keep=1)
     s.grant(await s.next("A"))
     await lock.gives("ok")
@@ -26,7 +26,7 @@ async def lock_is_kept(s, servers, verb):
 
 @case("An automatic renewal outlasts the timeout of a call, and counts from its own attempt", servers=(1, 3))
 async def automatic_renewal_waits(s, servers):
-    client = await s.start(servers, **LEVEL_4)
+    client = await s.start(servers)
     lock = await s.hold(client, lease=60, keep=1)
     first = await s.next("K")  # The first event of the lock's watch causes it.
     await sleep_until(first.at + REQUEST_TIMEOUT + 1.5)
@@ -44,7 +44,7 @@ async def automatic_renewal_waits(s, servers):
 
 @case("A renewal fails over as early with a long lease, and any attempt may report the loss")
 async def failover_does_not_grow(s):
-    client = await s.start(2, **LEVEL_4)
+    client = await s.start(2)
     lock = await s.hold(client, lease=200, keep=1)
     first, second = await s.next("K"), await s.next("K")
     between("the renewal moved", second.at - first.at, 0.5, REQUEST_TIMEOUT / 3)
@@ -56,7 +56,7 @@ async def failover_does_not_grow(s):
 
 @case("An explicit renewal does not wait for an automatic one beyond its timeout")
 async def explicit_renewal_ends(s):
-    client = await s.start(2, **LEVEL_4)
+    client = await s.start(2)
     lock = await s.hold(client, lease=60, keep=1)
     await s.next("K")
     took(await client.renew(lock, 60).gives("unavailable", "unknown"), REQUEST_TIMEOUT, REQUEST_TIMEOUT)
@@ -66,14 +66,14 @@ async def explicit_renewal_ends(s):
 async def call_succeeds(s, others, kind):
     if others == "dead":
         s.dead_server()
-    call = await s.start_call(await s.start(3 if others == "slow" else 1, **LEVEL_4), kind)
+    call = await s.start_call(await s.start(3 if others == "slow" else 1), kind)
     commit_in(s, COMMIT, kind)
     need((await call).word == "ok", f"{call.verb} gave {call.word}", Late)
 
 
 @case("Once a server is known to be slow, its requests are sent only once")
 async def load_is_not_multiplied(s):
-    client = await s.start(3, **LEVEL_4)
+    client = await s.start(3)
     first, second = await s.hold(client, key="first"), await s.hold(client, key="second")
     commit_in(s, 2.2, "R")
     await client.release(first).gives("ok")
@@ -85,7 +85,7 @@ async def load_is_not_multiplied(s):
 @case("A slow server that then hangs gets 1.5 times its response time, but is left in time", commit=(1.8, COMMIT))
 async def slow_server_hangs(s, commit):
     commit_in(s, commit, "A")
-    client = await s.start(2, **LEVEL_4)
+    client = await s.start(2)
     call = client.release(await client.acquire().gives("ok"))
     first = await s.next("R")
     s.serve("R")
@@ -97,7 +97,8 @@ async def slow_server_hangs(s, commit):
 @case("An automatic renewal leaves a slow server that then hangs after 5/9 of the time until the loss")
 async def renewal_leaves_slow_server(s):
     commit_in(s, COMMIT, "A")
-    client = await s.start(2)  # At this level, no watch causes an earlier renewal.
+    s.refuse_watches()
+    client = await s.start(2)
     await client.acquire(lease=12, keep=1).gives("ok")
     first, second = await s.next("K"), await s.next("K")
     # The loss comes 1 s before the end of the part of the lease that the client's clock can be trusted with.
@@ -121,7 +122,7 @@ async def explicit_renewal_of_short_lease(s, server, keep):
 @case("A hedge avoids idle connections that have died with its own, as behind a gateway that forgets its flows",
       servers=(1, 2), kind="KR", waits=(False, True))
 async def hedge_avoids_dead_connections(s, servers, kind, waits):
-    client = await s.start(servers, reads_after=0.4, **LEVEL_4)  # The client may keep the loser of its dial race.
+    client = await s.start(servers, reads_after=0.4)  # The client may keep the loser of its dial race.
     await client.who().gives("ok")
     lock = await s.hold(client, wait=10)
     if waits:
@@ -139,7 +140,7 @@ async def hedge_avoids_dead_connections(s, servers, kind, waits):
 @case("A grant after a long wait is delivered once its slow renewal commits", servers=(1, 3))
 async def grant_is_confirmed(s, servers):
     commit_in(s, 1.5, "K")
-    client = await s.start(servers, **LEVEL_4)
+    client = await s.start(servers)
     lock = client.acquire(wait=20, lease=7)
     request = await s.next("A")
     await sleep_until(request.at + 6)
@@ -151,4 +152,4 @@ async def grant_is_confirmed(s, servers):
 @case("A handshake may take a round trip of 1.2 s", servers=(1, 3))
 async def distant_servers(s, servers):
     s.serve("A")
-    await (await s.start(servers, reads_after=1.2, **LEVEL_4)).acquire().gives("ok")
+    await (await s.start(servers, reads_after=1.2)).acquire().gives("ok")

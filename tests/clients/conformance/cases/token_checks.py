@@ -1,13 +1,11 @@
 """The "never guess a check" rule."""
 
 import asyncio
-import re
 from time import monotonic as now
 
 from .claims import SETBACKS
-from .values import OLDER_SERVERS
 
-from tests.clients.conformance.case_fixture import LEVEL_3, LEVEL_4, MAX_CLAIMED_FRACTION, REQUEST_TIMEOUT, case, took
+from tests.clients.conformance.case_fixture import MAX_CLAIMED_FRACTION, REQUEST_TIMEOUT, case, took
 from tests.clients.conformance.driver_process import Late, need
 from tests.support import frames
 
@@ -39,7 +37,7 @@ async def answered(s, call, left=None, slot=None):
 
 @case("A check sends its key and token with a fresh owner, reports the response, and sends nothing else")
 async def encoding(s):
-    client = await s.start(**LEVEL_4)
+    client = await s.start()
     for key, token, left, slot in (("job", 1, 30, None), ("job", 1, None, None), ("job", 1, 0, 0), ("é" * 512, 2**53 + 1, 86400, 65534),
                                    ("job", 0x0a0a0a0a0a0a0a0a, 2.57, 2570), ("job", 2**64 - 1, None, None)):
         request = await answered(s, client.check_token(token, key), left, slot)
@@ -51,7 +49,7 @@ async def encoding(s):
 
 @case("The remaining lease is counted from sending the check", left=(1, 200))
 async def from_the_send(s, left):
-    call = (await s.start(**LEVEL_4)).check_token(7)
+    call = (await s.start()).check_token(7)
     request = await s.next("H")
     await asyncio.sleep(1.1)
     most = max(0, MAX_CLAIMED_FRACTION * left - (now() - request.at))
@@ -64,7 +62,7 @@ async def from_the_send(s, left):
 @case("The server is asked even about the client's own lock", state=("held", "released"))
 async def own_lock(s, state):
     s.serve("R")
-    client = await s.start(**LEVEL_4)
+    client = await s.start()
     lock = await s.hold(client)
     if state == "released":
         await client.release(lock).gives("ok")
@@ -74,7 +72,7 @@ async def own_lock(s, state):
 
 @case("Each check gets its own response, in whatever order they arrive")
 async def out_of_order(s):
-    client = await s.start(**LEVEL_4)
+    client = await s.start()
     calls, requests = [], []
     for token in (7, 7, 8, 7):  # A check that starts later must not share the response of one in flight.
         calls.append(client.check_token(token))
@@ -87,7 +85,7 @@ async def out_of_order(s):
 
 @case("A check is resent to a ready server", how=("reset", "F4", "F5", "E6", "frozen", "half_response"))
 async def resent(s, how):
-    call = (await s.start(2, **LEVEL_4)).check_token(7)
+    call = (await s.start(2)).check_token(7)
     first = await s.next("H")
     if how == "frozen":
         first.conn.server.is_frozen = True
@@ -103,7 +101,7 @@ async def resent(s, how):
 @case("F 1, F 2 and F 3 are final errors", reason=(frames.NO_RIGHT, frames.RANGE, frames.LEVEL))
 async def final(s, reason):
     s.on["H"] = lambda request: s.fail(request, reason)
-    call = await (await s.start(2, **LEVEL_4)).check_token(7).gives("denied" if reason == frames.NO_RIGHT else "invalid")
+    call = await (await s.start(2)).check_token(7).gives("denied" if reason == frames.NO_RIGHT else "invalid")
     need("'see'" not in call.text, f"the message names the wrong permission: {call.text!r}")
     await s.only(1, "H")
 
@@ -111,7 +109,7 @@ async def final(s, reason):
 @case("Without a server that decides, a check fails", why=("no_leader", "quarantine", "down"))
 async def outage(s, why):
     s.on["H"] = lambda request: s.fail(request, frames.QUARANTINE if why == "quarantine" else frames.NO_LEADER)
-    call = (await s.start(is_down=why == "down", **LEVEL_4)).check_token(7)
+    call = (await s.start(is_down=why == "down")).check_token(7)
     took(await call.gives("unavailable", "unknown"), 0, REQUEST_TIMEOUT)
     need(len(s.seen("H")) < 100, "the client retried without a pause")
 
@@ -119,21 +117,13 @@ async def outage(s, why):
 @case("A response that does not match the check is not taken as its result", response=NO_ANSWERS)
 async def no_answer(s, response):
     s.on["H"] = lambda request: request.conn.send(NO_ANSWERS[response](request))
-    call = (await s.start(**LEVEL_4)).check_token(7)
+    call = (await s.start()).check_token(7)
     took(await call.gives("unavailable", "unknown"), 0, REQUEST_TIMEOUT)
-
-
-@case("Below feature level 4, a check is refused with the reason, and nothing takes its place", server=(*OLDER_SERVERS, "level3"))
-async def unsupported(s, server):
-    client = await s.start(**OLDER_SERVERS.get(server, LEVEL_3))
-    call = await client.check_token(7).gives("invalid")
-    need(re.search("level|upgrade", call.text, re.IGNORECASE), f"the message does not say what to do: {call.text!r}")
-    need(all(request.op in "PI" for request in s.requests), "a check caused another request")
 
 
 @case("A check with an invalid key or token 0 is refused before anything is sent")
 async def refused(s):
-    client = await s.start(**LEVEL_4)
+    client = await s.start()
     for key in ("", "a\nb", "x" * 1025):
         await client.check_token(7, key).gives("invalid")
     await client.check_token(0).gives("invalid")
