@@ -4,5 +4,5 @@ from . import bad_responses, cancelling, failover, leases, outages, quotas, real
 from . import balancers, idleness, many_waits, racing, single_servers, stalls, tls_defaults, two_clusters  # noqa: F401
 from . import campaigns, early_notice, key_sets, observers, real_elections, values  # noqa: F401
 from . import claims, claims_abandon, claims_pings, real_claims  # noqa: F401
-from . import loquet_conf, many_locks, max_hold, min_hold, never_connected, releases, slow_commits  # noqa: F401
+from . import levels, loquet_conf, many_locks, max_hold, min_hold, never_connected, releases, slow_commits  # noqa: F401
 from . import pool_lists, pools, real_pools, token_checks  # noqa: F401
