@@ -135,7 +135,7 @@ func fakeServer(t *testing.T) (*Client, net.Conn, <-chan error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	ok(t, err)
 	t.Cleanup(func() { listener.Close() })
-	c := open(t, Config{Endpoints: listener.Addr().String()})
+	c := open(t, Config{Endpoints: listener.Addr().String(), Name: "n"})
 	result := begin(background, c, "k", WaitForever())
 	socket, err := listener.Accept()
 	ok(t, err)
@@ -164,10 +164,13 @@ func TestCloseEndsADial(t *testing.T) {
 	}
 }
 
-func TestWaitForeverWithAnOldServer(t *testing.T) {
+func TestWaitForeverOutlastsATimeout(t *testing.T) {
 	_, socket, result := fakeServer(t)
-	fmt.Fprint(socket, "Ploquet?3\nPloquet?2\n")
-	fmt.Fprint(socket, "T", expect(t, socket, "A\xff\x1e", 10))
-	fmt.Fprint(socket, "A12345678", expect(t, socket, "A\xff\x1e", 10))
+	fmt.Fprint(socket, "D12345678\nI\x06\x01node\nPloquet?3\nPloquet?2\n")
+	expect(t, socket, "In\n", 0)
+	for _, response := range []string{"T", "A12345678"} {
+		rest := expect(t, socket, "Q\x05\x26\x5c\x00\x00\x00\x75\x30\x00\x01", 40) // a wait of a day, and a lease of 30 s
+		fmt.Fprint(socket, response, rest[:8], "k\n")
+	}
 	ok(t, receive(t, result))
 }

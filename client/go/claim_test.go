@@ -240,10 +240,9 @@ func TestAWaitMovesOnlyToAConnectionThatRespondsAfterTheDoubt(t *testing.T) {
 
 func TestAnUnknownAttemptGoesOnlyToItsOwnInstance(t *testing.T) {
 	k := claim{unknown: closedError(), instance: 7}
-	for c, text := range map[*connection]string{{instance: 8, level: 4}: "another cluster instance", {instance: 7, level: 3}: "below feature level 4"} {
-		for _, op := range []byte{opAcquire, opAbandon} {
-			failsWith(t, c.prepare(&request{requestFrame: requestFrame{op: op}, claim: &k}), text, ErrUnavailable)
-		}
+	c := &connection{instance: 8, level: 6, ready: true}
+	for _, op := range []byte{opClaim, opAbandon} {
+		failsWith(t, c.prepare(&request{requestFrame: requestFrame{op: op}, claim: &k}), "another cluster instance", ErrUnavailable)
 	}
 }
 

@@ -125,7 +125,7 @@ func TestRouteSkipsThePingOnlyWithoutTimeForIt(t *testing.T) {
 	rt, now := newRouter([]endpoint{{defaultHost, defaultPort}}, "", nil, nil), time.Now()
 	c := &connection{ready: true, received: now, roundTrip: 10 * time.Millisecond}
 	rt.conns[immediateClass] = []*connection{c}
-	r, later := &request{requestFrame: requestFrame{op: opAcquire}}, now.Add(probeAfter)
+	r, later := &request{requestFrame: requestFrame{op: opClaim}}, now.Add(probeAfter)
 	if rt.route(r, later.Add(-1), time.Second) != c || rt.route(r, later, 30*time.Millisecond) != nil || rt.route(r, later, 29*time.Millisecond) != c {
 		t.Fatal("wrong route")
 	}

@@ -165,21 +165,3 @@ func TestTLSSwitch(t *testing.T) {
 	_, err := New(Config{})
 	failsWith(t, err, "LOQUET_TLS must be 1 or 0, not 'ture'", ErrInvalid)
 }
-
-func TestOnlyWaitsWithoutAClaimDelayTheirHandshakes(t *testing.T) {
-	a, endpoint := setUpTLS(t)
-	c := open(t, a.config(endpoint, "web"))
-	ok(t, acquire(t, c, "web/1", WaitForever()).Release())
-	rt := c.router
-	rt.mu.Lock()
-	defer rt.mu.Unlock()
-	s := rt.servers[rt.at]
-	if rt.skipServer(s); !rt.waitDialAfter.IsZero() {
-		t.Fatal("the next attempt of a claim is delayed")
-	}
-	rt.reached(s)
-	rt.setLevel(3)
-	if rt.skipServer(s); rt.waitDialAfter.IsZero() {
-		t.Fatal("waits below level 4 are not delayed")
-	}
-}

@@ -5,7 +5,6 @@
 package loquettest
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
@@ -27,9 +26,12 @@ const (
 	slow   = 's' // confirm after 7 s
 )
 
-const reasonNoRight = 1
+const (
+	opInstance    = 'D'
+	reasonNoRight = 1
+)
 
-// A script is a server at feature level 2 that grants the key "k", and gives the next of its responses to each renewal. The
+// A script is a server at feature level 6 that grants the key "k", and gives the next of its responses to each renewal. The
 // last one repeats.
 type script struct {
 	began time.Time
@@ -48,12 +50,9 @@ func (s *script) Dial() net.Conn {
 		buffer := make([]byte, 4096)
 		for n, err := server.Read(buffer); err == nil; n, err = server.Read(buffer) {
 			for rest := buffer[:n]; len(rest) > 0; {
-				q, c := request{op: opAcquire}, &conn{}
-				if rest[0] == opAcquire { // The fake server never gets this frame.
-					q.number, q.key, rest = binary.BigEndian.Uint64(rest[3:]), "k", rest[3+8+len("k\n"):]
-				} else {
-					q, rest = parseRequest(rest)
-				}
+				var q request
+				q, rest = parseRequest(rest)
+				c := &conn{}
 				if write := func() { c.output.WriteTo(server) }; s.respond(c, q) == slow {
 					time.AfterFunc(7*time.Second, write)
 				} else {
@@ -69,12 +68,13 @@ func (s *script) respond(c *conn, q request) (response byte) {
 	switch q.op {
 	case opPing:
 		if q.number == probeNonce {
-			c.send(opInfo, address, byte(2), true)
+			c.send(opInstance, "", uint64(7))
+			c.send(opInfo, address, byte(6), true)
 		}
 		c.send(opPing, "", q.number)
-	case opAcquire:
+	case opClaim:
 		c.send(opAcquire, q.key, uint64(1), q.number)
-	case opRenew, opExtend:
+	case opRenew, opExtend, opExtendOnly:
 		switch response = s.record(q); response {
 		case refuse:
 			c.fail(q, reasonRange)
@@ -112,13 +112,15 @@ func TestRenewals(t *testing.T) {
 		want            string        // the renewals until then
 		left            time.Duration // what is then left of the lock
 	}{
-		{"max_lease was lowered", "fKfK", 30 * s, 0, 0, nil, 21 * s, "10:K30 10:L0 20:K30 20:L0", 25 * s},
-		{"slow response after max_lease was lowered", "fs", 30 * s, 0, 0, nil, 18 * s, "10:K30 10:L0 15:L0", 18 * s},
-		{"retries", "ddK", 30 * s, 0, 0, nil, 17 * s, "10:K30 13:K30 16:K30", 25 * s},
-		{"retry of a long lease", "dK", 240 * s, 0, 0, nil, 71 * s, "60:K240 70:K240", 214 * s},
+		{"max_lease was lowered", "fKfK", 30 * s, 0, 0, nil, 21 * s, "10:X30 10:X30 20:X30 20:X30", 25 * s},
+		{"slow response", "s", 30 * s, 0, 0, nil, 18 * s, "10:X30 15:X30", 18 * s},
+		{"retries", "ddK", 30 * s, 0, 0, nil, 17 * s, "10:X30 13:X30 16:X30", 25 * s},
+		{"retry of a long lease", "dK", 240 * s, 0, 0, nil, 71 * s, "60:X240 70:X240", 214 * s},
 		{"invalid lease", "K", 30 * s, 0, -s, loquet.ErrInvalid, s, "", 25 * s},
-		{"refused shorter lease", "dK", 30 * s, 5 * s, 6 * s, loquet.ErrDenied, 11 * s, "0:K6 10:K30", 25 * s},
-		{"unanswered shorter lease", "-", 30 * s, 0, s, loquet.ErrLost, s, "0:K1", 0},
+		{"refused shorter lease", "dK", 30 * s, 5 * s, 6 * s, loquet.ErrDenied, 11 * s, "0:X6 10:X30", 25 * s},
+		{"refused shortening", "XdK", 30 * s, 5 * s, 6 * s, loquet.ErrDenied, 11 * s, "0:X6 0:K6 10:X30", 25 * s},
+		{"unanswered shorter lease", "-", 30 * s, 0, 20 * s, loquet.ErrUnknown, 6 * s, "0:X20", 20 * s},
+		{"unanswered shortening", "X-", 30 * s, 0, s, loquet.ErrLost, s, "0:X1 0:K1", 0},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

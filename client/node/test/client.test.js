@@ -131,19 +131,16 @@ test('a release in a finally leaves a detached lock to its next holder', async (
 });
 
 test('a lock with an unanswered renewal cannot be detached', async (t) => {
-  let renewals = 0;
-  const oldServer = net.createServer((socket) => socket.on('error', () => {}).on('data', (bytes) => {
-    const op = String.fromCharCode(bytes[0]);
-    if (op === 'A') socket.write(Buffer.concat([Buffer.from('A12345678'), bytes.subarray(3)]));
-    // Echo a ping or a release, because its response has the same bytes as the request.
-    else if (op !== 'K') socket.write(bytes);
-    else if (renewals++ === 0) socket.destroy();
-    else socket.write(Buffer.concat([Buffer.from('K'), bytes.subarray(2)]));
-  }));
-  await once(oldServer.listen(0, '127.0.0.1'), 'listening');
-  t.after(() => oldServer.close());
-  const lock = await open(t, { endpoints: `127.0.0.1:${oldServer.address().port}` }).acquire('k');
-  await lock.renew();
+  const { port } = await serve(t);
+  const proxy = net.createServer((socket) => {
+    const server = net.connect(port, '127.0.0.1');
+    server.on('error', () => {}).pipe(socket).on('error', () => {}).on('close', () => server.destroy());
+    socket.on('data', (bytes) => (bytes.toString('latin1', 0, 1) === 'L' ? socket.destroy() : server.write(bytes)));
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => proxy.close());
+  const lock = await open(t, { endpoints: `127.0.0.1:${proxy.address().port}` }).acquire('k');
+  await assert.rejects(lock.renew({ lease: 20_500 }), { code: 'LOQUET_UNKNOWN' });
   await assert.rejects(lock.detach(), { code: 'LOQUET_UNKNOWN', message: /not detached/ });
   assert.deepEqual([lock.held, await lock.release()], [true, true]);
 });

@@ -7,8 +7,6 @@ const net = require('node:net');
 const test = require('node:test');
 const { setImmediate: turn, setTimeout: sleep } = require('node:timers/promises');
 const { inspect } = require('node:util');
-const { InvalidError } = require('..');
-const { Election } = require('../lib/election');
 const { Lease } = require('../lib/lease');
 const { FakeServer } = require('../testing');
 const { open, serve, serveNode, start, until } = require('./helpers');
@@ -77,17 +75,6 @@ test('a campaign outlasts failures and an outage', async (t) => {
   assert.deepEqual(server.holders(), [{ key: 'k', token, name: 'app', limit: 1, value: Buffer.from('me') }]);
   assert.deepEqual([await resign(), server.holders(), getEventListeners(signal, 'abort')], [true, [], []]);
   assert.throws(check, { code: 'LOQUET_LOST' });
-});
-
-test('a campaign without a value waits for 255 s at a time only until the level is raised', async () => {
-  const router = { level: 1, closing: new AbortController().signal };
-  const waits = [];
-  await new Election(router, 'k', async ({ wait }) => {
-    if (waits.push(wait / 1000) === 1) throw new InvalidError('too old');
-    if (waits.length === 3) router.level = 2;
-    return waits.length === 4 ? { watchForLeak() {} } : null;
-  }).campaign('');
-  assert.deepEqual(waits, [86_400, 255, 255, 86_400]);
 });
 
 test('run campaigns again only after a loss, once the callback has settled', async (t) => {

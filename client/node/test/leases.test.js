@@ -54,7 +54,10 @@ class Socket extends EventEmitter {
   #execute({ op, id, text, lease }) {
     const { world } = this;
     const respond = (frame) => this.#emitSoon('data', encode({ id, text, ...frame }, RESPONSES));
-    if (id === PROBE) respond({ op: Op.INFO, level: world.level, ready: 1 });
+    if (id === PROBE) {
+      respond({ op: Op.INSTANCE, id: 7n });
+      respond({ op: Op.INFO, level: 6, ready: 1 });
+    }
     const play = (script) => {
       const item = script.length > 1 ? script.shift() : script[0];
       if (item === RESET) this.#emitSoon('end');
@@ -66,7 +69,7 @@ class Socket extends EventEmitter {
       world.releases++;
       play(world.releaseScript ?? [op]);
     }
-    if ('AS'.includes(op)) setTimeout(() => respond({ op: Op.ACQUIRE, token: 1n }), world.delay);
+    if (op === Op.CLAIM) setTimeout(() => respond({ op: Op.ACQUIRE, token: 1n }), world.delay);
     if (!'KLX'.includes(op)) return;
     world.ops += op;
     world.sent.push(Number(lease) / (op === Op.RENEW ? 1 : 1000));
@@ -89,9 +92,9 @@ async function call(promise) {
  * Acquires a lock. Each renewal takes the next item of `script`: an opcode, the reason of a failure, SILENCE or RESET.
  * The last item repeats. `sent` and `times` have the renewals' leases and times, in seconds. A grant takes `delay` ms.
  */
-async function hold(t, script, { level = 2, servers = 1, delay = 0, ...options } = {}) {
+async function hold(t, script, { servers = 1, delay = 0, ...options } = {}) {
   await run(1000); // Ends the stalls of earlier tests.
-  const world = { script, level, delay, began: clocks.uptime, ops: '', sent: [], times: [], events: [], releases: 0 };
+  const world = { script, delay, began: clocks.uptime, ops: '', sent: [], times: [], events: [], releases: 0 };
   net.connect = () => new Socket(world);
   const onEvent = ({ kind }) => /^(re|lost)/.test(kind) && world.events.push(kind);
   const endpoints = ['127.0.0.1:1', '127.0.0.1:2'].slice(0, servers);
@@ -132,15 +135,8 @@ test('a loss during a suspend is signaled within a second, although timers have 
   assert.ok(signal.aborted);
 });
 
-test('after max_lease is lowered below level 3, renewals keep the length that the lease has', async (t) => {
-  const { sent, times, renew } = await hold(t, [Reason.RANGE, 'K']);
-  await run(21_000);
-  assert.deepEqual([(await renew()).result, (await renew(12_000)).result], ['ok', 'ok']);
-  assert.deepEqual([sent, times], [[30, 0, 0, 0, 12], [10, 10, 20, 21, 21]]);
-});
-
-test('an unanswered renewal that keeps the length cannot shorten a later one', async (t) => {
-  const { renew } = await hold(t, [Reason.RANGE, RESET, 'K']);
+test('an unanswered automatic renewal cannot shorten a later one', async (t) => {
+  const { renew } = await hold(t, [RESET, 'K']);
   await run(11_000);
   assert.equal((await renew(60_000)).result, 'ok');
 });
@@ -151,7 +147,7 @@ for (const [lease, reason, expected] of [
   test(`a refused renewal is retried after a tenth of the lease, at most 10 s (${lease} s, ${reason})`, async (t) => {
     const { sent, times, events } = await hold(t, [reason], { lease: lease * 1000 });
     await run(expected.at(-1) * 1000 + 1000);
-    assert.deepEqual([times, sent.at(-1)], [expected, reason === Reason.RANGE ? 0 : lease]);
+    assert.deepEqual([times, sent.at(-1)], [expected, lease]);
     assert.deepEqual(events, expected.map(() => 'renew_failed'));
   });
 }
@@ -165,7 +161,7 @@ test('a refused renewal leaves the lease as it was', async (t) => {
 });
 
 test('an unanswered shorter lease counts, is renewed in time, and prevents detaching', async (t) => {
-  const world = await hold(t, [SILENCE], { lease: 240_000 });
+  const world = await hold(t, ['X', SILENCE], { lease: 240_000 });
   const { lock } = world;
   const renewal = await world.renew(20_000);
   assert.equal(lock.remaining, trusted(20_000));
@@ -179,7 +175,7 @@ test('an unanswered shorter lease counts, is renewed in time, and prevents detac
 });
 
 test('the shortest of all unanswered renewals counts', async (t) => {
-  const { lock, renew } = await hold(t, [RESET, 'K', RESET, 'K'], { renew: false });
+  const { lock, renew } = await hold(t, ['X', RESET, 'X', RESET, 'K'], { renew: false });
   for (const lease of [20_000, 100_000]) await renew(lease).then(() => run(1000));
   assert.deepEqual([(await renew(50_000)).result, lock.remaining], ['LOQUET_UNKNOWN', trusted(20_000)]);
 });
@@ -197,7 +193,7 @@ test('a renewal fails when its lease ends, and a later confirmation does not rev
 test('the lease is sent exactly', async (t) => {
   const world = await hold(t, ['K']);
   for (const lease of [2500, 255_000, 256_000]) assert.equal((await world.renew(lease)).result, 'ok');
-  assert.deepEqual([world.sent, world.ops], [[2.5, 255, 256], 'LKL']); // The oldest servers lack L.
+  assert.deepEqual([world.sent, world.ops], [[2.5, 255, 256], 'XXX']);
 });
 
 test('renewals run one at a time, and detach waits for them', async (t) => {
@@ -224,7 +220,7 @@ test('the wait for an automatic renewal is bounded', async (t) => {
 
 test('a release ends the retries of a renewal, and is no loss', async (t) => {
   for (const script of [[SILENCE], [Reason.NO_LEADER]]) {
-    const world = await hold(t, script, { level: 3 });
+    const world = await hold(t, script);
     await run(10_100);
     const release = call(world.lock.release());
     world.confirm('N');
@@ -364,7 +360,7 @@ test('a loss names the stall that caused it', async (t) => {
 });
 
 test('a renewal waits for a connection as long as it has time', async (t) => {
-  const world = await hold(t, [RESET, 'K'], { level: 3 });
+  const world = await hold(t, [RESET, 'K']);
   world.isDown = true;
   const renewal = await world.renew();
   await run(1900);
@@ -373,13 +369,13 @@ test('a renewal waits for a connection as long as it has time', async (t) => {
   assert.equal(renewal.result, 'ok');
 });
 
-test('an unanswered renewal of a new grant may shorten a later one', async (t) => {
+test('an unanswered renewal of a new grant cannot shorten a later one', async (t) => {
   const world = await hold(t, [RESET, 'K'], { lease: 3000, wait: 60_000, delay: 2000, renew: false });
-  assert.deepEqual([(await world.renew(60_000)).result, world.sent], ['LOQUET_UNKNOWN', [3, 3, 60]]);
+  assert.deepEqual([(await world.renew(60_000)).result, world.sent], ['ok', [3, 3, 60]]);
 });
 
 test('a renewal that shortens is not repeated, and counts even without a response', async (t) => {
-  const { lock, sent, renew } = await hold(t, ['X', SILENCE], { level: 3, servers: 2, renew: false });
+  const { lock, sent, renew } = await hold(t, ['X', SILENCE], { servers: 2, renew: false });
   const renewal = await renew(20_000);
   await run(4900);
   assert.equal(renewal.result, undefined);
@@ -387,30 +383,21 @@ test('a renewal that shortens is not repeated, and counts even without a respons
   assert.deepEqual([renewal.result, sent, lock.remaining], ['LOQUET_UNKNOWN', [20, 20], trusted(20_000) - 5100]);
 });
 
-test('the first response counts from its own attempt; below level 3 the other may shorten the lease', async (t) => {
-  for (const [level, result] of [[3, 'ok'], [2, 'LOQUET_UNKNOWN']]) {
-    const world = await hold(t, [SILENCE, SILENCE, 'K'], { level, servers: 2 });
-    await run(10_100);
-    const { confirm } = world;
-    await run(1900);
-    confirm();
-    await run(0);
-    assert.deepEqual([world.sent.length, world.lock.remaining], [2, trusted(30_000) - 2000]);
-    world.confirm();
-    assert.equal((await world.renew(60_000)).result, result);
-  }
-});
-
-test('an unanswered renewal from before the level was raised is not forgotten', async (t) => {
-  const world = await hold(t, [RESET, 'X', 'K']);
-  world.level = 3;
-  await Promise.all([world.lock.renew({ lease: 20_000 }), run(1000)]);
-  assert.deepEqual([(await world.renew(60_000)).result, world.ops], ['LOQUET_UNKNOWN', 'KXKX']);
+test('the first response counts from its own attempt, and the other cannot shorten the lease', async (t) => {
+  const world = await hold(t, [SILENCE, SILENCE, 'K'], { servers: 2 });
+  await run(10_100);
+  const { confirm } = world;
+  await run(1900);
+  confirm();
+  await run(0);
+  assert.deepEqual([world.sent.length, world.lock.remaining], [2, trusted(30_000) - 2000]);
+  world.confirm();
+  assert.equal((await world.renew(60_000)).result, 'ok');
 });
 
 test('a late attempt still counts after all servers have refused its hedges', async (t) => {
   for (const [isAnswered, result] of [[true, 'ok'], [false, 'LOQUET_UNKNOWN']]) {
-    const world = await hold(t, [SILENCE, UNKNOWN_REASON], { level: 3, servers: 2, renew: false });
+    const world = await hold(t, [SILENCE, UNKNOWN_REASON], { servers: 2, renew: false });
     const renewal = await world.renew();
     const { confirm } = world;
     await run(4900);
@@ -423,7 +410,7 @@ test('a late attempt still counts after all servers have refused its hedges', as
 
 for (const [ms, hedgedAt] of [[3000, 14.5], [6000, 16.6]]) {
   test(`a stall delays a hedge, unless it takes a third of the time left (${ms} ms)`, async (t) => {
-    const { times } = await hold(t, [SILENCE], { level: 3, servers: 2 });
+    const { times } = await hold(t, [SILENCE], { servers: 2 });
     await run(10_600);
     stall(ms);
     await run(2000);
@@ -432,7 +419,7 @@ for (const [ms, hedgedAt] of [[3000, 14.5], [6000, 16.6]]) {
 }
 
 test('a server gets a moment to respond after a stall that follows the request', async (t) => {
-  const world = await hold(t, [SILENCE], { level: 3, servers: 2, renew: false });
+  const world = await hold(t, [SILENCE], { servers: 2, renew: false });
   await world.renew();
   stall(2000);
   await run(0);
@@ -440,7 +427,7 @@ test('a server gets a moment to respond after a stall that follows the request',
 });
 
 test('a slow server is left early once it ignores a ping', async (t) => {
-  const world = await hold(t, [SILENCE], { level: 3, servers: 2, delay: 3000 });
+  const world = await hold(t, [SILENCE], { servers: 2, delay: 3000 });
   await run(6900);
   world.first.removeAllListeners('data');
   await run(3500); // Otherwise the server would get 1.5 times its response time.
@@ -493,7 +480,7 @@ test('the times at which an unanswered renewal is repeated', async (t) => {
     [2, 30_000, 3000, false, [3, 7.2]], // at most 5/6 of the timeout
     [2, 3000, 0, false, [0, 0.8]], // a third of what is left of the lease
   ]) {
-    const world = await hold(t, [SILENCE], { level: 3, servers, lease, delay, renew });
+    const world = await hold(t, [SILENCE], { servers, lease, delay, renew });
     if (!renew) await world.renew();
     await run(lease);
     assert.deepEqual(world.times.slice(0, times.length), times);
