@@ -4,7 +4,6 @@ package loquet
 
 import (
 	"context"
-	"errors"
 	"math"
 	"time"
 )
@@ -16,7 +15,7 @@ import (
 // which can take half a second if the server is unresponsive, and returns an error that matches ctx.Err(). A grant that
 // arrives too late is released.
 //
-// From feature level 4, a wait continues on another server if its own fails, and keeps its position in the queue.
+// A wait continues on another server if its own fails, and keeps its position in the queue.
 func (c *Client) Acquire(ctx context.Context, key string, options ...Option) (*Lock, error) {
 	lock, err := (&acquisition{Client: c, wantsHolder: true}).call(ctx, key, options)
 	return lock, err.withKey(key)
@@ -103,7 +102,8 @@ func (a *acquisition) run(ctx context.Context) (*Lock, *Error) {
 	// Before waiting, check that the server allows a lease this long. To do so, renew token 0, which holds no lock. The
 	// server validates the lease before the token, so it rejects a lease that is too long.
 	if a.isLong() {
-		got := a.router.retryIdempotent(ctx, &request{requestFrame: renewal(a.key, 0, a.lease), deadline: a.deadline, once: a.wait == 0})
+		q := requestFrame{op: opExtend, key: a.key, lease: a.lease}
+		got := a.router.retryIdempotent(ctx, &request{requestFrame: q, deadline: a.deadline, once: a.wait == 0})
 		if got.err != nil {
 			return nil, got.err
 		}
@@ -194,9 +194,9 @@ func (a *acquisition) await(ctx context.Context, r *request) bool {
 	return r.await(time.Until(a.deadline), ctx.Done(), a.router.closing)
 }
 
-// shouldRetry reports whether to send another acquire now that request r has completed. It follows the "never resend an
-// acquire", "prefer a ready server" and "supersede an unknown attempt" rules. With [WaitForever] it
-// also retries after a timeout, because the server supports only waits of limited length.
+// shouldRetry reports whether to send another acquire now that request r has completed. It follows the "prefer a ready
+// server" and "supersede an unknown attempt" rules. With [WaitForever] it also retries after a timeout, because the server
+// supports only waits of limited length.
 func (a *acquisition) shouldRetry(r *request) bool {
 	switch {
 	case a.claim.attempts == math.MaxUint32:
@@ -207,17 +207,8 @@ func (a *acquisition) shouldRetry(r *request) bool {
 	case r.response.asksForList():
 		a.sendsList = true
 		return true
-	case a.mayShortenWait() && errors.Is(r.err, errors.ErrUnsupported):
-		a.wait = maxBasic
-		return true
 	}
-	isSafeToRepeat := !r.sent || r.isAttempt()
-	return r.retry && !r.once && isSafeToRepeat
-}
-
-// mayShortenWait reports whether the call may fall back to repeated waits of a length that every server supports.
-func (a *acquisition) mayShortenWait() bool {
-	return a.endless && a.wait > maxBasic && a.value == "" && a.pool == nil
+	return r.retry && !r.once
 }
 
 // abandon ends a call that has had an unknown attempt, and whose last request r was not granted. It returns the error of

@@ -129,7 +129,7 @@ func TestCloseEndsEverything(t *testing.T) {
 	failsWith(t, c.Ping(background), "", ErrClosed)
 }
 
-// fakeServer starts an acquire, and returns the server side of its connection after reading the handshake pings.
+// fakeServer starts an acquire, and returns the server side of its connection after reading the probe.
 func fakeServer(t *testing.T) (*Client, net.Conn, <-chan error) {
 	t.Parallel()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -141,7 +141,7 @@ func fakeServer(t *testing.T) (*Client, net.Conn, <-chan error) {
 	ok(t, err)
 	t.Cleanup(func() { socket.Close() })
 	ok(t, socket.SetDeadline(time.Now().Add(timeout)))
-	expect(t, socket, "Ploquet?3\nPloquet?2\n", 0)
+	expect(t, socket, "Ploquet?3\n", 0)
 	return c, socket, result
 }
 
@@ -166,7 +166,7 @@ func TestCloseEndsADial(t *testing.T) {
 
 func TestWaitForeverOutlastsATimeout(t *testing.T) {
 	_, socket, result := fakeServer(t)
-	fmt.Fprint(socket, "D12345678\nI\x06\x01node\nPloquet?3\nPloquet?2\n")
+	fmt.Fprint(socket, "D12345678\nI\x06\x01node\nPloquet?3\n")
 	expect(t, socket, "In\n", 0)
 	for _, response := range []string{"T", "A12345678"} {
 		rest := expect(t, socket, "Q\x05\x26\x5c\x00\x00\x00\x75\x30\x00\x01", 40) // a wait of a day, and a lease of 30 s

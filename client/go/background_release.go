@@ -15,17 +15,13 @@ import (
 // An origin identifies the cluster instance that granted a lock. Tokens of another instance are unrelated.
 type origin struct {
 	instance uint64 // 0 for a standalone server
-	isKnown  bool   // servers of releases before 0.3.0 do not report their instance
+	isKnown  bool   // not set for a request that any instance may get
 }
 
-func (c *connection) origin() origin {
-	return origin{c.instance, c.instance != 0 || c.level >= levelInstance}
-}
+func (c *connection) origin() origin { return origin{c.instance, true} }
 
 // admits reports whether the server of c may belong to the instance.
-func (o origin) admits(c *connection) bool {
-	return !o.isKnown || !c.origin().isKnown || o.instance == c.instance
-}
+func (o origin) admits(c *connection) bool { return !o.isKnown || o.instance == c.instance }
 
 var errOtherInstance = errors.New("another cluster instance")
 

@@ -1,9 +1,9 @@
 // Claims, with which an acquire recovers from an attempt whose response was lost (the "claim each acquisition",
 // "supersede an unknown attempt" and "abandon what stays unknown" rules).
 //
-// Each call has one claim. An acquire becomes an attempt of that claim when it is written to a server at feature
-// level 4. If the attempt gets no response, a waiting call sends the next one, which takes over its grant or its position
-// in the queue. A call that ends without a grant after that abandons its attempts in the background.
+// Each call has one claim, and each acquire that it writes is an attempt of that claim. If an attempt gets no response, a
+// waiting call sends the next one, which takes over its grant or its position in the queue. A call that ends without a
+// grant after that abandons its attempts in the background.
 //
 // A wait without an end is continued in the same way, each time that half of an attempt's wait has passed (the "campaign
 // until canceled" rule). That attempt is abandoned like an unknown one, but does not make the call's outcome unknown.
@@ -25,9 +25,6 @@ type claim struct {
 	isContinued bool // an attempt was given up in favor of the next; see continueIfDue
 }
 
-// isUnsettled reports whether an attempt that was given up may still hold the key or wait for it.
-func (k *claim) isUnsettled() bool { return k.unknown != nil || k.isContinued }
-
 func (k *claim) draw() *Error {
 	if _, err := rand.Read(k.id[:]); err != nil {
 		return fail(ErrUnavailable, "request not sent: the system's random generator failed: %v", err).because(err)
@@ -35,43 +32,32 @@ func (k *claim) draw() *Error {
 	return nil
 }
 
-// nextAttempt turns the acquire q into the next attempt of the claim, for a server at the given feature level.
-func (k *claim) nextAttempt(q *requestFrame, level byte) {
+// nextAttempt makes the acquire q the next attempt of the claim.
+func (k *claim) nextAttempt(q *requestFrame) {
 	k.attempts++
-	q.op, q.claimID, q.attempt = opClaim, &k.id, k.attempts
-	if q.digest != 0 && level >= levelLists {
-		q.op = opPool
-	}
+	q.claimID, q.attempt = &k.id, k.attempts
 }
 
-// checkServer returns an error if an attempt is unsettled and the server of c cannot end it.
-func (k *claim) checkServer(c *connection) *Error {
-	switch {
-	case !k.isUnsettled():
-		return nil
-	case c.instance != k.instance:
-		return c.otherInstanceError()
-	case c.level < levelClaims:
-		return fail(ErrUnavailable, "%s is below feature level 4", c.server)
-	}
-	return nil
+// admits reports whether the server of c can end any attempt that was given up, and may still hold the key or wait for it.
+func (k *claim) admits(c *connection) bool {
+	return k.unknown == nil && !k.isContinued || c.instance == k.instance
 }
 
 // recordOutcome notes whether r, a completed acquire, is an unknown attempt of its claim.
 func (rt *router) recordOutcome(r *request) {
-	if r.isAttempt() && r.err != nil && r.sent {
+	if r.err != nil && r.sent {
 		rt.mu.Lock()
 		defer rt.mu.Unlock()
 		r.claim.unknown, r.claim.instance = r.err, r.conn.instance
 	}
 }
 
-// continueIfDue gives up r if it is an attempt that has used half of its wait. The server is not told, because the next
+// continueIfDue gives up r if it has used half of its wait. The server is not told, because the next
 // attempt takes over its position or its grant. Otherwise continueIfDue returns the delay until it must be called again.
 func (rt *router) continueIfDue(r *request) time.Duration {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
-	if r.isDone() || !r.sent || !r.isAttempt() {
+	if r.isDone() || !r.sent {
 		return r.wait / 2
 	}
 	if left := r.sentAt + r.wait/2 - rt.leaseClock(); left > 0 {

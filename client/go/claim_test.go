@@ -27,6 +27,9 @@ type route struct {
 	sent    []byte
 }
 
+// One server stands for all nodes, so it must not learn that the client has several endpoints.
+var listProbe, plainPing = []byte("Ploquet?+\n"), []byte("Ploquet?-\n")
+
 type routedConn struct {
 	net.Conn
 	route *route
@@ -35,6 +38,7 @@ type routedConn struct {
 func (c routedConn) Read(b []byte) (int, error) {
 	for {
 		if n, err := c.Conn.Read(b); err != nil || !c.route.deaf.Load() && !c.route.frozen.Load() {
+			copy(b, bytes.Replace(b[:n], plainPing, listProbe, 1))
 			return n, err
 		}
 	}
@@ -48,8 +52,7 @@ func (c routedConn) Write(b []byte) (int, error) {
 	if c.route.frozen.Load() {
 		return len(b), nil
 	}
-	// One server stands for all nodes, so it must not learn that the client has several endpoints.
-	_, err := c.Conn.Write(bytes.Replace(b, []byte("Ploquet?+\n"), nil, 1))
+	_, err := c.Conn.Write(bytes.Replace(b, listProbe, plainPing, 1))
 	return len(b), err
 }
 
@@ -221,7 +224,7 @@ func TestAGrantThatCrossesAContinuationIsIgnored(t *testing.T) {
 	r := &request{requestFrame: q, claim: &claim{}, done: make(chan struct{}), sent: true, sentAt: rt.leaseClock() - day/2}
 	r.conn = &connection{router: rt, server: rt.servers[0], callers: 1, open: map[tag][]*request{{1, "k"}: {r}}}
 	rt.continueIfDue(r)
-	r.conn.handleResponse(&response{op: opAcquire, number: 1, key: "k", token: 7})
+	r.conn.handleResponse(&response{op: opGranted, number: 1, key: "k", token: 7})
 	if r.response.isGrant() || len(rt.releases) > 0 || rt.busy != 1 || r.conn.callers != 0 || len(r.conn.open) > 0 {
 		t.Fatal("the grant was used or released, or the attempt is still registered")
 	}

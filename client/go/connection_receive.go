@@ -125,7 +125,7 @@ func (c *connection) handleResponse(a *response) {
 		}
 		c.router.ended()
 	case r.givenUp:
-	case a.failsWith(reasonSilent) && r.isAttempt() && !time.Now().Before(r.deadline):
+	case a.failsWith(reasonSilent) && r.acquires() && !time.Now().Before(r.deadline):
 		// No time is left for another attempt, and the key was held for as long as this one waited.
 		c.complete(r, &response{op: opTimeout, number: a.number, key: a.key})
 	case a.op == opMismatch:
@@ -157,7 +157,7 @@ func (c *connection) handleFailed(r *request, a *response) {
 	needsNextAttempt := a.code == reasonSuperseded || a.code == reasonSilent || a.asksForList()
 	isOutage := a.code == reasonNoLeader || a.code == reasonStopping || a.code == reasonQuarantine && !r.reads()
 	switch r.sent = false; {
-	case r.isAttempt() && needsNextAttempt:
+	case r.acquires() && needsNextAttempt:
 		// The server is healthy. After reasonSuperseded, another attempt of the claim may hold the key.
 		r.response, r.retry, r.sent = *a, true, a.code == reasonSuperseded
 	case r.once || why.Kind != ErrUnavailable:
@@ -176,9 +176,8 @@ func (c *connection) handleFailed(r *request, a *response) {
 func (c *connection) handleError(a *response) {
 	for _, requests := range c.open {
 		for _, r := range requests {
-			// Before a server sends ERROR, it responds to every request that it executed, provided that it supports
-			// INFO frames. Request r got no response, so such a server did not execute it.
-			if c.hasInfo && !r.givenUp {
+			// Before a server sends ERROR, it responds to every request that it executed.
+			if !r.givenUp {
 				r.sent = false
 			}
 		}
@@ -208,10 +207,7 @@ func (c *connection) refusal(q *requestFrame, reason byte) *Error {
 		return fail(ErrInvalid, "the servers do not allow a lease of %v: max_lease, which also limits KeepAtLeast, "+
 			"is 1 h unless changed. Ask for less, or raise it on every node with loquetd --max-lease", q.lease)
 	case reasonLevel:
-		if level, _ := q.needs(); level > 0 {
-			return c.belowLevel(q)
-		}
-		return fail(ErrInvalid, "the cluster's feature level is too low for %s: upgrade all servers, then raise the level", features).because(errors.ErrUnsupported)
+		return c.tooOld()
 	case reasonNoLeader:
 		return c.noLeader()
 	case reasonStopping:
@@ -242,16 +238,9 @@ func otherPoolError(key, detail string) *Error {
 		"the order of the items counts%s", quote(key), detail)
 }
 
-const features = "shared locks, holder queries, fractional leases and times above 255 s"
-
 func (c *connection) tooOld() *Error {
-	return fail(ErrInvalid, "%s is too old: %s require Loquet 0.2.0", c.server, features).because(errors.ErrUnsupported)
-}
-
-func (c *connection) belowLevel(q *requestFrame) *Error {
-	level, what := q.needs()
-	return fail(ErrInvalid, "%s require feature level %d, which %s lacks: upgrade all servers, then raise the level",
-		what, level, c.server).because(errors.ErrUnsupported)
+	return fail(ErrInvalid, "%s is below feature level %d: upgrade all servers, then run 'loquet cluster raise'",
+		c.server, minLevel).because(errors.ErrUnsupported)
 }
 
 func (c *connection) otherInstanceError() *Error {

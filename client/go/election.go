@@ -10,7 +10,7 @@ import (
 )
 
 // An Election chooses one leader among the clients that campaign on a key. The leader is the key's exclusive holder.
-// Values, Leader and Observe need feature level 3. An Election is safe for concurrent use.
+// An Election is safe for concurrent use.
 type Election struct {
 	client  *Client
 	key     string

@@ -18,7 +18,7 @@ var (
 	// ErrUnavailable means that the request was not executed because no server was reachable and ready.
 	ErrUnavailable = errors.New("loquet: unavailable")
 	// ErrUnknown means that a request was sent but no response arrived in time. Do not start the work. It is safe to
-	// try again. From feature level 4, the client abandons such an acquire, so that it does not block the key.
+	// try again. The client abandons such an acquire, so that it does not block the key.
 	ErrUnknown = errors.New("loquet: outcome unknown")
 	// ErrLost means that the lock can no longer be relied on. Stop the work.
 	ErrLost = errors.New("loquet: lost")
@@ -29,7 +29,7 @@ var (
 	// ErrTLS means that TLS failed with every server: a certificate was rejected, or only one side uses TLS.
 	ErrTLS = errors.New("loquet: TLS failed")
 	// ErrInvalid means that an argument or setting is invalid, or that the servers do not allow or support it.
-	// If they are too old for the request, the error also matches [errors.ErrUnsupported].
+	// If their feature level is below 5, the error also matches [errors.ErrUnsupported].
 	ErrInvalid = errors.New("loquet: invalid")
 	// ErrPoolMismatch means that the lock was not acquired because others use a [Pool] or [PoolSize] that does not agree.
 	ErrPoolMismatch = errors.New("loquet: pool mismatch")

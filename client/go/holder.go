@@ -47,7 +47,7 @@ func (h Holder) String() string {
 	return printable(text)
 }
 
-// HolderDetails is a [Holder] with what servers report from feature level 5. It is a separate type so that Holder stays
+// HolderDetails is a [Holder] with its slots, items and reservation. It is a separate type so that Holder stays
 // comparable.
 type HolderDetails struct {
 	Holder
@@ -89,7 +89,7 @@ func (c *Client) Details(ctx context.Context, key string, index int) (HolderDeta
 	if index < 0 || index >= maxListed {
 		return HolderDetails{}, fail(ErrInvalid, "index must be from 0 to %d, not %d", maxListed-1, index).withKey(key)
 	}
-	got := c.router.call(ctx, requestFrame{op: opWho, number: uint64(index), key: key})
+	got := c.router.call(ctx, requestFrame{op: opDetails, number: uint64(index), key: key})
 	if got.err != nil {
 		return HolderDetails{}, got.err.withKey(key)
 	}
@@ -99,7 +99,7 @@ func (c *Client) Details(ctx context.Context, key string, index int) (HolderDeta
 // firstHolder asks the server that just refused an acquire who holds key. It returns nil if there is no prompt
 // response.
 func (rt *router) firstHolder(via *connection, key string) *HolderDetails {
-	r := &request{requestFrame: requestFrame{op: opWho, key: key}, deadline: time.Now().Add(holderQueryTimeout), once: true}
+	r := &request{requestFrame: requestFrame{op: opDetails, key: key}, deadline: time.Now().Add(holderQueryTimeout), once: true}
 	rt.submitTo(via, r)
 	if !r.await(holderQueryTimeout, nil, nil) {
 		rt.giveUp(r)

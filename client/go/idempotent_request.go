@@ -20,7 +20,7 @@ type outcome struct {
 	mayShorten bool
 }
 
-func (o *outcome) isRenewed() bool { return o.op == opRenew || o.op == opExtendOnly }
+func (o *outcome) isRenewed() bool { return o.op == opRenewed || o.op == opExtendOnly }
 
 // recordUnanswered accounts for a completed attempt whose response, if any, is not the outcome.
 func (o *outcome) recordUnanswered(r *request) {
@@ -87,7 +87,7 @@ func (rt *router) attemptIdempotent(ctx context.Context, q *request, h *hedge, g
 	switch {
 	case r.err == nil && r.response.op == opExtendOnly && q.mustShorten:
 		h.giveUp(got)
-		q.extend, q.noResend = 0, true
+		q.op, q.noResend = opExtend, true
 		return true
 	case r.err == nil:
 		got.origin = r.origin

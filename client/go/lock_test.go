@@ -20,12 +20,12 @@ func TestValidity(t *testing.T) {
 		}
 	}
 	is(110*s, 126*s)
-	got.recordRenewal(600*s, &outcome{response: response{op: opRenew}, sentAt: 110 * s})
+	got.recordRenewal(600*s, &outcome{response: response{op: opRenewed}, sentAt: 110 * s})
 	is(170*s, 649*s)
 	got.shorten(30*s, 120*s)
 	got.recordRenewal(30*s, &outcome{mayShorten: true})
 	is(130*s, 146*s)
-	got.recordRenewal(600*s, &outcome{response: response{op: opRenew}, sentAt: 130 * s})
+	got.recordRenewal(600*s, &outcome{response: response{op: opRenewed}, sentAt: 130 * s})
 	// The unanswered 30 s renewal may still reach the server and override the 600 s one, so the client can rely
 	// on only 30 s.
 	is(140*s, 156*s)
@@ -34,7 +34,7 @@ func TestValidity(t *testing.T) {
 	got.recordRenewal(600*s, &outcome{unanswered: true, mayShorten: true})
 	got.postpone(135 * s)
 	is(138*s, 156*s)
-	got.recordRenewal(600*s, &outcome{response: response{op: opRenew}, sentAt: 138 * s})
+	got.recordRenewal(600*s, &outcome{response: response{op: opRenewed}, sentAt: 138 * s})
 	is(148*s, 164*s)
 	if !got.leftUnanswered {
 		t.Fatal("a confirmed renewal hides an unanswered one")

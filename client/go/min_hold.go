@@ -20,7 +20,7 @@ type minHold struct {
 	began time.Duration // read from leaseClock
 }
 
-// rest returns what is left of the hold, rounded up to whole seconds, which every server version supports.
+// rest returns what is left of the hold, rounded up to whole seconds.
 func (h *minHold) rest(now time.Duration) time.Duration {
 	return (max(h.keep-max(now-h.began, 0), 0) + time.Second - 1).Truncate(time.Second)
 }

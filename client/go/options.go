@@ -15,8 +15,7 @@ type Option func(*acquireParams)
 // context is done. The default is 0, which makes a single attempt.
 func Wait(d time.Duration) Option { return func(o *acquireParams) { o.wait, o.endless = d, false } }
 
-// WaitForever waits for the lock until the context is done. From feature level 4, it keeps its position in the queue
-// however long that takes.
+// WaitForever waits for the lock until the context is done. It keeps its position in the queue however long that takes.
 func WaitForever() Option { return func(o *acquireParams) { o.wait, o.endless = day, true } }
 
 // Lease sets how long the lock stays held if its holder dies. It ranges from one second to the servers' max_lease,
@@ -38,8 +37,7 @@ func NoRenewal() Option { return func(o *acquireParams) { o.manual = true } }
 // [Lock.Release], or when the lease expires. The default is 0, which sets no limit.
 func MaxHold(d time.Duration) Option { return func(o *acquireParams) { o.maxHold = d } }
 
-// Value attaches up to 1024 arbitrary bytes to the grant, which observers of the key see. Unless the value is empty, it
-// needs feature level 3.
+// Value attaches up to 1024 arbitrary bytes to the grant, which observers of the key see.
 func Value[T ~string | ~[]byte](value T) Option {
 	copied := string(value)
 	return func(o *acquireParams) { o.value = copied }
@@ -114,38 +112,21 @@ func checkKey(key string) *Error {
 	return nil
 }
 
-func isBasicLease(lease time.Duration) bool { return lease <= maxBasic && lease%time.Second == 0 }
-
 // isLong reports whether the lease is too long to request directly. Such a lock is acquired with a short lease, which
 // is then extended (the "start with a short lease" rule).
-func (o *acquireParams) isLong() bool { return o.lease > maxBasic }
+func (o *acquireParams) isLong() bool { return o.lease > maxDirectLease }
 
-// acquireFrame builds the acquire request. It uses the basic frame, which all servers support, whenever the parameters
-// fit.
+// acquireFrame builds the acquire request. The connection fills in its claim.
 func (o *acquireParams) acquireFrame(owner uint64) requestFrame {
-	q := requestFrame{op: opShare, number: owner, key: o.key, wait: o.wait, lease: o.lease, limit: uint16(o.limit)}
+	q := requestFrame{op: opClaim, number: owner, key: o.key, value: o.value, wait: o.wait, lease: o.lease, limit: uint16(o.limit)}
 	if o.isLong() {
 		q.lease = firstLease
-	} else if o.limit == 1 && o.wait <= maxBasic && isBasicLease(o.lease) {
-		q.op = opAcquire
 	}
-	if o.value != "" {
-		q.op, q.value = opValue, o.value
-	}
-	if o.pool != nil { // Only opClaim and opPool have room for it, so the request is never sent below levelPools.
-		q.digest, q.count, q.hasList = o.pool.digest, byte(o.count), o.pool.list != ""
+	if o.pool != nil {
+		q.op, q.digest, q.count, q.hasList = opPool, o.pool.digest, byte(o.count), o.pool.list != ""
 	}
 	if o.sendsList {
 		q.list = o.pool.list
 	}
 	return q
-}
-
-// renewal builds a request that may shorten the lease, unlike an extend-only renewal. A lease of 0 renews for the same
-// length as last time.
-func renewal(key string, token uint64, lease time.Duration) requestFrame {
-	if lease > 0 && isBasicLease(lease) {
-		return requestFrame{op: opRenew, number: token, key: key, lease: lease}
-	}
-	return requestFrame{op: opExtend, number: token, key: key, lease: lease}
 }

@@ -13,10 +13,9 @@ import (
 
 // Pool gives the lock one of 1 to 65,535 distinct items, which [Lock.Item] returns. An item is 1 to 255 bytes of UTF-8
 // without control characters. All holders and waiters of the key must list the same items in the same order, or else the
-// acquire fails with [ErrPoolMismatch]. From feature level 5, a list of up to 256 items and 16 KiB may have more at its end.
+// acquire fails with [ErrPoolMismatch]. A list of up to 256 items and 16 KiB may have more at its end.
 //
-// A pool sets the limit, and needs feature level 4. Pool copies and validates the items, so reuse the option if there
-// are many.
+// A pool sets the limit. Pool copies and validates the items, so reuse the option if there are many.
 func Pool(items ...string) Option {
 	if err := checkItems(items); err != nil {
 		return (&pool{invalid: err}).apply
@@ -38,7 +37,7 @@ func PoolSize(n int) Option {
 }
 
 // Count asks for n slots of the [Pool] or [PoolSize], which are granted together under one token and lease. n is from 1 to
-// 64, and at most the size of the pool. The default is 1, and a higher count needs feature level 5.
+// 64, and at most the size of the pool. The default is 1.
 func Count(n int) Option { return func(o *acquireParams) { o.count, o.hasCount = n, true } }
 
 // A pool is the immutable argument of [Pool] or [PoolSize].

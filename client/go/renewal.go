@@ -66,12 +66,9 @@ func (l *lockState) takeRenewalSlot(ctx context.Context) *Error {
 	}
 }
 
-// extension builds a renewal that is sent as extend-only to servers that support it, so that a delayed duplicate cannot
-// shorten the lease.
+// extension builds an extend-only renewal, so that a delayed duplicate cannot shorten the lease.
 func extension(key string, token uint64, lease time.Duration) requestFrame {
-	q := renewal(key, token, lease)
-	q.extend = lease
-	return q
+	return requestFrame{op: opExtendOnly, number: token, key: key, lease: lease}
 }
 
 func unansweredRenewalError(key string) *Error {
@@ -81,7 +78,7 @@ func unansweredRenewalError(key string) *Error {
 // renew sends a renewal and updates the lock's validity. The caller must hold renewalSlot and l.mu, which renew releases
 // meanwhile, and must schedule the lock afterward.
 func (l *lockState) renew(ctx context.Context, r *request) *Error {
-	lease, before, began := r.extend, l.validity, l.client.router.leaseClock()
+	lease, before, began := r.lease, l.validity, l.client.router.leaseClock()
 	l.validity.shorten(lease, began)
 	l.longestLease = max(l.longestLease, lease)
 	left := l.schedule(began)

@@ -4,6 +4,7 @@ package loquet
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand"
 	"net"
@@ -129,6 +130,17 @@ func TestRouteSkipsThePingOnlyWithoutTimeForIt(t *testing.T) {
 	if rt.route(r, later.Add(-1), time.Second) != c || rt.route(r, later, 30*time.Millisecond) != nil || rt.route(r, later, 29*time.Millisecond) != c {
 		t.Fatal("wrong route")
 	}
+}
+
+func TestOnlyAReadyServerIsTooOld(t *testing.T) {
+	prepare := func(op byte, ready bool) error {
+		c := &connection{server: &server{}, level: minLevel - 1, ready: ready}
+		return c.prepare(&request{requestFrame: requestFrame{op: op}}).withKey("k")
+	}
+	for _, op := range []byte{opClaim, opPool, opAbandon, opExtend, opExtendOnly, opDetails, opCheck, opWatch} {
+		failsWith(t, prepare(op, true), "then run 'loquet cluster raise'", ErrInvalid, errors.ErrUnsupported)
+	}
+	ok(t, errors.Join(prepare(opRelease, true), prepare(opPing, true), prepare(opDetails, false)))
 }
 
 func TestRunClock(t *testing.T) {

@@ -17,8 +17,8 @@ type TokenCheck struct {
 	HasSlot bool
 }
 
-// Check asks the cluster whether token holds key. It is linearizable and changes nothing. It needs feature level 4 and
-// the permission to lock key, and tries for at most five seconds. An error says nothing about the token.
+// Check asks the cluster whether token holds key. It is linearizable and changes nothing. It needs the permission to
+// lock key, and tries for at most five seconds. An error says nothing about the token.
 //
 // The lock may end right after the check, so a resource that can store tokens should compare them instead.
 func (c *Client) Check(ctx context.Context, key string, token uint64) (TokenCheck, error) {

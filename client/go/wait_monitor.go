@@ -27,9 +27,9 @@ func (c *connection) countPending(r *request, change int) {
 	}
 }
 
-func (r *request) isWaitingClaim() bool { return r.isAttempt() && r.wait > 0 }
+func (r *request) isWaitingClaim() bool { return r.wait > 0 }
 
-func (c *connection) hasWaitingClaim() bool { return c.level >= levelClaims && c.waitingClaims > 0 }
+func (c *connection) hasWaitingClaim() bool { return c.waitingClaims > 0 }
 
 // beginEarlyCheck is called when r is sent. It needs no timer, because the watchdog runs within earlyPingAfter. With only
 // one address there is no check, because it could only make requests fail sooner.

@@ -1,6 +1,6 @@
 // Keeps watches running across outages and failovers (the "resume watches" rule in docs/protocol.md).
 //
-//	parked <-> queued -> live on a connection -> pausing -> queued ...
+//	queued -> live on a connection -> pausing -> queued ...
 //
 // Each start is a new request. A watch stays on a connection only while that is usable. It is not one of the
 // connection's callers, so other requests are still written directly. A watch has no goroutine, and unless noted, all
@@ -16,8 +16,7 @@ type watch struct {
 	router *router
 	key    string
 	mode   byte
-	// An early notice only serves to notice a loss early, so it must not affect any call. Below levelWatch it is parked:
-	// it stays unsent until the level is raised.
+	// An early notice only serves to notice a loss early, so it must not affect any call.
 	isEarlyNotice bool
 	onEvent       func(event *response, isFirst bool) // isFirst is set for the first event after each start
 	onError       func(*Error)                        // called at most once, when the watch ends without being stopped
@@ -62,19 +61,15 @@ func (w *watch) begin() {
 }
 
 func (w *watch) start() {
-	rt := w.router
-	switch {
-	case w.stopped:
-	case w.isEarlyNotice && rt.level < levelWatch:
-		rt.parked[w] = struct{}{}
-	default:
-		deadline := time.Now().Add(century)
-		w.hasEvent, w.request = false, &request{
-			requestFrame: requestFrame{op: opWatch, key: w.key, mode: w.mode},
-			watch:        w, deadline: deadline, due: deadline, done: make(chan struct{}), since: rt.failures,
-		}
-		rt.queues[watchKind].push(w.request)
+	if w.stopped {
+		return
 	}
+	rt, deadline := w.router, time.Now().Add(century)
+	w.hasEvent, w.request = false, &request{
+		requestFrame: requestFrame{op: opWatch, key: w.key, mode: w.mode},
+		watch:        w, deadline: deadline, due: deadline, done: make(chan struct{}), since: rt.failures,
+	}
+	rt.queues[watchKind].push(w.request)
 }
 
 // interrupted is called when the request of the watch has failed.
@@ -104,23 +99,11 @@ func (w *watch) fail(why *Error) {
 func (w *watch) stop() {
 	w.stopped = true
 	delete(w.router.watches, w)
-	delete(w.router.parked, w)
 	if w.timer != nil {
 		w.timer.Stop()
 	}
 	if r := w.request; r != nil && !w.router.withdraw(r) {
 		r.conn.unwatch(r, nil)
-	}
-}
-
-// setLevel records the feature level of a ready server, and starts the parked watches if it supports them.
-func (rt *router) setLevel(level byte) {
-	if rt.level = level; level < levelWatch {
-		return
-	}
-	for w := range rt.parked {
-		delete(rt.parked, w)
-		w.start()
 	}
 }
 

@@ -10,17 +10,16 @@ import (
 
 // Opcodes; see docs/protocol.md.
 const (
-	opAcquire    = 'A'
+	opGranted    = 'A'
 	opBusy       = 'B'
 	opCancel     = 'C'
 	opInstance   = 'D'
 	opError      = 'E'
 	opFailed     = 'F'
-	opSlot       = 'G'
 	opCheck      = 'H'
 	opInfo       = 'I'
 	opPool       = 'J'
-	opRenew      = 'K'
+	opRenewed    = 'K'
 	opExtend     = 'L'
 	opMismatch   = 'M'
 	opNotHeld    = 'N'
@@ -28,30 +27,15 @@ const (
 	opPing       = 'P'
 	opClaim      = 'Q'
 	opRelease    = 'R'
-	opShare      = 'S'
 	opTimeout    = 'T'
 	opUnwatch    = 'U'
-	opValue      = 'V'
-	opWho        = 'W'
 	opExtendOnly = 'X'
 	opDetails    = 'Y'
 	opAbandon    = 'Z'
 )
 
-// The feature level that each feature needs.
-const (
-	levelInstance   = 3
-	levelQuarantine = 3
-	levelExtendOnly = 3
-	levelValues     = 3
-	levelWatch      = 3
-	levelClaims     = 4
-	levelPools      = 4
-	levelCheck      = 4
-	levelLists      = 5
-	levelCounts     = 5
-	levelDetails    = 5
-)
+// The lowest feature level that the client works with.
+const minLevel = 5
 
 // Modes of a watch.
 const (
@@ -113,11 +97,10 @@ const (
 
 // Ping nonces, which identify the purpose of a ping.
 const (
-	probeNonce  = 0x6c6f717565743f32 // "loquet?2"
-	probe3Nonce = 0x6c6f717565743f33 // "loquet?3"
-	listNonce   = 0x6c6f717565743f2b // "loquet?+", which says that the client has several endpoints
-	watchNonce  = 1
-	callNonce   = 2
+	probeNonce = 0x6c6f717565743f33 // "loquet?3"
+	listNonce  = 0x6c6f717565743f2b // "loquet?+", which says that the client has several endpoints
+	watchNonce = 1
+	callNonce  = 2
 )
 
 var (
@@ -133,7 +116,7 @@ type requestFrame struct {
 	wait, lease time.Duration
 	limit       uint16
 	mode        byte      // opWatch; for opDetails, the kind
-	value       string    // opValue, opClaim and opPool
+	value       string    // opClaim and opPool
 	claimID     *[16]byte // opClaim, opPool and opAbandon
 	attempt     uint32    // likewise
 	digest      uint64    // the pool of an acquire, or 0
@@ -141,9 +124,6 @@ type requestFrame struct {
 	hasList     bool      // the server may ask for the pool's list
 	list        string    // that list, once a server has asked for it
 	token       uint64    // opCheck
-	// extend applies only to renewals. If it is nonzero and the server has levelExtendOnly, the renewal is sent as
-	// opExtendOnly, with extend as its lease.
-	extend time.Duration
 	// minHold applies only to releases. While it lasts, the release is sent as a renewal for its rest.
 	minHold *minHold
 }
@@ -155,17 +135,17 @@ type response struct {
 	key    string         // the key; for opError and opInfo, the text
 	token  uint64         // a grant: the fencing token
 	slot   uint16         // opCheck
-	slots  []int          // opSlot and opPool
+	slots  []int          // opPool
 	text   string         // opMismatch
 	left   time.Duration  // opCheck: the remaining lease
 	failed byte           // opFailed: the opcode of the request that failed
 	code   byte           // opError: the code; opFailed: the reason; opInfo: nonzero if ready; opCheck: 1 if held
 	level  byte           // opInfo: the feature level
-	holder *HolderDetails // opWho and opDetails
+	holder *HolderDetails // opDetails
 	state  *State         // opWatch: the event
 }
 
-func (a *response) isGrant() bool { return a.op == opAcquire || a.op == opSlot || a.op == opPool }
+func (a *response) isGrant() bool { return a.op == opGranted || a.op == opPool }
 
 func (a *response) isHeld() bool { return a.code != 0 } // opCheck
 
@@ -177,38 +157,34 @@ func (a *response) failsWith(reason byte) bool { return a.op == opFailed && a.co
 
 func (a *response) asksForList() bool { return a.failsWith(reasonNeedsList) && a.failed == opPool }
 
-// units returns d as a whole number of units, rounded up.
-func units(d, unit time.Duration) uint32 {
-	return uint32((d + unit - 1) / unit)
+// milliseconds rounds d up.
+func milliseconds(d time.Duration) uint32 {
+	return uint32((d + time.Millisecond - 1) / time.Millisecond)
 }
 
 func (q *requestFrame) appendTo(b []byte) []byte {
 	b = append(b, q.op)
 	switch q.op {
-	case opAcquire:
-		b = append(b, byte(units(q.wait, time.Second)), byte(units(q.lease, time.Second)))
-	case opRenew:
-		b = append(b, byte(units(q.lease, time.Second)))
 	case opWatch, opDetails:
 		b = append(b, q.mode)
 	case opCheck:
 		b = wire.AppendUint64(b, q.token)
-	case opShare, opValue, opClaim, opPool:
-		b = wire.AppendUint32(b, units(q.wait, time.Millisecond))
-		b = wire.AppendUint32(b, units(q.lease, time.Millisecond))
+	case opClaim, opPool:
+		b = wire.AppendUint32(b, milliseconds(q.wait))
+		b = wire.AppendUint32(b, milliseconds(q.lease))
 		b = wire.AppendUint16(b, q.limit)
 	case opExtend, opExtendOnly:
-		b = wire.AppendUint32(b, units(q.lease, time.Millisecond))
+		b = wire.AppendUint32(b, milliseconds(q.lease))
 	}
-	if q.op == opWho || q.op == opDetails {
+	if q.op == opDetails {
 		b = wire.AppendUint16(b, uint16(q.number))
 	} else if q.op != opInfo {
 		b = wire.AppendUint64(b, q.number)
 	}
-	if q.isAttempt() || q.op == opAbandon {
+	if q.acquires() || q.op == opAbandon {
 		b = wire.AppendUint32(append(b, q.claimID[:]...), q.attempt)
 	}
-	if q.isAttempt() {
+	if q.acquires() {
 		b = wire.AppendUint64(b, q.digest)
 	}
 	if q.op == opPool {
@@ -218,40 +194,16 @@ func (q *requestFrame) appendTo(b []byte) []byte {
 		}
 		b = wire.AppendUint16(append(b, q.count, hasList), uint16(len(q.list)))
 		b = append(append(wire.AppendUint16(b, uint16(len(q.value))), q.list...), q.value...)
-	} else if q.op == opValue || q.op == opClaim {
+	} else if q.op == opClaim {
 		b = append(wire.AppendUint16(b, uint16(len(q.value))), q.value...)
 	}
 	return append(append(b, q.key...), '\n')
 }
 
-func (q *requestFrame) acquires() bool {
-	return q.op == opAcquire || q.op == opShare || q.op == opValue || q.isAttempt()
-}
-
-// isAttempt reports whether the request is an acquire with a claim.
-func (q *requestFrame) isAttempt() bool { return q.op == opClaim || q.op == opPool }
+func (q *requestFrame) acquires() bool { return q.op == opClaim || q.op == opPool }
 
 // reads reports whether the request asks for the state of a key, which needs the permission 'see'.
-func (q *requestFrame) reads() bool { return q.op == opWho || q.op == opDetails || q.op == opWatch }
-
-// needs returns the feature level that the request needs and, for messages, the features of that level. The level is 0 for
-// a request that 0.2.0 supports; see isBasic.
-func (q *requestFrame) needs() (level byte, features string) {
-	const poolsAndChecks, valuesAndWatches = "pools and token checks", "values and watches"
-	switch {
-	case q.count > 1:
-		return levelCounts, "counts above 1"
-	case q.digest != 0:
-		return levelPools, poolsAndChecks
-	case q.op == opCheck:
-		return levelCheck, poolsAndChecks
-	case q.op == opValue:
-		return levelValues, valuesAndWatches
-	case q.op == opWatch:
-		return levelWatch, valuesAndWatches
-	}
-	return 0, ""
-}
+func (q *requestFrame) reads() bool { return q.op == opDetails || q.op == opWatch }
 
 // changes reports whether the request can modify a lock. A request with token 0 cannot, because no holder has that
 // token.
@@ -260,15 +212,7 @@ func (q *requestFrame) changes() bool {
 }
 
 // canShorten reports whether the request could shorten a lease if it were executed late.
-func (q *requestFrame) canShorten() bool {
-	return (q.op == opRenew || q.op == opExtend) && q.lease > 0 && q.number != 0
-}
-
-// isBasic reports whether every server version supports the request.
-func (q *requestFrame) isBasic() bool {
-	level, _ := q.needs()
-	return q.op != opShare && q.op != opExtend && q.op != opWho && level == 0
-}
+func (q *requestFrame) canShorten() bool { return q.op == opExtend && q.number != 0 }
 
 // matches reports whether a can be the response to q. The caller has already compared their numbers and keys.
 func (q *requestFrame) matches(a *response) bool {
@@ -277,19 +221,16 @@ func (q *requestFrame) matches(a *response) bool {
 		return q.op == opPool && q.hasList && q.list == ""
 	case a.op == opFailed:
 		return a.failed == q.op
-	case a.op == opSlot:
-		return q.op == opClaim && q.digest != 0 && a.slots[0] < int(q.limit)
 	case a.op == opPool:
 		return q.op == opPool && len(a.slots) == int(q.count) && ascendBelow(a.slots, int(q.limit))
 	case a.op == opMismatch:
 		return q.op == opPool
 	case q.acquires():
-		isPlainGrant := a.op == opAcquire && q.digest == 0
-		return isPlainGrant || a.op == opTimeout || a.op == opBusy
-	case q.op == opRenew || q.op == opExtend:
-		return a.op == opRenew || a.op == opNotHeld
+		return a.op == opGranted && q.op == opClaim || a.op == opTimeout || a.op == opBusy
+	case q.op == opExtend:
+		return a.op == opRenewed || a.op == opNotHeld
 	case q.op == opExtendOnly:
-		return a.op == opRenew || a.op == opExtendOnly || a.op == opNotHeld
+		return a.op == opRenewed || a.op == opExtendOnly || a.op == opNotHeld
 	case q.op == opRelease:
 		return a.op == opRelease || a.op == opNotHeld
 	}

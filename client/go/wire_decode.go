@@ -13,9 +13,9 @@ import (
 const heldAt = 9 // the offset of the field held in the response to a check
 
 var headerSize = [256]int{
-	opAcquire: 17, opTimeout: 9, opBusy: 9, opRelease: 9, opNotHeld: 9, opRenew: 9,
-	opPing: 9, opError: 2, opInfo: 3, opFailed: 11, opWho: 24, opExtendOnly: 9, opInstance: 9, opWatch: 30,
-	opAbandon: 9, opSlot: 19, opCheck: 16, opPool: 19, opMismatch: 11, opDetails: 29,
+	opGranted: 17, opTimeout: 9, opBusy: 9, opRelease: 9, opNotHeld: 9, opRenewed: 9,
+	opPing: 9, opError: 2, opInfo: 3, opFailed: 11, opExtendOnly: 9, opInstance: 9, opWatch: 30,
+	opAbandon: 9, opCheck: 16, opPool: 19, opMismatch: 11, opDetails: 29,
 }
 
 // keyOffset returns the offset of the key in the response at the start of b, or a lower bound if the header is
@@ -27,8 +27,6 @@ func keyOffset(b []byte) int {
 	}
 	last := int(wire.Uint16(b[size-2:])) // Most headers with variable parts end with the length of the last one.
 	switch op := b[0]; {
-	case op == opWho:
-		return size + int(b[size-1])
 	case op == opWatch && last <= maxValue:
 		return size + int(b[size-3]) + last
 	case op == opDetails && last <= maxCount*(3+maxItem):
@@ -78,10 +76,8 @@ func parseResponse(b []byte) response {
 	offset := keyOffset(b)
 	a := response{op: b[0], key: string(b[offset:])}
 	switch a.op {
-	case opAcquire:
+	case opGranted:
 		a.token, a.number = wire.Uint64(b[1:]), wire.Uint64(b[9:])
-	case opSlot:
-		a.token, a.number, a.slots = wire.Uint64(b[1:]), wire.Uint64(b[9:]), parseSlots(b[17:offset])
 	case opPool:
 		a.token, a.number, a.slots = wire.Uint64(b[1:]), wire.Uint64(b[9:]), parseSlots(b[19:offset])
 	case opMismatch:
@@ -95,8 +91,6 @@ func parseResponse(b []byte) response {
 		a.level, a.code = b[1], b[2]
 	case opFailed:
 		a.failed, a.code, a.number = b[1], b[2], wire.Uint64(b[3:])
-	case opWho:
-		a.number, a.holder = uint64(wire.Uint16(b[1:])), &HolderDetails{Holder: parseHolder(b, b[24:offset])}
 	case opDetails:
 		a.number, a.holder = uint64(wire.Uint16(b[1:])), parseDetails(b[:offset])
 	case opWatch:
@@ -152,7 +146,7 @@ func parseDetails(b []byte) *HolderDetails {
 	return d
 }
 
-// parseHolder decodes the fields that opWho and opDetails share.
+// parseHolder decodes the fields of an opDetails frame that make up a Holder.
 func parseHolder(b, clientName []byte) Holder {
 	address, name, remote := splitName(clientName)
 	h := Holder{

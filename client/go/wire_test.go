@@ -37,12 +37,13 @@ type goldenFrame struct {
 	HasList                                       byte `json:"has_list"`
 	IsHeld                                        byte `json:"is_held"`
 	Attempt                                       uint32
-	Wait, Lease, Left                             time.Duration
-	FineWait                                      time.Duration `json:"wait_ms"`
-	FineLease                                     time.Duration `json:"lease_ms"`
+	Left                                          time.Duration
+	Wait                                          time.Duration `json:"wait_ms"`
+	Lease                                         time.Duration `json:"lease_ms"`
 }
 
-func vectors(t *testing.T, direction string) (all []vector) {
+// vectors returns those of one direction, except for the frames with the unused opcodes.
+func vectors(t *testing.T, direction, unused string) (all []vector) {
 	paths, _ := filepath.Glob("../../tests/unit/golden/" + direction + "*.json")
 	for _, path := range paths {
 		if strings.HasSuffix(path, "_runs.json") { // only the command line sends runs
@@ -52,7 +53,11 @@ func vectors(t *testing.T, direction string) (all []vector) {
 		text, err := os.ReadFile(path)
 		ok(t, err)
 		ok(t, json.Unmarshal(text, &file))
-		all = append(all, file.Vectors...)
+		for _, v := range file.Vectors {
+			if b, _ := hex.DecodeString(v.Hex); len(b) == 0 || strings.IndexByte(unused, b[0]) < 0 {
+				all = append(all, v)
+			}
+		}
 	}
 	if len(all) < 50 {
 		t.Fatalf("only %d vectors in %v", len(all), paths)
@@ -83,8 +88,6 @@ func (f *goldenFrame) response() response {
 	switch a.op {
 	case 'A', 'J':
 		a.token, a.slots = u64(f.Token), f.Slots
-	case 'G':
-		a.token, a.slots = u64(f.Token), []int{int(f.Slot)}
 	case 'M':
 		a.key, a.text = f.Key, f.Text
 	case 'H':
@@ -98,7 +101,7 @@ func (f *goldenFrame) response() response {
 			a.state.Leader = &Leader{Value: f.value(), RemoteAddress: remote}
 			a.state.Leader.Address, a.state.Leader.Name, _ = strings.Cut(names, " ")
 		}
-	case 'W', 'Y':
+	case 'Y':
 		a.holder = &HolderDetails{Reservation: f.Reservation, Slots: append([]int(nil), f.Slots...)}
 		if len(f.Items) > 0 && f.Items[0] != "" {
 			a.holder.Items = f.Items
@@ -121,11 +124,11 @@ func decode(from io.Reader) (all []response, err error) {
 }
 
 func TestGoldenRequests(t *testing.T) {
-	for _, v := range vectors(t, "requests") {
+	for _, v := range vectors(t, "requests", "AKSVW") {
 		if f := v.Frame; f != nil {
 			q := requestFrame{
 				op: f.Op[0], number: f.number(), key: f.Key + f.Text, limit: uint16(f.Limit), mode: f.Mode + f.Kind, value: f.value(),
-				wait: f.Wait*time.Second + f.FineWait*time.Millisecond, lease: f.Lease*time.Second + f.FineLease*time.Millisecond,
+				wait: f.Wait * time.Millisecond, lease: f.Lease * time.Millisecond,
 			}
 			q.claimID, q.attempt, q.digest, q.token = new([16]byte), f.Attempt, u64(f.Pool), u64(f.Token)
 			q.count, q.hasList, q.list = f.Count, f.HasList == 1, f.List
@@ -139,7 +142,7 @@ func TestGoldenRequests(t *testing.T) {
 }
 
 func TestGoldenResponses(t *testing.T) {
-	for _, v := range vectors(t, "answers") {
+	for _, v := range vectors(t, "answers", "GW") {
 		b, err := hex.DecodeString(v.Hex)
 		ok(t, err)
 		var want []response
@@ -173,9 +176,9 @@ func TestMalformedSlotsAreRefused(t *testing.T) {
 }
 
 func FuzzResponses(f *testing.F) {
-	f.Add([]byte("I\x02\x01node\nPloquet?2\nA1234567812345678key\nFA\x0412345678k\nW1212121234123456781234\x03a bk\nE\x06bye\n"))
+	f.Add([]byte("I\x06\x01node\nPloquet?3\nA1234567812345678key\nFQ\x0412345678k\nE\x06bye\n"))
 	f.Add([]byte("O123456781234567812345678\x00\x01\x03\x00\x02a b\nvkey\n"))
-	f.Add([]byte("G123456781234567812key\nH12345678\x01123412key\n"))
+	f.Add([]byte("H12345678\x01123412key\n"))
 	f.Add([]byte("J1234567812345678\x00\x041213k\nM12345678\x00\x01tk\nY121212123412345678123412\x01\x01\x00\x04nr12\x01ik\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		whole, wholeErr := decode(bytes.NewReader(b))

@@ -73,15 +73,15 @@ func (s *script) respond(c *conn, q request) (response byte) {
 		}
 		c.send(opPing, "", q.number)
 	case opClaim:
-		c.send(opAcquire, q.key, uint64(1), q.number)
-	case opRenew, opExtend, opExtendOnly:
+		c.send(opGranted, q.key, uint64(1), q.number)
+	case opExtend, opExtendOnly:
 		switch response = s.record(q); response {
 		case refuse:
 			c.fail(q, reasonRange)
 		case deny:
 			c.fail(q, reasonNoRight)
 		case slow:
-			c.send(opRenew, q.key, q.number)
+			c.send(opRenewed, q.key, q.number)
 		case ignore:
 		default:
 			c.send(response, q.key, q.number)
@@ -112,15 +112,15 @@ func TestRenewals(t *testing.T) {
 		want            string        // the renewals until then
 		left            time.Duration // what is then left of the lock
 	}{
-		{"max_lease was lowered", "fKfK", 30 * s, 0, 0, nil, 21 * s, "10:X30 10:X30 20:X30 20:X30", 25 * s},
+		{"max_lease was lowered", "fK", 30 * s, 0, 0, nil, 14 * s, "10:X30 13:X30", 25 * s},
 		{"slow response", "s", 30 * s, 0, 0, nil, 18 * s, "10:X30 15:X30", 18 * s},
 		{"retries", "ddK", 30 * s, 0, 0, nil, 17 * s, "10:X30 13:X30 16:X30", 25 * s},
 		{"retry of a long lease", "dK", 240 * s, 0, 0, nil, 71 * s, "60:X240 70:X240", 214 * s},
 		{"invalid lease", "K", 30 * s, 0, -s, loquet.ErrInvalid, s, "", 25 * s},
 		{"refused shorter lease", "dK", 30 * s, 5 * s, 6 * s, loquet.ErrDenied, 11 * s, "0:X6 10:X30", 25 * s},
-		{"refused shortening", "XdK", 30 * s, 5 * s, 6 * s, loquet.ErrDenied, 11 * s, "0:X6 0:K6 10:X30", 25 * s},
+		{"refused shortening", "XdK", 30 * s, 5 * s, 6 * s, loquet.ErrDenied, 11 * s, "0:X6 0:L6 10:X30", 25 * s},
 		{"unanswered shorter lease", "-", 30 * s, 0, 20 * s, loquet.ErrUnknown, 6 * s, "0:X20", 20 * s},
-		{"unanswered shortening", "X-", 30 * s, 0, s, loquet.ErrLost, s, "0:X1 0:K1", 0},
+		{"unanswered shortening", "X-", 30 * s, 0, s, loquet.ErrLost, s, "0:X1 0:L1", 0},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

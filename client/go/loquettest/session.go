@@ -19,7 +19,7 @@ const (
 	maxName      = 200       // bytes, including the address
 	address      = "loquettest"
 	featureLevel = 5
-	probeNonce   = 0x6c6f717565743f32 // "loquet?2"
+	probeNonce   = 0x6c6f717565743f33 // "loquet?3"
 
 	watchChanges = 0
 	watchOnce    = 2
@@ -31,16 +31,16 @@ const (
 	reasonNeedsList  = 17
 )
 
-// The opcodes that a client uses at featureLevel, and those of their responses.
+// The opcodes that the client uses, and those of their responses.
 const (
-	opAcquire    = 'A'
+	opGranted    = 'A'
 	opBusy       = 'B'
 	opCancel     = 'C'
 	opFailed     = 'F'
 	opCheck      = 'H'
 	opInfo       = 'I'
 	opPool       = 'J'
-	opRenew      = 'K'
+	opRenewed    = 'K'
 	opExtend     = 'L'
 	opMismatch   = 'M'
 	opNotHeld    = 'N'
@@ -80,14 +80,13 @@ func parseRequest(b []byte) (q request, rest []byte) {
 		rest = rest[size:]
 		return value
 	}
-	seconds := func() time.Duration { return time.Duration(take(1)) * time.Second }
 	milliseconds := func() time.Duration { return time.Duration(take(4)) * time.Millisecond }
 	takeAttempt := func() {
 		rest = rest[copy(q.attempt.claim[:], rest):]
 		q.attempt.number = uint32(take(4))
 	}
 	switch q.op {
-	case opClaim, opPool: // At this feature level, opClaim has no pool.
+	case opClaim, opPool:
 		q.wait, q.lease, q.limit, q.number = milliseconds(), milliseconds(), int(take(2)), take(8)
 		takeAttempt()
 		var listSize uint64
@@ -103,8 +102,6 @@ func parseRequest(b []byte) (q request, rest []byte) {
 		q.token, q.number = take(8), take(8)
 	case opWatch:
 		q.mode, q.number = byte(take(1)), take(8)
-	case opRenew:
-		q.lease, q.number = seconds(), take(8)
 	case opExtend, opExtendOnly:
 		q.lease, q.number = milliseconds(), take(8)
 	case opRelease, opCancel, opPing, opUnwatch:
@@ -219,7 +216,7 @@ func (c *conn) acquire(q request) {
 		case q.op == opPool:
 			c.send(opPool, q.key, h.token, q.number, uint16(2*len(h.slots)), h.slots)
 		default:
-			c.send(opAcquire, q.key, h.token, q.number)
+			c.send(opGranted, q.key, h.token, q.number)
 		}
 	}
 	c.server.table.acquire(q.key, w, q.wait)
@@ -231,14 +228,12 @@ func (c *conn) renew(q request) byte {
 	if h == nil {
 		return opNotHeld
 	}
-	if h.isRenewed = true; q.lease == 0 {
-		q.lease = h.lease
-	}
+	h.isRenewed = true
 	if q.op == opExtendOnly && h.left() > q.lease {
 		return opExtendOnly
 	}
 	c.server.table.startLease(q.key, h, q.lease)
-	return opRenew
+	return opRenewed
 }
 
 func (c *conn) check(q request) {
