@@ -107,14 +107,14 @@ export interface AcquireOptions extends AdoptOptions {
   shared?: boolean | undefined;
   /** Aborts the wait. The call rejects with the signal's reason, and a grant that races with the abort is released. */
   signal?: AbortSignal | undefined;
-  /** Shown to observers of the key while this grant is its oldest. Needs feature level 3 unless it is empty. */
+  /** Shown to observers of the key while this grant is its oldest. */
   value?: Value | undefined;
   /**
-   * Up to 65,535 distinct items, or a size. It sets the limit, and the lock's `slots` and `items` say what it got. Needs
-   * feature level 4, at which all clients of the key must use the same pool. At level 5 it may grow at its end.
+   * Up to 65,535 distinct items, or a size. It sets the limit, and the lock's `slots` and `items` say what it got.
+   * All clients of the key must use the same pool, but it may grow at its end.
    */
   pool?: readonly string[] | number | undefined;
-  /** How many slots of the pool to acquire together, up to 64. Above 1, it needs feature level 5. Default: 1. */
+  /** How many slots of the pool to acquire together, up to 64. Default: 1. */
   count?: number | undefined;
 }
 
@@ -143,7 +143,7 @@ export interface Holder {
   remaining: number;
   /** The smallest limit among all holders of the key. */
   limit: number;
-  /** The holder's slots in a pool. This and the next two fields need feature level 5. */
+  /** The holder's slots in a pool. */
   slots: number[];
   /** The items for `slots`. Empty if the server does not know them. */
   items: string[];
@@ -286,7 +286,7 @@ export interface Observer extends AsyncIterableIterator<ElectionState> {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** Leader election on one key, whose exclusive holder is the leader. Values and observers need feature level 3. */
+/** Leader election on one key, whose exclusive holder is the leader. */
 export interface Election {
   readonly key: string;
   /**
@@ -399,7 +399,7 @@ export class BusyError extends LoquetError { readonly code: 'LOQUET_BUSY'; }
 export class UnavailableError extends LoquetError { readonly code: 'LOQUET_UNAVAILABLE'; }
 /**
  * The request was sent, but no response arrived in time. After an acquire, do not start the work. It is safe to try
- * again. From feature level 4, the client abandons the attempt in the background, so that it does not block the key.
+ * again. The client abandons the attempt in the background, so that it does not block the key.
  */
 export class UnknownError extends LoquetError { readonly code: 'LOQUET_UNKNOWN'; }
 /** The request was not executed because the client's certificate lacks the required permission. */

@@ -4,13 +4,13 @@
 const { inspect } = require('./builtins').builtins().util;
 const args = require('./arguments');
 const { Backoff, pause } = require('./clock');
-const { BusyError, InvalidError, UnavailableError, UnknownError } = require('./errors');
+const { BusyError, UnavailableError, UnknownError } = require('./errors');
 const { errorOf, sendIdempotent } = require('./idempotent-request');
 const { asyncDispose } = require('./lease');
-const { BASIC_MAX_MS, DAY_MS } = require('./limits');
+const { DAY_MS } = require('./limits');
 const { Observer } = require('./observer');
 const { ElectionState } = require('./state');
-const { LEVEL_LONG_WAITS, WATCH_ONCE, watchFrame } = require('./wire');
+const { WATCH_ONCE, watchFrame } = require('./wire');
 
 /**
  * @import * as api from '../index'
@@ -132,18 +132,13 @@ class Election {
   /** @param {Uint8Array | undefined} value @param {AbortSignal | undefined} signal */
   async #win(value, signal) {
     const signals = signal ? [signal, this.#router.closing] : [this.#router.closing];
-    let wait = DAY_MS;
     for (const backoff = new Backoff(); ; await pause(backoff.next(), signals, { keepsProcess: true })) {
-      if (this.#router.level >= LEVEL_LONG_WAITS) wait = DAY_MS;
       try {
-        const lock = await this.#tryAcquire({ wait, value, signal });
+        const lock = await this.#tryAcquire({ wait: DAY_MS, value, signal });
         if (lock) return lock;
       } catch (error) {
         signal?.throwIfAborted();
-        // Below feature level 2, a campaign without a value works if it rejoins the queue more often.
-        const mayWaitLess = !value && this.#router.level < LEVEL_LONG_WAITS && wait > BASIC_MAX_MS;
-        if (error instanceof InvalidError && mayWaitLess) wait = BASIC_MAX_MS;
-        else if (!TRANSIENT.some((type) => error instanceof type)) throw error;
+        if (!TRANSIENT.some((type) => error instanceof type)) throw error;
       }
     }
   }

@@ -4,7 +4,7 @@
 const {
   BusyError, ClosedError, DeniedError, InvalidError, PoolMismatchError, TlsError, UnavailableError,
 } = require('./errors');
-const { ATTEMPTS, ErrorCode, Op, READS, Reason } = require('./wire');
+const { ACQUIRES, ErrorCode, LEVEL_MIN, Op, READS, Reason } = require('./wire');
 
 /**
  * @typedef {object} Failure
@@ -17,7 +17,6 @@ const { ATTEMPTS, ErrorCode, Op, READS, Reason } = require('./wire');
  * @property {boolean} [overQuota] the server allows this identity no further connection
  * @property {boolean} [noDescriptor] this process cannot open another socket
  * @property {boolean} [silent] a timeout, which a stall of this process can cause too
- * @property {boolean} [unsent] the request was assigned to a connection, but never written
  * @property {boolean} [superseded] another attempt of the claim may hold the key, so the outcome is unknown
  * @property {unknown} [cause]
  */
@@ -89,28 +88,14 @@ const LIMITS = new Map([
 ]);
 
 /** @type {Failure} for an acquire or check withheld because of conflicting instance IDs; see instance-conflict.js */
-const INSTANCE_CONFLICT = { ...unreachable('connected to two different cluster instances'), unsent: true };
+const INSTANCE_CONFLICT = unreachable('connected to two different cluster instances');
 
 /** @type {(server: string) => Failure} */
-const otherInstance = (server) => ({
-  ...final(InvalidError, `${server} belongs to another cluster instance`),
-  unsent: true,
-});
+const otherInstance = (server) => final(InvalidError, `${server} belongs to another cluster instance`);
 
 /** @type {(server: string) => Failure} */
-const tooOld = (server) => ({
-  type: InvalidError,
-  retry: 'elsewhere',
-  unsent: true,
-  text: `${server} is too old: shared locks, holder queries, fractional leases and times above 255 s require Loquet 0.2.0`,
-});
-
-/** @type {(server: string, level: number, features: string) => Failure} */
-const belowLevel = (server, level, features) => ({
-  ...final(InvalidError, `${features} require feature level ${level}, which ${server} lacks: `
-    + 'upgrade all servers, then raise the level'),
-  unsent: true,
-});
+const tooOld = (server) => final(InvalidError,
+  `${server} is below feature level ${LEVEL_MIN}: upgrade all servers, then run 'loquet cluster raise'`);
 
 /** @type {Failure} */
 const NEEDS_LIST = unreachable("the server asked for the pool's list, but no time was left to send it");
@@ -131,7 +116,7 @@ const poolMismatch = (difference = '') => final(PoolMismatchError,
  */
 function ofReason(reason, { op, text }, server, identity) {
   const isRead = READS.has(op);
-  const isAttempt = ATTEMPTS.has(op);
+  const isAttempt = ACQUIRES.has(op);
   if (isAttempt && reason === Reason.SUPERSEDED) {
     return { ...unreachable(`${server} reports that the attempt was superseded`), superseded: true };
   }
@@ -148,8 +133,7 @@ function ofReason(reason, { op, text }, server, identity) {
       op === Op.WATCH ? `${server} does not allow this kind of watch`
         : `${server} does not allow a lease this long: max_lease, which also limits keepAtLeast, is 1 h `
           + 'unless changed. Ask for less, or raise it on every node with loquetd --max-lease');
-    case Reason.LEVEL: return final(InvalidError,
-      `the feature level of the cluster at ${server} is too low: upgrade all servers, then raise the level`);
+    case Reason.LEVEL: return tooOld(server);
     case Reason.NO_LEADER: return noLeader(server);
     case Reason.STOPPING: return stopping(server);
     case Reason.QUARANTINE: return isRead || op === Op.CHECK ? refused(quarantine(server).text) : quarantine(server);
@@ -204,5 +188,5 @@ const blocked = (ms) => `this process was blocked for ${(ms / 1000).toFixed(1)} 
 
 module.exports = {
   CLOSED, INSTANCE_CONFLICT, LIMITS, NEEDS_LIST, unreachable, insecure, timedOut, unresolved, noLeader, tooOld,
-  belowLevel, otherInstance, poolMismatch, printable, ofReason, ofError, ofSocket, blocked,
+  otherInstance, poolMismatch, printable, ofReason, ofError, ofSocket, blocked,
 };

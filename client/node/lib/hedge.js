@@ -134,7 +134,7 @@ class Hedge {
       else if (!outcome) this.#router.withdraw(request);
       const mayTakeEffect = outcome?.failure ? outcome.uncertain : connection;
       if (mayTakeEffect) this.uncertain = true;
-      if (mayTakeEffect && frame?.lease && frame.op !== Op.EXTEND_ONLY) this.mayShorten = true;
+      if (mayTakeEffect && frame?.op === Op.EXTEND) this.mayShorten = true;
     }
     this.#attempts = this.#attempts.filter((request) => !isUnwanted(request));
   }

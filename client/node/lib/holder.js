@@ -21,8 +21,8 @@ function splitName(text) {
 
 /** @param {import('./wire').Response | undefined} response @returns {KeyState} */
 function stateOf(response) {
-  if (response?.op !== Op.WHO && response?.op !== Op.DETAILS) return { holder: null, holders: 0, waiters: 0 };
-  const { holders, limit, waiters, held, left, slots = [], items = [], reservation } = response;
+  if (response?.op !== Op.DETAILS) return { holder: null, holders: 0, waiters: 0 };
+  const { holders, limit, waiters, held, left, slots, items, reservation } = response;
   const heldFor = held === UNKNOWN_AGE ? null : Number(held);
   const holder = {
     ...splitName(response.name), heldFor, remaining: reservation ? Infinity : left, limit,
@@ -72,7 +72,7 @@ function heldError(router, key, state = stateOf(undefined)) {
  * @param {import('./connection').Connection | undefined} connection
  */
 async function queryHolder(key, connection) {
-  const request = new Request((_, level) => whoFrame(key, 0n, level), now() + HOLDER_QUERY_TIMEOUT_MS, 'once');
+  const request = new Request(() => whoFrame(key, 0n), now() + HOLDER_QUERY_TIMEOUT_MS, 'once');
   if (connection?.usable) {
     connection.put(request, now());
     connection.flush();

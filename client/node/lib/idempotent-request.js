@@ -8,7 +8,7 @@ const { Hedge } = require('./hedge');
 const { checkInstances } = require('./instance-conflict');
 const { REQUEST_TIMEOUT_MS } = require('./limits');
 const { Request } = require('./request');
-const { LEVEL_EXTEND_ONLY, Op, renewFrame } = require('./wire');
+const { Op, extendFrame } = require('./wire');
 
 /**
  * @import {Claim} from './claim'
@@ -20,7 +20,7 @@ const { LEVEL_EXTEND_ONLY, Op, renewFrame } = require('./wire');
 
 /**
  * `uncertain` means that an attempt got no response, so it may have been executed, or may be executed later.
- * `mayShorten` means that the unanswered attempt was a renewal that sets the lease outright (RENEW or EXTEND). If it is
+ * `mayShorten` means that the unanswered attempt was a renewal that sets the lease outright (EXTEND). If it is
  * executed late, it may shorten the lease of a later renewal.
  * @typedef {({response: Response, sentAt: number, connection?: Connection, failure?: undefined}
  *   | {response?: undefined, failure: Failure})
@@ -53,7 +53,7 @@ function retryPolicy(router) {
 /**
  * Sends a frame, retrying until it gets a response, fails permanently, or times out. Never rejects.
  * @param {Router} router
- * @param {Frame | ((level: number) => Frame)} frame
+ * @param {Frame | (() => Frame)} frame
  * @param {Limits & {kind?: 'once' | 'persistent', purpose?: 'renewal' | 'hint', resend?: boolean, claim?: Claim,
  *   grantedBy?: Connection}} options `resend`: whether to retry after an attempt that may have been executed
  * @returns {Promise<Result>}
@@ -65,9 +65,9 @@ async function sendIdempotent(router, frame, {
   const mayRetry = retryPolicy(router);
   const giveUpAt = (first?.startedAtRunning ?? runningTime()) + timeout;
   const hedge = new Hedge(router, { giveUpAt, overtime, signals, resend, onFailure });
+  const render = typeof frame === 'function' ? frame : () => frame;
   for (;; first = undefined) {
-    const request = first?.request ?? new Request((_, level) => (typeof frame === 'function' ? frame(level) : frame),
-      deadline, kind, purpose);
+    const request = first?.request ?? new Request(render, deadline, kind, purpose);
     request.claim = claim;
     request.grantedBy = grantedBy;
     const failure = await hedge.attempt(request, first);
@@ -104,14 +104,10 @@ function resultOf(hedge, latest, failure) {
   return { failure: /** @type {Failure} */ (failure), server, uncertain, mayShorten };
 }
 
-/** @typedef {{key: string, token: bigint, lease: number, shorten?: boolean, capped?: boolean}} Terms */
+/** @typedef {{key: string, token: bigint, lease: number, shorten?: boolean}} Terms */
 
-/** @param {Terms} terms @param {number} level */
-function renewalFrame({ key, token, lease, capped }, level) {
-  return level >= LEVEL_EXTEND_ONLY
-    ? { op: Op.EXTEND_ONLY, text: key, id: token, lease }
-    : renewFrame(key, token, capped ? 0 : lease);
-}
+/** @param {Terms} terms */
+const renewalFrame = ({ key, token, lease }) => ({ op: Op.EXTEND_ONLY, text: key, id: token, lease });
 
 /**
  * The first attempt of an automatic renewal, without a promise or a timer. Nearly all of them are confirmed at once, and
@@ -125,20 +121,16 @@ class FirstAttempt {
 
   /** @param {Terms} terms @param {number} deadline */
   constructor(terms, deadline) {
-    this.request = new Request((_, level) => renewalFrame(terms, level), deadline, 'persistent', 'renewal');
+    this.request = new Request(() => renewalFrame(terms), deadline, 'persistent', 'renewal');
     this.request.wantedBy = Math.min(deadline, this.startedAt + REQUEST_TIMEOUT_MS);
   }
 }
 
 /**
- * Renews a lease. If the server supports it, sends an EXTEND_ONLY renewal, which never shortens a lease. A
- * delayed duplicate of that frame is therefore harmless.
+ * Renews a lease with EXTEND_ONLY, which never shortens it. A delayed duplicate of that frame is therefore harmless.
  *
  * Set `shorten` if a longer current lease must be reduced to `lease`. If the extend-only renewal finds such a lease, a
- * second renewal (RENEW or EXTEND) sets the length outright. The second renewal is never retried.
- *
- * If `capped` is set, a server below feature level 3 is asked to reuse the current lease length instead of `lease`.
- * Other servers are not affected.
+ * second renewal (EXTEND) sets the length outright. The second renewal is never retried.
  * @param {Router} router
  * @param {Terms} terms
  * @param {Limits} given
@@ -147,10 +139,10 @@ class FirstAttempt {
 async function renew(router, terms, given = {}) {
   const { key, token, lease, shorten } = terms;
   const limits = { deadline: now() + REQUEST_TIMEOUT_MS, ...given, purpose: /** @type {const} */ ('renewal') };
-  const first = await sendIdempotent(router, (level) => renewalFrame(terms, level), limits);
+  const first = await sendIdempotent(router, renewalFrame(terms), limits);
   if (first.response?.op !== Op.EXTEND_ONLY || !shorten) return first;
-  const second = await sendIdempotent(router, renewFrame(key, token, lease), { ...limits, resend: false });
-  return { ...second, uncertain: first.uncertain || second.uncertain, mayShorten: first.mayShorten || second.mayShorten };
+  const second = await sendIdempotent(router, extendFrame(key, token, lease), { ...limits, resend: false });
+  return { ...second, uncertain: first.uncertain || second.uncertain };
 }
 
 /** @param {string} key @param {string} what the outcome, such as 'was not detached' */

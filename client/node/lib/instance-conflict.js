@@ -6,21 +6,10 @@
 const { now, sleep } = require('./clock');
 const failures = require('./failures');
 const { INSTANCE_CHECK_TIMEOUT_MS } = require('./limits');
-const { LEVEL_INSTANCE } = require('./wire');
 
 /** @import {Connection} from './connection' */
 
 const POLL_MS = 5;
-
-/**
- * Returns whether two connections are known to lead to different instances. Servers below level 3 may not report theirs.
- * @param {Connection} first
- * @param {Connection} second
- */
-function areUnrelated(first, second) {
-  return first.instance !== second.instance
-    && [first, second].every(({ instance, level }) => instance !== 0n || level >= LEVEL_INSTANCE);
-}
 
 /**
  * Returns a failure that names two connections with different instance IDs, or undefined if all IDs agree.
@@ -55,4 +44,4 @@ async function checkInstances(router, isOver) {
   }
 }
 
-module.exports = { areUnrelated, conflict, checkInstances };
+module.exports = { conflict, checkInstances };

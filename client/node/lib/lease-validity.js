@@ -2,7 +2,6 @@
 'use strict';
 
 const { stalledTime } = require('./clock');
-const { InvalidError } = require('./errors');
 const { MANY_LOCKS, RENEW_BATCHES, RENEW_INTERVAL_MAX_MS, RENEW_RETRY_MAX_MS } = require('./limits');
 const { endOfLease, whyExpired } = require('./loss');
 const { Op } = require('./wire');
@@ -20,26 +19,18 @@ class LeaseValidity {
   /** @type {import('./failures').Failure | undefined} why the latest renewal failed */ failure;
   /** The value of stalledTime() when the lease was last confirmed. */
   #stalledBefore = 0;
-  /** Whether the servers' max_lease was lowered below this lease. */
-  #capped = false;
 
   /**
    * @param {{size: number}} locks those of the client
    * @param {number} lease
-   * @param {{sentAt: number, mayShorten: boolean, connection?: Connection}} grant
+   * @param {{sentAt: number, connection?: Connection}} grant
    */
-  constructor(locks, lease, { sentAt, mayShorten, connection }) {
+  constructor(locks, lease, { sentAt, connection }) {
     this.#locks = locks;
     this.lease = lease;
     /** The connection of the last confirmation. */
     this.confirmedBy = connection;
-    if (mayShorten) this.unansweredLease = lease;
     this.#countFrom(sentAt);
-  }
-
-  /** @param {number} lease Returns whether a renewal for that long must instead ask to keep the current length. */
-  isCapped(lease) {
-    return this.#capped && lease === this.lease;
   }
 
   /** @param {number} lease that of the renewals from now on, which is no longer than before @param {number} time */
@@ -67,8 +58,6 @@ class LeaseValidity {
       this.#countFrom(result.sentAt);
     } else if (result.response) {
       return false;
-    } else if (result.failure.type === InvalidError && !result.failure.denied && lease === this.lease && !this.#capped) {
-      this.#capped = true;
     } else {
       this.renewAt = this.earliestRenewal = startedAt + Math.min(lease / 10, this.lease / 10, RENEW_RETRY_MAX_MS);
     }

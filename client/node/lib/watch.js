@@ -6,7 +6,7 @@ const { Backoff, now, pause } = require('./clock');
 const { BusyError, UnavailableError } = require('./errors');
 const { DAY_MS } = require('./limits');
 const { Request } = require('./request');
-const { LEVEL_WATCH, watchFrame } = require('./wire');
+const { watchFrame } = require('./wire');
 
 /**
  * @import {Failure} from './failures'
@@ -19,9 +19,7 @@ const { LEVEL_WATCH, watchFrame } = require('./wire');
  * @property {number} mode
  * @property {AbortSignal} signal ends the watch
  * @property {(event: import('./wire').WatchEvent, request: Request) => void} onEvent `request` is new after each resume
- * @property {boolean} [isEarlyNotice] The watch only serves to notice a loss early, so it must not affect any call. It
- * waits for
- *   feature level 3 instead of failing.
+ * @property {boolean} [isEarlyNotice] The watch only serves to notice a loss early, so it must not affect any call.
  */
 
 /**
@@ -57,18 +55,13 @@ async function keepWatching(router, watch) {
   const isOver = () => watch.signal.aborted || router.closing.aborted;
   const backoff = new Backoff();
   while (!isOver()) {
-    if (isEarlyNotice && router.level < LEVEL_WATCH) {
-      await pause(DAY_MS, signals, { wakers: router.readyListeners });
-      continue;
-    }
     const failure = await attempt(router, watch);
     if (!failure || isOver()) break;
     const isTransient = failure.type === UnavailableError || failure.retry === 'again'
-      || (isEarlyNotice ? failure.denied || failure.unsent
-        : failure.type === BusyError && router.notices.makeRoom());
+      || (isEarlyNotice ? failure.denied : failure.type === BusyError && router.notices.makeRoom());
     if (!isTransient) return failure;
     // If no server could take the watch, the next one that becomes ready ends the pause.
-    const wakers = failure.unsent || failure.retry === 'never' ? router.readyListeners : undefined;
+    const wakers = failure.retry === 'never' ? router.readyListeners : undefined;
     await pause(backoff.next(), signals, { wakers });
   }
   return undefined;

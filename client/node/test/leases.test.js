@@ -69,13 +69,13 @@ class Socket extends EventEmitter {
       world.releases++;
       play(world.releaseScript ?? [op]);
     }
-    if (op === Op.CLAIM) setTimeout(() => respond({ op: Op.ACQUIRE, token: 1n }), world.delay);
-    if (!'KLX'.includes(op)) return;
+    if (op === Op.CLAIM) setTimeout(() => respond({ op: Op.GRANTED, token: 1n }), world.delay);
+    if (!'LX'.includes(op)) return;
     world.ops += op;
-    world.sent.push(Number(lease) / (op === Op.RENEW ? 1 : 1000));
+    world.sent.push(Number(lease) / 1000);
     world.times.push(Math.round((clocks.uptime - world.began) / 100) / 10);
     assert.ok(world.sent.length < 5000, 'the client renews without a pause');
-    world.confirm = (response = Op.RENEW) => respond({ op: response });
+    world.confirm = (response = Op.RENEWED) => respond({ op: response });
     play(world.script);
   }
 }
@@ -142,7 +142,7 @@ test('an unanswered automatic renewal cannot shorten a later one', async (t) => 
 });
 
 for (const [lease, reason, expected] of [
-  [30, Reason.NO_RIGHT, [10, 13, 16]], [240, Reason.NO_RIGHT, [60, 70, 80]], [30, Reason.RANGE, [10, 10, 13, 16]],
+  [30, Reason.NO_RIGHT, [10, 13, 16]], [240, Reason.NO_RIGHT, [60, 70, 80]], [30, Reason.RANGE, [10, 13, 16]],
 ]) {
   test(`a refused renewal is retried after a tenth of the lease, at most 10 s (${lease} s, ${reason})`, async (t) => {
     const { sent, times, events } = await hold(t, [reason], { lease: lease * 1000 });

@@ -14,10 +14,13 @@ const NAMES = {
 const BIGINTS = ['id', 'token', 'held', 'instance', 'revision', 'pool'];
 const MALFORMED = { 1: /unknown op/, 2: /empty key/, 3: /too long/, 4: /UTF-8/, 13: /value that is too long/ };
 
+/** Returns a filter that rejects the vectors of frames which the client does not use. */
+const without = (ops) => ({ hex }) => hex === '' || !ops.includes(Buffer.from(hex, 'hex').toString('latin1', 0, 1));
+
 function ours(golden) {
   const frame = { text: '' };
   for (const [field, value] of Object.entries(golden)) {
-    const isId = (field === 'token' && !'AGHJ'.includes(golden.op)) || (field === 'instance' && golden.op === 'D');
+    const isId = (field === 'token' && !'AHJ'.includes(golden.op)) || (field === 'instance' && golden.op === 'D');
     const name = isId ? 'id' : NAMES[field] ?? (field === 'text' && golden.op === 'M' ? 'name' : field);
     if (field === 'index') frame.id = BigInt(value);
     else if (field === 'failed') frame.failed = value.charCodeAt(0);
@@ -57,13 +60,15 @@ for (const suffix of ['', '_probe', '_shared', '_level_3', '_watch', '_claims', 
   test(`requests${suffix}.json`, () => {
     const vectors = require(`${ROOT}/tests/unit/golden/requests${suffix}.json`).vectors.filter(({ frame }) => frame);
     assert.ok(vectors.length > 0);
-    for (const { name, frame, hex } of vectors) assert.equal(encode(ours(frame)).toString('hex'), hex, name);
+    for (const { name, frame, hex } of vectors.filter(without('AKSVW'))) {
+      assert.equal(encode(ours(frame)).toString('hex'), hex, name);
+    }
   });
 
   test(`answers${suffix}.json: whole, truncated at every offset, and in streams`, () => {
     const { vectors, streams } = require(`${ROOT}/tests/unit/golden/answers${suffix}.json`);
     assert.ok(vectors.length > 0);
-    for (const vector of vectors) {
+    for (const vector of vectors.filter(without('GW'))) {
       const bytes = Buffer.from(vector.hex, 'hex');
       expect(vector, bytes, 0);
       for (let cut = 0; cut < bytes.length; cut++) {
@@ -72,7 +77,7 @@ for (const suffix of ['', '_probe', '_shared', '_level_3', '_watch', '_claims', 
       }
     }
     for (const stream of streams) {
-      const parts = stream.of.map((name) => vectors.find((vector) => vector.name === name));
+      const parts = stream.of.map((name) => vectors.find((vector) => vector.name === name)).filter(without('GW'));
       const bytes = Buffer.from(parts.map(({ hex }) => hex).join(''), 'hex');
       for (let at = 0; at !== undefined && parts.length > 0;) at = expect(parts.shift(), bytes, at);
     }
@@ -80,7 +85,7 @@ for (const suffix of ['', '_probe', '_shared', '_level_3', '_watch', '_claims', 
 }
 
 /** The most bytes between the header and the key that the decoder may wait for. */
-const PARTS_MAX = { W: 255, O: 255 + 1024, J: 128, M: 1024, Y: 255 + 255 + 64 * 258 };
+const PARTS_MAX = { O: 255 + 1024, J: 128, M: 1024, Y: 255 + 255 + 64 * 258 };
 
 const randomBytes = (random, length) => Buffer.alloc(length).map(() => random(256));
 
@@ -98,7 +103,7 @@ function randomFrame(random) {
     frame[name] = BIGINTS.includes(name) ? value : Number(value);
   }
   if (op === 'H') frame.isHeld %= 2;
-  if ('WOMY'.includes(op)) frame.name = text(frame.nameSize = size(op === 'M' ? 1024 : 200), ['\n', 'é']);
+  if ('OMY'.includes(op)) frame.name = text(frame.nameSize = size(op === 'M' ? 1024 : 200), ['\n', 'é']);
   if (op === 'O') frame.value = randomBytes(random, frame.valueSize = size(1024));
   if ('JY'.includes(op)) frame.slots = Array.from({ length: size(64) }, () => random(65_536));
   if (op === 'J') frame.slotsSize = 2 * frame.slots.length;

@@ -21,7 +21,6 @@ const { Op, Reason } = wire;
  *   unknown, so that their later attempts are refused; `lists` are by digest
  */
 
-const LEVEL = wire.LEVEL_LISTS;
 const IDENTITY = '127.0.0.1';
 
 /**
@@ -36,7 +35,7 @@ function* decodeRequests(bytes) {
     for (const { name, size } of wire.REQUESTS.get(request.op)?.fields ?? []) {
       if (name === 'claim') request.claim = bytes.toString('hex', at, at + size);
       else if (size === 8) request[name] = bytes.readBigUInt64BE(at);
-      else request[name] = bytes.readUIntBE(at, size) * (size === 1 && name === 'lease' ? 1000 : 1); // seconds in a RENEW
+      else request[name] = bytes.readUIntBE(at, size);
       at += size;
     }
     if (request.listSize) request.list = bytes.toString('utf8', at, at += request.listSize).split('\n').slice(0, -1);
@@ -92,7 +91,7 @@ class Session extends EventEmitter {
 
   /** Reports whether the server is available. If it is not, withdraws all waits and ends all watches. */
   announce() {
-    this.#send({ op: Op.INFO, text: 'fake', level: LEVEL, ready: Number(this.#state.available) });
+    this.#send({ op: Op.INFO, text: 'fake', level: wire.LEVEL_MIN, ready: Number(this.#state.available) });
     if (this.#state.available) return;
     this.#cancelAll();
     for (const watch of this.#watches.values()) this.#fail(watch, Reason.NO_LEADER);
@@ -146,7 +145,7 @@ class Session extends EventEmitter {
     else if (op === Op.UNWATCH) this.#watches.delete(id);
     else if (!this.#state.available) this.#fail(request, Reason.NO_LEADER);
     else if (lease > this.#state.maxLease) this.#fail(request, Reason.RANGE);
-    else if (wire.ATTEMPTS.has(op)) this.#acquire(request);
+    else if (wire.ACQUIRES.has(op)) this.#acquire(request);
     else if (op === Op.ABANDON) this.#abandon(request);
     else if (op === Op.WATCH) this.#watch(request);
     else if (op === Op.CHECK) this.#check(request);
@@ -177,7 +176,7 @@ class Session extends EventEmitter {
     /** @type {Waiter} */
     const waiter = {
       key, name: this.#name, limit, lease, value, claim, attempt, pool, count,
-      onGrant: ({ token, slots }) => end(() => this.#respond(request, pool ? Op.POOL : Op.ACQUIRE, { token, slots })),
+      onGrant: ({ token, slots }) => end(() => this.#respond(request, pool ? Op.POOL : Op.GRANTED, { token, slots })),
       onSuperseded: () => end(() => this.#fail(request, Reason.SUPERSEDED)),
     };
     this.#waiting.set(id, { request, waiter });
@@ -233,8 +232,8 @@ class Session extends EventEmitter {
     } else if (request.op === Op.EXTEND_ONLY && grant.endsAt > now() + request.lease) {
       this.#respond(request, Op.EXTEND_ONLY);
     } else {
-      table.renew(grant, request.lease || grant.lease);
-      this.#respond(request, Op.RENEW);
+      table.renew(grant, request.lease);
+      this.#respond(request, Op.RENEWED);
     }
   }
 
