@@ -59,8 +59,9 @@ class World(unittest.TestCase):
             connection.out_of_descriptors("Too many open files")
         else:
             self.sessions[connection] = Session(self.state, lambda: None)
+            self.sessions[connection]._respond("D", b"", self.state.instance)
             connection.connected()
-            connection.opened(None)
+            connection.opened()
 
     def run_until(self, end):
         """Iterates without a stall, with a round-trip time of 1 ms."""

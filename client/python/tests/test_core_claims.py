@@ -62,7 +62,7 @@ class Claims(Watching):
 
 
 class Superseding(Claims):
-    def test_each_call_draws_its_own_claim_from_level_4(self):
+    def test_each_call_draws_its_own_claim(self):
         """Bits that were drawn earlier would be equal in all copies of a process that are restored from one snapshot."""
         self.enter(mock.patch("os.urandom", lambda size: bytes([self.entropy]) * size))
         self.entropy = 0
@@ -72,15 +72,6 @@ class Superseding(Claims):
             self.iterate(Release(self.hold()).start)
         self.assertEqual([numbers[4:6] for _, numbers, _ in self.of("Q")], [(bytes([call]) * 16, 1) for call in b"abc"])
         self.assertEqual(self.of("Z"), [])
-
-    def test_below_level_4_an_unknown_attempt_ends_the_call(self):
-        self.enter(mock.patch("loquet.testing._session._LEVEL", 3))
-        self.start()
-        _, operation, connection = self.queue_up()
-        self.cut(connection)
-        self.wait(5)
-        self.assertRegex(str(operation.error), "^it is unknown .* reset by peer$")
-        self.assertEqual((len(self.of("A")), self.of("Q"), self.of("Z")), (1, [], []))
 
     def test_a_lost_grant_is_replaced_at_once(self):
         for tls in (False, True):
@@ -118,16 +109,14 @@ class Superseding(Claims):
             self.assert_unknown(operation, "reset by peer; .*" + why)
             self.assertEqual([numbers[1:] for _, numbers, _ in self.of("Z")], [self.of("Q")[1][1][4:6]])
 
-    def test_another_instance_or_a_lower_level_gets_neither_attempt_nor_abandon(self):
-        for why in ("another cluster instance", "below feature level 4"):
-            self.start()
-            _, operation, connection = self.queue_up()
-            connection.instance = 7 * ("instance" in why)
-            with mock.patch("loquet.testing._session._LEVEL", 4 if connection.instance else 3):
-                self.cut(connection)
-                self.wait(0.01)
-            self.assert_unknown(operation, why)
-            self.assertEqual((self.attempts(), self.of("A"), self.of("Z"), len(self.core.abandons)), ([1], [], [], 0))
+    def test_another_instance_gets_neither_attempt_nor_abandon(self):
+        self.start()
+        _, operation, connection = self.queue_up()
+        self.state.instance ^= 2
+        self.cut(connection)
+        self.wait(0.01)
+        self.assert_unknown(operation, "another cluster instance")
+        self.assertEqual((self.attempts(), self.of("Z"), len(self.core.abandons)), ([1], [], 0))
 
     def test_a_silent_waiter_queues_again_and_can_still_time_out(self):
         self.start()
@@ -278,9 +267,9 @@ class Doubting(Claims):
             self.start()
             _, _, connection = self.queue_up()
             session = self.sessions[connection]
-            session._respond("I", b"fake", 4, 0)
+            session._respond("I", b"fake", 6, 0)
             self.wait(outage)
-            session._respond("I", b"fake", 4, 1)
+            session._respond("I", b"fake", 6, 1)
             self.wait(5)
             self.assertEqual((self.attempts(), self.waiters()), (attempts, ["test"]))
 

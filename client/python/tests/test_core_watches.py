@@ -1,7 +1,6 @@
 """Tests watches, campaigns and lock sets in the sans-I/O core, with simulated time."""
 
 from math import inf
-from unittest import mock
 
 import loquet
 from loquet import _wire as wire
@@ -10,7 +9,6 @@ from loquet._core.lease import NOT_HELD, Lease
 from loquet._core.lease_set import AcquireAll, LeaseSet
 from loquet._core.observer import Observation
 from loquet._core.release import Release
-from loquet.testing._session import Session
 from loquet.testing._table import Acquisition
 from test_core import World
 
@@ -58,18 +56,6 @@ class EarlyNotice(Watching):
             self.wait(0.01)
             self.assertEqual(lease.loss, NOT_HELD)
 
-    def test_the_watch_starts_when_the_level_is_raised(self):
-        self.start()
-        with mock.patch("loquet.testing._session._LEVEL", 2):
-            self.hold(lease=200)
-            self.sent.clear()
-            self.wait(30)
-        self.assertEqual(self.sent, [])
-        for session in self.sessions.values():
-            session._respond("I", b"fake", 3, 1)
-        self.wait(0.01)
-        self.assertEqual(self.watches(), [wire.WATCH_CHANGES])
-
 
 class Observing(Watching):
     def test_a_resumed_watch_reports_only_news(self):
@@ -106,28 +92,6 @@ class Campaigning(Watching):
         self.wait(0.1)
         self.assertEqual((campaign.done, campaign.error, campaign.lease.why_not_held(self.now)), (True, None, None))
         self.assertEqual([each.token for each in self.holders()], [campaign.lease.token])
-
-    def test_it_uses_short_waits_until_the_level_is_raised(self):
-        def handle(session, op, numbers, *rest):
-            if op in "AS":
-                acquires.append(op)
-            if op == "S":
-                session._respond("F", b"k", ord(op), wire.F_LEVEL, numbers[-1])
-            else:
-                original(session, op, numbers, *rest)
-
-        self.start()
-        self.rival()
-        original, acquires = Session._handle, []
-        with mock.patch("loquet.testing._session._LEVEL", 1), mock.patch.object(Session, "_handle", handle):
-            self.iterate(Campaign(Lease(self.core, b"k", 30_000, True), b"").start)
-            self.wait(300)
-        self.assertEqual(acquires, ["S", "A", "A"])
-        self.sent.clear()
-        for session in self.sessions.values():
-            session._respond("I", b"fake", 2, 1)
-        self.wait(900)
-        self.assertEqual([each[:1] for each in self.sent if each[:1] in (b"A", b"S")], [b"S"])
 
 
 class Sets(Watching):

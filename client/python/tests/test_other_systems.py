@@ -57,7 +57,7 @@ class Sockets(unittest.TestCase):
             refusing.close()
             until(lambda: reports(accepted))
         until(lambda: reports(refused))
-        self.assertEqual(accepted.connection.method_calls[:2], [mock.call.connected(), mock.call.opened(None)])
+        self.assertEqual(accepted.connection.method_calls[:2], [mock.call.connected(), mock.call.opened()])
         self.assertEqual(refused.connection.method_calls, [mock.call.lost(os.strerror(errno.ECONNREFUSED))])
 
     def test_a_wakeup_over_tcp_is_sent_at_once(self):

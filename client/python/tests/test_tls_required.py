@@ -10,7 +10,7 @@ import loquet
 from loquet._core.router import Router
 from support import TIMEOUT, Case
 
-NEEDS_TLS, NO_LEADER, BROKEN = b"E\x0a\n", b"I\x02\x00\nPloquet?2\n", b"?"
+NEEDS_TLS, NO_LEADER, BROKEN = b"E\x0a\n", b"I\x06\x00\nPloquet?3\n", b"?"
 
 
 class Refusals(Case):

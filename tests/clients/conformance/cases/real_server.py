@@ -4,7 +4,7 @@ import asyncio
 from pathlib import Path
 from time import monotonic as now
 
-from .tls import PATTERNS, denied, wrong_client
+from .tls import PATTERNS, denied, lacks_right, wrong_client
 
 from tests.clients.conformance.case_fixture import POLL, SLACK, REQUEST_TIMEOUT, case, each_to_its_end, sleep_until
 from tests.clients.conformance.driver_process import Late, need
@@ -130,8 +130,8 @@ async def tls_and_rights(s):
     client = await s.client([address], **ca.client().given())
     await client.release(await client.acquire(wait=5).gives("ok")).gives("ok")
     await client.who("seen").gives("ok")
-    await denied(client.acquire("seen"), "worker lacks the right 'lock' on 'seen'")
-    await denied(client.who("hidden"), "worker lacks the right 'see' on 'hidden'")
+    await lacks_right(s, client.acquire("seen"), "worker", "lock", "seen")
+    await lacks_right(s, client.who("hidden"), "worker", "see", "hidden")
     await denied((await s.client([address])).acquire(), "TLS")
     for flaw, (files, _) in wrong.items():
         await denied((await s.client([address], **files.given())).acquire(wait=5), PATTERNS[flaw])

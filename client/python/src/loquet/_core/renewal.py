@@ -5,7 +5,7 @@ from __future__ import annotations
 from math import inf
 
 from .. import _limits as limits
-from .._errors import LoquetError, Unavailable
+from .._errors import LoquetError, Unavailable, Unknown
 from .._holder import quoted
 from .lease import Lease
 from .scheduler import Operation, Steps
@@ -40,7 +40,8 @@ class Renewal(Operation):
         if lease.min_hold and self._lease_ms:
             lease.min_hold = lease.min_hold._replace(lease_ms=self._lease_ms)
         lease.check()
-        lease.check_no_unanswered_renewal(lease_ms)
+        if lease.unanswered_ms < lease_ms:
+            raise Unknown(f"{quoted(lease.key)} was renewed, but an unanswered renewal may still arrive and shorten the lease")
 
     def finish(self, error: LoquetError | None) -> None:
         lease, was_done = self.lease, self.done

@@ -65,7 +65,7 @@ class MemoryNetwork(Network):
                 elif self.state.available:
                     self._sessions[connection] = Session(self.state, lambda: self._post(self.service_all))
                     connection.connected()
-                    connection.opened(None)
+                    connection.opened()
                 else:
                     connection.lost("the test has made it unavailable")
         self._schedule_expiry()

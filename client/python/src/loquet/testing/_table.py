@@ -30,7 +30,7 @@ class Acquisition:
     lease: float
     on_grant: Callable[[], object]
     value: bytes = b""
-    claim: bytes = field(default=b"", repr=False)  # empty if the acquire was no CLAIM or POOL
+    claim: bytes = field(default=b"", repr=False)  # empty for a holder that a test has placed
     attempt: int = 0
     on_superseded: Callable[[], object] = bool  # called when a later attempt or an abandon removes the waiter
     pool: FakePool | None = None
@@ -147,8 +147,7 @@ class Table:
 
     def keep_position(self, key: bytes, waiter: Acquisition, now: float) -> None:
         """Records the position of a waiter that is about to be removed because its connection ended."""
-        if waiter.claim:
-            self._remember(key, waiter.claim, waiter.attempt, waiter.arrival, now)
+        self._remember(key, waiter.claim, waiter.attempt, waiter.arrival, now)
 
     def holder(self, key: bytes, token: int, now: float) -> Acquisition | None:
         return next((each for each in self.entry(key, now).holders if each.token == token), None)
