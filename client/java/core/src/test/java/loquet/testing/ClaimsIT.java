@@ -50,9 +50,9 @@ class ClaimsIT {
 
         /** Returns the responses that arrive before that of a query. */
         Set<String> collect(String key) throws IOException {
-            send(Frame.of('W', key, 0));
+            send(Frame.of('Y', key, 0, 0));
             Set<String> responses = new TreeSet<>();
-            for (Frame frame = read(); frame.op() != 'W'; frame = read()) {
+            for (Frame frame = read(); frame.op() != 'Y'; frame = read()) {
                 if (frame.op() == 'A') {
                     tokens.put(frame.lastField(), frame.field(0));
                 }

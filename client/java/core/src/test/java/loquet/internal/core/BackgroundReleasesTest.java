@@ -86,16 +86,6 @@ class BackgroundReleasesTest {
     }
 
     @Test
-    void aServerThatIsTooOldToReportItsInstanceGetsTheRelease() {
-        scene.instance = 1;
-        releaseInOutage(scene.hold(30_000, false));
-        scene.instance = 0;
-        scene.level = 2;
-        endOutage();
-        assertEquals(1, scene.take('R').number());
-    }
-
-    @Test
     void aBacklogIsSentInPortions() {
         List<Lease> leases = new ArrayList<>();
         for (int i = 0; i < 1000; i++) {
@@ -160,8 +150,7 @@ class BackgroundReleasesTest {
     }
 
     /** Returns the requests at the time of a delayed release, which is as long after the grant as a lease of 20 s, or {@code later}. */
-    private String releaseAfterLease(int level, double later) {
-        scene.level = level;
+    private String releaseAfterLease(double later) {
         Lease lease = scene.hold(20_000, false);
         scene.run(() -> lease.releaseAt(scene.now + 20 + later));
         scene.pass(20 + later);
@@ -171,7 +160,7 @@ class BackgroundReleasesTest {
     @ParameterizedTest
     @CsvSource({"0,0,0,''", "-0.02,1,20,''", "5,0,0,''", "0,1,6000,R"})
     void aDelayedReleaseLeavesALeaseThatIsOverButNotOneThatAnOutageHasProlonged(double later, int held, int leftMs, String next) {
-        assertEquals("H", releaseAfterLease(4, later));
+        assertEquals("H", releaseAfterLease(later));
         Scene.Sent check = scene.take('H');
         assertEquals(1, check.frame().field(0));
         scene.send(check.connection(), Frame.of('H', "job", check.frame().lastField(), held, leftMs, 0));
@@ -182,7 +171,7 @@ class BackgroundReleasesTest {
     @ParameterizedTest
     @CsvSource({"0,30,R", "0.04,100,''", "0.04,110,R", "0.2,250,''", "0.2,251,R"})
     void aDelayedReleaseIsSentIfItCanArriveBeforeTheLeaseEnds(double roundTrip, int leftMs, String next) {
-        assertEquals("H", releaseAfterLease(4, -0.02));
+        assertEquals("H", releaseAfterLease(-0.02));
         Scene.Sent check = scene.take('H');
         scene.pass(roundTrip);
         scene.send(check.connection(), Frame.of('H', "job", check.frame().lastField(), 1, leftMs, 0));
@@ -191,7 +180,7 @@ class BackgroundReleasesTest {
 
     @Test
     void closingDuringTheCheckOfADelayedReleaseSendsTheRelease() {
-        assertEquals("H", releaseAfterLease(4, 0));
+        assertEquals("H", releaseAfterLease(0));
         Close close = scene.start(new Close(core));
         assertEquals("HR", scene.ops());
         scene.respond(scene.inbox.get(1), 'R');
@@ -199,15 +188,20 @@ class BackgroundReleasesTest {
         assertTrue(close.isDone());
     }
 
-    @ParameterizedTest
-    @CsvSource({"4,-0.3", "3,0"})
-    void aDelayedReleaseNeedsNoCheckIfItIsEarlyOrTheServersHaveNone(int level, double later) {
-        assertEquals("R", releaseAfterLease(level, later));
+    @Test
+    void aDelayedReleaseNeedsNoCheckIfItIsEarly() {
+        assertEquals("R", releaseAfterLease(-0.3));
+    }
+
+    @Test
+    void aDelayedReleaseIsSentIfItsCheckFails() {
+        assertEquals("H", releaseAfterLease(0));
+        scene.refuse(scene.take('H'), Reason.NO_RIGHT);
+        assertEquals("R", scene.ops());
     }
 
     @Test
     void aDelayedReleaseOfALostLockIsSentSoThatTheLossCounts() {
-        scene.level = 4;
         Lease lease = scene.hold(20_000, false);
         scene.pass(21);
         scene.run(() -> lease.releaseAt(scene.now));

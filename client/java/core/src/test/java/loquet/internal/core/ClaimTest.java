@@ -26,11 +26,6 @@ class ClaimTest {
     private final Scene scene = new Scene(2);
     private final Core core = scene.core;
 
-    ClaimTest() {
-        scene.level = Protocol.LEVEL_CLAIMS;
-        scene.instance = 7;
-    }
-
     private Acquire acquire(long waitMs) {
         return scene.start(new Acquire(core, "job", Scene.terms(waitMs, 30_000, false), scene.losses::add));
     }
@@ -151,7 +146,7 @@ class ClaimTest {
         scene.pass(0.8);
         assertFalse(first.connection().isClosed());
         Connection other = core.router.connections.get(1);
-        scene.send(other, Frame.of('I', "", 4, 1));
+        scene.send(other, Frame.of('I', "", 6, 1));
         scene.send(other, Frame.of('P', "", Protocol.PROBE));
         assertEquals(other, scene.take('R').connection());
     }
@@ -182,7 +177,7 @@ class ClaimTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"4, 8", "3, 7"})
+    @CsvSource({"6, 8", "3, 7"})
     void anotherInstanceOrLevelGetsNeitherAnAttemptNorAnAbandon(int level, long instance) {
         Acquire acquire = acquire(60_000);
         Sent first = scene.take('Q');
@@ -205,7 +200,7 @@ class ClaimTest {
         scene.level = 3;
         cut(only);
         scene.pass(2);
-        scene.send(core.router.connections.get(0), Frame.of('I', "", 4, 1));
+        scene.send(core.router.connections.get(0), Frame.of('I', "", 6, 1));
         scene.pass(1);
         assertEquals(attemptOf(only), attemptOf(scene.take('Z')));
     }
@@ -279,11 +274,9 @@ class ClaimTest {
         assertEquals(attemptOf(second), attemptOf(scene.take('Z')));
     }
 
-    @ParameterizedTest
-    @CsvSource({"1, A, 255", "2, S, 86400000", "3, S, 86400000", "4, Q, 86400000"})
-    void aCampaignAsksForTheLongestWaitOfEachLevel(int level, char op, long wait) {
-        scene.level = level;
+    @Test
+    void aCampaignAsksForTheLongestWait() {
         scene.start(new Campaign(core, "job", Campaign.terms(30_000, 0, new byte[0]), scene.losses::add));
-        assertEquals(wait, scene.take(op).frame().field(0));
+        assertEquals(Protocol.DAY_MS, scene.take('Q').frame().field(0));
     }
 }

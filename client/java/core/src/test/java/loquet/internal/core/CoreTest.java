@@ -31,7 +31,7 @@ class CoreTest {
     void aLeaseCountsFromTheSendLessTenPercentAndTheTimeToStop() {
         Acquire acquire = acquire(0, 100_000);
         scene.pass(3);
-        scene.grant(scene.take('A'));
+        scene.grant(scene.take('Q'));
         assertEquals(100 + 90 - 1, acquire.result().validUntil(), 1e-9);
         scene.pass(85.99);
         assertEquals(List.of(), scene.losses);
@@ -84,7 +84,7 @@ class CoreTest {
     void aLeaseOfADayStartsShortAndIsExtended() {
         Acquire acquire = acquire(0, Protocol.DAY_MS);
         scene.respond(scene.take('L'), 'N');
-        Sent first = scene.take('S');
+        Sent first = scene.take('Q');
         assertEquals(60_000, first.frame().field(1));
         scene.grant(first);
         assertFalse(acquire.isDone());
@@ -94,12 +94,12 @@ class CoreTest {
 
     @Test
     void aLongLeaseIsRenewedEveryMinute() {
-        scene.level = 2;
+        scene.ignoresWatches = true;
         scene.hold(240_000, true);
         scene.pass(59.9);
         assertEquals("", scene.ops());
         scene.pass(0.2);
-        assertEquals("K", scene.ops());
+        assertEquals("X", scene.ops());
     }
 
     @Test
@@ -121,11 +121,11 @@ class CoreTest {
 
     @Test
     void aConfirmationThatWaitedDuringAStallKeepsTheLock() {
-        scene.level = 2;
+        scene.ignoresWatches = true;
         Lease lease = scene.hold(30_000, true);
         scene.pass(10.1);
         scene.now += 20;
-        scene.respond(scene.take('K'), 'K');
+        scene.respond(scene.take('X'), 'K');
         scene.run(core::runTimers);
         assertNull(lease.check());
     }
@@ -164,19 +164,9 @@ class CoreTest {
     }
 
     @Test
-    void earlyNoticeWaitsForLevelThree() {
-        scene.level = 2;
-        scene.hold(30_000, true);
-        scene.pass(5);
-        assertEquals("", scene.ops());
-        scene.send(core.router.connections.get(0), Frame.of('I', "", 3, 1));
-        assertEquals("O", scene.ops());
-    }
-
-    @Test
     void abandoningAFinishedAcquireReleasesOnce() {
         Acquire acquire = acquire(0, 30_000);
-        scene.grant(scene.take('A'));
+        scene.grant(scene.take('Q'));
         scene.run(acquire::abandon);
         scene.run(acquire::abandon);
         assertEquals("R", scene.ops());
@@ -211,23 +201,21 @@ class CoreTest {
     }
 
     @Test
-    void aCampaignOutlastsItsWaitWithANewOwner() {
+    void aCampaignOutlastsATimeoutWithANewOwner() {
         Campaign campaign = scene.start(new Campaign(core, "job", Campaign.terms(30_000, 0, new byte[] {1}), scene.losses::add));
-        Sent first = scene.take('V');
-        scene.pass(86_400.1);
-        scene.take('C');
+        Sent first = scene.take('Q');
         scene.respond(first, 'T');
         scene.pass(1);
-        assertNotEquals(first.frame().lastField(), scene.take('V').frame().lastField());
+        assertNotEquals(first.number(), scene.take('Q').number());
         assertFalse(campaign.isDone());
     }
 
     @Test
     void aSetWhoseLastGrantArrivesAsItsFirstKeyExpiresIsReleased() {
-        scene.level = 2;
+        scene.ignoresWatches = true;
         AcquireAll all = scene.start(new AcquireAll(core, List.of("b", "a"), Scene.terms(60_000, 10_000, true), scene.losses::add));
-        scene.grant(scene.take('A'));
-        Sent second = scene.take('A');
+        scene.grant(scene.take('Q'));
+        Sent second = scene.take('Q');
         scene.now += 1;
         core.leases.get("a").forEach(lease -> lease.until = scene.now);
         scene.grant(second);
@@ -254,7 +242,7 @@ class CoreTest {
         scene.hold(30_000, true);
         scene.pass(1.1);
         Connection connection = scene.take('O').connection();
-        scene.send(connection, Frame.of('I', "", 3, 0));
+        scene.send(connection, Frame.of('I', "", 6, 0));
         scene.pass(0.3);
         assertFalse(connection.isClosed());
         assertEquals("UO", scene.ops());
@@ -280,7 +268,7 @@ class CoreTest {
     @Test
     void aHalfStartedOperationDoesNotKeepAFailedCoreFromReportingLosses() {
         scene.hold(30_000, true);
-        IdempotentRequest halfStarted = new IdempotentRequest(core, Op.RENEW, 1, "job", 5);
+        IdempotentRequest halfStarted = new IdempotentRequest(core, Op.EXTEND_ONLY, 1, "job", 5);
         core.operations.add(halfStarted); // Memory ran out before it had its first request.
         Acquire waiter = acquire(60_000, 30_000);
         scene.run(() -> core.fail("out of memory"));

@@ -17,10 +17,10 @@ class EarlyNoticesTest {
 
     @Test
     void theMaximumHoldTimeCountsFromTheGrantAndReleasesNothing() {
-        scene.level = 2;
+        scene.ignoresWatches = true;
         Acquire acquire = scene.start(new Acquire(core, "job", limited(60_000, 7000), scene.losses::add));
         scene.pass(5);
-        scene.grant(scene.take('A'));
+        scene.grant(scene.take('Q'));
         assertEquals(112, acquire.result().validUntil(), 1e-9);
         scene.pass(6.99);
         assertEquals(List.of(), scene.losses);
@@ -34,11 +34,11 @@ class EarlyNoticesTest {
 
     @Test
     void theMaximumHoldTimeOfASetCountsFromItsLastGrant() {
-        scene.level = 2;
+        scene.ignoresWatches = true;
         AcquireAll all = scene.start(new AcquireAll(core, List.of("a", "b"), limited(60_000, 2000), scene.losses::add));
-        scene.grant(scene.take('A'));
+        scene.grant(scene.take('Q'));
         scene.pass(5);
-        scene.grant(scene.take('A'));
+        scene.grant(scene.take('Q'));
         scene.pass(1.99);
         assertEquals(List.of(), scene.losses);
         scene.pass(0.02);

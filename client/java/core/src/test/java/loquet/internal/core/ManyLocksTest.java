@@ -21,32 +21,32 @@ class ManyLocksTest {
 
     @Test
     void renewalsAreBoundedAndTheEarliestExpiryGoesFirst() {
-        scene.level = 2;
+        scene.ignoresWatches = true;
         hold(Limits.RENEWALS_MAX + 100, 60_000);
         scene.pass(11);
         Lease sooner = scene.hold(30_000, true);
         scene.pass(10.1);
         assertEquals(Limits.RENEWALS_MAX, scene.inbox.size());
-        scene.respond(scene.take('K'), 'K');
+        scene.respond(scene.take('X'), 'K');
         assertEquals(Limits.RENEWALS_MAX, scene.inbox.size());
         assertEquals(sooner.token, scene.inbox.get(Limits.RENEWALS_MAX - 1).number());
     }
 
     @Test
     void aShortLeaseDoesNotWaitForRenewalsThatAreStuck() {
-        scene.level = 2;
+        scene.ignoresWatches = true;
         hold(Limits.RENEWALS_MAX + 1, 60_000);
         scene.pass(20.1);
         scene.inbox.clear();
         Lease brief = scene.hold(1000, true);
         scene.pass(0.34);
-        assertEquals(brief.token, scene.take('K').number());
+        assertEquals(brief.token, scene.take('X').number());
         assertEquals("", scene.ops());
     }
 
     @Test
     void aQueuedRenewalStartsWhenItBecomesUrgent() {
-        scene.level = 2;
+        scene.ignoresWatches = true;
         hold(Limits.RENEWALS_MAX, 60_000);
         scene.pass(20.1);
         scene.inbox.clear();
@@ -54,41 +54,41 @@ class ManyLocksTest {
         scene.pass(3.7);
         assertEquals("", scene.ops());
         scene.pass(0.2);
-        assertEquals(brief.token, scene.take('K').number());
+        assertEquals(brief.token, scene.take('X').number());
     }
 
     @Test
     void onlyAutomaticRenewalsThatStartCountTowardTheBound() {
-        scene.level = 2;
+        scene.ignoresWatches = true;
         scene.start(Renewal.requested(scene.hold(240_000, false), 0));
-        scene.respond(scene.take('K'), 'K');
+        scene.respond(scene.take('X'), 'K');
         List<Lease> leases = hold(Limits.RENEWALS_MAX + 2, 60_000);
         scene.pass(20.1);
         assertEquals(Limits.RENEWALS_MAX, scene.inbox.size());
         scene.run(() -> leases.stream().filter(lease -> lease.renewal == null).forEach(Lease::detach));
-        scene.respond(scene.take('K'), 'K');
+        scene.respond(scene.take('X'), 'K');
         scene.inbox.clear();
         scene.run(scene.hold(60_000, true)::hint);
-        assertEquals("K", scene.ops());
+        assertEquals("X", scene.ops());
     }
 
     @Test
     void aQueuedLeaseThatTheApplicationRenewsIsStillRenewedLater() {
-        scene.level = 2;
+        scene.ignoresWatches = true;
         List<Lease> others = hold(Limits.RENEWALS_MAX, 60_000);
         Lease lease = scene.hold(63_000, true);
         scene.pass(21.1);
         scene.inbox.clear();
         scene.start(Renewal.requested(lease, 0));
-        scene.respond(scene.take('K'), 'K');
+        scene.respond(scene.take('X'), 'K');
         scene.run(() -> others.forEach(Lease::detach));
         scene.pass(21.1);
-        assertEquals("K", scene.ops());
+        assertEquals("X", scene.ops());
     }
 
     @Test
     void everyLossInAnOutageNamesTheCause() {
-        scene.level = 2;
+        scene.ignoresWatches = true;
         hold(3 * Limits.RENEWALS_MAX, 30_000);
         scene.beginOutage();
         scene.pass(27);

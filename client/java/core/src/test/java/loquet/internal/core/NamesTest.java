@@ -42,7 +42,7 @@ class NamesTest {
             Endpoint last = core.router.servers.rotation.get(count - 1).endpoint;
             scene.frozen.remove(last);
             scene.run(() -> core.resolved(last, moved, null));
-            assertEquals(moved.get(0), scene.take('A').connection().server.address);
+            assertEquals(moved.get(0), scene.take('Q').connection().server.address);
         }
     }
 }

@@ -12,19 +12,19 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Tests renewals that are refused, go unanswered or overlap, at a feature level without extend-only. */
+/** Tests renewals that are refused, go unanswered or overlap. */
 class RenewalTest {
     private final Scene scene = new Scene();
 
     RenewalTest() {
-        scene.level = 2;
+        scene.ignoresWatches = true;
     }
 
     /** Returns the only request, which must be a renewal of this length. */
     private Sent take(long seconds) {
         assertEquals(1, scene.inbox.size(), scene.ops());
-        Sent renewal = scene.take(seconds == 0 ? 'L' : 'K');
-        assertEquals(seconds, renewal.frame().field(0));
+        Sent renewal = scene.take('X');
+        assertEquals(seconds * 1000, renewal.frame().field(0));
         return renewal;
     }
 
@@ -46,17 +46,11 @@ class RenewalTest {
         scene.run(renewal::abandon);
     }
 
-    @Test
-    void aLeaseAboveALoweredMaxLeaseIsKeptUntilAnotherLengthIsChosen() {
-        Lease lease = scene.hold(30_000, true);
-        scene.refuse(takeAfter(10, 30), Reason.RANGE);
-        scene.respond(take(0), 'K');
-        scene.refuse(takeAfter(10, 0), Reason.RANGE);
-        scene.respond(takeAfter(3, 0), 'K');
-        renew(lease, 6);
-        scene.respond(take(6), 'K');
-        scene.respond(takeAfter(2, 6), 'K');
-        takeAfter(2, 6);
+    private void leaveShorteningUnanswered(Lease lease, long seconds) {
+        Renewal renewal = renew(lease, seconds);
+        scene.respond(take(seconds), 'X');
+        assertEquals(seconds * 1000, scene.take('L').frame().field(0));
+        scene.run(renewal::abandon);
     }
 
     @ParameterizedTest
@@ -102,7 +96,7 @@ class RenewalTest {
 
     @Test
     void anUnansweredShorterRenewalHastensTheNextOne() {
-        leaveUnanswered(scene.hold(30_000, true), 10);
+        leaveShorteningUnanswered(scene.hold(30_000, true), 10);
         takeAfter(4, 30);
     }
 
@@ -110,8 +104,8 @@ class RenewalTest {
     void theShortestUnansweredRenewalLimitsADeferredLoss() {
         Lease lease = scene.hold(30_000, false);
         scene.run(lease::deferLoss);
-        leaveUnanswered(lease, 5);
-        leaveUnanswered(lease, 20);
+        leaveShorteningUnanswered(lease, 5);
+        leaveShorteningUnanswered(lease, 20);
         scene.pass(4.9);
         assertEquals(List.of(), scene.losses);
         scene.pass(0.2);
@@ -133,7 +127,7 @@ class RenewalTest {
     @Test
     void aLeaseThatIsNoWholeNumberOfSecondsKeepsItsLength() {
         scene.start(Renewal.requested(scene.hold(30_000, false), 2500));
-        assertEquals(2500, scene.take('L').frame().field(0));
+        assertEquals(2500, scene.take('X').frame().field(0));
     }
 
     @Test
@@ -175,7 +169,6 @@ class RenewalTest {
 
     @Test
     void aReleaseIsRetriedForTheLongestLeaseOnTheInstanceThatConfirmedTheToken() {
-        scene.instance = 7;
         Adopt adopt = scene.start(new Adopt(scene.core, "job", 5, Scene.terms(0, 30_000, false), scene.losses::add));
         scene.respond(take(30), 'K');
         leaveUnanswered(adopt.result(), 200);
@@ -186,10 +179,9 @@ class RenewalTest {
     @ParameterizedTest
     @CsvSource({"0,20", "15000,15"})
     void aLockEndsOnTimeAfterItsClientWasClosed(long maxHoldMs, double seconds) {
-        scene.instance = 7;
         Lease lease = scene.hold(30_000, false);
+        leaveShorteningUnanswered(lease, 20);
         leaveUnanswered(lease, 200);
-        leaveUnanswered(lease, 20);
         scene.run(lease::deferLoss);
         scene.run(() -> lease.limitHold(maxHoldMs));
         scene.start(new Close(scene.core));

@@ -38,8 +38,10 @@ final class Scene {
     /** When the servers received pings. */
     final List<Double> pings = new ArrayList<>();
     final Random entropy = new Random(1);
-    int level = 3;
-    long instance;
+    int level = 6;
+    long instance = 7;
+    /** Whether to keep watches out of the inbox. They then get no event. */
+    boolean ignoresWatches;
     double now = 100;
 
     private final Set<Connection> opened = new HashSet<>();
@@ -136,7 +138,7 @@ final class Scene {
 
     Lease hold(long leaseMs, boolean renews) {
         Acquire acquire = start(new Acquire(core, "job", terms(0, leaseMs, renews), losses::add));
-        grant(take(level >= Protocol.LEVEL_CLAIMS ? 'Q' : 'A'));
+        grant(take('Q'));
         assertNull(acquire.failure());
         return acquire.result();
     }
@@ -158,6 +160,9 @@ final class Scene {
         try {
             while (input.hasRemaining() && !connection.isClosed()) {
                 Frame request = Codec.REQUESTS.decode(input);
+                if (ignoresWatches && (request.op() == 'O' || request.op() == 'U')) {
+                    continue;
+                }
                 if (request.op() != 'P') {
                     inbox.add(new Sent(connection, request));
                     continue;
@@ -168,7 +173,7 @@ final class Scene {
                 if (frozen.contains(connection.endpoint())) {
                     continue;
                 }
-                if (request.field(0) == Protocol.PROBE) {
+                if (request.field(0) == Protocol.PROBE_3) {
                     deliver(connection, Frame.of('D', "", instance));
                     deliver(connection, Frame.of('I', "", level, 1));
                 }
