@@ -16,7 +16,7 @@ import loquet.internal.wire.Text;
 
 /**
  * A leader election on one key. The holder of the key is the leader, and candidates wait in its queue. The leader publishes a value of up
- * to 1024 bytes, such as its address. Any key can be observed. It is thread-safe. Values and observers require feature level 3.
+ * to 1024 bytes, such as its address. Any key can be observed. It is thread-safe.
  */
 public final class Election {
     private final Supervisor supervisor;

@@ -5,7 +5,7 @@ import java.util.Optional;
 import loquet.internal.wire.Text;
 
 /**
- * The result of a holder query, with what servers report from feature level 5.
+ * The result of a holder query, with slots, items and reservations.
  *
  * @param status the holder, and the numbers of holders and waiters
  * @param slots the holder's slots in ascending order, or empty without a pool

@@ -53,10 +53,7 @@ public final class LockOptions {
         return new LockOptions(new Terms(Arguments.waitMs(wait), leaseMs, limit, autoRenew, value, false, maxHoldMs, pool, minHold));
     }
 
-    /**
-     * Waits until the key is granted or the call is canceled, and keeps the position in the queue. Below feature level 4, the wait ends
-     * after a day.
-     */
+    /** Waits until the key is granted or the call is canceled, and keeps the position in the queue. */
     public LockOptions withUnlimitedWait() {
         return new LockOptions(new Terms(Terms.UNLIMITED, leaseMs, limit, autoRenew, value, false, maxHoldMs, pool, minHold));
     }
@@ -75,8 +72,7 @@ public final class LockOptions {
     /**
      * Gives the lock one of 1 to 65,535 distinct items, which {@link LoquetLock#item} returns. An item is 1 to 255 bytes of UTF-8 without
      * control characters. All holders and waiters of the key must list the same items in the same order, or else the acquire throws
-     * {@link PoolMismatchException}. From feature level 5, a list of up to 256 items and 16 KiB may have more at its end. A pool
-     * sets the limit, and requires feature level 4.
+     * {@link PoolMismatchException}. A list of up to 256 items and 16 KiB may have more at its end. A pool sets the limit.
      */
     public LockOptions withPool(List<String> items) {
         return replacePool(Pool.ofItems(items).withCount(pool.count()));
@@ -89,7 +85,7 @@ public final class LockOptions {
 
     /**
      * Asks for 1 to 64 slots of the pool, which are granted together under one token and lease. The acquire is invalid without a pool of at
-     * least this size. A count above 1 requires feature level 5.
+     * least this size.
      */
     public LockOptions withCount(int count) {
         return replacePool(pool.withCount(Arguments.inRange("the count", count, 1, Protocol.COUNT_MAX)));
@@ -118,7 +114,7 @@ public final class LockOptions {
         return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, maxHoldMs, pool, valid));
     }
 
-    /** Attaches up to 1024 bytes to the grant, which an {@link Election} on the key reports. Requires feature level 3. */
+    /** Attaches up to 1024 bytes to the grant, which an {@link Election} on the key reports. */
     public LockOptions withValue(byte[] bytes) {
         return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, Arguments.value(bytes), false, maxHoldMs, pool, minHold));
     }

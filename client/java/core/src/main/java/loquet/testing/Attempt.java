@@ -11,7 +11,7 @@ final class Attempt {
     final byte[] value;
     /** Receives this attempt once it has its token and slots. */
     final Consumer<Attempt> onGrant;
-    /** Null unless the acquire is a CLAIM or POOL. */
+    /** Null for a {@link FakeServer.Hold}, which never waits. */
     Claims.Id claim;
     long number;
     FakePool pool = FakePool.NONE;

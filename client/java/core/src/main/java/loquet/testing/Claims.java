@@ -77,9 +77,7 @@ final class Claims {
 
     /** Lets the next attempt return to the position of a waiter that is leaving the queue. */
     void keepPosition(Attempt waiter) {
-        if (waiter.claim != null) {
-            remember(waiter.claim, waiter.number, waiter.arrival);
-        }
+        remember(waiter.claim, waiter.number, waiter.arrival);
     }
 
     private void remember(Id claim, long number, long arrival) {

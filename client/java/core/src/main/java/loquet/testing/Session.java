@@ -17,8 +17,7 @@ import loquet.internal.wire.Reason;
 /** The fake server's side of one connection. It applies requests to the table and produces responses, without any I/O. */
 final class Session {
     private static final String IDENTITY = "127.0.0.1";
-    private static final int LEVEL = Protocol.LEVEL_LISTS;
-    /** The shortest silence, in seconds, after which a waiting CLAIM leaves the queue. */
+    /** The shortest silence, in seconds, after which a waiter leaves the queue. */
     private static final double SILENCE_MIN = 3;
 
     /** Identifies a wait by its owner, or a watch by its ID. */
@@ -69,14 +68,13 @@ final class Session {
 
     void expireWaits() {
         endWaits(wait -> wait.deadline <= table.now(), wait -> respond(Op.TIMEOUT, wait.request));
-        endWaits(wait -> wait.attempt.claim != null && table.now() - heardAt >= Math.max(wait.attempt.lease / 2, SILENCE_MIN),
-                wait -> evict(wait, Reason.SILENT));
+        endWaits(wait -> table.now() - heardAt >= Math.max(wait.attempt.lease / 2, SILENCE_MIN), wait -> evict(wait, Reason.SILENT));
     }
 
     /** Reports the server's readiness. An outage ends all waits and watches. */
     void reportReadiness() {
         if (probed) {
-            output.accept(Frame.of(Op.INFO, "fake", LEVEL, service.available ? Protocol.READY : Protocol.NOT_READY));
+            output.accept(Frame.of(Op.INFO, "fake", Protocol.LEVEL_MIN, service.available ? Protocol.READY : Protocol.NOT_READY));
         }
         if (!service.available) {
             watches.keySet().forEach(id -> output.accept(Frame.of(Op.FAILED, id.key, Op.WATCH, Reason.NO_LEADER, id.number)));
@@ -94,7 +92,7 @@ final class Session {
     }
 
     private void pong(long nonce) {
-        if (nonce == Protocol.PROBE || nonce == Protocol.PROBE_3) {
+        if (nonce == Protocol.PROBE) {
             probed = true;
             reportReadiness();
         }
@@ -107,15 +105,14 @@ final class Session {
             return;
         }
         switch (request.op()) {
-            case Op.ACQUIRE -> acquire(request, id, 1);
-            case Op.SHARE, Op.VALUE, Op.CLAIM, Op.POOL -> acquire(request, id, request.limit());
+            case Op.CLAIM, Op.POOL -> acquire(request, id);
             case Op.ABANDON -> {
                 service.failing.remove(claimOf(request));
                 service.claims.abandon(claimOf(request), request.attempt());
                 respond(Op.ABANDON, request);
             }
             case Op.RELEASE -> release(request);
-            case Op.WHO, Op.DETAILS -> describe(request.op(), id.key, (int) id.number);
+            case Op.DETAILS -> describe(id.key, (int) id.number);
             case Op.CHECK -> check(id, table.holder(id.key, request.token()));
             case Op.WATCH -> {
                 watches.put(id, request.watchMode());
@@ -126,7 +123,7 @@ final class Session {
         }
     }
 
-    private void acquire(Frame request, Id id, int limit) {
+    private void acquire(Frame request, Id id) {
         if (request.leaseMs() > service.maxLeaseMs) {
             refuse(request, Reason.RANGE);
             return;
@@ -142,15 +139,13 @@ final class Session {
         if (fault == FakeServer.Fault.BUSY) {
             respond(Op.BUSY, request);
         } else if (fault == FakeServer.Fault.UNKNOWN) {
-            if (claim != null) {
-                service.failing.add(claim);
-            }
+            service.failing.add(claim);
             close();
         } else {
             if (fault == FakeServer.Fault.LOST_RESPONSE) {
                 doomed.add(id);
             }
-            enter(request, new Attempt(name, limit, request.leaseMs() / 1000.0, request.value(), granted -> {
+            enter(request, new Attempt(name, request.limit(), request.leaseMs() / 1000.0, request.value(), granted -> {
                 waits.remove(id);
                 conclude(id, grantOf(request.op(), id, granted));
             }), request.waitMs());
@@ -161,35 +156,31 @@ final class Session {
         if (op == Op.POOL) {
             return Frame.of(Op.POOL, id.key, granted.token, id.number).with("", granted.pool.assign(granted.slots).encode(Op.POOL));
         }
-        return granted.slots.isEmpty() ? Frame.of(Op.ACQUIRE, id.key, granted.token, id.number)
-                : Frame.of(Op.SLOT, id.key, granted.token, id.number, granted.slots.get(0));
+        return Frame.of(Op.GRANTED, id.key, granted.token, id.number);
     }
 
     private void enter(Frame request, Attempt attempt, long waitMs) {
         Id id = idOf(request);
-        if (request.op() == Op.CLAIM || request.op() == Op.POOL) {
-            attempt.claim = claimOf(request);
-            attempt.number = request.attempt();
+        attempt.claim = claimOf(request);
+        attempt.number = request.attempt();
+        if (request.op() == Op.POOL) {
             long digest = request.poolDigest();
-            int count = request.op() == Op.POOL ? request.count() : 1;
-            attempt.pool = digest == 0 ? FakePool.NONE
-                    : new FakePool(digest, attempt.limit, count, service.lists.getOrDefault(digest, ""));
-            attempt.onSuperseded = () -> {
-                waits.remove(id);
-                refuse(request, Reason.SUPERSEDED);
-            };
-            if (service.claims.hasHad(attempt.claim, attempt.number)) {
-                refuse(request, Reason.SUPERSEDED);
-                return;
-            }
-            if (table.entry(id.key).hasOtherPool(attempt.pool)) {
-                conclude(id, request.op() == Op.POOL ? Frame.of(Op.MISMATCH, id.key, id.number)
-                        : Frame.of(Op.FAILED, id.key, Op.CLAIM, Reason.OTHER_POOL, id.number));
-                return;
-            }
+            attempt.pool = new FakePool(digest, attempt.limit, request.count(), service.lists.getOrDefault(digest, ""));
+        }
+        attempt.onSuperseded = () -> {
+            waits.remove(id);
+            refuse(request, Reason.SUPERSEDED);
+        };
+        if (service.claims.hasHad(attempt.claim, attempt.number)) {
+            refuse(request, Reason.SUPERSEDED);
+            return;
+        }
+        if (table.entry(id.key).hasOtherPool(attempt.pool)) {
+            respond(Op.MISMATCH, request);
+            return;
         }
         waits.put(id, new Wait(request, attempt, table.now() + waitMs / 1000.0));
-        if (!(attempt.claim == null ? table.acquire(id.key, attempt, waitMs > 0) : service.claims.acquire(attempt, waitMs > 0))) {
+        if (!service.claims.acquire(attempt, waitMs > 0)) {
             waits.remove(id);
             respond(Op.TIMEOUT, request);
         }
@@ -219,7 +210,7 @@ final class Session {
 
     private void renew(Frame request, long leaseMs) {
         Attempt attempt = table.holder(request.key(), request.token());
-        double lease = leaseMs == 0 && attempt != null ? attempt.lease : leaseMs / 1000.0;
+        double lease = leaseMs / 1000.0;
         if (leaseMs > service.maxLeaseMs) {
             refuse(request, Reason.RANGE);
         } else if (attempt == null) {
@@ -231,22 +222,21 @@ final class Session {
             attempt.renewed = true;
             attempt.lease = lease;
             attempt.expiresAt = table.now() + lease;
-            respond(Op.RENEW, request);
+            respond(Op.RENEWED, request);
         }
     }
 
-    /** Responds to WHO or DETAILS. The codec ignores the last field in WHO. */
-    private void describe(char op, String key, int index) {
+    private void describe(String key, int index) {
         Table.Entry entry = table.entry(key);
         int holders = entry.holders().size();
         if (index >= holders) {
-            output.accept(Frame.of(op, key, index, holders, 0, entry.waiters().size(), 0, 0, 0));
+            output.accept(Frame.of(Op.DETAILS, key, index, holders, 0, entry.waiters().size(), 0, 0, 0));
             return;
         }
         Attempt attempt = entry.holders().get(index);
         long heldMs = (long) ((table.now() - attempt.grantedAt) * 1000);
-        Frame response = Frame.of(op, key, index, holders, entry.limit(), entry.waiters().size(), heldMs, leftMs(attempt), 0);
-        output.accept(response.with(nameOf(attempt), op == Op.DETAILS ? attempt.pool.assign(attempt.slots).encode(op) : new byte[0]));
+        Frame response = Frame.of(Op.DETAILS, key, index, holders, entry.limit(), entry.waiters().size(), heldMs, leftMs(attempt), 0);
+        output.accept(response.with(nameOf(attempt), attempt.pool.assign(attempt.slots).encode(Op.DETAILS)));
     }
 
     private void check(Id id, Attempt holder) {
@@ -277,12 +267,8 @@ final class Session {
         return new Id(request.requestNumber(), request.key());
     }
 
-    /** Returns null if the request has no claim. */
     private static Claims.Id claimOf(Frame request) {
-        return switch (request.op()) {
-            case Op.CLAIM, Op.POOL, Op.ABANDON -> new Claims.Id(request.key(), request.claimHigh(), request.claimLow());
-            default -> null;
-        };
+        return new Claims.Id(request.key(), request.claimHigh(), request.claimLow());
     }
 
     private void respond(char op, Frame request) {

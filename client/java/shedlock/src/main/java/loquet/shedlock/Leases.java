@@ -5,7 +5,7 @@ import java.time.Duration;
 /** Chooses the lease for a duration. Servers round a lease up to 7 significant bits, unless it is a whole number of seconds up to 255. */
 final class Leases {
     static final Duration SHORTEST = Duration.ofSeconds(1);
-    /** Every feature level supports whole seconds up to this, and never rounds them. */
+    /** Servers never round whole seconds up to this. */
     static final Duration EXACT_MAX = Duration.ofSeconds(255);
 
     private static final int SIGNIFICANT_BITS = 7;

@@ -23,7 +23,7 @@ import org.springframework.dao.DataAccessResourceFailureException;
  * queue. A lock key is a string, UUID, number or enum constant, and is not hashed.
  *
  * <ul>
- * <li>A call that waits does so through outages, and from feature level 4 keeps its position however long that takes. A timed
+ * <li>A call that waits does so through outages, and keeps its position however long that takes. A timed
  *     {@code tryLock} overruns its timeout by at most 2 s. {@code tryLock()} waits for no holder, and for a server as if for 5 s.
  * <li>{@code tryLock} returns false only if the key is held. Any other failure of an acquire is a {@code CannotAcquireLockException} whose
  *     cause is a {@link LoquetException}. So is reentering a lost lock.

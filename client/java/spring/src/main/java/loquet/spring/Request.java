@@ -32,15 +32,12 @@ final class Request {
     private static final long OVERRUN_NANOS = TimeUnit.SECONDS.toNanos(2);
     /** How long {@code tryLock()} repeats its attempt. That covers the election after a node failure. */
     private static final long UNTIMED_NANOS = TimeUnit.SECONDS.toNanos(5);
-    /** The longest wait that every feature level supports. */
-    private static final long BASIC_WAIT_NANOS = TimeUnit.SECONDS.toNanos(255);
 
     private final AbstractLoquetLockRegistry registry;
     private final String key;
     private final Duration ttl;
     private final long startNanos = System.nanoTime();
     private final long timeoutNanos;
-    private long waitMaxNanos = FOREVER;
 
     /** A null {@code ttl} selects the lease of the registry. */
     Request(AbstractLoquetLockRegistry registry, String key, long timeoutNanos, Duration ttl) {
@@ -67,10 +64,7 @@ final class Request {
                 return timeoutNanos == UNTIMED ? askUntilAnswered(options) : acquire(options);
             } catch (InvalidRequestException e) {
                 if (!exceedsMaxLease(lease)) {
-                    if (Math.min(waitMaxNanos, nanosLeft()) <= BASIC_WAIT_NANOS) {
-                        throw e;
-                    }
-                    waitMaxNanos = BASIC_WAIT_NANOS;
+                    throw e;
                 }
             }
         }
@@ -95,7 +89,7 @@ final class Request {
             boolean waits = left > 0 && !isFirst;
             isFirst = false;
             try {
-                Optional<LoquetLock> grant = waits ? await(options, Math.min(left, waitMaxNanos)) : ask(options, left + OVERRUN_NANOS);
+                Optional<LoquetLock> grant = waits ? await(options, left) : ask(options, left + OVERRUN_NANOS);
                 if (grant.isPresent() || nanosLeft() <= 0) {
                     return grant;
                 }

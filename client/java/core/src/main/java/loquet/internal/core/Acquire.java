@@ -25,9 +25,6 @@ public final class Acquire extends Operation<Lease> {
     /** The longest wait of one request, in seconds. */
     private static final double DAY = Protocol.DAY_MS / 1000.0;
 
-    /** Whether the wait may end early on servers that know only ACQUIRE. The creator may set it before the start. */
-    boolean mayShortenWait;
-
     private final Terms terms;
     private final Claim claim = new Claim();
     private final Lease lease;
@@ -60,7 +57,7 @@ public final class Acquire extends Operation<Lease> {
     @Override
     void begin() {
         deadline = scheduler.now + (waits ? terms.waitMs() / 1000.0 : Limits.REQUEST_TIMEOUT);
-        if (terms.leaseMs() <= Protocol.BASIC_MAX_MS) {
+        if (terms.leaseMs() <= Limits.LEASE_DIRECT_MAX_MS) {
             attempt();
             return;
         }
@@ -88,11 +85,8 @@ public final class Acquire extends Operation<Lease> {
             fail(core.closure);
             return;
         }
-        boolean isBasic = terms.limit() == 1 && terms.value().length == 0 && Lease.fitsBasicFrame(terms.leaseMs());
-        char op = isBasic && terms.waitMs() <= Protocol.BASIC_MAX_MS ? Op.ACQUIRE : terms.value().length > 0 ? Op.VALUE : Op.SHARE;
-        request = new Request(this, op, core.nextId(), deadline);
+        request = new Request(this, terms.pool().isPresent() ? Op.POOL : Op.CLAIM, core.nextId(), deadline);
         request.claim = claim;
-        request.mayShortenWait = mayShortenWait && isBasic;
         request.retry = retry;
         request.leaseMs = lease.leaseMs;
         request.limit = terms.limit();
@@ -105,15 +99,14 @@ public final class Acquire extends Operation<Lease> {
     }
 
     private void awaitResponse() {
-        double ends = Math.min(deadline, request.sentAt + DAY); // Below LEVEL_CLAIMS, an unlimited wait ends with its request.
         if (!request.isOpen()) {
             conclude();
         } else if (scheduler.now >= continuesAt()) {
             claim.giveUp(request, Failure.of(Kind.UNKNOWN, "an attempt was superseded to continue the wait"));
             request.connection.abandon(request); // A grant for it is ignored, because the next attempt replaces that grant.
             attempt();
-        } else if (scheduler.now < ends) {
-            await(Math.min(ends, continuesAt()), this::awaitResponse);
+        } else if (scheduler.now < deadline) {
+            await(Math.min(deadline, continuesAt()), this::awaitResponse);
         } else if (request.connection == null) {
             core.router.withdraw(request);
             conclude();
@@ -127,8 +120,7 @@ public final class Acquire extends Operation<Lease> {
 
     /** Returns when an unlimited wait needs its next attempt. While the request is queued, that is the earliest possible time. */
     private double continuesAt() {
-        boolean continues = terms.waitMs() > Protocol.DAY_MS && (request.connection == null || request.isAttempt());
-        return continues ? Math.min(request.sentAt, scheduler.now) + DAY / 2 : Limits.NEVER;
+        return terms.waitMs() > Protocol.DAY_MS ? Math.min(request.sentAt, scheduler.now) + DAY / 2 : Limits.NEVER;
     }
 
     /** {@code ends} is by the running clock. */
@@ -162,8 +154,8 @@ public final class Acquire extends Operation<Lease> {
 
     private void retryOrFail(Failure failure) {
         claim.giveUp(request, failure);
-        // The "prefer a ready server", "never resend an acquire" and "supersede an unknown attempt" rules.
-        boolean mayRetry = failure.kind() == Kind.UNAVAILABLE || failure.kind() == Kind.UNKNOWN && claim.isUnknown();
+        // The "prefer a ready server" and "supersede an unknown attempt" rules.
+        boolean mayRetry = failure.kind() == Kind.UNAVAILABLE || failure.kind() == Kind.UNKNOWN;
         if (failure == Failure.INSTANCE_CONFLICT) {
             attemptAfter(new InstanceConflict(core, key, deadline));
         } else if (failure == Failure.NEEDS_LIST && scheduler.now < deadline) { // the "validate a pool" rule
@@ -210,7 +202,7 @@ public final class Acquire extends Operation<Lease> {
             failAsHeld(null, isOwn);
             return;
         }
-        holderQuery = new Request(this, Op.WHO, 0, scheduler.now + Limits.HOLDER_QUERY_TIMEOUT);
+        holderQuery = new Request(this, Op.DETAILS, 0, scheduler.now + Limits.HOLDER_QUERY_TIMEOUT);
         holderQuery.retry = Request.Retry.ONE_ROUND;
         connection.send(holderQuery);
         awaitHolder(isOwn);

@@ -16,8 +16,8 @@ import loquet.internal.wire.Op;
  *
  * <p>Each is repeated until a server of its cluster instance responds, or until it is too old to matter. Only a few are in flight, so a
  * backlog neither floods a returning server nor delays renewals. Each instance has its own lane, a queue with a backoff, so that the
- * releases for an instance that is gone do not hold up the others. Its abandons have a second lane, because they also need a server that
- * supports claims.
+ * releases for an instance that is gone do not hold up the others. Its abandons have a second lane, because closing the client drops
+ * them.
  */
 final class BackgroundReleases {
     private record Route(long instance, boolean isAbandon) {
@@ -115,7 +115,7 @@ final class BackgroundReleases {
         private final Set<Grant> sending = new HashSet<>();
         private final Backoff backoff = new Backoff();
         private double pausedUntil = Limits.LONG_AGO;
-        /** Whether the last attempt found only servers of another instance, or of too low a level for an abandon. */
+        /** Whether the last attempt found only servers of another instance. */
         private boolean outOfReach;
 
         Lane(Route route) {
@@ -161,7 +161,7 @@ final class BackgroundReleases {
 
         private void conclude(Grant grant, IdempotentRequest call) {
             sending.remove(grant);
-            outOfReach = call.request.failure == Failure.OTHER_INSTANCE || call.request.failure == Claim.OUT_OF_REACH;
+            outOfReach = call.request.failure == Failure.OTHER_INSTANCE;
             if (call.isSettled()) {
                 abandons.remove(grant);
                 backoff.reset();

@@ -35,7 +35,6 @@ public final class Campaign extends Operation<Lease> {
     void begin() {
         double began = scheduler.now;
         acquire = new Acquire(core, key, terms, onLoss);
-        acquire.mayShortenWait = true;
         call(acquire, () -> {
             if (acquire.failure() == null) {
                 succeed(acquire.result());

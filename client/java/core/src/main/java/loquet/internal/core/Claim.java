@@ -3,7 +3,6 @@ package loquet.internal.core;
 import java.nio.ByteBuffer;
 import java.util.function.IntFunction;
 import loquet.internal.core.Failure.Kind;
-import loquet.internal.wire.Protocol;
 import loquet.internal.wire.Text;
 
 /**
@@ -13,9 +12,6 @@ import loquet.internal.wire.Text;
  * an abandon ends it.
  */
 final class Claim {
-    /** The failure of a request that was not sent because its server cannot end the unknown attempt. */
-    static final Failure OUT_OF_REACH = Failure.of(Kind.INVALID, "the ready server has another cluster instance or a lower feature level");
-
     long high;
     long low;
     /** The number of the last attempt that may have been sent. Backoff keeps it far below 2^32 in the longest wait. */
@@ -38,7 +34,7 @@ final class Claim {
 
     /** Records that nobody waits for the response to an acquire any longer. */
     void giveUp(Request request, Failure why) {
-        if (request.isAttempt() && request.connection != null && why.kind() == Kind.UNKNOWN) {
+        if (request.connection != null && why.kind() == Kind.UNKNOWN) {
             unknown = why;
             instance = request.connection.instance;
         }
@@ -50,16 +46,16 @@ final class Claim {
 
     /** Returns whether the next attempt or an abandon may be sent on this connection. */
     boolean mayUse(Connection connection) {
-        return unknown == null || connection.level >= Protocol.LEVEL_CLAIMS && connection.instance == instance;
+        return unknown == null || connection.instance == instance;
     }
 
     /** Returns the outcome of a call that would otherwise end with {@code last}. */
     Failure explain(String key, Failure last) {
-        if (unknown == null && last.kind() != Kind.UNKNOWN) {
+        if (unknown == null) {
             return last;
         }
-        String cause = unknown == null || unknown == last ? last.text() : unknown.text() + ", and then " + last.text();
-        String remedy = unknown == null || last == OUT_OF_REACH ? "" : "; the client is abandoning the attempt";
+        String cause = unknown == last ? last.text() : unknown.text() + ", and then " + last.text();
+        String remedy = last == Failure.OTHER_INSTANCE ? "" : "; the client is abandoning the attempt";
         return Failure.of(Kind.UNKNOWN, "it is unknown whether " + Text.quoted(key) + " was acquired: " + cause + remedy);
     }
 }

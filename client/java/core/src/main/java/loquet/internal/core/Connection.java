@@ -3,6 +3,7 @@ package loquet.internal.core;
 import java.net.InetSocketAddress;
 import java.net.ProtocolException;
 import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.Objects;
 import loquet.internal.core.Failure.Kind;
 import loquet.internal.wire.Codec;
@@ -25,6 +26,7 @@ public final class Connection {
     double opensBy;
     /** The cluster's instance ID, or 0. */
     long instance;
+    /** The feature level, or 0 if the server has sent no INFO. */
     int level;
     /** The number of sent requests that somebody is still waiting for, including watches. */
     int load;
@@ -39,8 +41,6 @@ public final class Connection {
     boolean wasReady;
     /** The TLS handshake is waiting for this client, and not for the server. */
     boolean isComputing;
-    /** Whether the server responded to the probe with INFO, which means that it is 0.2.0 or later. */
-    boolean hasInfo;
     /** Whether the server reports that it can commit requests. */
     boolean ready = true;
     /** A ping to this server is overdue. Any data clears the suspicion. */
@@ -265,20 +265,20 @@ public final class Connection {
     // Sending requests.
 
     void send(Request request) {
-        request.adaptTo(level, scheduler.now);
+        request.cutLease(scheduler.now);
         Failure obstacle = scheduler.now >= request.deadline ? router.servers.explain() : request.obstacle(this, router);
         if (obstacle != null) {
             request.fail(obstacle);
             return;
         }
-        if (request.isAttempt()) {
+        if (request.isAcquire()) {
             request.claim.advance(core.entropy);
         }
         if (load == 0) {
             liveness.silentSince = scheduler.running;
             router.sweepSoon();
         }
-        if (request.op == Op.RELEASE || request.isWaitingClaim()) {
+        if (request.op == Op.RELEASE || request.waits) {
             liveness.planEarlyPing();
         }
         count(request, 1);
@@ -333,7 +333,7 @@ public final class Connection {
     private void count(Request request, int change) {
         load += change;
         watches += request.isWatch() ? change : 0;
-        waitingClaims += request.isWaitingClaim() ? change : 0;
+        waitingClaims += request.waits ? change : 0;
         releases += request.op == Op.RELEASE ? change : 0;
         earlyNotices += request.isEarlyNotice ? change : 0;
     }
@@ -366,7 +366,6 @@ public final class Connection {
     }
 
     private void handleInfo(int newLevel, int readiness) {
-        hasInfo = true;
         level = newLevel;
         ready = readiness != Protocol.NOT_READY;
         liveness.unreadySince = ready ? Limits.NEVER : Math.min(liveness.unreadySince, scheduler.running);
@@ -378,14 +377,15 @@ public final class Connection {
     }
 
     private void handlePong(long nonce) throws ProtocolException {
-        if (established || nonce == Protocol.PROBE_3 || nonce == Protocol.PROBE_LIST) {
-            return;
+        List<Long> probes = Protocol.probes(core.config.endpoints().size());
+        if (established || probes.subList(0, probes.size() - 1).contains(nonce)) {
+            return; // The handshake ends with the last probe, to which a single server may object.
         }
-        if (nonce != Protocol.PROBE) {
+        if (!probes.contains(nonce)) {
             throw new ProtocolException("an unexpected pong");
         }
         String key = ready ? null : router.queue.oldestKey();
-        if (key != null && level >= Protocol.LEVEL_QUARANTINE) {
+        if (key != null) {
             // Ask why the server is not ready. Renewing token 0 changes nothing, and the response has the reason.
             queryingReason = true;
             write(Frame.of(Op.EXTEND_ONLY, key, 0, 0));
@@ -405,7 +405,7 @@ public final class Connection {
     }
 
     private void finishHandshake() {
-        if (hasInfo && !core.config.name().isEmpty()) {
+        if (level > 0 && !core.config.name().isEmpty()) {
             write(Frame.of(Op.INFO, core.config.name()));
         }
         established = true;
@@ -436,8 +436,8 @@ public final class Connection {
             if (code == ErrorCode.CONNECTION_QUOTA) {
                 router.shareConnections();
             }
-            // A server that sends INFO responds to every request that it has executed before it sends ERROR.
-            end(Failure.reported(hasInfo ? Kind.UNAVAILABLE : Kind.UNKNOWN, describe(reason)));
+            // A server responds to every request that it has executed before it sends ERROR.
+            end(Failure.reported(Kind.UNAVAILABLE, describe(reason)));
         }
     }
 
@@ -452,7 +452,7 @@ public final class Connection {
             }
             throw new ProtocolException("a response that matches no request");
         }
-        boolean wasSilent = failed && request.isAttempt() && frame.reason() == Reason.SILENT;
+        boolean wasSilent = failed && request.isAcquire() && frame.reason() == Reason.SILENT;
         if (wasSilent && scheduler.now >= request.deadline) {
             // No time is left for another attempt, and the key was held for as long as this one waited.
             forget(request);

@@ -20,10 +20,8 @@ final class Extension extends Operation<Void> {
         super(lease.core, lease.key);
         this.lease = lease;
         this.leaseMs = leaseMs;
-        long requestedMs = lease.capped && leaseMs == lease.leaseMs ? 0 : leaseMs;
-        call = new IdempotentRequest(core, Lease.fitsBasicFrame(requestedMs) ? Op.RENEW : Op.EXTEND, lease.token, key, seconds);
-        call.leaseMs = requestedMs;
-        call.extendMs = leaseMs;
+        call = new IdempotentRequest(core, Op.EXTEND_ONLY, lease.token, key, seconds);
+        call.leaseMs = leaseMs;
     }
 
     @Override
@@ -59,7 +57,6 @@ final class Extension extends Operation<Void> {
             lease.unansweredMs = Math.min(lease.unansweredMs, leaseMs);
         }
         if (failure() == null) {
-            lease.capped = lease.capped && leaseMs == lease.leaseMs;
             lease.leaseMs = leaseMs;
             lease.lastError = null;
             lease.countFrom(call.result());

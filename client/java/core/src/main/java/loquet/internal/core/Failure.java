@@ -25,7 +25,7 @@ public record Failure(Kind kind, String text, boolean reached, String key, Holde
     public static final Failure MUST_MOVE = new Failure(Kind.CLOSED, "the client is closed", false, "", null);
 
     static final Failure CLOSED = of(Kind.CLOSED, "the client is closed");
-    /** The failure of a release that was not sent because its token means nothing to the server. */
+    /** The failure of a request that was not sent because its token or claim means nothing to the server. */
     static final Failure OTHER_INSTANCE = of(Kind.INVALID, "the ready server belongs to another cluster instance");
     static final Failure ABANDONED = of(Kind.CLOSED, "the call was canceled");
     /** The failure of a request that was not sent because the connections report different instance IDs. */

@@ -27,15 +27,16 @@ public final class MaxLease extends Operation<Duration> {
 
     private void probe(long seconds) {
         double left = Math.max(deadline - scheduler.running, Limits.RESPONSE_TIMEOUT_MIN);
-        IdempotentRequest call = new IdempotentRequest(core, Lease.fitsBasicFrame(seconds * 1000) ? Op.RENEW : Op.EXTEND, 0, key, left);
+        IdempotentRequest call = new IdempotentRequest(core, Op.EXTEND, 0, key, left);
         call.leaseMs = seconds * 1000;
-        call(call, () -> conclude(seconds, call.failure()));
+        call(call, () -> conclude(seconds, call));
     }
 
-    private void conclude(long seconds, Failure failure) {
+    private void conclude(long seconds, IdempotentRequest call) {
+        Failure failure = call.failure();
         if (failure == null) {
             allowed = seconds;
-        } else if (failure.kind() == Failure.Kind.INVALID) {
+        } else if (failure.kind() == Failure.Kind.INVALID && call.isSettled()) { // An unsent request says nothing about its lease.
             refused = seconds;
         } else {
             fail(failure);

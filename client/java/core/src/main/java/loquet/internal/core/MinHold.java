@@ -26,7 +26,7 @@ public record MinHold(long keepMs, long leaseMs, double ends) {
         return new MinHold(keepMs, ms, ends);
     }
 
-    /** Returns what is left of the hold, rounded up to whole seconds, which every server supports. */
+    /** Returns what is left of the hold, rounded up to whole seconds. */
     long restMs(double now) {
         return now >= ends ? 0 : (long) Math.ceil(Math.min(ends - now, keepMs / 1000.0)) * 1000;
     }

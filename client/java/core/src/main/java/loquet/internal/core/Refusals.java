@@ -3,13 +3,13 @@ package loquet.internal.core;
 import loquet.internal.core.Failure.Kind;
 import loquet.internal.wire.ErrorCode;
 import loquet.internal.wire.Op;
+import loquet.internal.wire.Protocol;
 import loquet.internal.wire.Reason;
 import loquet.internal.wire.Text;
 
 /** The texts for the reasons of FAILED and the codes of ERROR. Most are meant to follow the server's name. */
 final class Refusals {
     static final String NOT_READY = "has no leader, or is stopping";
-    static final String LEVEL_TOO_LOW = "the cluster's feature level is too low: upgrade all servers, then raise the level";
     static final String SINGLE_SERVER =
             "is a single server, which shares no locks with the other endpoints: list only one server, or only the nodes of one cluster";
 
@@ -19,8 +19,8 @@ final class Refusals {
     /** Returns the failure for a FAILED response that is not a limit on acquires. {@code identity} names this client. */
     static Failure failure(Request request, int reason, String identity) {
         Connection connection = request.connection;
-        String right = request.op == Op.WHO || request.op == Op.DETAILS || request.op == Op.WATCH ? "see" : "lock";
-        if (request.isAttempt() && reason == Reason.SUPERSEDED) { // Another attempt of the claim may hold the key.
+        String right = request.op == Op.DETAILS || request.op == Op.WATCH ? "see" : "lock";
+        if (request.isAcquire() && reason == Reason.SUPERSEDED) { // Another attempt of the claim may hold the key.
             return Failure.reported(Kind.UNKNOWN, connection.describe("reports that the attempt was superseded"));
         }
         if (request.op == Op.POOL && reason == Reason.NEEDS_LIST) {
@@ -31,15 +31,19 @@ final class Refusals {
             case Reason.RANGE -> Failure.of(Kind.INVALID, connection.describe(request.op == Op.WATCH ? "does not support this kind of watch"
                     : "does not allow a lease of " + Text.seconds(request.leaseMs) + ": max_lease, which also limits keepAtLeast,"
                             + " is 1 h unless changed. Ask for less, or raise it on every node with loquetd --max-lease"));
-            case Reason.LEVEL -> Failure.of(Kind.INVALID, LEVEL_TOO_LOW);
-            case Reason.OTHER_POOL -> otherPool(request.key, "");
+            case Reason.LEVEL -> levelTooLow(connection);
             case Reason.MAX_WATCHES -> Failure.of(Kind.BUSY, connection.describe(
                     "has reached its limit on watches (max_watches, max_watches_per_connection, lock_quota or max_state_bytes)"));
             default -> Failure.reported(Kind.UNAVAILABLE, connection.describe(outage(reason)));
         };
     }
 
-    /** {@code detail} is the text of MISMATCH, or empty. */
+    static Failure levelTooLow(Connection connection) {
+        return Failure.of(Kind.INVALID, connection.describe(
+                "is below feature level " + Protocol.LEVEL_MIN + ": upgrade all servers, then run 'loquet cluster raise'"));
+    }
+
+    /** {@code detail} is the text of MISMATCH, which may be empty. */
     static Failure otherPool(String key, String detail) {
         return Failure.of(Kind.POOL_MISMATCH, "pool mismatch: other clients of " + Text.quoted(key) + " use a different list of items "
                 + "or a different size; the order of the items counts" + (detail.isEmpty() ? "" : ": " + Text.printable(detail)));

@@ -109,11 +109,7 @@ public final class Renewal extends Operation<Void> {
         if (scheduler.now < lease.until - 2 * BEFORE_EXPIRY || lease.lastError == null) {
             lease.lastError = failure.text();
         }
-        if (failure.kind() == Failure.Kind.INVALID && !lease.capped && !core.router.servers.allDeny(Limits.LONG_AGO)) {
-            lease.capped = true;
-        } else {
-            lease.renewAt = began + Math.min(lease.leaseMs / 10_000.0, Limits.RENEW_RETRY_MAX);
-        }
+        lease.renewAt = began + Math.min(lease.leaseMs / 10_000.0, Limits.RENEW_RETRY_MAX);
     }
 
     @Override

@@ -21,7 +21,8 @@ final class Shortening {
     /** Returns the call that shortens a lease, or null if it ends in time anyway. */
     static IdempotentRequest ifNeeded(Lease lease, double seconds) {
         long step = stepOf(lease.leaseMs);
-        long grantedMs = Lease.fitsBasicFrame(lease.leaseMs) ? lease.leaseMs : (lease.leaseMs + step - 1) / step * step;
+        boolean isExact = lease.leaseMs % 1000 == 0 && lease.leaseMs <= Protocol.LEASE_EXACT_MAX_MS;
+        long grantedMs = isExact ? lease.leaseMs : (lease.leaseMs + step - 1) / step * step;
         if (lease.confirmedAt + grantedMs / 1000.0 <= lease.lingersUntil + SLACK) {
             return null;
         }
@@ -51,10 +52,10 @@ final class Shortening {
     /** Returns the lease for a rest of this many seconds. */
     static long leaseMsFor(double seconds) {
         long ms = (long) Math.ceil(seconds * 1000 - 0.001);
-        if (ms <= Protocol.BASIC_MAX_MS) {
+        if (ms <= Protocol.LEASE_EXACT_MAX_MS) {
             return Math.max((ms + 999) / 1000, 1) * 1000;
         }
-        return Math.max(ms - ms % stepOf(ms), Protocol.BASIC_MAX_MS);
+        return Math.max(ms - ms % stepOf(ms), Protocol.LEASE_EXACT_MAX_MS);
     }
 
     private static long stepOf(long ms) {

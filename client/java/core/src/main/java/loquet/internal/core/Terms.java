@@ -12,7 +12,7 @@ package loquet.internal.core;
  */
 public record Terms(long waitMs, long leaseMs, int limit, boolean renews, byte[] value, boolean namesHolder, long maxHoldMs,
         Pool pool, MinHold minHold) {
-    /** A wait that ends only below feature level 4, after the longest wait of one request. */
+    /** A wait that does not time out. */
     public static final long UNLIMITED = Long.MAX_VALUE;
 
     /** Returns the terms for one key of a set, which must stay held while the others are acquired. */

@@ -27,7 +27,7 @@ final class Withdrawal extends Operation<Void> {
         request.operation = this;
         request.connection.write(Frame.of(Op.CANCEL, key, request.number));
         // A claim need not wait long for a grant, and closing the client must leave time to abandon it.
-        ends = scheduler.running + (request.isAttempt() ? Limits.DEADLINE_MARGIN : Limits.REQUEST_TIMEOUT);
+        ends = scheduler.running + Limits.DEADLINE_MARGIN;
         poll();
     }
 
@@ -49,12 +49,8 @@ final class Withdrawal extends Operation<Void> {
     private void stopWaiting() {
         Connection connection = request.connection;
         connection.abandon(request);
-        if (request.isAttempt()) {
-            Failure failure = Failure.of(Failure.Kind.UNKNOWN, connection.describe("did not respond in time"));
-            request.claim.giveUp(request, failure);
-            connection.blame(failure); // The abandon must go to another server.
-        } else {
-            connection.retire();
-        }
+        Failure failure = Failure.of(Failure.Kind.UNKNOWN, connection.describe("did not respond in time"));
+        request.claim.giveUp(request, failure);
+        connection.blame(failure); // The abandon must go to another server.
     }
 }

@@ -9,7 +9,7 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * The slots of one grant or reservation, as the responses SLOT, POOL and DETAILS carry them.
+ * The slots of one grant or reservation, as the responses POOL and DETAILS carry them.
  *
  * @param items the items of the slots, or empty unless all are known
  */
@@ -33,7 +33,7 @@ public record Assignment(List<Integer> slots, List<String> items) {
 
     static Assignment parse(Frame response) throws ProtocolException {
         if (response.op() != Op.POOL && response.op() != Op.DETAILS) {
-            return response.op() == Op.SLOT ? new Assignment(List.of(response.slot()), List.of()) : NONE;
+            return NONE;
         }
         List<Integer> slots = new ArrayList<>();
         List<String> items = new ArrayList<>();

@@ -142,8 +142,8 @@ class BackgroundReleasesTest {
         scene.pass(12);
         endOutage();
         assertFalse(close.isDone());
-        Scene.Sent shortening = scene.take('K');
-        assertEquals(Math.ceil(160 - scene.now), shortening.frame().field(0));
+        Scene.Sent shortening = scene.take('L');
+        assertEquals(Math.ceil(160 - scene.now) * 1000, shortening.frame().field(0));
         scene.respond(shortening, 'K');
         scene.pass(0.01);
         assertTrue(close.isDone());
@@ -222,7 +222,7 @@ class BackgroundReleasesTest {
             late.lingerUntil(scene.now + 100);
         });
         Close close = scene.start(new Close(core));
-        assertEquals(20, scene.take('K').frame().field(0));
+        assertEquals(20_000, scene.take('L').frame().field(0));
         scene.pass(2);
         assertTrue(close.isDone());
         assertEquals("", scene.ops());

@@ -147,7 +147,7 @@ class ClaimTest {
         assertFalse(first.connection().isClosed());
         Connection other = core.router.connections.get(1);
         scene.send(other, Frame.of('I', "", 6, 1));
-        scene.send(other, Frame.of('P', "", Protocol.PROBE));
+        scene.send(other, Frame.of('P', "", Protocol.PROBE_LIST));
         assertEquals(other, scene.take('R').connection());
     }
 
@@ -176,13 +176,11 @@ class ClaimTest {
         assertEquals(Limits.NEVER, core.due());
     }
 
-    @ParameterizedTest
-    @CsvSource({"6, 8", "3, 7"})
-    void anotherInstanceOrLevelGetsNeitherAnAttemptNorAnAbandon(int level, long instance) {
+    @Test
+    void anotherInstanceGetsNeitherAnAttemptNorAnAbandon() {
         Acquire acquire = acquire(60_000);
         Sent first = scene.take('Q');
-        scene.level = level;
-        scene.instance = instance;
+        scene.instance = 8;
         cut(first);
         assertEquals(Kind.UNKNOWN, acquire.failure().kind());
         assertFalse(acquire.failure().text().contains("abandoning"));
@@ -197,7 +195,7 @@ class ClaimTest {
     void anAbandonWaitsForAServerThatIsCatchingUp() {
         acquire(0);
         Sent only = scene.take('Q');
-        scene.level = 3;
+        scene.level = 4;
         cut(only);
         scene.pass(2);
         scene.send(core.router.connections.get(0), Frame.of('I', "", 6, 1));

@@ -62,6 +62,16 @@ class RenewalTest {
     }
 
     @Test
+    void aLeaseAboveALoweredMaxLeaseIsRefusedUntilAnotherLengthIsChosen() {
+        Lease lease = scene.hold(30_000, true);
+        scene.refuse(takeAfter(10, 30), Reason.RANGE);
+        scene.refuse(takeAfter(3, 30), Reason.RANGE);
+        renew(lease, 6);
+        scene.respond(take(6), 'K');
+        takeAfter(2, 6);
+    }
+
+    @Test
     void anAutomaticRenewalOutlastsTheTimeoutOfACall() {
         Lease lease = scene.hold(30_000, true);
         Sent renewal = takeAfter(10, 30);

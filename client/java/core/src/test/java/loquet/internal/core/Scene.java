@@ -38,7 +38,9 @@ final class Scene {
     /** When the servers received pings. */
     final List<Double> pings = new ArrayList<>();
     final Random entropy = new Random(1);
+    /** At 0, the servers do not know the probe. */
     int level = 6;
+    int ready = 1;
     long instance = 7;
     /** Whether to keep watches out of the inbox. They then get no event. */
     boolean ignoresWatches;
@@ -167,15 +169,15 @@ final class Scene {
                     inbox.add(new Sent(connection, request));
                     continue;
                 }
-                if (!List.of(Protocol.PROBE_3, Protocol.PROBE_LIST, Protocol.PROBE).contains(request.field(0))) {
+                if (request.field(0) != Protocol.PROBE && request.field(0) != Protocol.PROBE_LIST) {
                     pings.add(now);
                 }
                 if (frozen.contains(connection.endpoint())) {
                     continue;
                 }
-                if (request.field(0) == Protocol.PROBE_3) {
+                if (request.field(0) == Protocol.PROBE && level > 0) {
                     deliver(connection, Frame.of('D', "", instance));
-                    deliver(connection, Frame.of('I', "", level, 1));
+                    deliver(connection, Frame.of('I', "", level, ready));
                 }
                 deliver(connection, request);
             }

@@ -29,17 +29,22 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests the codec against the golden vectors, and against damaged copies of them. */
 class CodecTest {
     private static final HexFormat HEX = HexFormat.of();
-    private static final List<String> WIRE_ORDER = List.of(("failed reason number code level ready wait wait_ms lease lease_ms mode kind "
+    private static final List<String> WIRE_ORDER = List.of(("failed reason number code level ready wait_ms lease_ms mode kind "
             + "id instance revision index holders limit waiters held token owner is_held left slot claim attempt "
             + "pool nonce count has_list reservations").split(" "));
+
+    /** The opcodes in the vectors that the library neither sends nor receives. */
+    private static final Map<Codec, String> UNUSED = Map.of(Codec.REQUESTS, "AKSVW", Codec.RESPONSES, "GW");
 
     private static JSONObject load(String name) throws IOException {
         return new JSONObject(Files.readString(Support.ROOT.resolve("tests/unit/golden/" + name + ".json")));
     }
 
-    private static Map<String, JSONObject> vectors(JSONObject file) {
+    private static Map<String, JSONObject> vectors(Codec codec, JSONObject file) {
         Map<String, JSONObject> vectors = new LinkedHashMap<>();
         file.getJSONArray("vectors").forEach(each -> vectors.put(((JSONObject) each).getString("name"), (JSONObject) each));
+        vectors.values().removeIf(each -> UNUSED.get(codec).chars()
+                .anyMatch(op -> each.getString("hex").startsWith(HEX.toHexDigits((byte) op))));
         assertTrue(vectors.size() > 3);
         return vectors;
     }
@@ -98,9 +103,7 @@ class CodecTest {
                 case "held" -> frame.heldMs();
                 case "left" -> frame.leftMs();
                 case "is_held" -> frame.isHeld() ? 1 : 0;
-                case "wait" -> frame.waitMs() / 1000;
                 case "wait_ms" -> frame.waitMs();
-                case "lease" -> frame.leaseMs() / 1000;
                 case "lease_ms" -> frame.leaseMs();
                 case "attempt" -> frame.attempt();
                 case "pool" -> frame.poolDigest();
@@ -159,7 +162,7 @@ class CodecTest {
     @ParameterizedTest
     @ValueSource(strings = {"", "_probe", "_shared", "_level_3", "_watch", "_claims", "_pools", "_lists"})
     void requests(String suffix) throws IOException {
-        for (JSONObject vector : vectors(load("requests" + suffix)).values()) {
+        for (JSONObject vector : vectors(Codec.REQUESTS, load("requests" + suffix)).values()) {
             if (vector.has("frame")) {
                 check(Codec.REQUESTS, List.of(vector));
             }
@@ -170,12 +173,13 @@ class CodecTest {
     @ValueSource(strings = {"", "_probe", "_shared", "_level_3", "_watch", "_claims", "_pools", "_lists"})
     void responses(String suffix) throws IOException {
         JSONObject file = load("answers" + suffix);
-        Map<String, JSONObject> vectors = vectors(file);
+        Map<String, JSONObject> vectors = vectors(Codec.RESPONSES, file);
         for (JSONObject vector : vectors.values()) {
             check(Codec.RESPONSES, List.of(vector));
         }
         for (Object stream : file.getJSONArray("streams")) {
-            check(Codec.RESPONSES, ((JSONObject) stream).getJSONArray("of").toList().stream().map(vectors::get).toList());
+            List<Object> names = ((JSONObject) stream).getJSONArray("of").toList();
+            check(Codec.RESPONSES, names.stream().filter(vectors::containsKey).map(vectors::get).toList());
         }
     }
 
@@ -195,7 +199,7 @@ class CodecTest {
         Random random = Support.random();
         List<byte[]> samples = new ArrayList<>();
         Stream.of(load("answers"), load("answers_shared"), load("answers_watch"), load("answers_claims"), load("answers_pools"),
-                load("answers_lists")).map(CodecTest::vectors)
+                load("answers_lists")).map(file -> vectors(Codec.RESPONSES, file))
                 .forEach(file -> file.values().forEach(each -> samples.add(HEX.parseHex(each.getString("hex") + "0a"))));
         int rejected = 0;
         for (int round = 0; round < 20_000; round++) {

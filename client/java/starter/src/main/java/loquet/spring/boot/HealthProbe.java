@@ -8,7 +8,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.LongSupplier;
 import loquet.DeniedException;
-import loquet.InvalidRequestException;
 import loquet.LoquetClient;
 import loquet.TlsException;
 
@@ -79,16 +78,14 @@ final class HealthProbe {
         return late;
     }
 
-    /** A server that refuses the key, or is too old for reads, has still accepted this client. */
+    /** A server that denies the key has still accepted this client. */
     private Result judge(Throwable error) {
         boolean isDeniedByAcl = error instanceof DeniedException && !(error instanceof TlsException);
-        if (!(error instanceof InvalidRequestException) && !isDeniedByAcl) {
+        if (!isDeniedByAcl) {
             return down(String.valueOf(error.getMessage()));
         }
         Result result = new Result(UP.status, Map.of("warning", "cannot read loquet.health.key: " + error.getMessage()));
-        if (isDeniedByAcl) {
-            denial = new Denial(result, nanoTime.getAsLong());
-        }
+        denial = new Denial(result, nanoTime.getAsLong());
         return result;
     }
 

@@ -8,6 +8,9 @@ import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -16,12 +19,14 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import loquet.LoquetClient;
 import loquet.LoquetLock;
+import loquet.Support;
 import loquet.testing.FakeServer;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
@@ -156,6 +161,21 @@ class StarterTest {
         assertEquals("DOWN", probe.check().status());
         server.setAvailable(true);
         eventually("UP", () -> probe.check().status().equals("UP"));
+    }
+
+    @Test
+    void healthIsDownIfTheServerIsTooOldToUse() throws Exception {
+        try (ServerSocket listener = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"));
+                LoquetClient client = Support.builder().endpoints("127.0.0.1:" + listener.getLocalPort()).build()) {
+            new Thread(new FutureTask<>(() -> { // It echoes the probe like any other ping.
+                try (Socket socket = listener.accept()) {
+                    return socket.getInputStream().transferTo(socket.getOutputStream());
+                }
+            })).start();
+            HealthProbe.Result result = new HealthProbe(client, new LoquetProperties.Health("health", Support.TIMEOUT)).check();
+            assertEquals("DOWN", result.status());
+            assertContains("is below feature level 5", result.details().get("error"));
+        }
     }
 
     @Test

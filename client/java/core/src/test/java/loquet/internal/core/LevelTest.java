@@ -1,0 +1,71 @@
+package loquet.internal.core;
+
+import static loquet.Support.assertContains;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.util.List;
+import loquet.internal.core.Scene.Sent;
+import loquet.internal.wire.Frame;
+import loquet.internal.wire.Reason;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Tests the refusal of servers below feature level 5. */
+class LevelTest {
+    private final Scene scene = new Scene();
+    private final Core core = scene.core;
+
+    private Acquire waitForKey() {
+        return new Acquire(core, "job", Scene.terms(60_000, 30_000, false), scene.losses::add);
+    }
+
+    private void announce(int level) {
+        scene.level = level;
+        scene.ready = 1;
+        List.copyOf(core.router.connections).forEach(each -> scene.send(each, Frame.of('I', "", level, 1)));
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 4})
+    void everyCallIsRefusedAtOnceUntilTheLevelIsRaised(int level) {
+        scene.level = level;
+        for (Operation<?> call : List.of(waitForKey(), Query.status(core, "job", 0), Query.check(core, "job", 1), new MaxLease(core, "job"),
+                new Campaign(core, "job", Campaign.terms(30_000, 0, new byte[0]), scene.losses::add),
+                new Adopt(core, "job", 1, Scene.terms(0, 30_000, false), scene.losses::add), new Observer(core, "job", state -> { }))) {
+            assertEquals(Failure.Kind.INVALID, scene.start(call).failure().kind());
+            assertContains("server:1 is below feature level 5: upgrade all servers, then run 'loquet cluster raise'",
+                    call.failure().text());
+        }
+        assertEquals("", scene.ops());
+        announce(5);
+        scene.hold(30_000, false);
+    }
+
+    @Test
+    void releasesAndPingsPass() {
+        Lease lease = scene.hold(30_000, false);
+        announce(4);
+        Query<Void> ping = scene.start(Query.ping(core));
+        assertTrue(ping.isDone());
+        assertNull(ping.failure());
+        scene.start(lease.release());
+        assertEquals("R", scene.ops());
+    }
+
+    @Test
+    void aRestartingNodeIsNotMistakenForAnOldOne() {
+        scene.level = 1;
+        scene.ready = 0;
+        Acquire acquire = scene.start(waitForKey());
+        Sent inquiry = scene.take('X');
+        scene.refuse(inquiry, Reason.NO_LEADER);
+        assertFalse(acquire.isDone());
+        announce(6);
+        scene.grant(scene.take('Q'));
+        assertEquals(1, acquire.result().token());
+    }
+}
