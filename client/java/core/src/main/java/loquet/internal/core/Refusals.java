@@ -32,6 +32,7 @@ final class Refusals {
                     : "does not allow a lease of " + Text.seconds(request.leaseMs) + ": max_lease, which also limits keepAtLeast,"
                             + " is 1 h unless changed. Ask for less, or raise it on every node with loquetd --max-lease"));
             case Reason.LEVEL -> levelTooLow(connection);
+            case Reason.OTHER_POOL -> otherPool(request.key, "");
             case Reason.MAX_WATCHES -> Failure.of(Kind.BUSY, connection.describe(
                     "has reached its limit on watches (max_watches, max_watches_per_connection, lock_quota or max_state_bytes)"));
             default -> Failure.reported(Kind.UNAVAILABLE, connection.describe(outage(reason)));
@@ -43,7 +44,7 @@ final class Refusals {
                 "is below feature level " + Protocol.LEVEL_MIN + ": upgrade all servers, then run 'loquet cluster raise'"));
     }
 
-    /** {@code detail} is the text of MISMATCH, which may be empty. */
+    /** {@code detail} is the text of MISMATCH, or empty. */
     static Failure otherPool(String key, String detail) {
         return Failure.of(Kind.POOL_MISMATCH, "pool mismatch: other clients of " + Text.quoted(key) + " use a different list of items "
                 + "or a different size; the order of the items counts" + (detail.isEmpty() ? "" : ": " + Text.printable(detail)));

@@ -18,6 +18,7 @@ public final class Reason {
     public static final int MAX_WATCHES = 13;
     public static final int SUPERSEDED = 14;
     public static final int SILENT = 15;
+    public static final int OTHER_POOL = 16;
     public static final int NEEDS_LIST = 17;
 
     private Reason() {
