@@ -29,13 +29,32 @@ llhttp_license_of() {
     die "the license of llhttp is missing: run deploy/install-deps.sh build"
 }
 
-# bundle FILE: copies a library to lib/loquet in the current directory, and its license to licenses.
-bundle() {
+# Prints the path of the libraft that the build links into loquetd.
+libraft_archive() {
+    echo "$(pkg-config --variable=libdir raft)/libraft.a"
+}
+
+# Prints the notice that libraft's license requires of a program that contains it.
+libraft_notice() {
+    cat <<'TEXT'
+loquetd contains the library raft (https://github.com/cowsql/raft), linked statically and unchanged. That library and its use
+are covered by the GNU Lesser General Public License, version 3, with an exception that allows static linking. Its full notice is
+the copyright file of libraft-dev, and common-licenses has LGPL-3 and GPL-3. Its source is the Debian source package raft.
+TEXT
+}
+
+# add_license FILE: copies the license of a library to licenses in the current directory, and records its version.
+add_license() {
     local package
     package=$(package_of "$1")
-    install -D -m 644 -t lib/loquet "$1"
     install -D -m 644 "/usr/share/doc/${package%:*}/copyright" "licenses/${package%:*}"
     dpkg-query -W -f '${Package}\t${source:Package}\t${source:Version}\n' "$package" >>licenses/versions.tsv
+}
+
+# bundle FILE: copies a shared library to lib/loquet in the current directory, and adds its license.
+bundle() {
+    install -D -m 644 -t lib/loquet "$1"
+    add_license "$1"
 }
 
 # finish_bundle PREFIX: makes the programs in bin load the libraries in PREFIX/lib/loquet, and completes the licenses.

@@ -25,7 +25,8 @@ usage() {
 stage() {
     local version maintainer seconds release
     mkdir "$work/loquet"
-    tar -C "$top" -c --exclude=node_modules --exclude=__pycache__ CMakeLists.txt README.md client consensus deploy docs protocol server |
+    tar -C "$top" -c --exclude=node_modules --exclude=__pycache__ \
+        CMakeLists.txt README.md client consensus deploy docs protocol server tests/libraft |
         tar -C "$work/loquet" -x --no-same-owner
     cd "$work/loquet"
     mv deploy/debian debian

@@ -49,6 +49,7 @@ create the file /etc/loquet/loquetd.conf, which may be empty, and run systemctl 
 start with loquet-setup --help instead. The setup tools need bash, hostname, jq and openssl.
 
 System updates do not update the bundled libraries. licenses/versions.tsv lists the Debian source package and version of each.
+loquetd contains libraft, under the LGPL: see licenses/NOTICE.
 EOF
 }
 
@@ -59,7 +60,7 @@ case $#:${1:-} in
 esac
 mkdir -p "$out"
 "$top/deploy/install-deps.sh" build tarball
-"$top/deploy/build.sh" release -DLOQUET_SYSTEMD=ON -DLOQUET_URING=ON -DLOQUET_TOOLS=ON
+"$top/deploy/build.sh" release -DLOQUET_SYSTEMD=ON -DLOQUET_URING=ON -DLOQUET_SYSTEM_RAFT=ON -DLOQUET_TOOLS=ON
 release=$(cd "$top" && realpath "$build/release")
 programs=("$release/server/loquetd" "$release/client/cli/loquet")
 read -r _ version _ < <("${programs[0]}" --version)
@@ -75,6 +76,8 @@ while read -r library; do
     # glibc has to match the host's dynamic loader.
     [[ $(package_of "$library") == libc6:* ]] || bundle "$library"
 done <<<"$libraries"
+add_license "$(libraft_archive)"
+libraft_notice >licenses/NOTICE
 llhttp=$(llhttp_license_of "${programs[0]}")
 [ -z "$llhttp" ] || install -m 644 "$llhttp" licenses/llhttp
 # shellcheck disable=SC2016 # the dynamic loader expands $ORIGIN

@@ -1,4 +1,4 @@
-# The releases of libraft and llhttp that the build compiles if the system has none that is recent enough.
+# The releases of libraft and llhttp that the build compiles if the system has none that is recent enough, or only a shared libraft.
 #
 # LOQUET_RAFT_ARCHIVE and LOQUET_LLHTTP_ARCHIVE name a local copy or another URL. LOQUET_RAFT_SHA256 and LOQUET_LLHTTP_SHA256
 # give the checksum of a repackaged archive. Each is a CMake variable or an environment variable.
@@ -48,7 +48,7 @@ function(loquet_fetch_pinned name file sha256)
         set(advice " If you trust a repackaged archive, set ${prefix}_SHA256 to its checksum.")
     endif()
     file(REMOVE ${file})
-    message(FATAL_ERROR "Loquet builds ${name} from source, because this system has no version ${LOQUET_MINIMUM_${name}} or later, "
+    message(FATAL_ERROR "Loquet builds ${name} from source, because it found no suitable copy on this system, "
         "but ${problem}.\nGet ${${name}_ARCHIVE} by other means, and set the environment variable ${prefix}_ARCHIVE to its path.${advice}")
 endfunction()
 
@@ -75,7 +75,7 @@ function(loquet_unpack_pinned result name expected)
         file(REMOVE_RECURSE ${folder})
         file(RENAME ${top} ${folder})
         file(REMOVE_RECURSE ${work})
-        message(STATUS "Loquet: building ${name} from source, because this system has no version ${LOQUET_MINIMUM_${name}} or later")
+        message(STATUS "Loquet: building ${name} from source, because it found no suitable copy on this system")
     endif()
     set(${result} ${folder} PARENT_SCOPE)
 endfunction()

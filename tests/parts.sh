@@ -214,20 +214,19 @@ sim() {
     test_case --count "$SIM_SEEDS" "loquet_sim $1${3:+ ${*:3}}" simulate_and_explain "$1" "${@:3}"
 }
 
+# Builds the simulator and the engine's tests again, on a libraft that has assertions.
 build_assertions() {
+    local build=$builds/assertions/release tests=(tests/unit/replica/test_engine*.c)
+    tests=("${tests[@]##*/}")
     tests/sim/build_raft_with_assertions.sh "$builds/raft"
+    PKG_CONFIG_PATH=$builds/raft cmake --log-level=WARNING --preset release -B "$build" -DLOQUET_LTO=OFF -DLOQUET_TESTS=ON
+    cmp "$builds/raft/libraft.a" "$build/libraft.a"
+    compiling cmake --build "$build" -j "$jobs" --target check-libraft loquet_sim "${tests[@]%.c}"
 }
 
-# with_assertions COMMAND...: runs the release build's programs on the libraft that has assertions.
+# with_assertions COMMAND...: runs the command with those programs in place of the release build's.
 with_assertions() {
-    local libraries
-    export LD_LIBRARY_PATH=$builds/raft
-    libraries=$(ldd "$builds/release/tests/sim/loquet_sim")
-    if [[ $libraries != *"$builds/raft/libraft.so.0"* ]]; then
-        echo "loquet_sim does not load $builds/raft/libraft.so.0"
-        exit 1
-    fi
-    "$@"
+    builds=$builds/assertions "$@"
 }
 
 same_timeline() {

@@ -79,7 +79,8 @@ done
 for library in "${libraries[@]}"; do
     install -D "$library" "$work$library"
 done
-copy_licenses "$busybox" "${libraries[@]}"
+copy_licenses "$busybox" "${libraries[@]}" "$(libraft_archive)"
+libraft_notice | install -D -m 644 /dev/stdin "$work/usr/share/doc/loquetd/NOTICE"
 llhttp=$(llhttp_license_of "$2")
 [ -z "$llhttp" ] || install -D -m 644 "$llhttp" "$work/usr/share/doc/llhttp/copyright"
 cp -r /usr/share/common-licenses "$work/usr/share/"

@@ -1,9 +1,9 @@
 #!/bin/bash
-# Builds libraft with assertions enabled and prints the path of the shared library. The distribution's build disables
+# Builds libraft with assertions enabled and prints the path of the static library. The distribution's build disables
 # them, so API misuse would go unnoticed. apt downloads and verifies the source of the installed libraft-dev package.
 # The build is skipped if FOLDER already contains that version. The source stays in FOLDER/source.tar.gz.
 #
-# usage: tests/sim/build_raft_with_assertions.sh FOLDER         (then: LD_LIBRARY_PATH=FOLDER PROGRAM ...)
+# usage: tests/sim/build_raft_with_assertions.sh FOLDER         (then: PKG_CONFIG_PATH=FOLDER cmake ...)
 #
 # Run deploy/install-deps.sh build first. The script does not need root or change the system, because apt uses private
 # source entries, lists and cache in a temporary directory.
@@ -50,10 +50,10 @@ compile() {
     tar -xf ./*.orig.tar.?z* --strip-components=1
     cp "$(pkg-config --variable=includedir raft)/raft.h" include/
     mapfile -t sources < <(find "$top/src" -name '*.c' ! -name 'uv*' ! -name 'fixture.c')
-    cc -shared -Wl,-soname,libraft.so.0 -o libraft.so.0 -std=c11 -D_GNU_SOURCE -DV0_ENABLED -UNDEBUG -O1 -g -fPIC \
-        -fvisibility=hidden -fno-omit-frame-pointer -w "-ffile-prefix-map=$top=libraft" "${sources[@]}" >"$log" 2>&1 ||
-        die "libraft does not compile"
-    symbols=$(nm -D libraft.so.0)
+    cc -c -std=c11 -D_GNU_SOURCE -DV0_ENABLED -UNDEBUG -O1 -g -fPIC -fno-omit-frame-pointer -w "-ffile-prefix-map=$top=libraft" \
+        "${sources[@]}" >"$log" 2>&1 || die "libraft does not compile"
+    ar rcs libraft.a ./*.o
+    symbols=$(nm libraft.a)
     grep -q 'U __assert_fail' <<<"$symbols" || die "the library has no assertions"
     grep -q 'T raft_step$' <<<"$symbols" || die "the library has no raft_step"
 }
@@ -64,7 +64,7 @@ prefix=$(cd "$1" && pwd)
 read -r source version < <(dpkg-query -W -f '${source:Package} ${source:Version}\n' libraft-dev 2>/dev/null) ||
     die "libraft-dev is not installed: run deploy/install-deps.sh build"
 
-if [ "$(cat "$prefix/version" 2>/dev/null)" != "$version" ] || [ ! -e "$prefix/libraft.so.0" ] || [ ! -e "$prefix/source.tar.gz" ]; then
+if [ "$(cat "$prefix/version" 2>/dev/null)" != "$version" ] || [ ! -e "$prefix/libraft.a" ] || [ ! -e "$prefix/source.tar.gz" ]; then
     work=$(mktemp -d)
     trap 'rm -rf "$work"' EXIT
     cd "$work"
@@ -72,8 +72,10 @@ if [ "$(cat "$prefix/version" 2>/dev/null)" != "$version" ] || [ ! -e "$prefix/l
     fetch "$source" "$version"
     compile
     rm -f "$prefix/version"
-    cp libraft.so.0 "$prefix/"
+    cp libraft.a "$prefix/"
     cp ./*.orig.tar.gz "$prefix/source.tar.gz"
     echo "$version" >"$prefix/version"
 fi
-echo "$prefix/libraft.so.0"
+# shellcheck disable=SC2016 # pkg-config expands this variable
+sed 's/^libdir=.*/libdir=${pcfiledir}/' "$(pkg-config --variable=pcfiledir raft)/raft.pc" >"$prefix/raft.pc"
+echo "$prefix/libraft.a"

@@ -15,8 +15,6 @@ void lq_engine_configured(struct lq_engine *engine, uint64_t index,
     if (engine->fault == NULL) {
         lq_engine_configuration(members, &event.configuration.conf);
         (void)lq_engine_step(engine, &event, false);
-        lq_engine_release_configuration(engine, LQ_LIBRAFT_COMMITTED_CONFIGURATION,
-                                        &event.configuration.conf);
     }
 }
 
@@ -36,8 +34,6 @@ void lq_engine_snapshot_taken(struct lq_engine *engine, struct lq_raftlog_point 
     lq_engine_configuration(members, &event.snapshot.metadata.configuration);
     event.snapshot.trailing = (unsigned)(point.index - keep_from);
     (void)lq_engine_step(engine, &event, false);
-    lq_engine_release_configuration(engine, LQ_LIBRAFT_TAKEN_CONFIGURATION,
-                                    &event.snapshot.metadata.configuration);
     engine->keep_from = keep_from > engine->keep_from ? keep_from : engine->keep_from;
 }
 
@@ -78,8 +74,6 @@ bool lq_engine_install(struct lq_engine *engine, uint32_t from, struct lq_raftlo
     lq_engine_configuration(members, &message.install_snapshot.conf);
     message.install_snapshot.data.base = raft_malloc(1);
     (void)lq_engine_step(engine, &event, false);
-    lq_engine_release_configuration(engine, LQ_LIBRAFT_OFFERED_CONFIGURATION,
-                                    &message.install_snapshot.conf);
     if (!lq_libraft_is_installing(&engine->raft)) {
         return false; /* libraft has freed the message's data */
     }
@@ -95,8 +89,6 @@ void lq_engine_installed(struct lq_engine *engine)
     event.persisted_snapshot.last = true;
     engine->installing = (struct raft_snapshot_metadata){0};
     (void)lq_engine_step(engine, &event, false);
-    lq_engine_release_configuration(engine, LQ_LIBRAFT_INSTALLED_CONFIGURATION,
-                                    &event.persisted_snapshot.metadata.configuration);
 }
 
 void lq_engine_catch_up(struct lq_engine *engine, uint32_t node)

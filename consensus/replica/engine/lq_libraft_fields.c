@@ -2,18 +2,6 @@
 
 #include "lq_check.h"
 
-bool lq_libraft_has_known_layout(struct raft *raft, uint32_t node, unsigned election_ms)
-{
-    const unsigned n_entries = 4321;
-    raft_set_max_inflight_entries(raft, n_entries);
-    if (raft->id != node || raft->election_timeout != election_ms || raft->state != RAFT_FOLLOWER ||
-        !raft->pre_vote || raft->max_inflight_entries != n_entries) {
-        return false;
-    }
-    lq_libraft_raise_term(raft);
-    return raft_current_term(raft) == 1 && raft_voted_for(raft) == node;
-}
-
 void lq_libraft_disable_tracing(struct raft *raft)
 {
     raft->tracer = NULL;

@@ -9,10 +9,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Returns whether fields from all over the struct hold what libraft wrote to them. `raft` must be
- * new, with this id, this election timeout and pre-votes enabled. */
-bool lq_libraft_has_known_layout(struct raft *raft, uint32_t node, unsigned election_ms);
-
 void lq_libraft_disable_tracing(struct raft *raft);
 
 /* ---- Roles and elections. */

@@ -82,7 +82,7 @@ class Image(Case):
         files = [path for path in root.rglob("*") if path.is_file() and not path.is_symlink()]
         self.assertLess(sum({path.stat().st_ino: path.stat().st_size for path in files}.values()), 30e6)
         self.assertEqual([path for path in files if path.stat().st_mode & 0o6026 != 0o4], [])
-        for package in ("busybox", "libc6", "libraft0", "libsystemd0", "liburing2"):
+        for package in ("busybox", "libc6", "libraft-dev", "libsystemd0", "liburing2"):
             self.assertIn("\nVersion: ", (root / "var/lib/dpkg/status.d" / package).read_text())
             self.assertIn(root / "usr/share/doc" / package / "copyright", files)
 

@@ -57,7 +57,7 @@ readme() {
 serve_archives() {
     local folder=$root/srv share=/usr/share name port
     [ -e $share/llhttp ] || share=/usr/local/share
-    cp "$(dirname "$(tests/parts.sh build_assertions)")/source.tar.gz" "$folder/raft.tar.gz"
+    cp "$(dirname "$(tests/sim/build_raft_with_assertions.sh "${LQ_BUILD:-build}/raft")")/source.tar.gz" "$folder/raft.tar.gz"
     tar -C $share -czf "$folder/llhttp.tar.gz" --transform 's|^llhttp|llhttp/src|;s|^include/llhttp|llhttp/include|' llhttp include/llhttp
     coproc server { exec /usr/bin/python3 -u -m http.server --bind 127.0.0.1 --directory "$folder" 0; }
     # shellcheck disable=SC2064 # expand it now

@@ -75,6 +75,10 @@ class Tarball(unittest.TestCase):
         self.check("tar -xf loquet-*.tar.gz && cd loquet-*/ && . <(grep '^    ' README.txt) && rm -r bin lib\n"
                    "/usr/local/bin/loquet run key -- echo installed", "installed")
 
+    def test_the_license_of_libraft(self):
+        self.check("tar -xf loquet-*.tar.gz && cd loquet-*/licenses\n"
+                   "grep ^libraft-dev versions.tsv && cat NOTICE libraft-dev common-licenses/{L,}GPL-3", "linking exception")
+
     def test_a_cluster_with_mtls_and_host_names(self):
         self.check(CLUSTER, "from-the-tarball")
 

@@ -1,6 +1,6 @@
 /* Tests the Raft engine's assumptions about which memory libraft frees, and which memory its caller
  * must free. These tests count libraft's allocations and check that repeated operations do not
- * leak. They also run with tests/support/faults/libraft_preload.c, because later revisions have other rules. */
+ * leak. */
 #include "lq_test.h"
 #include "support/replica_engines_fixture.h"
 
@@ -12,8 +12,6 @@
 
 /* Allowance for short-lived allocations, such as those of a message in flight. */
 #define SLACK 20
-
-#define ADVICE "lq_libraft_probe.c does not detect that this libraft leaves them to its caller"
 
 static long n_blocks;
 
@@ -80,7 +78,7 @@ static void set_up(void)
 static void tear_down_all(void)
 {
     tear_down();
-    ck_assert_msg(n_blocks == 0, "%ld libraft blocks were leaked: " ADVICE, n_blocks);
+    ck_assert_msg(n_blocks == 0, "%ld libraft blocks were leaked", n_blocks);
     raft_heap_set_default();
 }
 
@@ -148,6 +146,6 @@ LQ_TABLE_TEST(repeated_operations_do_not_leak, acts)
         lq_engines_advance(&engines, 1);
     }
     lq_engines_advance(&engines, 1000);
-    ck_assert_msg(n_blocks <= before + SLACK, "%.1f blocks were leaked for %s: " ADVICE,
+    ck_assert_msg(n_blocks <= before + SLACK, "%.1f blocks were leaked for %s",
                   (double)(n_blocks - before) / ((ROUNDS - 1) * ROUND_TIMES), acts[_i].name);
 }

@@ -1,10 +1,11 @@
-/* Tests that a node refuses a libraft that misbehaves. The linker sends the calls of raft_step
- * through this file, which spoils one of them. */
+/* Tests that the probe refuses a libraft that misbehaves, and what a node does if libraft refuses an
+ * event. The linker sends the calls of raft_step through this file, which spoils one of them. */
 #include "lq_libraft_probe.h"
 #include "lq_test.h"
 #include "replica_fixture.h"
 
 #include <raft.h>
+#include <string.h>
 
 enum flaw {
     NONE,
@@ -12,6 +13,7 @@ enum flaw {
     REFUSES,
     MISPLACES,
     FREES_ENTRIES,
+    COPIES_ENTRIES,
     HIDES_UPDATE,
     MOVES_FIELDS,
     COMMITS,
@@ -52,6 +54,9 @@ int spoiled_step(struct raft *raft, struct raft_event *event, struct raft_update
         update->entries.index++;
     } else if (flaw == FREES_ENTRIES) {
         raft_free(update->entries.batch[0].batch);
+    } else if (flaw == COPIES_ENTRIES) { /* as revisions after 0.22.1 do */
+        size_t len = update->entries.n * sizeof *update->entries.batch;
+        update->entries.batch = memcpy(raft_malloc(len), update->entries.batch, len);
     } else if (flaw == HIDES_UPDATE) {
         update->flags = 0;
     } else if (flaw == MOVES_FIELDS) { /* so they read as zero */
@@ -75,6 +80,8 @@ static const struct defect defects[] = {
     {IGNORES, RAFT_RECEIVE, RAFT_APPEND_ENTRIES, 3, "does not discard entries"},
     {MISPLACES, RAFT_RECEIVE, RAFT_APPEND_ENTRIES, 4, "does not return the entries"},
     {FREES_ENTRIES, RAFT_SUBMIT, 0, 1, "frees memory that belongs to its caller"},
+    {COPIES_ENTRIES, RAFT_SUBMIT, 0, 1, "leaves memory for its caller"},
+    {IGNORES, RAFT_CONFIGURATION, 0, 2, "leaves memory for its caller"},
     {IGNORES, RAFT_PERSISTED_ENTRIES, 0, 1, "struct layout"},
     {MOVES_FIELDS, RAFT_RECEIVE, RAFT_APPEND_ENTRIES, 3, "struct layout"},
     {MOVES_FIELDS, RAFT_PERSISTED_ENTRIES, 0, 3, "struct layout"},
@@ -96,21 +103,11 @@ static const struct defect defects[] = {
 
 LQ_TABLE_TEST(the_probe_names_the_defect, defects)
 {
-    struct lq_libraft_ownership ownership;
     defect = defects[_i];
-    assert_contains(lq_libraft_probe(&ownership), defect.fault);
+    assert_contains(lq_libraft_probe(), defect.fault);
 }
 
 LQ_FIXTURE(.setup = set_up_stopped, .teardown = tear_down);
-
-LQ_TEST(a_node_does_not_start_on_a_defective_libraft)
-{
-    defect = (struct defect){.flaw = IGNORES, .event = RAFT_SNAPSHOT, .nth = 1};
-    nodes.nodes[1].may_stop = true;
-    lq_nodes_start(&nodes, 1);
-    lq_nodes_advance(&nodes, 1);
-    assert_contains(nodes.nodes[1].stop_text, "libraft: does not record a snapshot");
-}
 
 LQ_TEST(a_node_stops_if_libraft_refuses_a_heartbeat)
 {

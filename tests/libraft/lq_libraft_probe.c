@@ -3,8 +3,7 @@
  * fields that the stage changes. The first fault ends the probe, so that libraft never gets an event
  * that its state does not allow.
  *
- * The probe frees none of the memory whose owner is in question. What is still allocated after
- * raft_close is the caller's. */
+ * The probe frees only what the engine frees, so nothing may be left after raft_close. */
 #include "lq_libraft_probe.h"
 
 #include "lq_check.h"
@@ -18,24 +17,15 @@ enum { SELF = 1, LEADER = 2, RIVAL = 3, STANDBY = 4 };
 
 #define TERM        UINT64_C(3)
 #define ELECTION_MS 1234
-#define SAMPLES_MAX 32
 
-#define LAYOUT_FAULT "has another struct layout than the raft.h that loquetd was built with"
-
-struct sample {
-    enum lq_libraft_memory memory;
-    const void *block;
-};
+#define LAYOUT_FAULT "has another struct layout than Loquet expects"
 
 struct probe {
     struct raft raft;
-    uint8_t guard[4096]; /* stays zero unless libraft's own struct is larger */
     struct lq_libraft_heap heap;
     struct lq_members members;
     struct raft_update update; /* of the latest step */
     uint64_t now_ms;
-    struct sample samples[SAMPLES_MAX];
-    size_t n_samples;
     const char *fault;
 };
 
@@ -46,18 +36,10 @@ static void expect(struct probe *probe, bool holds, const char *fault)
     }
 }
 
-static void sample(struct probe *probe, enum lq_libraft_memory memory, const void *block)
-{
-    LQ_CHECK(probe->n_samples < SAMPLES_MAX);
-    probe->samples[probe->n_samples++] = (struct sample){memory, block};
-}
-
-static struct raft_configuration new_configuration(struct probe *probe,
-                                                   enum lq_libraft_memory memory)
+static struct raft_configuration new_configuration(const struct probe *probe)
 {
     struct raft_configuration configuration;
     lq_engine_configuration(&probe->members, &configuration);
-    sample(probe, memory, configuration.servers);
     return configuration;
 }
 
@@ -111,8 +93,7 @@ static bool is_same_entry(const struct raft_entry *a, const struct raft_entry *b
 }
 
 /* Expects that the latest step asks to store the `n` entries from `index` on, and stores them. */
-static void store(struct probe *probe, enum lq_libraft_memory memory, uint64_t index,
-                  const struct raft_entry *entries, unsigned n)
+static void store(struct probe *probe, uint64_t index, const struct raft_entry *entries, unsigned n)
 {
     const struct raft_update *update = &probe->update;
     bool is_same = has_updated(probe, RAFT_UPDATE_ENTRIES) && update->entries.index == index &&
@@ -122,7 +103,6 @@ static void store(struct probe *probe, enum lq_libraft_memory memory, uint64_t i
     }
     expect(probe, is_same, "does not return the entries that it is given");
     if (is_same) {
-        sample(probe, memory, update->entries.batch);
         raft_free(entries[0].batch);
     }
     step(probe, (struct raft_event){.type = RAFT_PERSISTED_ENTRIES,
@@ -152,11 +132,10 @@ static void append(struct probe *probe, uint64_t index, struct raft_entry *entri
 static void start(struct probe *probe)
 {
     const struct raft *raft = &probe->raft;
-    struct raft_snapshot_metadata metadata = {
-        .index = 5,
-        .term = TERM,
-        .configuration = new_configuration(probe, LQ_LIBRAFT_START_CONFIGURATION),
-        .configuration_index = 2};
+    struct raft_snapshot_metadata metadata = {.index = 5,
+                                              .term = TERM,
+                                              .configuration = new_configuration(probe),
+                                              .configuration_index = 2};
     step(probe,
          (struct raft_event){.type = RAFT_START,
                              .start = {.term = TERM, .metadata = &metadata, .start_index = 6}});
@@ -177,9 +156,9 @@ static void follow(struct probe *probe)
            lq_libraft_followed(&probe->raft) == LEADER &&
                lq_libraft_election_timer_start_ms(&probe->raft) == probe->now_ms,
            LAYOUT_FAULT);
-    store(probe, LQ_LIBRAFT_RECEIVED_ARRAY, 6, entries, 2);
+    store(probe, 6, entries, 2);
     append(probe, 7, entries + 1, 2);
-    store(probe, LQ_LIBRAFT_RECEIVED_ARRAY, 8, entries + 2, 1);
+    store(probe, 8, entries + 2, 1);
     append(probe, 8, entries + 2, 1);
     expect(probe,
            !has_updated(probe, RAFT_UPDATE_ENTRIES) &&
@@ -198,12 +177,12 @@ static void change_members(struct probe *probe)
     lq_members_encode(&probe->members, &bytes);
     entry.buf = (struct raft_buffer){.base = bytes.bytes, .len = bytes.len};
     append(probe, 9, &entry, 1);
-    store(probe, LQ_LIBRAFT_RECEIVED_ARRAY, 9, &entry, 1);
+    store(probe, 9, &entry, 1);
     lq_buffer_done(&bytes);
     expect(probe, lq_libraft_uncommitted_configuration_index(&probe->raft) == 9, LAYOUT_FAULT);
     for (int i = 0; i < 2; i++) { /* libraft ignores the second event */
         struct raft_event event = {.type = RAFT_CONFIGURATION, .configuration.index = 9};
-        event.configuration.conf = new_configuration(probe, LQ_LIBRAFT_COMMITTED_CONFIGURATION);
+        event.configuration.conf = new_configuration(probe);
         step(probe, event);
     }
     expect(probe,
@@ -215,11 +194,11 @@ static void change_members(struct probe *probe)
 static void take_snapshot(struct probe *probe)
 {
     struct raft_event event = {.type = RAFT_SNAPSHOT, .snapshot.trailing = 1};
-    event.snapshot.metadata = (struct raft_snapshot_metadata){
-        .index = 7,
-        .term = TERM,
-        .configuration = new_configuration(probe, LQ_LIBRAFT_TAKEN_CONFIGURATION),
-        .configuration_index = 2};
+    event.snapshot.metadata =
+        (struct raft_snapshot_metadata){.index = 7,
+                                        .term = TERM,
+                                        .configuration = new_configuration(probe),
+                                        .configuration_index = 2};
     step(probe, event);
     expect(probe, lq_libraft_snapshot(&probe->raft).index == 7, "does not record a snapshot");
 }
@@ -231,14 +210,9 @@ static void *offer_snapshot(struct probe *probe, uint64_t index)
         .type = RAFT_INSTALL_SNAPSHOT,
         .install_snapshot = {
             .term = TERM, .last_index = index, .last_term = TERM, .conf_index = 9}};
-    message.install_snapshot.conf = new_configuration(probe, LQ_LIBRAFT_OFFERED_CONFIGURATION);
+    message.install_snapshot.conf = new_configuration(probe);
     message.install_snapshot.data.base = raft_malloc(1);
     receive(probe, LEADER, message);
-    if (has_updated(probe, RAFT_UPDATE_SNAPSHOT) &&
-        probe->update.snapshot.metadata.configuration.servers ==
-            message.install_snapshot.conf.servers) {
-        sample(probe, LQ_LIBRAFT_OFFERED_CONFIGURATION, NULL); /* it has moved to the update */
-    }
     return message.install_snapshot.data.base;
 }
 
@@ -249,8 +223,6 @@ static void install_snapshot(struct probe *probe)
     expect(probe, has_updated(probe, RAFT_UPDATE_SNAPSHOT), "does not install a snapshot");
     expect(probe, lq_libraft_is_installing(&probe->raft), LAYOUT_FAULT);
     event.persisted_snapshot.metadata = probe->update.snapshot.metadata;
-    sample(probe, LQ_LIBRAFT_INSTALLED_CONFIGURATION,
-           event.persisted_snapshot.metadata.configuration.servers);
     step(probe, event);
     expect(probe,
            !lq_libraft_is_installing(&probe->raft) && lq_libraft_last_stored(&probe->raft) == 20,
@@ -278,7 +250,7 @@ static void forget_leader(struct probe *probe)
 {
     struct raft_entry entry = command(TERM, "uncommitted, so that a new leader adds a barrier");
     append(probe, 21, &entry, 1);
-    store(probe, LQ_LIBRAFT_RECEIVED_ARRAY, 21, &entry, 1);
+    store(probe, 21, &entry, 1);
     expect(probe, !grants_pre_vote(probe), "grants a pre-vote although it has a leader");
     if (probe->fault == NULL) {
         lq_libraft_forget_leader(&probe->raft);
@@ -338,7 +310,7 @@ static void win_election(struct probe *probe)
            "does not begin its term as leader with a barrier");
     if (probe->fault == NULL) {
         barrier = probe->update.entries.batch[0];
-        store(probe, LQ_LIBRAFT_BARRIER_ARRAY, 22, &barrier, 1);
+        store(probe, 22, &barrier, 1);
     }
 }
 
@@ -357,7 +329,7 @@ static void lead(struct probe *probe)
     struct raft_entry entry = command(raft_current_term(&probe->raft), "submitted");
     entry.batch = raft_malloc(1);
     step(probe, (struct raft_event){.type = RAFT_SUBMIT, .submit = {.entries = &entry, .n = 1}});
-    store(probe, LQ_LIBRAFT_SUBMITTED_ARRAY, 23, &entry, 1);
+    store(probe, 23, &entry, 1);
     acknowledge(probe, 21);
     expect(probe, raft_commit_index(&probe->raft) == 20,
            "commits without a quorum for an entry of its own term");
@@ -376,7 +348,6 @@ static void run_node(struct probe *probe)
         start,         follow,       change_members, take_snapshot, install_snapshot,
         forget_leader, win_pre_vote, fail_election,  win_pre_vote,  win_election,
         lead};
-    static const uint8_t zeros[sizeof probe->guard];
     if (raft_init(&probe->raft, NULL, NULL, SELF, "1") != 0) {
         probe->fault = "cannot run without its I/O layer";
         return;
@@ -384,10 +355,6 @@ static void run_node(struct probe *probe)
     raft_seed(&probe->raft, 1);
     raft_set_pre_vote(&probe->raft, true);
     raft_set_election_timeout(&probe->raft, ELECTION_MS);
-    if (!lq_libraft_has_known_layout(&probe->raft, SELF, ELECTION_MS)) {
-        probe->fault = LAYOUT_FAULT;
-        return;
-    }
     lq_libraft_disable_tracing(&probe->raft);
     for (size_t i = 0; i < sizeof stages / sizeof *stages && probe->fault == NULL; i++) {
         stages[i](probe);
@@ -395,26 +362,11 @@ static void run_node(struct probe *probe)
     if (probe->fault == NULL) {
         raft_close(&probe->raft, NULL);
     }
-    expect(probe, memcmp(probe->guard, zeros, sizeof zeros) == 0, LAYOUT_FAULT);
     expect(probe, !probe->heap.has_invalid_free, "frees memory that belongs to its caller");
+    expect(probe, lq_libraft_heap_is_empty(&probe->heap), "leaves memory for its caller to free");
 }
 
-/* Memory is the caller's only if it was left allocated every time. */
-static struct lq_libraft_ownership find_owners(struct probe *probe)
-{
-    struct lq_libraft_ownership ownership;
-    for (size_t i = 0; i < LQ_LIBRAFT_MEMORIES; i++) {
-        ownership.caller_frees[i] = true;
-    }
-    for (size_t i = 0; i < probe->n_samples; i++) {
-        if (!lq_libraft_heap_is_allocated(&probe->heap, probe->samples[i].block)) {
-            ownership.caller_frees[probe->samples[i].memory] = false;
-        }
-    }
-    return ownership;
-}
-
-const char *lq_libraft_probe(struct lq_libraft_ownership *ret_ownership)
+const char *lq_libraft_probe(void)
 {
     static const char *const addresses[] = {"one:1", "two:1", "three:1", "four:1"};
     struct probe *probe = lq_calloc(1, sizeof *probe);
@@ -426,9 +378,6 @@ const char *lq_libraft_probe(struct lq_libraft_ownership *ret_ownership)
     lq_libraft_heap_start(&probe->heap);
     run_node(probe);
     fault = probe->fault;
-    if (fault == NULL) {
-        *ret_ownership = find_owners(probe);
-    }
     lq_libraft_heap_stop(&probe->heap);
     lq_free(probe);
     return fault;

@@ -1,6 +1,5 @@
 /* An allocator for libraft that records which blocks are still allocated. It frees nothing until it
- * is stopped, so addresses stay unique and a wrong call to raft_free does no harm. libraft has one
- * allocator per process, so no other thread may use libraft meanwhile. */
+ * is stopped, so addresses stay unique and a wrong call to raft_free does no harm. */
 #ifndef LQ_LIBRAFT_HEAP_H
 #define LQ_LIBRAFT_HEAP_H
 
@@ -31,5 +30,6 @@ void lq_libraft_heap_start(struct lq_libraft_heap *heap);
 void lq_libraft_heap_stop(struct lq_libraft_heap *heap);
 
 bool lq_libraft_heap_is_allocated(struct lq_libraft_heap *heap, const void *bytes);
+bool lq_libraft_heap_is_empty(const struct lq_libraft_heap *heap);
 
 #endif

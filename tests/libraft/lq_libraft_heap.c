@@ -100,3 +100,13 @@ bool lq_libraft_heap_is_allocated(struct lq_libraft_heap *heap, const void *byte
 {
     return find(heap, bytes) != NULL;
 }
+
+bool lq_libraft_heap_is_empty(const struct lq_libraft_heap *heap)
+{
+    for (size_t i = 0; i < heap->n_blocks; i++) {
+        if (heap->blocks[i].is_allocated) {
+            return false;
+        }
+    }
+    return true;
+}
