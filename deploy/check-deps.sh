@@ -11,8 +11,6 @@ set -euo pipefail
 . "$(dirname "$0")/deps/environment.sh"
 # shellcheck source=deps/table.sh
 . "$top/deploy/deps/table.sh"
-# shellcheck source=deps/user-conda.sh
-. "$top/deploy/deps/user-conda.sh"
 
 for group; do
     case $group in
@@ -22,7 +20,7 @@ for group; do
     esac
 done
 
-choose_user_environments
+leave_other_environments
 missing=()
 for name in $(names_in "${@:-build}"); do
     if is_present "$name"; then

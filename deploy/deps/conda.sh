@@ -11,26 +11,6 @@ find_conda() {
     done
 }
 
-# Prints the shell commands that activate both environments.
-activation() {
-    local libs=$deps/libs compiler
-    compiler=$libs/bin/$(uname -m)-conda-linux-gnu-gcc
-    echo "# $deps"
-    echo "case :\$PATH: in *:$deps/tools/bin:*) ;; *) export PATH=\"$deps/tools/bin:\$PATH\" ;; esac"
-    [ ! -x "$deps/tools/bin/python3" ] || echo "export LQ_TEST_PYTHON=$deps/tools/bin/python3"
-    [ -d "$libs" ] || return 0
-    cat <<TEXT
-case \${LDFLAGS:-} in *$libs/lib*) ;; *)
-    export LDFLAGS="-Wl,-rpath,$libs/lib\${LDFLAGS:+ \$LDFLAGS}"
-    export CMAKE_PREFIX_PATH="$libs\${CMAKE_PREFIX_PATH:+:\$CMAKE_PREFIX_PATH}"
-    export PKG_CONFIG_PATH="$libs/lib/pkgconfig\${PKG_CONFIG_PATH:+:\$PKG_CONFIG_PATH}"
-esac
-TEXT
-    [ ! -x "$libs/bin/pkg-config" ] || echo "export PKG_CONFIG=$libs/bin/pkg-config"
-    # This compiler has a C library of its own, so it cannot use the system's libraries.
-    [ ! -x "$compiler" ] || echo "export CC=$compiler PKG_CONFIG_LIBDIR=$libs/lib/pkgconfig"
-}
-
 # conda_add ENVIRONMENT NAME...
 conda_add() {
     local prefix=$deps/$1 action=install packages
@@ -42,20 +22,19 @@ conda_add() {
     logged "$conda" "$action" --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge "${packages[@]}" ||
         die "could not install from conda-forge: see above"
     touch "$prefix/complete"
-    activation >"$deps/env"
+    activation "$deps/libs" "$deps/tools" >"$deps/env"
     activate_deps
 }
 
 # Claims $deps, and empties it if its environments were made elsewhere.
 prepare_conda_folder() {
-    [[ $deps =~ ^[[:alnum:]/._@+-]+$ ]] ||
-        die "conda-forge's packages do not work in '$deps'. Set LQ_DEPS to a directory without blanks or special characters"
+    require_plain_deps
     require_writable "$deps"
     ! has_conda_deps || return 0
     [ -z "$(ls -A "$deps")" ] || grep -qs '^case .*/tools/bin:' "$deps/env" ||
         die "$deps contains other files. Set LQ_DEPS to a new directory"
     rm -rf "$deps/libs" "$deps/tools"
-    activation >"$deps/env"
+    activation "$deps/libs" "$deps/tools" >"$deps/env"
 }
 
 # conda_install NAME...: installs those that are absent.

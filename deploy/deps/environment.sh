@@ -24,9 +24,94 @@ has_conda_deps() {
     grep -qsxF "# $deps" "$deps/env"
 }
 
+is_conda_environment() {
+    [ -d "$1/conda-meta" ]
+}
+
+require_plain_deps() {
+    [[ $deps =~ ^[[:alnum:]/._@+-]+$ ]] && return
+    echo "conda-forge's packages do not work in '$deps'. Set LQ_DEPS to a directory without blanks or special characters" >&2
+    exit 1
+}
+
+# activation LIBS TOOLS: prints the shell commands that make a build use the libraries and programs of these environments.
+activation() {
+    local libs=$1 tools=$2 compiler
+    compiler=$libs/bin/$(uname -m)-conda-linux-gnu-gcc
+    echo "# $deps"
+    echo "case :\$PATH: in *:$tools/bin:*) ;; *) export PATH=\"$tools/bin:\$PATH\" ;; esac"
+    [ ! -x "$tools/bin/python3" ] || echo "export LQ_TEST_PYTHON=\${LQ_TEST_PYTHON:-$tools/bin/python3}"
+    [ -d "$libs" ] || return 0
+    cat <<TEXT
+case \${PKG_CONFIG_PATH:-}:\${LDFLAGS:-} in *$libs/lib/pkgconfig:*rpath,$libs/lib*) ;; *)
+    export LDFLAGS="-Wl,-rpath,$libs/lib\${LDFLAGS:+ \$LDFLAGS}"
+    export CMAKE_PREFIX_PATH="$libs\${CMAKE_PREFIX_PATH:+:\$CMAKE_PREFIX_PATH}"
+    export PKG_CONFIG_PATH="$libs/lib/pkgconfig\${PKG_CONFIG_PATH:+:\$PKG_CONFIG_PATH}"
+esac
+TEXT
+    [ ! -x "$libs/bin/pkg-config" ] || echo "export PKG_CONFIG=$libs/bin/pkg-config"
+    # This compiler has a C library of its own, so it cannot use the system's libraries.
+    [ ! -x "$compiler" ] || echo "export CC=$compiler PKG_CONFIG_LIBDIR=$libs/lib/pkgconfig:$libs/share/pkgconfig"
+}
+
+# $deps has either the environments that install-deps.sh made, or one of the user's.
 activate_deps() {
-    # shellcheck disable=SC1091 # conda.sh writes it
-    ! has_conda_deps || . "$deps/env"
+    if is_conda_environment "$deps"; then
+        require_plain_deps
+        eval "$(activation "$deps" "$deps")"
+    elif has_conda_deps; then
+        # shellcheck disable=SC1091 # conda.sh writes it
+        . "$deps/env"
+    fi
+}
+
+# Succeeds if a path or option points into one of $other_environments. A base environment contains others, and so may contain $deps.
+is_in_other_environment() {
+    local prefix
+    for prefix in "${other_environments[@]}"; do
+        [[ $1/ != *"$prefix"[/=]* || ($1/ == *"$deps"/* && $deps == "$prefix"/*) ]] || return 0
+    done
+    return 1
+}
+
+# drop_from VARIABLE SEPARATOR: removes the paths or options that point into $other_environments.
+drop_from() {
+    local IFS=$2 word words kept=()
+    read -r -a words <<<"${!1:-}"
+    for word in "${words[@]}"; do
+        if ! is_in_other_environment "$word"; then
+            kept+=("$word")
+        elif [[ ${#kept[@]} -gt 0 && ${kept[-1]} =~ ^-(I|L|B|isystem|idirafter|-sysroot|Wl,-rpath(-link)?)$ ]]; then
+            unset 'kept[-1]'
+        fi
+    done
+    if [ ${#kept[@]} -gt 0 ]; then printf -v "$1" %s "${kept[*]}"; else unset "$1"; fi
+}
+
+# Takes the conda environments that are active or in PATH out of the build, except those of $deps. Sets $other_environments.
+# Their compiler and pkg-config do not see the system's libraries. A distribution's own conda has the system as its base
+# environment, which must stay.
+leave_other_environments() {
+    local folder name word
+    other_environments=()
+    while read -r folder; do
+        [[ $folder/ -ef $deps || $folder/ -ef $deps/tools || $folder/ -ef $deps/libs || $folder/ -ef /usr || $folder/ -ef / ]] ||
+            ! is_conda_environment "$folder" || other_environments+=("$folder")
+    done < <(tr : '\n' <<<"$PATH:${CONDA_PREFIX:-}" | sed -E 's,(/bin)?/?$,,' | sort -u)
+    [ ${#other_environments[@]} -gt 0 ] || return 0
+    for name in PATH CPATH {CMAKE_{PREFIX,INCLUDE,LIBRARY},PKG_CONFIG,C_INCLUDE,LIBRARY,LD_LIBRARY,LD_RUN}_PATH PKG_CONFIG_LIBDIR; do
+        drop_from "$name" :
+    done
+    drop_from CFLAGS ' '
+    drop_from LDFLAGS ' '
+    for name in CC PKG_CONFIG; do
+        for word in ${!name:-}; do
+            if is_in_other_environment "$word" || { [[ $word == *-conda*-linux-* ]] && ! command -v -- "$word" >/dev/null; }; then
+                unset "$name"
+            fi
+        done
+    done
+    unset CONDA_PREFIX CONDA_BUILD_SYSROOT HOST # conda-forge's pkg-config follows these, also the one in $deps
 }
 
 # Keeps the clients away from the user's own cluster, and from its certificates.

@@ -17,6 +17,11 @@ FORBIDDEN_SUDO = 'echo "Sorry, user nobody may not run sudo on this host." >&2; 
 CONDA = 'mkdir -p "$5/bin" && ln -s /usr/bin/cmake "$5/bin"'
 # Like conda's compiler, this one has a C library, but does not look for headers in /usr/include.
 CONDA_CC = 'exec /usr/bin/cc -nostdinc -isystem "${0%/bin/*}/include" "$@"'
+COMPILER = f"{os.uname().machine}-conda-linux-gnu-gcc"
+TOOLCHAIN = {COMPILER: CONDA_CC, "cc": CONDA_CC}
+# What the activation of an environment with a compiler adds to the user's own settings. @ stands for its prefix.
+ACTIVATED = {"CC": COMPILER, "CFLAGS": "-DA -isystem @/include -DB", "LDFLAGS": "-s -Wl,-rpath,@/lib -L@/lib",
+             "CMAKE_PREFIX_PATH": "@:/opt:@/sysroot/usr"}
 LIBRARIES = "openssl libcurl libconfig jansson liblz4 libxxhash libuv libsodium gnutls".split()
 
 
@@ -186,50 +191,68 @@ class Machine(unittest.TestCase):
             cache = (self.top / "build/release/CMakeCache.txt").read_text()
             self.assertEqual((f"/{folder}/libs/lib" in cache, "CHOICE" in cache), (True, is_kept))
 
-    def test_which_conda_environments_a_build_uses(self):
-        compiler = "x86_64-conda-linux-gnu-cc"
-        toolchain = {compiler: CONDA_CC, "cc": CONDA_CC}
-        finder = {"pkg-config": 'PKG_CONFIG_PATH=${0%/bin/*}/lib/pkgconfig:$PKG_CONFIG_PATH exec /usr/bin/pkg-config "$@"'}
-        activated = {"CC": compiler, "CFLAGS": "-DA -isystem @/include -DB", "LDFLAGS": "-s -Wl,-rpath,@/lib -L@/lib",
-                     "CMAKE_PREFIX_PATH": "@:/opt:@/sysroot/usr"}
-        kept = f"{compiler}|-DA -isystem @/include -DB|-s -Wl,-rpath,@/lib -L@/lib|@:/opt:@/sysroot/usr|@|@/bin"
-        # Prints what CMake would see, and fails, so that nothing is built.
-        self.program("cmake", '[ "$1" != --version ] || exec echo 3.25\n'
-                              'echo "<$CC|$CFLAGS|$LDFLAGS|${CMAKE_PREFIX_PATH%:$CONDA_PREFIX}|$CONDA_PREFIX|${PATH%%:*}>" >&2; exit 1')
-        for name, programs, libraries, variables, expected in (
-            ("compiler", toolchain, ["libsodium"], activated, f"|-DA -DB|-s|/opt||{self.bin}"),
-            ("own-compiler", toolchain, [], {**activated, "CC": "gcc -O1"}, f"gcc -O1|-DA -DB|-s|/opt||{self.bin}"),
-            ("only-in-path", {**toolchain, **finder}, ["libsodium"], {"CONDA_PREFIX": ""}, f"|||||{self.bin}"),
-            ("complete", toolchain, LIBRARIES, activated, kept),
-            ("system-headers", {compiler: 'exec /usr/bin/cc "$@"'}, [], activated, kept),
-            ("named", {}, ["libsodium"], {"CMAKE_PREFIX_PATH": "@"}, "|||@|@|@/bin"),
-            ("needed", finder, ["libuv"], {}, "||||@|@/bin"),
+    def seen_by_cmake(self, prefix, variables):
+        """Returns the variables with which build.sh runs CMake. In both, @ stands for the prefix."""
+        self.program("cmake", '[ "$1" != --version ] || exec echo 3.25\nenv >&2; exit 1')
+        said = self.script("build.sh", status=1, **{name: value.replace("@", str(prefix)) for name, value in variables.items()})
+        return dict(line.split("=", 1) for line in said.replace(str(prefix), "@").splitlines() if "=" in line)
+
+    def test_a_build_leaves_out_an_environment_that_is_not_named(self):
+        prefix, active = self.conda_environment("notebook", TOOLCHAIN, LIBRARIES)
+        kept = {"PATH": str(self.bin), "CFLAGS": "-DA -DB", "LDFLAGS": "-s", "CMAKE_PREFIX_PATH": "/opt"}
+        for variables, expected in (
+            (ACTIVATED, {**kept, "CC": None}),
+            ({**ACTIVATED, "CC": f"@/bin/{COMPILER}"}, {**kept, "CC": None}),
+            ({**ACTIVATED, "CC": "gcc -O1"}, {**kept, "CC": "gcc -O1"}),
+            ({"CONDA_PREFIX": "", "PKG_CONFIG_PATH": "@/lib/pkgconfig"}, {"PATH": str(self.bin), "PKG_CONFIG_PATH": None}),
         ):
-            with self.subTest(name):
-                if name == "needed":
-                    self.outdate("libuv")
-                prefix, active = self.conda_environment(name, programs, libraries)
-                active.update({key: value.replace("@", str(prefix)) for key, value in variables.items()})
-                self.assertIn(f"<{expected}>", self.script("build.sh", status=1, **active).replace(str(prefix), "@"))
-                if name in ("compiler", "only-in-path"):
-                    self.assertEqual(self.install("build", **active), "")
+            with self.subTest(variables):
+                seen = self.seen_by_cmake(prefix, {**active, **variables})
+                self.assertEqual({name: seen.get(name) for name in expected}, expected)
+                self.assertEqual([name for name, value in seen.items() if "@" in value], [])
+
+    def test_an_active_compiler_does_not_break_the_build(self):
+        self.project("project(p C)\nadd_library(programs a.c)")
+        (self.top / "a.c").write_text("#include <jansson.h>\n")
+        prefix, active = self.conda_environment("notebook", TOOLCHAIN)
+        active.update({name: value.replace("@", str(prefix)) for name, value in ACTIVATED.items()})
+        self.assertEqual(self.install("build", **active), "")
+        # The user has tried CMake by hand, which has cached that compiler.
+        subprocess.run(["cmake", "--preset", "release"], cwd=self.top, user=USER, env=active, check=True, capture_output=True)
+        self.assertIn(f"not using the conda environment {prefix}. To build with one, name it in LQ_DEPS", self.script("build.sh", **active))
+        self.assertNotIn(str(prefix), (self.top / "build/release/CMakeCache.txt").read_text())
+
+    def test_a_build_uses_the_environment_that_is_named(self):
+        base, _ = self.conda_environment("base", {})
+        prefix, _ = self.conda_environment("base/envs/mine", TOOLCHAIN, LIBRARIES)
+        for variables in ({"PATH": f"{base}/bin:{self.bin}"}, {**ACTIVATED, "PATH": f"@/bin:{base}/bin:{self.bin}", "CONDA_PREFIX": "@"}):
+            with self.subTest(variables):
+                seen = self.seen_by_cmake(prefix, {**variables, "LQ_DEPS": "@"})
+                self.assertEqual((seen["PATH"], seen["CC"]), (f"@/bin:{self.bin}", f"@/bin/{COMPILER}"))
+                for name, start in (("LDFLAGS", "-Wl,-rpath,@/lib"), ("CMAKE_PREFIX_PATH", "@"), ("PKG_CONFIG_PATH", "@/lib/pkgconfig")):
+                    self.assertRegex(seen[name], f"^{start}([ :]|$)")
+
+    def test_a_base_environment_is_named_without_those_inside_it(self):
+        base, _ = self.conda_environment("base", {})
+        _, active = self.conda_environment("base/envs/notebook", TOOLCHAIN)
+        self.assertEqual(self.seen_by_cmake(base, {**active, "LQ_DEPS": "@"})["PATH"], f"@/bin:{self.bin}")
+
+    def test_nothing_is_installed_into_the_environment_that_is_named(self):
+        self.outdate("libuv", "libsodium")
+        self.program("micromamba", CONDA)
+        prefix, _ = self.conda_environment("mine", {}, ["libuv"])
+        self.assertIn("install these there: libsodium\n", self.install("build", status=1, LQ_DEPS=str(prefix)))
+        self.assertEqual(self.calls("micromamba"), [])
 
     def test_the_system_is_no_conda_environment(self):
-        bare = {"PATH": "/usr/bin", "PKG_CONFIG_LIBDIR": str(self.home)}
-        usual = self.script("check-deps.sh", status=1, **bare)
-        self.assertEqual(self.script("check-deps.sh", status=1, CONDA_PREFIX="/usr", **bare), usual)
+        environment = self.top / "deploy/deps/environment.sh"
+        environment.write_text(environment.read_text().replace('[ -d "$1/conda-meta" ]', '[[ $1 == /usr || -z $1 ]]'))
+        self.assertNotIn("MISSING", self.script("check-deps.sh", CONDA_PREFIX="/usr", PATH="/usr/bin:/bin"))
 
-    def test_a_cache_from_a_conda_environment_is_replaced_once_it_fails(self):
-        self.project("project(p C)\nadd_library(programs a.c)")
-        prefix, _ = self.conda_environment("notebook", {"cc": CONDA_CC})
-        cache = self.top / "build/release/CMakeCache.txt"
-        subprocess.run(["touch", "a.c"], cwd=self.top, check=True)
-        subprocess.run(["cmake", "--preset", "release", f"-DCMAKE_C_COMPILER={prefix}/bin/cc", "-DCMAKE_INSTALL_PREFIX=/chosen"],
-                       cwd=self.top, user=USER, env={"PATH": str(self.bin)}, check=True, capture_output=True)
-        for source, is_kept in (("#include <stdio.h>\n", True), ("#include <jansson.h>\n", False)):
-            (self.top / "a.c").write_text(source)
-            self.script("build.sh")
-            self.assertEqual((str(prefix) in cache.read_text(), "=/chosen" in cache.read_text()), (is_kept, True))
+    def test_a_shared_libraft_is_not_enough(self):
+        self.assertRegex(self.script("check-deps.sh"), "found +raft")
+        (self.bin / "raft.pc").write_text(f"libdir={self.bin}\nName: raft\nDescription: as on Fedora\nVersion: 0.22.1\n")
+        self.assertRegex(self.script("check-deps.sh"), "absent +raft .*static library: the build downloads")
 
     def test_a_download_gets_a_trust_store(self):
         table = self.top / "deploy/deps/table.sh"
