@@ -46,7 +46,7 @@ struct side {
     uint8_t key[8];
     int responses[N_REQUESTS]; /* the opcode, or for FAILED the reason; 0 for none */
     uint64_t tokens[N_REQUESTS];
-    uint16_t slots[N_REQUESTS]; /* from SLOT, POOL and CHECK responses */
+    uint16_t slots[N_REQUESTS]; /* from POOL and CHECK responses */
     struct lq_frame state;      /* the latest response to DETAILS */
 };
 
@@ -152,7 +152,7 @@ static void add_pool(struct lq_frame *frame, struct lq_rand *rand, bool is_named
     frame->limit = (uint16_t)(2 + lq_rand_below(rand, 3));
     frame->pool =
         is_named ? lq_pool_list_digest(list, 8, frame->limit) : lq_pool_size_digest(frame->limit);
-    if (frame->op == LQ_OP_CLAIM && lq_rand_below(rand, 4) > 0) {
+    if (frame->op == LQ_OP_CLAIM) {
         frame->op = LQ_OP_POOL;
         frame->count = (uint8_t)(1 + lq_rand_below(rand, 2));
         frame->has_list = is_named;
@@ -240,9 +240,9 @@ LQ_TEST(a_try_that_replaces_a_waiter_blocks_no_slot)
     struct peer *peer = &side.peers[0];
     /* A holder of slot 0, a waiter without a pool, one behind it, and a try by the first waiter. */
     const struct lq_frame frames[] = {
-        {.op = LQ_OP_CLAIM, .claim = {{1}, 1}, .limit = 4},
+        {.op = LQ_OP_POOL, .claim = {{1}, 1}, .limit = 4, .count = 1},
         {.op = LQ_OP_CLAIM, .claim = {{2}, 1}, .limit = 1, .wait_ms = LONG_MS},
-        {.op = LQ_OP_CLAIM, .claim = {{3}, 1}, .limit = 4, .wait_ms = LONG_MS},
+        {.op = LQ_OP_POOL, .claim = {{3}, 1}, .limit = 4, .count = 1, .wait_ms = LONG_MS},
         {.op = LQ_OP_POOL, .claim = {{2}, 2}, .limit = 2, .count = 2}};
 
     dial(&side, peer);
@@ -254,7 +254,7 @@ LQ_TEST(a_try_that_replaces_a_waiter_blocks_no_slot)
         request(&side, peer, frame);
     }
     ck_assert_int_eq(side.responses[3], LQ_OP_TIMEOUT);
-    ck_assert_uint_eq(side.slots[2], 1);
+    ck_assert_uint_eq(side.slots[2], 33); /* the hash of slot 1 */
     (void)close(peer->fd);
 }
 
@@ -270,7 +270,12 @@ LQ_TEST(a_silent_waiter_leaves_and_returns_to_its_place)
     dial(&side, silent);
     dial(&side, later);
     request(&side, silent, frame);
-    request(&side, later, (struct lq_frame){.op = LQ_OP_ACQUIRE, .wait_s = 200, .lease_s = 1});
+    request(&side, later,
+            (struct lq_frame){.op = LQ_OP_CLAIM,
+                              .claim = {{2}, 1},
+                              .wait_ms = LONG_MS,
+                              .lease_ms = LONG_MS,
+                              .limit = 1});
     ck_assert_uint_eq(receive(silent).code, LQ_REASON_SILENT);
     ck_assert_uint_ge(loquet_now_ms(), began_ms + 3000);
     ck_assert_uint_eq(loquet_fake_waiters(fake, "job"), 1);

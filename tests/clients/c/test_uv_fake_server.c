@@ -1,5 +1,6 @@
 /* Tests the libuv client against a fake server that runs in the same thread. */
 #include "loquet_uv.h"
+#include "lq_feature_level.h"
 #include "lq_frame.h"
 #include "lq_limits.h"
 #include "lq_test.h"
@@ -79,17 +80,61 @@ static void receive_bytes(uint8_t *ret_bytes, size_t len)
     }
 }
 
-/* Accepts the connection, answers the handshake PINGs, and reads the next `len` bytes. */
-static void receive_request(uint8_t *ret_bytes, size_t len)
+static void say(const struct lq_frame *frames, size_t n)
 {
-    uint8_t probes[20]; /* the two handshake PINGs */
+    uint8_t bytes[LQ_FRAME_MAX];
 
-    (void)uv_run(&loop, UV_RUN_NOWAIT); /* the client dials */
+    for (size_t i = 0; i < n; i++) {
+        size_t len = lq_response_encode(&frames[i], bytes, sizeof bytes);
+        ck_assert_int_eq(send(peer, bytes, len, MSG_NOSIGNAL), (ssize_t)len);
+    }
+}
+
+/* Returns the client's next frame, which is valid until the next call. */
+static struct lq_frame receive_frame(void)
+{
+    static uint8_t bytes[LQ_FRAME_MAX];
+    struct lq_frame frame;
+    size_t len = 0, used;
+
+    do {
+        receive_bytes(bytes + len++, 1);
+    } while (lq_request_decode(bytes, len, &frame, &used) != LQ_DECODED_FRAME);
+    return frame;
+}
+
+/* Accepts a connection, completes the handshake, and returns the first request. */
+static struct lq_frame receive_request(void)
+{
+    const struct lq_frame info = {
+        .op = LQ_OP_INFO, .level = LQ_LEVEL_MAX, .ready = 1, .key = (const uint8_t *)""};
+    struct lq_frame frame;
+
+    await_connection();
     peer = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
     ck_assert_int_ge(peer, 0);
-    receive_bytes(probes, sizeof probes);
-    ck_assert_int_eq(send(peer, probes, sizeof probes, MSG_NOSIGNAL), sizeof probes);
-    receive_bytes(ret_bytes, len);
+    while ((frame = receive_frame()).op == LQ_OP_PING || frame.op == LQ_OP_INFO) {
+        if (frame.op == LQ_OP_PING) {
+            say((struct lq_frame[]){info, frame}, 2);
+        }
+    }
+    ck_assert_int_eq(frame.op, LQ_OP_CLAIM);
+    return frame;
+}
+
+static void grant(struct lq_frame request)
+{
+    request.op = LQ_OP_ACQUIRE;
+    request.token = 7;
+    say(&request, 1);
+}
+
+/* Runs the loop until a callback reports an unknown outcome. Its abandon keeps the loop alive. */
+static void await_unknown_outcome(void)
+{
+    while (n_results[LOQUET_INDETERMINATE] == 0) {
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    }
 }
 
 /* Resets the connection, as the kernel does when a server is killed with unread input. */
@@ -104,22 +149,18 @@ static void reset_peer(void)
 /* The server answers one of two requests and then dies, before the client reads anything. */
 LQ_TEST(reset_after_a_response)
 {
-    uint8_t bytes[2 * 13]; /* two ACQUIRE frames: opcode, wait, lease, owner, key, newline */
-    uint8_t answer[LQ_FRAME_MAX];
-    struct lq_frame frame;
+    struct lq_frame first;
     uint64_t began_ms;
-    size_t len;
 
     acquire("a");
     acquire("b");
-    receive_request(bytes, sizeof bytes);
-    ck_assert_int_eq(lq_request_decode(bytes, 13, &frame, &len), LQ_DECODED_FRAME);
-    frame.token = 7;
-    len = lq_response_encode(&frame, answer, sizeof answer);
-    ck_assert_int_eq(send(peer, answer, len, MSG_NOSIGNAL), (ssize_t)len);
+    first = receive_request();
+    ck_assert_int_eq(receive_frame().op, LQ_OP_CLAIM);
+    first.key = (const uint8_t *)"a";
+    grant(first);
     reset_peer();
     began_ms = loquet_now_ms();
-    ck_assert_int_eq(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    await_unknown_outcome();
     ck_assert_int_eq(n_results[LOQUET_ACQUIRED], 1);
     ck_assert_int_eq(n_results[LOQUET_INDETERMINATE], 1);
     /* the client must notice the reset itself, without waiting 2 s to send a PING */
@@ -144,24 +185,11 @@ LQ_TEST(connection_closed_before_callback)
 {
     struct loquet_request request = {.key = "a", .wait_ms = 60000, .lease_s = 30};
     struct loquet_uv_wait *wait = loquet_uv_acquire(client, &request, see_the_end, NULL);
-    uint8_t byte;
 
-    receive_request(&byte, 1);
+    (void)receive_request();
     loquet_uv_give_up(wait);
-    ck_assert_int_eq(uv_run(&loop, UV_RUN_DEFAULT), 0);
-    ck_assert_int_eq(n_results[LOQUET_INDETERMINATE], 1);
+    await_unknown_outcome();
     (void)close(peer);
-}
-
-/* Sends frames to the client. */
-static void say(const struct lq_frame *frames, size_t n)
-{
-    uint8_t bytes[LQ_FRAME_MAX];
-
-    for (size_t i = 0; i < n; i++) {
-        size_t len = lq_response_encode(&frames[i], bytes, sizeof bytes);
-        ck_assert_int_eq(send(peer, bytes, len, MSG_NOSIGNAL), (ssize_t)len);
-    }
 }
 
 /* If the server shuts down during a wait, the acquire transparently resumes on the
@@ -169,18 +197,15 @@ static void say(const struct lq_frame *frames, size_t n)
 LQ_TEST(waiting_acquire_is_retried)
 {
     struct loquet_request request = {.key = "a", .wait_ms = 60000, .lease_s = 30};
-    uint8_t bytes[13];
     struct lq_frame frame;
     uint64_t owner;
-    size_t len;
 
     (void)loquet_uv_acquire(client, &request, on_acquired, NULL);
-    receive_request(bytes, sizeof bytes);
-    ck_assert_int_eq(lq_request_decode(bytes, 13, &frame, &len), LQ_DECODED_FRAME);
+    frame = receive_request();
     owner = frame.owner;
-    say((struct lq_frame[]){{.op = LQ_OP_INFO, .level = 1, .key = frame.key},
+    say((struct lq_frame[]){{.op = LQ_OP_INFO, .level = LQ_LEVEL_MAX, .key = frame.key},
                             {.op = LQ_OP_FAILED,
-                             .failed_op = LQ_OP_ACQUIRE,
+                             .failed_op = LQ_OP_CLAIM,
                              .code = LQ_REASON_STOPPING,
                              .owner = owner,
                              .key = frame.key,
@@ -188,12 +213,9 @@ LQ_TEST(waiting_acquire_is_retried)
                             {.op = LQ_OP_ERROR, .code = LQ_WIRE_SHUTTING_DOWN, .key = frame.key}},
         3);
     (void)close(peer);
-    await_connection();
-    receive_request(bytes, sizeof bytes);
-    ck_assert_int_eq(lq_request_decode(bytes, 13, &frame, &len), LQ_DECODED_FRAME);
+    frame = receive_request();
     ck_assert_uint_ne(frame.owner, owner);
-    frame.token = 7;
-    say(&frame, 1);
+    grant(frame);
     ck_assert_int_eq(uv_run(&loop, UV_RUN_DEFAULT), 0);
     ck_assert_int_eq(n_results[LOQUET_ACQUIRED], 1);
     (void)close(peer);
@@ -202,22 +224,10 @@ LQ_TEST(waiting_acquire_is_retried)
 /* An abandon that finds no server is retried for a lease, but the loop may end long before. */
 LQ_TEST(abandon_keeps_the_loop_alive_briefly)
 {
-    const struct lq_frame info = {
-        .op = LQ_OP_INFO, .level = 4, .ready = 1, .key = (const uint8_t *)""};
-    uint8_t probes[20], op;
     uint64_t began_ms;
 
     acquire("a");
-    await_connection();
-    peer = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
-    receive_bytes(probes, sizeof probes);
-    say(&info, 1);
-    ck_assert_int_eq(send(peer, probes, sizeof probes, MSG_NOSIGNAL), sizeof probes);
-    do { /* skip the client's name */
-        receive_bytes(&op, 1);
-    } while (op != '\n');
-    receive_bytes(&op, 1);
-    ck_assert_int_eq(op, LQ_OP_CLAIM);
+    (void)receive_request();
     began_ms = loquet_now_ms();
     reset_peer();
     ck_assert_int_eq(uv_run(&loop, UV_RUN_DEFAULT), 0);

@@ -16,7 +16,7 @@ static void setup_lock(void)
 
     setup();
     (void)acquire(0, LEASE_MS / 1000, 0);
-    connection = connect_level_3(OLD, true, 0);
+    connection = connect_to(OLD, true, 0);
     answer(connection, written(connection, 0), 'A', 0);
     expect(LOQUET_ACQUIRED, 0);
     lq_lock_state_init(&lock, "key", 3, 0);
@@ -60,7 +60,7 @@ LQ_LOOP_TEST(continues_for_a_lease_and_the_grace_period, 0, 2)
     lq_core_tick(core, last_ms);
     ck_assert(lq_core_has_cleanup(core));
     if (_i == 0) {
-        expect_cleanup_release(connect_level_3(OLD, true, last_ms), last_ms);
+        expect_cleanup_release(connect_to(OLD, true, last_ms), last_ms);
     } else {
         lq_core_tick(core, last_ms + 1);
         ck_assert(lq_core_is_idle(core));
@@ -79,7 +79,7 @@ LQ_TEST(second_call_adds_no_second_release)
 {
     release_without_server(0);
     release_without_server(ENDED_MS);
-    expect_cleanup_release(connect_level_3(OLD, true, 10000), 10000);
+    expect_cleanup_release(connect_to(OLD, true, 10000), 10000);
 }
 
 LQ_TEST(refusal_is_not_continued)
@@ -87,10 +87,10 @@ LQ_TEST(refusal_is_not_continued)
     struct lq_connection *connection;
 
     begin_release(0);
-    connection = connect_level_3(OLD, true, 0);
+    connection = connect_to(OLD, true, 0);
     (void)written(connection, 0);
     lq_core_lost(core, connection, 0, LQ_WHY_EOF, 0);
-    connection = connect_level_3(OLD, true, 100);
+    connection = connect_to(OLD, true, 100);
     refuse(connection, written(connection, 100), LQ_REASON_NO_RIGHT, 100);
     expect(LOQUET_INDETERMINATE, 100);
     ck_assert(!outcome.is_continued && lq_core_is_idle(core));
@@ -101,7 +101,7 @@ LQ_TEST(is_dropped_for_another_instance)
     struct lq_connection *connection;
 
     release_without_server(0);
-    connection = connect_level_3(NEW, true, ENDED_MS);
+    connection = connect_to(NEW, true, ENDED_MS);
     expect_silence(connection, ENDED_MS);
     expect_no_dial(ENDED_MS);
     ck_assert(lq_core_is_idle(core));
@@ -112,7 +112,7 @@ LQ_TEST(waits_until_the_server_knows_its_instance)
     struct lq_connection *connection;
 
     release_without_server(0);
-    connection = connect_level_3(0, true, ENDED_MS);
+    connection = connect_to(0, true, ENDED_MS);
     expect_no_dial(ENDED_MS);
     expect_silence(connection, ENDED_MS);
     answer_frame(connection, &(struct lq_frame){.op = LQ_OP_INSTANCE, .owner = OLD}, ENDED_MS);
@@ -124,7 +124,7 @@ LQ_LOOP_TEST(enters_only_the_quarantine_of_its_instance, 0, 2)
     struct lq_connection *connection;
 
     release_without_server(0);
-    connection = connect_level_3(_i == 0 ? OLD : NEW, false, ENDED_MS);
+    connection = connect_to(_i == 0 ? OLD : NEW, false, ENDED_MS);
     refuse(connection, written(connection, ENDED_MS), LQ_REASON_QUARANTINE, ENDED_MS);
     if (_i == 0) {
         expect_cleanup_release(connection, ENDED_MS);
@@ -153,7 +153,7 @@ LQ_TEST(many_are_sent_a_few_at_a_time)
     for (params.token = 1; params.token <= n; params.token++) {
         (void)lq_core_release_grant(core, &params, 0);
     }
-    connection = connect_level_3(OLD, true, 0);
+    connection = connect_to(OLD, true, 0);
     ck_assert_uint_eq(connection->n_queued, LQ_RELEASES_MAX);
     for (uint64_t token = 1; token <= n; token++) {
         struct lq_frame release = written(connection, 0);

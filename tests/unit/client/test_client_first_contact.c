@@ -62,7 +62,7 @@ LQ_TEST(names_each_endpoint_and_its_cause_once)
     lq_core_lost(core, dial(0), 0, LQ_WHY_DIAL, ECONNREFUSED);
     lq_core_lost(core, dial(0), 0, LQ_WHY_DIAL, 0);
     lq_core_lost(core, dial(0), 0, LQ_WHY_NEEDS_TLS, 0);
-    (void)connect_at_level(2, 0, false, 0);
+    (void)connect_unready(LQ_REASON_NO_LEADER, 0);
     ck_assert_int_eq(warnings_at(LQ_FIRST_CONTACT_TIMEOUT_MS - 1), 0);
     ck_assert_uint_eq(lq_core_timer_ms(core), LQ_FIRST_CONTACT_TIMEOUT_MS);
     ck_assert_int_eq(warnings_at(LQ_FIRST_CONTACT_TIMEOUT_MS), 1);
@@ -81,7 +81,7 @@ LQ_LOOP_TEST(silent_once_a_server_was_ready, 0, 2)
     struct lq_connection *connection;
 
     use_endpoints("127.0.0.1:1");
-    connection = connect_at_level(2, 0, _i == 0, 0);
+    connection = _i == 0 ? connect_now(0) : connect_unready(LQ_REASON_NO_LEADER, 0);
     if (_i == 1) {
         inform(connection, true, 0);
     }

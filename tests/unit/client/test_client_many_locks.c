@@ -8,12 +8,11 @@
 static struct lq_lease leases[N_LEASES];
 static struct lq_connection *live;
 
-/* At feature level 2, locks are not watched. */
-static void connect_to(uint8_t level)
+static void connect_live(void)
 {
     memset(leases, 0, sizeof leases);
     (void)submit(LQ_GOAL_PING, 0);
-    live = connect_at_level(level, 7, true, 0);
+    live = connect_now(0);
     answer(live, written(live, 0), 'P', 0);
     expect(LOQUET_ALIVE, 0);
 }
@@ -35,13 +34,21 @@ LQ_FIXTURE(.setup = setup, .teardown = teardown);
 
 /* ---- Renewals. */
 
+static void keep_unwatched(size_t first, size_t n, uint32_t lease_ms)
+{
+    keep(first, n, lease_ms);
+    for (size_t i = first; i < first + n; i++) {
+        stop_watching(&leases[i]);
+    }
+}
+
 LQ_TEST(lease_closest_to_its_loss_gets_the_free_room)
 {
-    connect_to(2);
-    keep(0, LQ_RENEWALS_MAX + 5, 30000);
+    connect_live();
+    keep_unwatched(0, LQ_RENEWALS_MAX + 5, 30000);
     lq_core_tick(core, 10000);
     ck_assert_uint_eq(live->n_queued, LQ_RENEWALS_MAX);
-    keep(N_LEASES - 1, 1, 20000);
+    keep_unwatched(N_LEASES - 1, 1, 20000);
     lq_core_tick(core, 10000);
     ck_assert_ptr_null(leases[N_LEASES - 1].renewal);
     ck_assert_uint_gt(lq_core_timer_ms(core), 10000);
@@ -54,10 +61,10 @@ LQ_TEST(lease_closest_to_its_loss_gets_the_free_room)
 
 LQ_TEST(urgent_leases_have_room_of_their_own)
 {
-    connect_to(2);
-    keep(0, LQ_RENEWALS_MAX, 30000);
+    connect_live();
+    keep_unwatched(0, LQ_RENEWALS_MAX, 30000);
     lq_core_tick(core, 10000);
-    keep(LQ_RENEWALS_MAX, LQ_RENEWALS_MAX + 10, 12000);
+    keep_unwatched(LQ_RENEWALS_MAX, LQ_RENEWALS_MAX + 10, 12000);
     lq_core_tick(core, 10000);
     ck_assert_uint_eq(live->n_queued, 2 * LQ_RENEWALS_MAX);
 }
@@ -67,8 +74,8 @@ LQ_TEST(waiting_renewal_does_not_delay_the_loss)
     enum loquet_loss loss;
     size_t n_lost = 0;
 
-    connect_to(2);
-    keep(0, N_LEASES, 3000);
+    connect_live();
+    keep_unwatched(0, N_LEASES, 3000);
     lq_core_tick(core, 1000);
     while (lq_core_take_lost(core, 2700, &loss) != NULL) {
         n_lost++;
@@ -80,9 +87,9 @@ LQ_TEST(manual_renewal_pauses_a_waiting_one)
 {
     struct lq_lease *last = &leases[LQ_RENEWALS_MAX];
 
-    connect_to(2);
-    keep(0, LQ_RENEWALS_MAX, 30000);
-    keep(LQ_RENEWALS_MAX, 1, 30001);
+    connect_live();
+    keep_unwatched(0, LQ_RENEWALS_MAX, 30000);
+    keep_unwatched(LQ_RENEWALS_MAX, 1, 30001);
     lq_core_tick(core, 10000);
     lq_core_cap_lease(core, last, 20000);
     lq_core_stop_auto_renewal(core, &leases[0]);
@@ -121,7 +128,7 @@ LQ_TEST(freed_watch_goes_to_a_lock_without_one)
 {
     size_t watched = 0;
 
-    connect_to(3);
+    connect_live();
     keep(0, LQ_EARLY_NOTICES_MAX + 2, 255000);
     lq_core_tick(core, 1000);
     ck_assert_uint_eq(live->n_queued, LQ_EARLY_NOTICES_MAX);
@@ -136,7 +143,7 @@ LQ_TEST(freed_watch_goes_to_a_lock_without_one)
 
 LQ_TEST(refused_early_notice_is_not_replaced_by_the_next)
 {
-    connect_to(3);
+    connect_live();
     keep(0, LQ_EARLY_NOTICES_MAX + 2, 255000);
     lq_core_tick(core, 1000);
     refuse(live, expect_frames('O', 1, 1000), LQ_REASON_MAX_WATCHES, 1000);
@@ -150,7 +157,7 @@ LQ_TEST(early_notices_make_room_once_for_observers_that_are_refused_together)
     struct lq_client_watch *observers[5];
     struct lq_frame frames[5];
 
-    connect_to(3);
+    connect_live();
     keep(0, 4, 255000);
     lq_core_tick(core, 1000);
     (void)expect_frames('O', 4, 1000);
@@ -173,7 +180,7 @@ LQ_TEST(observer_fails_when_no_early_notice_is_left_and_early_notices_return_lat
     const struct lq_request_params key = params_of(LQ_GOAL_WATCH, 0);
     struct lq_client_watch *observer;
 
-    connect_to(3);
+    connect_live();
     keep(0, 1, 255000);
     lq_core_tick(core, 1000);
     observer = lq_client_watch_observe(core, &key, 1000);

@@ -46,7 +46,7 @@ LQ_TEST(waits_are_spread_over_the_maximum)
     }
     expect_no_dial(1000);
     for (size_t i = 0; i < LQ_WAIT_CONNECTIONS_MAX; i++) {
-        ck_assert_uint_eq(count_written(connections[i], 'A', 1000), 20);
+        ck_assert_uint_eq(count_written(connections[i], 'Q', 1000), 20);
     }
     (void)submit(LQ_GOAL_RELEASE, 1000); /* a release still gets a connection of its own */
     ck_assert_int_eq(written(connect_now(1000), 1000).op, 'R');
@@ -60,7 +60,7 @@ LQ_LOOP_TEST(all_requests_share_the_only_connection, 0, 4)
 
     acquire_many(30);
     refuse_connection((_i & 2) != 0);
-    ck_assert_uint_eq(count_written(connection, 'A', 1000), 30);
+    ck_assert_uint_eq(count_written(connection, 'Q', 1000), 30);
     (void)submit(LQ_GOAL_RELEASE, 1000);
     ck_assert_int_eq(written(connection, 1000).op, 'R');
     ck_assert_uint_eq(core->selection.failures, 0);
@@ -85,7 +85,7 @@ LQ_TEST(cancels_may_exceed_the_output_buffer)
     acquire_many(n);
     connection = connect_now(1000);
     refuse_connection(false);
-    ck_assert_uint_eq(count_written(connection, 'A', 1000), n);
+    ck_assert_uint_eq(count_written(connection, 'Q', 1000), n);
     lq_core_shutdown(core, 1001);
     ck_assert_uint_eq(count_written(connection, 'C', 1001), n);
     ck_assert_ptr_null(lq_core_next_output(core));
@@ -104,6 +104,6 @@ LQ_TEST(requeued_waits_are_appended_but_sent_in_order)
     refuse(connection, first, LQ_REASON_STOPPING, 1001);
     ck_assert_uint_eq(LQ_CONTAINER(queue->prev, struct lq_operation, link)->lease_ms, 30000);
     connection = connect_now(1500);
-    ck_assert_uint_eq(written(connection, 1500).lease_s, 30);
-    ck_assert_uint_eq(written(connection, 1500).lease_s, 31);
+    ck_assert_uint_eq(written(connection, 1500).lease_ms, 30000);
+    ck_assert_uint_eq(written(connection, 1500).lease_ms, 31000);
 }

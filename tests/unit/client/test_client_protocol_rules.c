@@ -11,7 +11,7 @@ LQ_TEST(retries_keep_deadline_and_owner)
     struct lq_connection *connection;
     (void)acquire(5000, 30, 1000);
     connection = connect_now(1001);
-    ck_assert_int_eq(shown(connection, 1001).wait_s, 5); /* encoded, but not written */
+    ck_assert_int_eq(shown(connection, 1001).wait_ms, 4999); /* encoded, but not written */
     lq_core_lost(core, connection, 3001, LQ_WHY_BROKEN, 0);
     ck_assert_uint_eq(closed(), 1);
     connection = connect_now(4500);
@@ -21,6 +21,8 @@ LQ_TEST(retries_keep_deadline_and_owner)
     ck_assert_uint_le(lq_core_due_ms(core), 4500); /* another connection may take the request */
     connection = connect_now(4500);
     ck_assert_uint_eq(written(connection, 4500).owner, last_owner);
+    lq_core_tick(core, 5999);
+    ck_assert_int_eq(written(connection, 5999).op, 'P');
     ck_assert_uint_eq(lq_core_due_ms(core), 6000);
     lq_core_tick(core, 6000);
     ck_assert_int_eq(written(connection, 6000).op, 'C');
@@ -46,38 +48,39 @@ LQ_TEST(queued_until_the_one_deadline)
 
 /* ---- The "recompute the wait" rule. */
 
-LQ_TEST(wire_wait_shrinks_and_is_rounded_up)
+LQ_TEST(wire_wait_shrinks)
 {
     struct lq_connection *connection;
     (void)acquire(5000, 30, 1000);
     connection = connect_now(1001);
-    ck_assert_int_eq(shown(connection, 1001).wait_s, 5);
-    ck_assert_int_eq(shown(connection, 3000).wait_s, 3);
+    ck_assert_int_eq(shown(connection, 1001).wait_ms, 4999);
+    ck_assert_int_eq(shown(connection, 3000).wait_ms, 3000);
     lq_core_lost(core, connection, 3001, LQ_WHY_BROKEN, 0);
     connection = connect_now(4500);
-    ck_assert_int_eq(shown(connection, 4500).wait_s, 2);
-    ck_assert_int_eq(shown(connection, 5000).wait_s, 1);
-    ck_assert_int_eq(written(connection, 5999).wait_s, 1);
+    ck_assert_int_eq(shown(connection, 4500).wait_ms, 1500);
+    ck_assert_int_eq(shown(connection, 5000).wait_ms, 1000);
+    ck_assert_int_eq(written(connection, 5999).wait_ms, 1);
 }
 
 LQ_TEST(longest_wait_fits)
 {
     struct lq_frame frame;
-    (void)acquire_sent(LOQUET_WAIT_MAX, 255, 1000, &frame);
-    ck_assert_int_eq(frame.wait_s, 255);
-    ck_assert_int_eq(frame.lease_s, 255);
+    (void)acquire_sent(LQ_WAIT_MAX_MS, 255, 1000, &frame);
+    ck_assert_int_eq(frame.wait_ms, LQ_WAIT_MAX_MS);
+    ck_assert_int_eq(frame.lease_ms, 255000);
 }
 
 LQ_TEST(partly_written_frame_is_not_reencoded)
 {
-    const uint8_t begin[] = {'A', 5, 30};
+    uint8_t whole[CLAIM_BYTES];
     struct lq_connection *connection;
     size_t n;
     (void)acquire(5000, 30, 1000);
     connection = connect_now(1000);
+    memcpy(whole, lq_core_output(core, connection, 1000, &n), sizeof whole);
     write_some(connection, 1000, 2);
-    ck_assert_mem_eq(lq_core_output(core, connection, 3000, &n), begin + 2, 1);
-    ck_assert_uint_eq(n, 11 + 4 - 2);
+    ck_assert_mem_eq(lq_core_output(core, connection, 3000, &n), whole + 2, sizeof whole - 2);
+    ck_assert_uint_eq(n, CLAIM_BYTES - 2);
 }
 
 /* ---- The "cancel at the deadline" rule, for queued and for sent requests. */
@@ -103,7 +106,7 @@ LQ_TEST(queued_at_the_deadline_is_a_timeout)
 LQ_TEST(outcome_is_unknown_after_one_byte_was_written)
 {
     struct lq_connection *connection;
-    (void)acquire(5000, 30, 1000);
+    (void)acquire(0, 30, 1000);
     connection = connect_now(1000);
     write_some(connection, 1000, 1);
     lq_core_lost(core, connection, 1100, LQ_WHY_BROKEN, 32);
@@ -111,13 +114,13 @@ LQ_TEST(outcome_is_unknown_after_one_byte_was_written)
     ck_assert(outcome.maybe_sent);
     ck_assert_int_eq(outcome.why, LQ_WHY_BROKEN);
     ck_assert_int_eq(outcome.code, 32);
-    expect_no_dial(2000); /* the acquire is never resent */
+    ck_assert_int_eq(written(connect_now(2000), 2000).op, 'Z'); /* abandoned, and not resent */
 }
 
 LQ_TEST(outcome_is_unknown_if_disconnected_after_sending)
 {
     struct lq_frame frame;
-    struct lq_connection *connection = acquire_sent(5000, 30, 1000, &frame);
+    struct lq_connection *connection = acquire_sent(0, 30, 1000, &frame);
     lq_core_lost(core, connection, 1100, LQ_WHY_EOF, 0);
     expect(LOQUET_INDETERMINATE, 1100);
     ck_assert_int_eq(outcome.why, LQ_WHY_EOF);
@@ -130,6 +133,7 @@ LQ_LOOP_TEST(cancel_is_sent_at_the_deadline_and_response_is_awaited, 0, 2)
     struct lq_frame frame, cancel;
     struct lq_connection *connection = acquire_sent(2000, 30, 1000, &frame);
     lq_core_tick(core, 2999);
+    answer(connection, written(connection, 2999), 'P', 2999); /* a waiting acquire pings */
     expect_silence(connection, 2999);
     lq_core_tick(core, 3000);
     cancel = written(connection, 3000);
@@ -173,19 +177,21 @@ LQ_TEST(outcome_is_unknown_if_disconnected_after_the_deadline)
     expect(LOQUET_INDETERMINATE, 3001);
 }
 
-/* ---- The "never resend an acquire" rule. */
+/* ---- An acquire without a wait is never resent. test_client_claims.c covers those that wait. */
 
 LQ_TEST(acquire_is_never_resent)
 {
-    struct lq_frame frame;
+    struct lq_frame frame, next;
     struct lq_connection *connection;
     use_addresses(3);
-    connection = acquire_sent(60000, 30, 1000, &frame);
+    connection = acquire_sent(0, 30, 1000, &frame);
     lq_core_lost(core, connection, 1001, LQ_WHY_BROKEN, 0);
     expect(LOQUET_INDETERMINATE, 1001);
-    (void)acquire(60000, 30, 2000);
+    (void)acquire(0, 30, 2000);
     connection = connect_now(2000);
-    ck_assert_uint_eq(written(connection, 2000).owner, last_owner);
+    ck_assert_int_eq(written(connection, 2000).op, 'Z');
+    next = written(connection, 2000);
+    ck_assert(next.op == 'Q' && !lq_claim_matches(&next.claim, &frame.claim));
     expect_silence(connection, 2000);
 }
 
@@ -282,7 +288,7 @@ LQ_TEST(non_waiting_acquire_times_out_after_five_seconds)
 {
     struct lq_frame frame;
     struct lq_connection *connection = acquire_sent(0, 30, 1000, &frame);
-    ck_assert_int_eq(frame.wait_s, 0);
+    ck_assert_int_eq(frame.wait_ms, 0);
     lq_core_tick(core, 3000); /* sends a PING */
     answer(connection, written(connection, 3000), 'P', 3000);
     lq_core_tick(core, 5999);
@@ -313,7 +319,7 @@ LQ_TEST(unsent_acquire_goes_to_another_address)
     answer_probes(connection, 1002);
     frame = written(connection, 1002);
     ck_assert_uint_eq(frame.owner, last_owner);
-    ck_assert_int_eq(frame.wait_s, 0);
+    ck_assert_int_eq(frame.wait_ms, 0);
     answer(connection, frame, 'T', 1003);
     expect(LOQUET_TIMEOUT, 1003);
     ck_assert(outcome.maybe_sent);

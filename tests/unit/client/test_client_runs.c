@@ -26,7 +26,7 @@ static struct lq_frame step_sent(uint64_t now_ms, struct lq_connection **ret_con
 {
     struct lq_frame frame;
 
-    *ret_connection = connect_at_level(6, 7, true, now_ms);
+    *ret_connection = connect_to(7, true, now_ms);
     frame = written(*ret_connection, now_ms);
     ck_assert(frame.op == 'r' && frame.token == TOKEN && frame.value_len == sizeof step);
     ck_assert_mem_eq(frame.value, step, sizeof step);
@@ -140,13 +140,13 @@ LQ_TEST(a_quarantine_is_no_verdict)
 }
 
 /* An earlier release would close the connection, with all other requests on it. */
-LQ_LOOP_TEST(no_step_is_sent_below_level_6, 3, 6)
+LQ_TEST(no_step_is_sent_at_level_5)
 {
     struct lq_connection *connection;
 
     use_addresses(1);
     submit_step();
-    connection = connect_at_level((uint8_t)_i, 7, true, 0);
+    connection = connect_at_level(LQ_LEVEL_MIN, 7, true, 0);
     expect_no_dial(0);
     expect_silence(connection, 0);
     expect(LOQUET_INVALID, 0);

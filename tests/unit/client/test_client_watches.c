@@ -42,11 +42,10 @@ static void expect_state(struct lq_client_watch *watch, uint64_t revision, bool 
     ck_assert_int_eq(lq_client_watch_read(core, watch, &state), LQ_NEWS_NONE);
 }
 
-static void announce_level(struct lq_connection *connection, uint8_t level, uint8_t ready,
-                           uint64_t now_ms)
+static void announce(struct lq_connection *connection, uint8_t ready, uint64_t now_ms)
 {
     const struct lq_frame info = {
-        .op = LQ_OP_INFO, .level = level, .ready = ready, .key = (const uint8_t *)""};
+        .op = LQ_OP_INFO, .level = LQ_LEVEL_MAX, .ready = ready, .key = (const uint8_t *)""};
 
     answer_frame(connection, &info, now_ms);
 }
@@ -63,7 +62,7 @@ static void observe(void)
     const struct lq_request_params key = params_of(LQ_GOAL_WATCH, 0);
 
     observer = lq_client_watch_observe(core, &key, 0);
-    live = connect_level_3(OLD, true, 0);
+    live = connect_to(OLD, true, 0);
     started = expect_frame(live, 'O', 0);
     ck_assert_int_eq(started.mode, LQ_WATCH_CHANGES);
     send_event(live, started, 10, "a", 0);
@@ -78,7 +77,7 @@ static void resume(uint64_t instance, uint64_t now_ms)
     lq_core_lost(core, live, now_ms - 1000, LQ_WHY_EOF, 0);
     ck_assert_uint_eq(closed(), 1);
     lq_core_tick(core, now_ms);
-    live = connect_level_3(instance, true, now_ms);
+    live = connect_to(instance, true, now_ms);
     started = expect_frame(live, 'O', now_ms);
     ck_assert_uint_ne(started.owner, id);
 }
@@ -124,10 +123,10 @@ LQ_TEST(second_instance_is_withheld_until_the_first_is_gone)
 
     use_addresses(2);
     observe();
-    announce_level(live, 3, 0, 1000);
+    announce(live, 0, 1000);
     (void)expect_frame(live, 'U', 1000);
     lq_core_tick(core, 1000);
-    other = connect_level_3(NEW, true, 1000);
+    other = connect_to(NEW, true, 1000);
     send_event(other, expect_frame(other, 'O', 1000), 2, "b", 1000);
     ck_assert_ptr_null(lq_core_take_news(core));
     ck_assert_int_eq(lq_client_watch_read(core, observer, &state), LQ_NEWS_NONE);
@@ -184,7 +183,7 @@ LQ_TEST(expired_connection_gets_no_unwatch)
     observe();
     (void)submit(LQ_GOAL_RELEASE, 1);
     (void)expect_frame(live, 'R', 1);
-    announce_level(live, 3, LQ_READY_EXPIRED, 1);
+    announce(live, LQ_READY_EXPIRED, 1);
     expect_silence(live, 1);
     ck_assert_int_eq(observer->phase, LQ_CLIENT_WATCH_PAUSED);
 }
@@ -195,7 +194,7 @@ LQ_TEST(single_read_leaves_no_watch)
 
     read.state = &state;
     (void)lq_core_submit(core, &read, 0);
-    live = connect_level_3(OLD, true, 0);
+    live = connect_to(OLD, true, 0);
     started = expect_frame(live, 'O', 0);
     ck_assert_int_eq(started.mode, LQ_WATCH_ONCE);
     send_event(live, started, 5, "a", 0);
@@ -204,31 +203,15 @@ LQ_TEST(single_read_leaves_no_watch)
     ck_assert_uint_eq(lq_core_due_ms(core), LQ_NEVER);
 }
 
-LQ_LOOP_TEST(level_3_requests_are_not_sent_to_older_servers, 0, 2)
-{
-    struct lq_request_params params = params_of(_i == 0 ? LQ_GOAL_WATCH : LQ_GOAL_ACQUIRE, 0);
-
-    params.state = &state;
-    params.value = "v";
-    params.value_len = 1;
-    (void)lq_core_submit(core, &params, 0);
-    live = connect_now(0);
-    expect_no_dial(0);
-    expect_silence(live, 0);
-    expect(LOQUET_INVALID, 0);
-    ck_assert_int_eq(outcome.why, LQ_WHY_FEATURE_LEVEL);
-}
-
 /* ---- Early notice. */
 
 /* Holds a lock from time 0, with a lease of 30 s. */
-static void keep(uint16_t limit, uint8_t level)
+static void keep(uint16_t limit)
 {
     struct lq_request_params lock = params_of(LQ_GOAL_RENEW, 0);
 
     (void)acquire(0, 30, 0);
-    live = connect_level_3(OLD, true, 0);
-    announce_level(live, level, 1, 0);
+    live = connect_to(OLD, true, 0);
     answer(live, written(live, 0), 'A', 0);
     expect(LOQUET_ACQUIRED, 0);
     lock.limit = limit;
@@ -242,7 +225,7 @@ LQ_LOOP_TEST(every_event_causes_a_renewal, 0, 2)
     struct lq_frame renewal;
     enum loquet_loss loss;
 
-    keep((uint16_t)(1 + _i), 3);
+    keep((uint16_t)(1 + _i));
     ck_assert_uint_eq(lq_core_due_ms(core), LQ_EARLY_NOTICE_AFTER_MS);
     lq_core_tick(core, 1000);
     started = expect_frame(live, 'O', 1000);
@@ -261,11 +244,9 @@ LQ_LOOP_TEST(every_event_causes_a_renewal, 0, 2)
     ck_assert(lq_core_is_idle(core) && lq_core_take_news(core) == NULL);
 }
 
-LQ_TEST(early_notice_waits_for_level_3)
+LQ_TEST(denied_early_notice_leaves_the_renewals)
 {
-    keep(1, 2);
-    ck_assert_uint_eq(lq_core_due_ms(core), 10000);
-    announce_level(live, 3, 1, 5000);
+    keep(1);
     lq_core_tick(core, 5000);
     refuse(live, expect_frame(live, 'O', 5000), LQ_REASON_NO_RIGHT, 5000);
     ck_assert_uint_eq(lq_core_due_ms(core), 10000);
@@ -275,7 +256,7 @@ LQ_TEST(early_notice_waits_for_level_3)
 /* Each retry would replace the connection, and the cause is likely to persist. */
 LQ_TEST(early_notice_ends_after_an_unknown_reason)
 {
-    keep(1, 3);
+    keep(1);
     lq_core_tick(core, 1000);
     refuse(live, expect_frame(live, 'O', 1000), 99, 1000);
     ck_assert_int_eq(lease.early_notice->phase, LQ_CLIENT_WATCH_ENDED);

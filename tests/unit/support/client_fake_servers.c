@@ -54,7 +54,7 @@ void send_frame(struct conn *conn, struct lq_frame frame, uint64_t *ordered_ms)
     }
     if (!model.fault_free && chance(60)) {
         fault(6000);
-        /* Without its INFO, the rest of a handshake would pass for that of a 0.1.0 server. */
+        /* Without its INFO, the rest of a handshake would pass for that of an old server. */
         conn->is_handshake_lost |= ordered_ms == &conn->info_ms && !conn->probe_answered;
         return; /* the response is dropped */
     }
@@ -81,7 +81,6 @@ void respond(struct conn *conn, uint8_t op, const struct lq_frame *request, uint
     struct lq_frame frame = {.op = op,
                              .owner = request->owner,
                              .token = token,
-                             .slot = request->slot,
                              .slots = request->slots,
                              .slots_len = op == LQ_OP_POOL ? request->slots_len : 0,
                              .key = request->key,
@@ -105,9 +104,9 @@ void send_failed(struct conn *conn, uint8_t op, const struct lq_frame *request, 
     struct lq_frame frame = {.op = LQ_OP_FAILED,
                              .failed_op = op,
                              .code = reason,
-                             .owner = by_token       ? request->token
-                                      : is_query(op) ? request->index
-                                                     : request->owner,
+                             .owner = by_token              ? request->token
+                                      : op == LQ_OP_DETAILS ? request->index
+                                                            : request->owner,
                              .key = request->key,
                              .key_len = request->key_len};
     send_frame(conn, frame, by_token ? &conn->ordered_ms : NULL);
@@ -129,7 +128,7 @@ static void send_not_executed(struct conn *conn, uint8_t op, const struct lq_fra
 static void send_info(struct conn *conn)
 {
     struct lq_frame frame = {.op = LQ_OP_INFO,
-                             .level = model.level < 3 || conn->probed_3 ? model.level : 2,
+                             .level = model.level,
                              .ready = !is_unready(conn),
                              .key = (const uint8_t *)""};
     send_frame(conn, frame, &conn->info_ms);
@@ -168,9 +167,7 @@ void grant(struct call *call)
     model.by_token[model.tokens] = call;
     call->granted_ms = model.now_ms;
     call->ends_ms = model.now_ms + call->length_ms;
-    respond_to_call(call, call->op == LQ_OP_POOL ? LQ_OP_POOL
-                          : call->pool != 0      ? LQ_OP_SLOT
-                                                 : LQ_OP_ACQUIRE);
+    respond_to_call(call, call->op == LQ_OP_POOL ? LQ_OP_POOL : LQ_OP_ACQUIRE);
 }
 
 /* Returns the number of holders of a key, and their smallest limit in `ret_limit`. */
@@ -237,31 +234,6 @@ static bool is_awaited(size_t key)
     return false;
 }
 
-/* If the request exceeds the cluster's feature level or limits, sends FAILED and returns true. */
-static bool refuse_unsupported(struct conn *conn, const struct lq_frame *frame)
-{
-    bool is_level_3 = frame->op == LQ_OP_EXTEND_ONLY || frame->op == LQ_OP_VALUE ||
-                      frame->op == LQ_OP_WATCH || frame->op == LQ_OP_UNWATCH;
-    bool is_level_4 =
-        frame->op == LQ_OP_CLAIM || frame->op == LQ_OP_ABANDON || frame->op == LQ_OP_CHECK;
-    bool is_new = frame->op == LQ_OP_SHARE || frame->op == LQ_OP_EXTEND || frame->op == LQ_OP_WHO ||
-                  is_level_3;
-    uint8_t reason = model.level < 2 ? LQ_REASON_LEVEL : LQ_REASON_RANGE;
-
-    MUST(!is_new || !model.is_old[conn->address],
-         "a frame was sent that the server does not support");
-    MUST(!is_level_3 || conn->probed_3, "a frame of level 3 was sent below level 3");
-    MUST(!is_level_4 || model.level >= 4, "a frame of level 4 was sent below level 4");
-    MUST((frame->op != LQ_OP_POOL && frame->op != LQ_OP_DETAILS) || model.level >= 5,
-         "a frame of level 5 was sent below level 5");
-    MUST(frame->op != LQ_OP_WHO || model.level < 5, "a query at level 5 does not ask for details");
-    if (is_new && (model.level < 2 || frame->lease_ms > MODEL_LEASE_MAX)) {
-        send_failed(conn, frame->op, frame, reason);
-        return true;
-    }
-    return false;
-}
-
 static void send_holder(struct conn *conn, const struct lq_frame *request)
 {
     struct lq_frame frame = {.op = request->op,
@@ -284,28 +256,23 @@ void execute_acquire(int index, const struct lq_frame *frame)
     call->conn = index;
     call->op = frame->op;
     call->served_owner = frame->owner;
-    call->limit = frame->op != LQ_OP_ACQUIRE ? frame->limit : 1;
-    call->length_ms = frame->op != LQ_OP_ACQUIRE ? frame->lease_ms : frame->lease_s * 1000U;
+    call->limit = frame->limit;
+    call->length_ms = frame->lease_ms;
     call->pool = frame->pool;
     call->count = frame->op == LQ_OP_POOL ? frame->count : 1;
     if (has_other_pool(call)) {
         call->was_mismatched = true;
-        if (frame->op == LQ_OP_POOL) {
-            respond_to_call(call, LQ_OP_MISMATCH);
-        } else if (index != NO_CONN) {
-            send_failed(&model.conns[index], frame->op, frame, LQ_REASON_OTHER_POOL);
-        }
+        respond_to_call(call, LQ_OP_MISMATCH);
     } else if (fits(call) && !is_awaited(call->key)) {
         grant(call);
-    } else if (index == NO_CONN || (frame->wait_s == 0 && frame->wait_ms == 0)) {
+    } else if (index == NO_CONN || frame->wait_ms == 0) {
         respond_to_call(call, LQ_OP_TIMEOUT);
     } else if (model.commit_ms == 0 && chance(10)) {
         respond_to_call(call, LQ_OP_BUSY);
     } else {
         call->waiting = true;
         call->turn = model.turns++;
-        call->wait_until_ms =
-            model.now_ms + (frame->op != LQ_OP_ACQUIRE ? frame->wait_ms : frame->wait_s * 1000U);
+        call->wait_until_ms = model.now_ms + frame->wait_ms;
     }
 }
 
@@ -320,19 +287,14 @@ static void serve_renewal(int index, const struct lq_frame *frame)
 
 static void serve_ping(struct conn *conn, const struct lq_frame *frame)
 {
-    bool is_new = !model.is_old[conn->address];
-
     if (frame->owner != LQ_PROBE_NONCE && frame->owner != LQ_PROBE_3_NONCE) {
         respond(conn, LQ_OP_PING, frame, 0);
         return;
     }
-    if (is_new && frame->owner == LQ_PROBE_3_NONCE && model.level >= 3) {
-        conn->probed_3 = true;
+    if (frame->owner == LQ_PROBE_3_NONCE) {
+        conn->probed = true;
         send_frame(conn, (struct lq_frame){.op = LQ_OP_INSTANCE, .owner = MODEL_INSTANCE},
                    &conn->info_ms);
-    }
-    conn->probed = is_new && (conn->probed_3 || frame->owner == LQ_PROBE_NONCE);
-    if (conn->probed) {
         send_info(conn);
     }
     send_frame(conn, (struct lq_frame){.op = LQ_OP_PING, .owner = frame->owner}, &conn->info_ms);
@@ -344,10 +306,14 @@ void serve(int index, const struct lq_frame *frame)
     struct call *call = call_of_token(frame->token), *waiter;
     bool held = call != NULL && is_held(call);
 
-    if (conn->broken || refuse_unsupported(conn, frame)) {
+    if (conn->broken) {
         return;
     }
-    if ((frame->op == LQ_OP_RELEASE || is_renewal(frame->op) || is_query(frame->op) ||
+    if (frame->lease_ms > MODEL_LEASE_MAX) {
+        send_failed(conn, frame->op, frame, LQ_REASON_RANGE);
+        return;
+    }
+    if ((frame->op == LQ_OP_RELEASE || is_renewal(frame->op) || frame->op == LQ_OP_DETAILS ||
          frame->op == LQ_OP_WATCH || frame->op == LQ_OP_ABANDON || frame->op == LQ_OP_CHECK ||
          is_acquire(frame->op)) &&
         conn->probed && (is_unready(conn) || refuses_randomly())) {
@@ -355,11 +321,6 @@ void serve(int index, const struct lq_frame *frame)
         return;
     }
     switch ((enum lq_op)frame->op) {
-    case LQ_OP_ACQUIRE:
-    case LQ_OP_SHARE:
-    case LQ_OP_VALUE:
-        execute_acquire(index, frame);
-        break;
     case LQ_OP_CLAIM:
     case LQ_OP_POOL:
         serve_claim(index, frame);
@@ -394,10 +355,7 @@ void serve(int index, const struct lq_frame *frame)
         serve_ping(conn, frame);
         break;
     case LQ_OP_INFO:
-        MUST(!model.is_old[conn->address],
-             "a name was sent to a server that does not support names");
         break;
-    case LQ_OP_WHO:
     case LQ_OP_DETAILS:
         send_holder(conn, frame);
         break;
@@ -405,6 +363,10 @@ void serve(int index, const struct lq_frame *frame)
         serve_check(conn, frame);
         break;
     case LQ_OP_RUN: /* only the command line sends it */
+    case LQ_OP_ACQUIRE:
+    case LQ_OP_SHARE:
+    case LQ_OP_VALUE:
+    case LQ_OP_WHO:
     case LQ_OP_SLOT:
     case LQ_OP_MISMATCH:
     case LQ_OP_TIMEOUT:
@@ -413,7 +375,7 @@ void serve(int index, const struct lq_frame *frame)
     case LQ_OP_INSTANCE:
     case LQ_OP_ERROR:
     case LQ_OP_FAILED:
-        ck_abort_msg("no such request");
+        ck_abort_msg("the client has no such request");
     }
 }
 
@@ -472,7 +434,7 @@ static void break_conn(int index)
 /* ---- Servers that lose and regain their leader. */
 
 /* Sends the status of the server at `address` in an INFO frame, on every connection to that server
- * whose handshake enabled INFO. If the server is not ready, it also rejects a random subset of its
+ * that has sent its probe. If the server is not ready, it also rejects a random subset of its
  * waiting acquires with FAILED. The others stay queued. */
 static void broadcast_info(size_t address)
 {
@@ -525,7 +487,7 @@ static void change_leaders(void)
             *until_ms = 0;
             model.ready_from_ms[address] = model.now_ms;
             broadcast_info(address);
-        } else if (*until_ms == 0 && !model.steady && !model.is_old[address] && chance(300)) {
+        } else if (*until_ms == 0 && !model.steady && chance(300)) {
             *until_ms = model.now_ms + 1 + below(chance(3) ? 6000 : 300);
             model.ready_from_ms[address] = UINT64_MAX;
             note_outage(*until_ms);

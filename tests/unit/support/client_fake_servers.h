@@ -7,6 +7,7 @@
 
 #include "fast_assert.h"
 #include "lq_core_impl.h"
+#include "lq_feature_level.h"
 #include "lq_frame.h"
 #include "lq_lease.h"
 #include "lq_limits.h"
@@ -57,7 +58,7 @@ struct call {
     int wire_conn; /* index of the connection that the request was written to */
     uint64_t wire_number;
     bool is_renewing;    /* a renewal of this grant is in progress */
-    bool has_stray;      /* the network delayed a RENEW or EXTEND of this grant */
+    bool has_stray;      /* the network delayed an EXTEND of this grant */
     uint32_t stray_ms;   /* shortest lease of any unanswered renewal of this grant */
     uint64_t claimed_ms; /* the lease expiry time that the client has promised to its caller */
 
@@ -130,7 +131,6 @@ struct conn {
     bool open;              /* the connection is established */
     bool broken;            /* closed by the server; the client notices in its next iteration */
     bool probed;            /* the client's handshake enabled INFO and FAILED frames */
-    bool probed_3;          /* the handshake also enabled INSTANCE frames and feature level 3 */
     bool unready;           /* the last INFO that the client received said "not ready" */
     bool probe_answered;    /* the handshake PING was answered */
     bool is_handshake_lost; /* a frame of the handshake was dropped, and so are its pongs */
@@ -179,7 +179,6 @@ struct model {
     size_t n_addresses;
     bool is_hung[MODEL_ADDRESSES]; /* the server is ready, but responds only to pings */
     uint64_t frozen_ms[MODEL_ADDRESSES], down_ms[MODEL_ADDRESSES];
-    bool is_old[MODEL_ADDRESSES];            /* the server supports only the 0.1.0 protocol */
     uint64_t unready_ms[MODEL_ADDRESSES];    /* the server is not ready until this time */
     uint64_t ready_from_ms[MODEL_ADDRESSES]; /* the server has been ready since this time */
     struct call calls[MODEL_CALLS];
@@ -219,19 +218,9 @@ bool is_held(const struct call *call);
 
 /* ---- Responses. */
 
-static inline bool is_attempt(uint8_t op)
-{
-    return op == LQ_OP_CLAIM || op == LQ_OP_POOL;
-}
-
-static inline bool is_query(uint8_t op)
-{
-    return op == LQ_OP_WHO || op == LQ_OP_DETAILS;
-}
-
 static inline bool is_acquire(uint8_t op)
 {
-    return op == LQ_OP_ACQUIRE || op == LQ_OP_SHARE || op == LQ_OP_VALUE || is_attempt(op);
+    return op == LQ_OP_CLAIM || op == LQ_OP_POOL;
 }
 
 /* Schedules a response. Responses that share the same non-NULL `ordered_ms` arrive in the order in
@@ -262,7 +251,7 @@ void end_conn(int index);
 
 /* ---- Renewals (client_model_renewals.c). */
 
-/* Executes a RENEW, EXTEND or EXTEND_ONLY frame, and returns the opcode of the response. */
+/* Executes an EXTEND or EXTEND_ONLY frame, and returns the opcode of the response. */
 uint8_t execute_renewal(const struct lq_frame *frame);
 
 /* Occasionally delays a renewal or CLAIM, so that it is executed seconds later. Returns whether it did. */
@@ -288,7 +277,7 @@ void remove_silent_waiters(void);
 /* Returns whether the call has an attempt of a claim whose outcome the client does not know. */
 bool is_unknown(const struct call *call);
 
-/* These check an acquire at level 4 and an abandon as they are written, and an acquire's outcome. */
+/* These check an acquire and an abandon as they are written, and an acquire's outcome. */
 void check_attempt(struct call *call, const struct lq_frame *frame);
 void check_abandon(const struct lq_frame *frame);
 void check_claim_outcome(struct call *call, const struct lq_operation_outcome *outcome);

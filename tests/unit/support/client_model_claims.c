@@ -86,7 +86,7 @@ void remove_silent_waiters(void)
 {
     for (size_t i = 0; i < model.n_calls; i++) {
         struct call *call = &model.calls[i];
-        if (call->waiting && is_attempt(call->op) && chance(500)) {
+        if (call->waiting && is_acquire(call->op) && chance(500)) {
             fail_waiter(call, LQ_REASON_SILENT);
         }
     }
@@ -111,7 +111,6 @@ bool is_unknown(const struct call *call)
 
 void check_attempt(struct call *call, const struct lq_frame *frame)
 {
-    MUST(is_attempt(frame->op), "an acquire at level 4 has no claim");
     MUST(lq_claim_is_valid(&frame->claim), "an invalid claim");
     MUST(call_of_claim(&frame->claim) == (lq_claim_is_set(&call->claim) ? call : NULL),
          "a claim must belong to exactly one call");

@@ -26,7 +26,6 @@ void set_slots(struct lq_frame *frame, uint8_t slots)
 {
     static uint8_t encoded[8][6]; /* a response is encoded later, when it arrives */
 
-    frame->slot = lowest(slots);
     frame->slots = encoded[slots];
     frame->slots_len = 0;
     for (uint8_t left = slots; left != 0; left &= left - 1, frame->slots_len += 2) {
@@ -82,10 +81,9 @@ void check_pool(struct call *call, const struct lq_frame *frame)
     const struct lq_pool_request *pool = &call->pool_request;
 
     MUST(frame->pool == pool->digest, "a wrong pool");
-    MUST((frame->op == LQ_OP_POOL) == (call->params.pool != NULL && model.level >= 5),
-         "exactly the pools at level 5 must be sent as POOL");
+    MUST((frame->op == LQ_OP_POOL) == (call->params.pool != NULL),
+         "exactly the pools must be sent as POOL");
     if (frame->op != LQ_OP_POOL) {
-        MUST(pool->count <= 1, "a count was dropped");
         return;
     }
     MUST(frame->count == pool->count, "a wrong count");

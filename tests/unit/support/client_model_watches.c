@@ -65,7 +65,7 @@ void serve_watch(struct conn *conn, const struct lq_frame *frame)
 
 void notify_watches(void)
 {
-    for (size_t key = 0; key < MODEL_KEYS && model.level >= 3; key++) {
+    for (size_t key = 0; key < MODEL_KEYS; key++) {
         uint64_t tokens;
         (void)state_of(key, &tokens);
         if (tokens != model.observed[key].tokens) {
@@ -94,16 +94,6 @@ void maybe_force(struct call *call)
 }
 
 /* ---- The application. */
-
-static bool all_know_level_3(void)
-{
-    bool has_old = false;
-
-    for (size_t i = 0; i < model.n_addresses; i++) {
-        has_old |= model.is_old[i];
-    }
-    return model.level >= 3 && !has_old;
-}
 
 void toggle_observer(struct lq_core *core, size_t key)
 {
@@ -136,7 +126,7 @@ void take_news(struct lq_core *core)
             model.n_states++;
         }
         if (news == LQ_NEWS_END) {
-            MUST(shut || model.n_faults > 0 || !all_know_level_3(), "an observer has ended");
+            MUST(shut || model.n_faults > 0, "an observer has ended");
             toggle_observer(core, (size_t)(observed - model.observed));
         }
     }
@@ -147,8 +137,7 @@ static bool is_settled(uint64_t since_ms)
 {
     uint64_t calm_ms = model.n_outages > 0 ? model.outage_ms + 3 * LQ_BACKOFF_MAX_MS : 0;
 
-    return model.fault_free && all_know_level_3() &&
-           model.now_ms > lq_later(since_ms, calm_ms) + 2 * LATE_MS;
+    return model.fault_free && model.now_ms > lq_later(since_ms, calm_ms) + 2 * LATE_MS;
 }
 
 void check_watches(void)

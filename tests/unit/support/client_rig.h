@@ -8,13 +8,18 @@
 #include "lq_connection.h"
 #include "lq_core.h"
 #include "lq_core_impl.h"
+#include "lq_feature_level.h"
 #include "lq_limits.h"
 #include "lq_test.h"
 
 #include <string.h>
 
-#define OWNER UINT64_C(0x1122334455667788)
-#define TOKEN UINT64_C(0x0A0B0C0D0E0F1011)
+#define OWNER    UINT64_C(0x1122334455667788)
+#define TOKEN    UINT64_C(0x0A0B0C0D0E0F1011)
+#define INSTANCE 77
+
+/* The length of a CLAIM frame for "key" without a value. */
+#define CLAIM_BYTES 53
 
 extern struct lq_core *core;
 extern struct lq_operation_outcome outcome; /* the most recently taken outcome */
@@ -39,6 +44,9 @@ struct lq_operation *acquire(uint32_t wait_ms, uint32_t lease_s, uint64_t now_ms
 struct lq_operation *submit(enum lq_goal goal, uint64_t now_ms);
 
 void expect(enum loquet_result result, uint64_t now_ms);
+
+/* Ends the early notice of an auto-renewed lease, so that only its renewals are sent. */
+void stop_watching(struct lq_lease *lease);
 
 /* Checks that the core reports no lost lock. */
 void expect_no_loss(uint64_t now_ms);
@@ -95,15 +103,24 @@ void refuse(struct lq_connection *connection, struct lq_frame request, uint8_t r
 /* Writes the two handshake PINGs (probes) of a new connection, and returns the second PING. */
 struct lq_frame probes_written(struct lq_connection *connection, uint64_t now_ms);
 
-/* Dials, and completes the handshake like a server at feature level 3, or at `level`. */
-struct lq_connection *connect_at_level(uint8_t level, uint64_t instance, bool ready,
-                                       uint64_t now_ms);
-struct lq_connection *connect_level_3(uint64_t instance, bool ready, uint64_t now_ms);
+/* Completes the handshake like a ready server of INSTANCE. `probe` is from probes_written. */
+void answer_probe(struct lq_connection *connection, struct lq_frame probe, uint64_t now_ms);
 
-/* Completes the handshake of a new connection like an old server that sends no INFO. */
+/* Writes the probes of a new connection, and then acts like answer_probe. */
 void answer_probes(struct lq_connection *connection, uint64_t now_ms);
 
+/* Each dials, and completes the handshake. The default is a ready server of INSTANCE at the highest
+ * feature level. */
+struct lq_connection *connect_at_level(uint8_t level, uint64_t instance, bool ready,
+                                       uint64_t now_ms);
+struct lq_connection *connect_to(uint64_t instance, bool ready, uint64_t now_ms);
 struct lq_connection *connect_now(uint64_t now_ms);
+
+/* Checks that the connection's output is the question why its server is not ready, and answers it. */
+void answer_inquiry(struct lq_connection *connection, uint8_t reason, uint64_t now_ms);
+
+/* Dials a server of INSTANCE that is not ready for `reason`. A request with a key must be queued. */
+struct lq_connection *connect_unready(uint8_t reason, uint64_t now_ms);
 
 /* Starts an acquire and sends it at `now_ms` on a new connection, which is returned. */
 struct lq_connection *acquire_sent(uint32_t wait_ms, uint32_t lease_s, uint64_t now_ms,

@@ -1,5 +1,4 @@
-/* Tests the client core with servers at feature level 3: extend-only renewals, instance IDs and
- * quarantine. */
+/* Tests the client core's extend-only renewals, and how it handles instance IDs and quarantine. */
 #include "lq_error_text.h"
 #include "support/client_rig.h"
 
@@ -19,10 +18,10 @@ LQ_TEST(renewal_is_resent_as_extend_only)
     struct lq_frame frame;
 
     (void)submit(LQ_GOAL_RENEW, 0);
-    connection = connect_level_3(1, true, 0);
+    connection = connect_to(1, true, 0);
     ck_assert_int_eq(written(connection, 0).op, 'X');
     lq_core_lost(core, connection, 10, LQ_WHY_EOF, 0);
-    connection = connect_level_3(1, true, 100);
+    connection = connect_to(1, true, 100);
     frame = written(connection, 100);
     ck_assert(frame.op == 'X' && frame.lease_ms == 30000);
     answer(connection, frame, 'K', 110);
@@ -31,14 +30,14 @@ LQ_TEST(renewal_is_resent_as_extend_only)
 }
 
 /* Starts a renewal that shortens the lease. The client first sends EXTEND_ONLY, which the server
- * answers with "unchanged". `ret_frame` receives the plain renewal that the client sends next. */
+ * answers with "unchanged". `ret_frame` receives the EXTEND that the client sends next. */
 static struct lq_connection *shortening(struct lq_frame *ret_frame)
 {
     struct lq_connection *connection;
 
     use_addresses(2);
     (void)submit(LQ_GOAL_RENEW, 0);
-    connection = connect_level_3(1, true, 0);
+    connection = connect_to(1, true, 0);
     answer(connection, written(connection, 0), 'X', 10);
     expect_nothing(10);
     *ret_frame = written(connection, 10);
@@ -89,13 +88,12 @@ LQ_TEST(refused_shortening_changed_nothing)
     ck_assert_uint_eq(outcome.n_stray, 0);
 }
 
-LQ_TEST(unchanged_response_to_a_plain_renewal_closes_the_connection)
+LQ_TEST(unchanged_response_to_a_shortening_renewal_closes_the_connection)
 {
-    struct lq_connection *connection;
+    struct lq_frame frame;
+    struct lq_connection *connection = shortening(&frame);
 
-    (void)submit(LQ_GOAL_RENEW, 0);
-    connection = connect_now(0);
-    answer(connection, written(connection, 0), 'X', 10);
+    answer(connection, frame, 'X', 20);
     ck_assert(lq_core_is_closed(connection));
 }
 
@@ -106,11 +104,11 @@ LQ_TEST(unchanged_response_to_a_plain_renewal_closes_the_connection)
 static void connect_both(struct lq_connection **ret_old, struct lq_connection **ret_new)
 {
     (void)submit(LQ_GOAL_RELEASE, 0);
-    *ret_old = connect_level_3(1, true, 0);
+    *ret_old = connect_to(1, true, 0);
     answer(*ret_old, written(*ret_old, 0), 'R', 0);
     expect(LOQUET_RELEASED, 0);
     (void)acquire(10000, 30, 100);
-    *ret_new = connect_level_3(2, true, 100);
+    *ret_new = connect_to(2, true, 100);
     expect_no_dial(100);
 }
 
@@ -152,7 +150,7 @@ LQ_TEST(silent_instance_is_dropped)
     ck_assert(lq_core_is_closed(old));
     expect_no_dial(2100);
     answer_ping(new, 2100); /* the connection was quiet */
-    ck_assert_int_eq(written(new, 2100).op, 'A');
+    ck_assert_int_eq(written(new, 2100).op, 'Q');
 }
 
 LQ_TEST(unsent_acquire_is_requeued_on_an_instance_conflict)
@@ -160,10 +158,10 @@ LQ_TEST(unsent_acquire_is_requeued_on_an_instance_conflict)
     struct lq_connection *common, *waiting;
 
     (void)submit(LQ_GOAL_PING, 0);
-    common = connect_level_3(1, true, 0);
+    common = connect_to(1, true, 0);
     (void)acquire(10000, 30, 0);
-    waiting = connect_level_3(0, true, 0);
-    ck_assert_int_eq(shown(waiting, 0).op, 'A');
+    waiting = connect_to(0, true, 0);
+    ck_assert_int_eq(shown(waiting, 0).op, 'Q');
     answer_frame(waiting, &(struct lq_frame){.op = LQ_OP_INSTANCE, .owner = 2}, 0);
     expect_no_dial(0);
     answer_ping(waiting, 0);
@@ -171,17 +169,6 @@ LQ_TEST(unsent_acquire_is_requeued_on_an_instance_conflict)
 }
 
 /* ---- Servers that are not ready, because of a quarantine or an outage. */
-
-static struct lq_connection *connect_unready(uint8_t reason, uint64_t now_ms)
-{
-    struct lq_connection *connection = connect_level_3(1, false, now_ms);
-    struct lq_frame inquiry = written(connection, now_ms);
-
-    ck_assert(inquiry.op == 'X' && inquiry.token == 0);
-    expect_silence(connection, now_ms);
-    refuse(connection, inquiry, reason, now_ms);
-    return connection;
-}
 
 LQ_TEST(acquire_fails_in_quarantine_without_being_sent)
 {
@@ -223,11 +210,11 @@ LQ_TEST(server_becomes_ready_while_asked_why_it_is_not)
     struct lq_frame inquiry;
 
     (void)acquire(0, 30, 0);
-    connection = connect_level_3(1, false, 0);
+    connection = connect_to(1, false, 0);
     inquiry = written(connection, 0);
     inform(connection, true, 10);
     answer(connection, inquiry, 'N', 10);
-    ck_assert_int_eq(written(connection, 10).op, 'A');
+    ck_assert_int_eq(written(connection, 10).op, 'Q');
 }
 
 /* A FAILED response arrives after the client has sent CANCEL. Bit 0 of the loop index `_i` selects
@@ -237,7 +224,7 @@ LQ_LOOP_TEST(failed_response_after_cancel_is_not_reported_as_lock_held, 0, 4)
 {
     bool is_quarantine = (_i & 1) != 0, is_given_up = (_i & 2) != 0;
     struct lq_operation *request = acquire(1000, 30, 0);
-    struct lq_connection *connection = connect_level_3(1, true, 0);
+    struct lq_connection *connection = connect_to(1, true, 0);
     struct lq_frame frame = written(connection, 0);
 
     if (is_given_up) {
