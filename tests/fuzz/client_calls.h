@@ -65,7 +65,7 @@ static inline void check_claim(const struct lq_frame *frame)
     }
 }
 
-/* Turns some calls into the requests of feature levels 3 to 6, campaigns or sets of keys. */
+/* Turns some calls into pools, checks, runs, watches, campaigns or sets of keys. */
 static inline void vary(struct call *call, uint8_t variant)
 {
     static const struct lq_lock_set_key keys[] = {{"key", 3}, {"k", 1}, {"a longer key", 12}};
@@ -135,8 +135,7 @@ static inline void check_slots(const struct call *call, const struct lq_operatio
         LQ_CHECK(call->responses[LQ_OP_ACQUIRE] > 0 && outcome->slot == LQ_NO_SLOT);
         return;
     }
-    LQ_CHECK(call->responses[LQ_OP_POOL] > 0 ||
-             (pool->count == 1 && call->responses[LQ_OP_SLOT] > 0));
+    LQ_CHECK(call->responses[LQ_OP_POOL] > 0);
     LQ_CHECK(outcome->slot == pool->slots[0] && pool->slots[pool->count - 1] < call->params.limit);
     LQ_CHECK(pool->count == 1 || pool->slots[0] < pool->slots[1]);
 }
@@ -191,9 +190,8 @@ static inline void check_outcome(const struct call *call,
             LQ_CHECK(call->state.holder.is_known);
             break;
         }
-        LQ_CHECK(call->params.goal == LQ_GOAL_WHO
-                     ? call->responses[LQ_OP_WHO] + call->responses[LQ_OP_DETAILS] > 0
-                     : call->responses[LQ_OP_PING] > 0);
+        LQ_CHECK(call->params.goal == LQ_GOAL_WHO ? call->responses[LQ_OP_DETAILS] > 0
+                                                  : call->responses[LQ_OP_PING] > 0);
         LQ_CHECK(call->params.goal != LQ_GOAL_WHO || call->holder.is_known);
         break;
     case LOQUET_INDETERMINATE:

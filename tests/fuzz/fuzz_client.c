@@ -223,14 +223,14 @@ static void receive_any(struct wire *wire, const uint8_t *bytes, size_t len)
 /* Fills in a FAILED response: its reason and the request it refers to. */
 static void fill_failed_frame(struct input *input, const struct call *call, struct lq_frame *frame)
 {
-    frame->failed_op = call->request != NULL ? call->request->op : (uint8_t)LQ_OP_ACQUIRE;
+    frame->failed_op = call->request != NULL ? call->request->op : (uint8_t)LQ_OP_CLAIM;
     frame->code = take(input);
     if (call->params.goal == LQ_GOAL_WHO || call->params.goal == LQ_GOAL_WATCH) {
         frame->owner = call->params.index;
     } else if (call->params.goal == LQ_GOAL_CHECK || call->params.goal == LQ_GOAL_RUN) {
         frame->owner = owner_of(call);
     } else if (call->params.goal != LQ_GOAL_ACQUIRE || frame->failed_op == LQ_OP_EXTEND ||
-               frame->failed_op == LQ_OP_RENEW) {
+               frame->failed_op == LQ_OP_EXTEND_ONLY) {
         frame->owner = frame->token;
     }
 }
@@ -258,7 +258,7 @@ static bool is_also_for(const struct call *call, const struct lq_frame *frame)
     if (request == NULL || lq_op_is_grant(op) || op == LQ_OP_TIMEOUT || op == LQ_OP_BUSY) {
         return false;
     }
-    return op == LQ_OP_PING || op == LQ_OP_WHO || op == LQ_OP_DETAILS ||
+    return op == LQ_OP_PING || op == LQ_OP_DETAILS ||
            (token_of(call, op) == frame->token && request->key_len == frame->key_len &&
             memcmp(request->key, frame->key, frame->key_len) == 0);
 }
@@ -278,27 +278,27 @@ static void respond_to_abandon(struct wire *wire, uint8_t reason)
     receive(wire, bytes, lq_response_encode(&frame, bytes, sizeof bytes));
 }
 
-/* Turns a grant for a pool into SLOT, and a WHO for a check into CHECK. Either may be out of range. */
-static void adapt_to_level_4(const struct call *call, uint8_t which, struct lq_frame *frame)
+/* Turns a WHO for a check into CHECK, which may be out of range, and a BUSY for a renewal into
+ * EXTEND_ONLY. */
+static void adapt_to_token(const struct call *call, uint8_t which, struct lq_frame *frame)
 {
-    if (frame->op == LQ_OP_ACQUIRE && call->params.pool != NULL) {
-        frame->op = LQ_OP_SLOT;
-        frame->slot = which / 64;
+    if (frame->op == LQ_OP_BUSY && call->params.goal == LQ_GOAL_RENEW) {
+        frame->op = LQ_OP_EXTEND_ONLY;
     } else if (frame->op == LQ_OP_WHO && call->params.goal == LQ_GOAL_CHECK) {
         frame->op = LQ_OP_CHECK;
         frame->is_held = which % 3;
     }
 }
 
-/* Turns responses to the requests of level 5 into POOL, MISMATCH and DETAILS. Their slots, text or items
+/* Turns responses to pools and holder queries into POOL, MISMATCH and DETAILS. Their slots, text or items
  * are arbitrary bytes. */
-static void adapt_to_level_5(const struct call *call, struct input *input, struct lq_frame *frame)
+static void adapt_to_lists(const struct call *call, struct input *input, struct lq_frame *frame)
 {
     uint8_t sent = call->request != NULL ? call->request->op : 0;
     size_t len;
 
-    if (sent == LQ_OP_POOL && (frame->op == LQ_OP_SLOT || frame->op == LQ_OP_NOT_HELD)) {
-        frame->op = frame->op == LQ_OP_SLOT ? LQ_OP_POOL : LQ_OP_MISMATCH;
+    if (sent == LQ_OP_POOL && (frame->op == LQ_OP_ACQUIRE || frame->op == LQ_OP_NOT_HELD)) {
+        frame->op = frame->op == LQ_OP_ACQUIRE ? LQ_OP_POOL : LQ_OP_MISMATCH;
     } else if (sent == LQ_OP_DETAILS && frame->op == LQ_OP_WHO) {
         frame->op = LQ_OP_DETAILS;
         frame->reason = frame->name;
@@ -312,7 +312,7 @@ static void adapt_to_level_5(const struct call *call, struct input *input, struc
 
 /* Turns a WHO for a run into RUN, whose answer and name are arbitrary bytes. Half of the answers have
  * the right length. */
-static void adapt_to_level_6(const struct call *call, struct input *input, struct lq_frame *frame)
+static void adapt_to_run(const struct call *call, struct input *input, struct lq_frame *frame)
 {
     uint8_t wanted;
     size_t len;
@@ -343,7 +343,7 @@ static void respond(struct input *input, struct wire *wire, bool is_corrupted)
                               .owner = owner_of(call),
                               .token = token_of(call, op),
                               .code = op == LQ_OP_ERROR ? (uint8_t)(1 + which % 11) : 0,
-                              .level = (uint8_t[]){0, 0, 3, 3, 4, 4, 5, 6}[which / 32],
+                              .level = (uint8_t[]){6, 4, 5, 6, 5, 6, 5, 6}[which / 32],
                               .ready = op == LQ_OP_INFO ? which % 3 : 0,
                               .index = call->params.index,
                               .holders = op == LQ_OP_WHO ? which : 0,
@@ -358,14 +358,17 @@ static void respond(struct input *input, struct wire *wire, bool is_corrupted)
     if (op == LQ_OP_WHO && which >= 64) {
         frame = watch_response(input);
     } else if (op == LQ_OP_PING) {
+        if (wire->connection->level == 0 && which < 128) {
+            receive(wire, (const uint8_t *)"I\6\1\n", 4); /* a ready server at level 6 */
+        }
         frame.owner = wire->nonce;
         frame.key_len = 0;
     } else if (op == LQ_OP_FAILED) {
         fill_failed_frame(input, call, &frame);
     }
-    adapt_to_level_4(call, which, &frame);
-    adapt_to_level_5(call, input, &frame);
-    adapt_to_level_6(call, input, &frame);
+    adapt_to_token(call, which, &frame);
+    adapt_to_lists(call, input, &frame);
+    adapt_to_run(call, input, &frame);
     op = frame.op;
     len = lq_response_encode(&frame, bytes, sizeof bytes);
     if (is_corrupted) {

@@ -62,8 +62,8 @@ const char *lq_api_args_check_size(size_t size);
 /* Stores the message `problem` in `ret_why`, which may be NULL. Returns LOQUET_INVALID. */
 enum loquet_result lq_api_args_refuse(const char *problem, struct loquet_why *ret_why);
 
-/* Returns the result that an API function reports for `outcome`. Use it only for functions added in
- * 0.2.0 or later, because older functions must not return LOQUET_DENIED. */
+/* Returns the result that an API function reports for `outcome`. The functions that never return
+ * LOQUET_DENIED, such as loquet_acquire, report `outcome->result` instead. */
 enum loquet_result lq_api_args_result(const struct lq_operation_outcome *outcome);
 
 /* Checks the key, value, lease, wait and holder index of a request. */

@@ -1,7 +1,4 @@
-/* Classifies errors (enum loquet_error).
- *
- * Programs allocate struct loquet_why, so the struct cannot grow. The class is therefore stored in
- * the last byte of its `endpoint`, which no endpoint is long enough to reach. */
+/* Classifies errors (enum loquet_error). */
 #ifndef LQ_ERROR_CLASS_H
 #define LQ_ERROR_CLASS_H
 
@@ -9,7 +6,7 @@
 
 enum loquet_error lq_error_class_of(const struct lq_operation_outcome *outcome);
 
-void lq_error_class_set(struct loquet_why *why, enum loquet_error error);
+/* Returns LOQUET_ERROR_NONE if the text is empty, whatever the field `error` has. */
 enum loquet_error lq_error_class_get(const struct loquet_why *why);
 
 /* Fills in `ret_why` for an error that involves no server. */

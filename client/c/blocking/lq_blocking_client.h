@@ -91,7 +91,7 @@ struct lq_call_context {
     struct lq_lock_state *lock_state;
     struct loquet_holder *ret_holder; /* receives the holder of a lock that was not acquired */
     size_t *ret_failed;               /* receives the index of a set's key that was not acquired */
-    bool is_legacy; /* called through the API of release 0.1.0, which never returns LOQUET_DENIED */
+    bool is_legacy; /* called through a function that never returns LOQUET_DENIED */
 };
 
 /* Implements loquet_open_with. `options` must have the struct layout of this library version. Takes

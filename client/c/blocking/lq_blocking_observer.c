@@ -91,7 +91,7 @@ static void explain_timeout(const struct loquet_observer *observer, struct loque
     }
     if (outcome.why != LQ_WHY_NOTHING) {
         lq_server_set_explain(&observer->client->base.driver.cluster, &outcome, ret_why);
-        lq_error_class_set(ret_why, LOQUET_ERROR_UNAVAILABLE);
+        ret_why->error = LOQUET_ERROR_UNAVAILABLE;
     } else if (watch->phase != LQ_CLIENT_WATCH_LIVE) {
         lq_error_class_report(ret_why, LOQUET_ERROR_UNAVAILABLE, "no server has responded yet");
     } else if (watch->is_unread) {

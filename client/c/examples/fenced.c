@@ -64,7 +64,8 @@ int main(int argc, char **argv)
                                      .cert = getenv("LOQUET_TLS_CERT"),
                                      .key = getenv("LOQUET_TLS_KEY"),
                                      .ca = getenv("LOQUET_TLS_CA")};
-    struct loquet_request request = {.wait_ms = 10000, .lease_s = 2};
+    struct loquet_lock_request request = {
+        .size = sizeof request, .wait_ms = 10000, .lease_ms = 2000};
     struct loquet_ticket *ticket;
     struct loquet_client *client;
     struct loquet_why why;
@@ -82,7 +83,7 @@ int main(int argc, char **argv)
         return 1;
     }
     request.key = argv[3];
-    result = loquet_acquire(client, &request, &ticket, &why);
+    result = loquet_lock(client, &request, &ticket, &why);
     if (result != LOQUET_ACQUIRED) {
         (void)fprintf(stderr, "fenced: %s %s\n", loquet_result_text(result), why.text);
         loquet_close(client);

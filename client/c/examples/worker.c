@@ -40,10 +40,11 @@ static bool work(void)
 
 static int run_once(struct loquet_client *client, const char *job)
 {
-    struct loquet_request request = {.key = job, .wait_ms = 60000, .lease_s = 10};
+    struct loquet_lock_request request = {
+        .size = sizeof request, .key = job, .wait_ms = 60000, .lease_ms = 10000};
     struct loquet_ticket *ticket;
     struct loquet_why why;
-    enum loquet_result result = loquet_acquire(client, &request, &ticket, &why);
+    enum loquet_result result = loquet_lock(client, &request, &ticket, &why);
     bool is_done;
 
     if (result != LOQUET_ACQUIRED) { /* without a definite grant, do not run the job */

@@ -16,8 +16,8 @@
  *     loquet_lead(client, &scheduler, serve, &why);
  *
  * The leader is the holder of an exclusive lock. It publishes a value, such as its address, which
- * others can read and observe. Values and observers need feature level 3, and otherwise fail with
- * LOQUET_INVALID. Names and values come from other clients, so escape them before you display them.
+ * others can read and observe. Names and values come from other clients, so escape them before you
+ * display them.
  *
  * The rules of loquet.h for threads, forks and structs apply. loquet_uv.h has the same functions for
  * libuv. Link with -lloquet. */

@@ -10,9 +10,10 @@
  *     }
  *
  *     struct loquet_uv *client = loquet_uv_open(loop, "10.0.0.1,10.0.0.2,10.0.0.3", NULL);
- *     struct loquet_request nightly = {.key = "nightly", .wait_ms = 60000, .lease_s = 30};
+ *     struct loquet_lock_request nightly = {
+ *         .size = sizeof nightly, .key = "nightly", .wait_ms = 60000, .lease_ms = 30000};
  *
- *     loquet_uv_acquire(client, &nightly, on_acquired, context);
+ *     loquet_uv_lock(client, &nightly, on_acquired, context);
  *
  * No function blocks, and the client starts no threads. Call every function from the loop's thread.
  *

@@ -191,7 +191,7 @@ static void explain_outcome(const struct lq_server_set *cluster,
     const struct lq_endpoints *endpoints = &cluster->endpoints;
 
     ret_why->text[0] = ret_why->endpoint[0] = '\0';
-    lq_error_class_set(ret_why, lq_error_class_of(outcome));
+    ret_why->error = (uint8_t)lq_error_class_of(outcome);
     name_address(endpoints, outcome->address, ret_why->endpoint, sizeof ret_why->endpoint);
     if (lacks_address(endpoints, outcome)) {
         add_unresolved(endpoints, outcome->address, ret_why);

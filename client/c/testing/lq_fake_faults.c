@@ -64,7 +64,6 @@ static void fail_claim(struct lq_fake_faults *faults, struct lq_frame *attempt)
 
     failing->claim = attempt->claim;
     lq_list_append(&faults->failing, &failing->link);
-    attempt->op = LQ_OP_VALUE;
     attempt->claim = (struct lq_claim){.attempt = 0};
 }
 
@@ -81,7 +80,7 @@ bool lq_fake_faults_execute(struct lq_fake_faults *faults, struct lq_fake_table 
         lq_fake_session_respond(session, request, LQ_OP_BUSY);
         return true;
     }
-    if (fault == LQ_FAKE_FAULT_UNKNOWN && lq_fake_is_attempt(request)) {
+    if (fault == LQ_FAKE_FAULT_UNKNOWN) {
         fail_claim(faults, &executed);
     }
     lq_fake_table_execute(table, session, &executed);

@@ -92,15 +92,10 @@ struct lq_fake_entry *lq_fake_table_entry(const struct lq_fake_table *table,
 
 bool lq_fake_entry_has_key(const struct lq_fake_entry *entry, const struct lq_frame *request);
 
-static inline bool lq_fake_is_attempt(const struct lq_frame *request)
-{
-    return request->op == LQ_OP_CLAIM || request->op == LQ_OP_POOL;
-}
-
+/* The fake's own acquires, for its controls and faults, have these opcodes but no claim. */
 static inline bool lq_fake_is_acquire(const struct lq_frame *request)
 {
-    return request->op == LQ_OP_ACQUIRE || request->op == LQ_OP_SHARE ||
-           request->op == LQ_OP_VALUE || lq_fake_is_attempt(request);
+    return request->op == LQ_OP_CLAIM || request->op == LQ_OP_POOL;
 }
 
 /* Appends a response to a session's output. */

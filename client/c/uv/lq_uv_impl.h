@@ -74,7 +74,7 @@ struct loquet_uv_wait {
     uint64_t token;
     uint32_t lease_ms;
     uint64_t began_ms, began_us;
-    bool is_legacy; /* started by a 0.1.0 API function, so it must not return LOQUET_DENIED */
+    bool is_legacy; /* started by a function that never returns LOQUET_DENIED */
     /* A ping request sends two PING frames: the first establishes the connection, and the second
      * measures the RTT. True during the second. */
     bool measuring;

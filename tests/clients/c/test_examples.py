@@ -2,7 +2,6 @@
 
 import os
 import re
-import select
 import sqlite3
 import subprocess
 import tempfile
@@ -50,28 +49,6 @@ class Worker(ExamplesCase):
                 self.assertIn(complaint, done.stderr)
 
 
-class Election(ExamplesCase):
-    def test_one_leads_after_another(self):
-        candidates = {c.stdout: c for c in (self.launch("election", "leader", 1) for _ in range(2))}
-        ready, _, _ = select.select(list(candidates), [], [], SECONDS)
-        leader = candidates.pop(ready[0])
-        (other,) = candidates.values()
-        token = int(re.fullmatch(r"leads (\d+)\n", leader.stdout.readline())[1])
-        self.assertEqual(select.select([other.stdout], [], [], 0.2)[0], [], "two lead")
-        leader.stdin.write("\n")
-        self.assertEqual(leader.stdout.readline(), "steps down %d\n" % token)
-        self.assertGreater(int(re.fullmatch(r"leads (\d+)\n", other.stdout.readline())[1]), token)
-        self.finish(leader)
-
-    def test_a_frozen_server_makes_the_leader_step_down(self):
-        """By the clock: nobody tells it."""
-        leader = self.launch("election", "leader", 1)
-        self.assertRegex(leader.stdout.readline(), r"leads \d+")
-        self.server.freeze()
-        self.addCleanup(self.server.thaw)
-        self.assertRegex(leader.stdout.readline(), r"steps down \d+")
-
-
 class Leader(ExamplesCase):
     def test_a_follower_learns_each_address(self):
         follower = self.launch("leader", "scheduler")
@@ -86,6 +63,14 @@ class Leader(ExamplesCase):
         line = follower.stdout.readline()
         self.assertEqual(follower.stdout.readline() if line == "no leader\n" else line, "leader ?[2J:80\n")
         self.assertEqual(self.finish(follower), [])
+
+    def test_a_frozen_server_makes_the_leader_step_down(self):
+        """By the clock: nobody tells it."""
+        leader = self.launch("leader", "scheduler", "first:80")
+        self.assertRegex(leader.stdout.readline(), r"leads \d+")
+        self.server.freeze()
+        self.addCleanup(self.server.thaw)
+        self.assertRegex(leader.stdout.readline(), r"steps down \d+")
 
 
 class Slots(ExamplesCase):

@@ -1,4 +1,4 @@
-/* Tests the blocking client's 0.2.0 API against a real server: semaphores, read-write locks, long
+/* Tests the blocking client against a real server: semaphores, read-write locks, long
  * leases, client names and holder queries. */
 #include "loquet.h"
 #include "lq_test.h"

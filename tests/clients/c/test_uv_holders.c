@@ -1,4 +1,4 @@
-/* Tests the libuv client's 0.2.0 API against a real server: shared locks, long leases and holder
+/* Tests the libuv client against a real server: shared locks, long leases and holder
  * queries. */
 #include "loquet_uv.h"
 #include "lq_test.h"

@@ -1,5 +1,6 @@
 /* Tests the client core's extend-only renewals, and how it handles instance IDs and quarantine. */
 #include "lq_error_text.h"
+#include "lq_lease.h"
 #include "support/client_rig.h"
 
 static void expect_why(enum loquet_result result, enum lq_why why, uint64_t now_ms)
@@ -41,7 +42,7 @@ static struct lq_connection *shortening(struct lq_frame *ret_frame)
     answer(connection, written(connection, 0), 'X', 10);
     expect_nothing(10);
     *ret_frame = written(connection, 10);
-    ck_assert(ret_frame->op == 'K' && ret_frame->lease_s == 30);
+    ck_assert(ret_frame->op == 'L' && ret_frame->lease_ms == 30000);
     return connection;
 }
 
@@ -166,6 +167,30 @@ LQ_TEST(unsent_acquire_is_requeued_on_an_instance_conflict)
     expect_no_dial(0);
     answer_ping(waiting, 0);
     ck_assert(lq_core_is_open(common));
+}
+
+static void record_failure(void *context, const struct lq_notice *notice)
+{
+    if (notice->kind == LOQUET_EVENT_RENEW_FAILED) {
+        *(enum lq_why *)context = notice->outcome->why;
+    }
+}
+
+LQ_TEST(auto_renewal_names_another_instance_as_its_failure)
+{
+    static enum lq_why why;
+    struct lq_request_params lock = params_of(LQ_GOAL_RENEW, 0);
+    struct lq_lease lease = {0};
+
+    lq_core_on_notice(core, record_failure, &why);
+    lq_core_start_auto_renewal(core, &lease, &lock, &(struct lq_lease_info){0, 29400, UINT32_MAX});
+    lease.instance = INSTANCE + 1;
+    stop_watching(&lease);
+    lq_core_tick(core, 10000);
+    expect_silence(connect_now(10000), 10000);
+    expect_no_dial(10000);
+    ck_assert_int_eq(why, LQ_WHY_OTHER_INSTANCE);
+    lq_core_stop_auto_renewal(core, &lease);
 }
 
 /* ---- Servers that are not ready, because of a quarantine or an outage. */

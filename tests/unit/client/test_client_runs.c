@@ -1,4 +1,5 @@
 /* Tests the steps of runs. Every step may be repeated, so the core resends it until it has an answer. */
+#include "lq_error_text.h"
 #include "lq_run_step.h"
 #include "support/client_rig.h"
 
@@ -143,6 +144,7 @@ LQ_TEST(a_quarantine_is_no_verdict)
 LQ_TEST(no_step_is_sent_at_level_5)
 {
     struct lq_connection *connection;
+    char text[256];
 
     use_addresses(1);
     submit_step();
@@ -151,4 +153,6 @@ LQ_TEST(no_step_is_sent_at_level_5)
     expect_silence(connection, 0);
     expect(LOQUET_INVALID, 0);
     ck_assert_int_eq(outcome.why, LQ_WHY_FEATURE_LEVEL);
+    lq_error_text(&outcome, "h:1", text, sizeof text);
+    ck_assert_ptr_nonnull(strstr(text, "h:1 is below feature level 6: upgrade"));
 }

@@ -40,6 +40,11 @@ bool is_held(const struct call *call)
     return call->token != 0 && !call->released && model.now_ms < call->ends_ms;
 }
 
+bool precedes_raise(uint64_t began_ms)
+{
+    return model.raise_ms != 0 && began_ms < model.raise_ms + 1000;
+}
+
 /* ---- Responses. */
 
 void send_frame(struct conn *conn, struct lq_frame frame, uint64_t *ordered_ms)
@@ -95,7 +100,7 @@ static bool is_unready(const struct conn *conn)
 
 static bool is_renewal(uint8_t op)
 {
-    return op == LQ_OP_RENEW || op == LQ_OP_EXTEND || op == LQ_OP_EXTEND_ONLY;
+    return op == LQ_OP_EXTEND || op == LQ_OP_EXTEND_ONLY;
 }
 
 void send_failed(struct conn *conn, uint8_t op, const struct lq_frame *request, uint8_t reason)
@@ -125,10 +130,19 @@ static void send_not_executed(struct conn *conn, uint8_t op, const struct lq_fra
     send_failed(conn, op, request, reason);
 }
 
+/* A node that is not ready may be restarting, and then announces level 1. */
+static uint8_t announced_level(const struct conn *conn)
+{
+    if (is_unready(conn) && chance(2)) {
+        return 1;
+    }
+    return model.level;
+}
+
 static void send_info(struct conn *conn)
 {
     struct lq_frame frame = {.op = LQ_OP_INFO,
-                             .level = model.level,
+                             .level = announced_level(conn),
                              .ready = !is_unready(conn),
                              .key = (const uint8_t *)""};
     send_frame(conn, frame, &conn->info_ms);
@@ -287,16 +301,14 @@ static void serve_renewal(int index, const struct lq_frame *frame)
 
 static void serve_ping(struct conn *conn, const struct lq_frame *frame)
 {
-    if (frame->owner != LQ_PROBE_NONCE && frame->owner != LQ_PROBE_3_NONCE) {
+    if (frame->owner != LQ_PROBE_3_NONCE) {
         respond(conn, LQ_OP_PING, frame, 0);
         return;
     }
-    if (frame->owner == LQ_PROBE_3_NONCE) {
-        conn->probed = true;
-        send_frame(conn, (struct lq_frame){.op = LQ_OP_INSTANCE, .owner = MODEL_INSTANCE},
-                   &conn->info_ms);
-        send_info(conn);
-    }
+    conn->probed = true;
+    send_frame(conn, (struct lq_frame){.op = LQ_OP_INSTANCE, .owner = MODEL_INSTANCE},
+               &conn->info_ms);
+    send_info(conn);
     send_frame(conn, (struct lq_frame){.op = LQ_OP_PING, .owner = frame->owner}, &conn->info_ms);
 }
 
@@ -309,6 +321,9 @@ void serve(int index, const struct lq_frame *frame)
     if (conn->broken) {
         return;
     }
+    MUST(model.level >= LQ_LEVEL_MIN || frame->op == LQ_OP_PING || frame->op == LQ_OP_INFO ||
+             (frame->op == LQ_OP_EXTEND_ONLY && frame->token == 0),
+         "a request was sent to a server below the lowest feature level");
     if (frame->lease_ms > MODEL_LEASE_MAX) {
         send_failed(conn, frame->op, frame, LQ_REASON_RANGE);
         return;
@@ -339,7 +354,6 @@ void serve(int index, const struct lq_frame *frame)
         }
         respond(conn, held ? LQ_OP_RELEASE : LQ_OP_NOT_HELD, frame, frame->token);
         break;
-    case LQ_OP_RENEW:
     case LQ_OP_EXTEND:
     case LQ_OP_EXTEND_ONLY:
         serve_renewal(index, frame);
@@ -366,6 +380,7 @@ void serve(int index, const struct lq_frame *frame)
     case LQ_OP_ACQUIRE:
     case LQ_OP_SHARE:
     case LQ_OP_VALUE:
+    case LQ_OP_RENEW:
     case LQ_OP_WHO:
     case LQ_OP_SLOT:
     case LQ_OP_MISMATCH:
@@ -499,8 +514,19 @@ static void change_leaders(void)
     }
 }
 
+static void raise_level(void)
+{
+    if (model.level < LQ_LEVEL_MIN && model.now_ms >= model.raise_ms) {
+        model.level = LQ_LEVEL_MAX;
+        for (size_t address = 0; address < model.n_addresses; address++) {
+            broadcast_info(address);
+        }
+    }
+}
+
 void serve_all(void)
 {
+    raise_level();
     change_leaders();
     execute_delayed();
     remove_silent_waiters();

@@ -168,6 +168,7 @@ struct model {
     bool is_renewing;      /* in this simulation run, holders renew often before they release */
     bool is_named;         /* the client has a name */
     uint8_t level;         /* the cluster's feature level */
+    uint64_t raise_ms;     /* until this time, `level` is below LQ_LEVEL_MIN; or 0 */
     size_t n_outages;      /* number of times that a server lost its leader */
     uint64_t outage_ms;    /* when the last outage ends */
     uint64_t fault_rarity; /* average number of simulation loop iterations between faults */
@@ -215,6 +216,9 @@ struct call *call_of_owner(uint64_t owner);
 struct call *call_of_token(uint64_t token);
 
 bool is_held(const struct call *call);
+
+/* Returns whether a request that began at `began_ms` may have met a level below LQ_LEVEL_MIN. */
+bool precedes_raise(uint64_t began_ms);
 
 /* ---- Responses. */
 

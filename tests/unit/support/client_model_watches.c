@@ -126,7 +126,8 @@ void take_news(struct lq_core *core)
             model.n_states++;
         }
         if (news == LQ_NEWS_END) {
-            MUST(shut || model.n_faults > 0, "an observer has ended");
+            MUST(shut || model.n_faults > 0 || precedes_raise(model.now_ms),
+                 "an observer has ended");
             toggle_observer(core, (size_t)(observed - model.observed));
         }
     }

@@ -100,7 +100,7 @@ void refuse(struct lq_connection *connection, struct lq_frame request, uint8_t r
 
 /* ---- Common setups and checks. */
 
-/* Writes the two handshake PINGs (probes) of a new connection, and returns the second PING. */
+/* Writes the handshake PINGs (probes) of a new connection, and returns the last. */
 struct lq_frame probes_written(struct lq_connection *connection, uint64_t now_ms);
 
 /* Completes the handshake like a ready server of INSTANCE. `probe` is from probes_written. */
