@@ -39,9 +39,14 @@ static void answer_frames(void)
 
     while (lq_request_decode(peer.in, peer.in_len, &frame, &used) == LQ_DECODED_FRAME) {
         peer.n_frames++;
-        peer.n_acquires += frame.op == 'A';
-        frame.op = frame.op == 'A' ? 'T' : frame.op;
-        (void)SSL_write(peer.ssl, bytes, (int)lq_response_encode(&frame, bytes, sizeof bytes));
+        peer.n_acquires += frame.op == 'Q';
+        if (frame.op == 'P' && frame.owner == LQ_PROBE_3_NONCE) {
+            (void)SSL_write(peer.ssl, "I\6\1\n", 4); /* ready, at feature level 6 */
+        }
+        if (frame.op != 'I') { /* the client's name has no response */
+            frame.op = frame.op == 'Q' ? 'T' : frame.op;
+            (void)SSL_write(peer.ssl, bytes, (int)lq_response_encode(&frame, bytes, sizeof bytes));
+        }
         peer.in_len -= used;
         memmove(peer.in, peer.in + used, peer.in_len);
     }
