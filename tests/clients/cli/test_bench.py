@@ -27,7 +27,7 @@ class Bench(CliCase):
                 if request is None:
                     return
                 token += 1
-                if request.op == "A":
+                if request.op == "Q":
                     peer.grant(request, token)
                 else:
                     peer.answer("R", request)
@@ -38,11 +38,11 @@ class Bench(CliCase):
                 "--endpoints", server.endpoint,
             )  # fmt: skip
             ops = server.ops()
-            keys = {request.key.decode() for request in server.heard if request.op == "A"}
-            leases = {request.lease for request in server.heard if request.op == "A"}
+            keys = {request.key.decode() for request in server.heard if request.op == "Q"}
+            leases = {request.lease for request in server.heard if request.op == "Q"}
         self.assertEqual((answer["result"], answer["connections"], answer["errors"]), ("ok", 3, 0))
         self.assertGreater(answer["pairs"], 3)
-        self.assertEqual((ops.count("A"), ops.count("R")), (answer["pairs"], answer["pairs"]))
+        self.assertEqual((ops.count("Q"), ops.count("R")), (answer["pairs"], answer["pairs"]))
         self.assertEqual({key.split("-")[0] + key.split("-")[2] for key in keys}, {"b0", "b1", "b2"})
         self.assertEqual(leases, {9})
         self.assertAlmostEqual(answer["pairs_per_s"], answer["pairs"] * 1e6 / answer["took_us"], delta=2)

@@ -1,4 +1,4 @@
-"""Lost responses, failed nodes and stopped clients at feature level 4: none of them blocks a key or costs a waiter its place."""
+"""Lost responses, failed nodes and stopped clients: none of them blocks a key or costs a waiter its place."""
 
 import pathlib
 import signal
@@ -118,7 +118,7 @@ class Unconfirmed(CliCase):
             if peer.request().op == "Z":
                 peer.idle()
 
-        with FakeServer(script, level=4) as server:
+        with FakeServer(script) as server:
             outcome = self.loquet("run", "--endpoints", server.endpoint, "k", "true")
         self.assertSays(outcome, 70, "unknown", "could not be abandoned", "30 s, plus the length of any outage")
         self.assertRegex(server.ops(), "^QZ+$")
@@ -130,7 +130,7 @@ class Unconfirmed(CliCase):
             else:
                 well_behaved(peer)
 
-        with FakeServer(script, level=4) as server:
+        with FakeServer(script) as server:
             answer = self.ask("run", "--endpoints", server.endpoint, "--verbose", "k", "true", code=70)
         attempt, abandon = server.heard
         self.assertEqual((answer["result"], server.ops()), ("indeterminate", "QZ"))

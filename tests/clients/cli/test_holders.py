@@ -45,34 +45,25 @@ class Shared(CliCase):
 class Wire(CliCase):
     serverless = True
 
-    def asked(self, *words, level=2):
-        with FakeServer(well_behaved, level=level) as server:
+    def asked(self, *words):
+        with FakeServer(well_behaved) as server:
             outcome = self.loquet("run", *words, "k", "--endpoints", server.endpoint, "true")
         return server.heard[0] if server.heard else None, outcome
 
     def test_frames(self):
-        """What the frames of release 0.1.0 can say is said with them."""
         for words, times in (
             (("--shared",), (0, 30000, 65535)),
             (("--limit", 7, "--wait", "1h"), (3600000, 30000, 7)),
             (("--lease", 1.5), (0, 1500, 1)),
+            (("--limit", 1, "--lease", "2m", "--wait", "1m"), (60000, 120000, 1)),
         ):
             request, outcome = self.asked(*words)
-            self.assertEqual((request.op, outcome), ("S", (0, "", "")))
+            self.assertEqual((request.op, outcome), ("Q", (0, "", "")))
             self.assertEqual((request.lease * 1000, request.limit), times[1:])
             self.assertTrue(times[0] - 2000 <= request.wait * 1000 <= times[0], request)
-        request, _ = self.asked("--limit", 1, "--lease", "2m", "--wait", "1m")
-        self.assertEqual((request.op, request.wait, request.lease), ("A", 60, 120))
-
-    def test_old_servers(self):
-        for words in (("--shared",), ("--limit", 2), ("--lease", "10m"), ("--wait", "1h"), ("--keep-at-least", "10m")):
-            with self.subTest(words):
-                request, outcome = self.asked(*words, level=None)
-                self.assertSays(outcome, 69, "'k' was not acquired with ", words[0] + ": ", "too old for this")
-                self.assertIsNone(request)
 
     def test_servers_that_refuse(self):
-        """A cluster at level 1, and a lease that is longer than the servers allow."""
+        """A cluster whose feature level is too low, and a lease that is longer than the servers allow."""
         for reason, code, said in ((3, 69, "cluster raise"), (2, 64, "max_lease")):
             with self.subTest(said):
 
@@ -80,7 +71,7 @@ class Wire(CliCase):
                     peer.refuse(peer.request(), reason)
                     peer.idle()
 
-                with FakeServer(script, level=1) as server:
+                with FakeServer(script) as server:
                     outcome = self.loquet("acquire", "--lease", "3h", "k", "--endpoints", server.endpoint)
                 self.assertSays(outcome, code, "'k' was not acquired", said)
 

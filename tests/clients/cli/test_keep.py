@@ -111,7 +111,7 @@ class Frames(CliCase):
         with FakeServer(well_behaved) as server:
             words = ("--keep-at-least", "1m", "--lease", 1, "--endpoints", server.endpoint)
             self.assertEqual(self.loquet("run", *words, "k", "--", "sleep", "0.5"), (0, "", ""))
-        self.assertRegex(server.ops(), "^AKK?$")
+        self.assertRegex(server.ops(), "^QXX?$")
         self.assertEqual([request.lease for request in server.heard], [60] * len(server.heard))
 
     def test_unanswered_renewal_that_ends_sooner(self) -> None:
@@ -120,15 +120,15 @@ class Frames(CliCase):
 
         def script(peer: Peer) -> None:
             while (request := peer.request()) is not None:
-                if request.op == "A":
+                if request.op == "Q":
                     peer.grant(request)
-                elif request.op == "K" and request.lease == 3:
+                elif request.op == "X" and request.lease == 3:
                     peer.answer("K", request)
 
         with FakeServer(script) as server:
             words = ("--keep-at-least", 3, "--lease", 1, "--endpoints", server.endpoint)
             self.assertEqual(self.loquet("run", *words, "k", "--", "sleep", 30)[0], 76)
-        unanswered = next(request for request in server.heard if request.op == "K" and request.lease < 3)
+        unanswered = next(request for request in server.heard if request.op == "X" and request.lease < 3)
         release = next(request for request in server.heard if request.op == "R")
         self.assertLess(release.at, unanswered.at + unanswered.lease)
 
@@ -157,4 +157,4 @@ class Frames(CliCase):
             words = ("--keep-at-least", 60, "--lease", 1, "--endpoints", server.endpoint)
             status, out, _ = self.loquet("run", *words, "k", "--", "sh", "-c", "sleep 2; echo done")
         self.assertEqual((status, out), (0, "done\n"))
-        self.assertRegex(server.ops(), "^AKK+$")
+        self.assertRegex(server.ops(), "^QXX+$")

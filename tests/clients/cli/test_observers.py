@@ -13,7 +13,6 @@ from tests.clients.cli.test_shown_values import ESCAPED, HOSTILE
 from tests.support import lqprograms, lqwire
 from tests.support.lqadmin import Single
 from tests.support.lqports import free_endpoint
-from tests.support.lqscripted import FakeServer, well_behaved
 
 CONTROLS = "[\0-\t\x0b-\x1f\x80-\x9f\u202e]"
 
@@ -128,13 +127,3 @@ class Refusals(CliCase):
         self.connect().watch(b"other", 1)
         self.assertSays(self.loquet("watch", "k"), 75, "'k' cannot be watched", "limit on watches")
         self.assertEqual(self.ask("watch", "k", code=75)["result"], "busy")
-
-    def test_old_servers(self):
-        for level in (None, 2):
-            with FakeServer(well_behaved, level=level) as server:
-                self.environment["LOQUET_ENDPOINTS"] = server.endpoint
-                self.assertSays(self.loquet("watch", "k"), 69, "'k' cannot be watched", "upgrade")
-                self.assertSays(self.loquet("leader", "k"), 69, "upgrade")
-                self.assertSays(self.loquet("acquire", "k", "--value=v"), 69, "with --value", "upgrade")
-                self.assertSays(self.loquet("run", "k", "--value=v", "--wait=forever", "true"), 69, "with --value", "upgrade")
-                self.assertEqual(server.ops(), "")

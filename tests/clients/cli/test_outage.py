@@ -1,7 +1,6 @@
 """An outage is not "somebody has it": 69 whenever no server could decide, 75 only when one decided against it."""
 
 import json
-import time
 
 from tests.clients.cli.clicase import CliCase
 from tests.support import lqserver
@@ -17,16 +16,6 @@ def frozen(peer):
     """Takes all that comes."""
     while peer.sock.recv(4096):
         pass
-
-
-def without_leader(peer):
-    """As release 0.1.0 answers without one: B after a second, T when a wait is over, releases not at all."""
-    while (request := peer.request()) is not None:
-        if request.op == "A" and request.wait == 0:
-            time.sleep(1)
-            peer.answer("B", request)
-        elif request.op == "C":
-            peer.answer("T", request)
 
 
 class Outage(CliCase):
@@ -75,10 +64,6 @@ class Outage(CliCase):
                 self.assertSays(outcome, code, "'k' was not acquired: ", "is a single server")
                 self.assertNotIn("loquetd is running", outcome[2])
 
-    def test_released_server_without_leader(self):
-        with FakeServer(without_leader) as server:
-            self.check(ACQUIRES, server.endpoint, 69, "no_leader", server.endpoint, "no leader", "loquet status")
-
     def test_node_without_leader(self):
         port = free_port()
         first = "1=127.0.0.1:%d,2=%s,3=%s" % (port, self.dead(), self.dead())
@@ -103,15 +88,3 @@ class Decision(CliCase):
         for options in ((), ("--wait", "0.2"), ("--wait", "1.2")):
             self.assertEqual(self.ask("acquire", "k", *options, code=75)["result"], "timeout")
             self.assertEqual(self.ask("run", "k", *options, "--", "true", code=75)["result"], "timeout")
-
-    def test_held_by_another_at_a_released_server(self):
-        def script(peer):
-            while (request := peer.request()) is not None:
-                if request.op != "A":
-                    peer.answer("T" if request.op == "C" else "N", request)
-
-        with FakeServer(script) as server:
-            answer = self.ask("acquire", "k", "--wait", "0.2", "--endpoints", server.endpoint, code=75)
-        self.assertEqual(answer["result"], "timeout")
-        self.assertEqual(server.ops(), "ACR")
-        self.assertEqual(server.heard[-1].number, 0, "nobody's token")

@@ -6,7 +6,7 @@ import time
 
 from tests.clients.cli.clicase import CliCase, program
 from tests.support.lqcluster import Cluster
-from tests.support.lqscripted import FakeServer, well_behaved
+from tests.support.lqscripted import FakeServer
 
 GPUS = ("--pool", "gpu0,gpu1,gpu2", "gpus")
 SHOW = ("sh", "-c", 'echo "${LOQUET_SLOT-unset} ${LOQUET_ITEM-unset}"')
@@ -75,7 +75,7 @@ class Pools(CliCase):
             peer.refuse(retry, needs_list)
             peer.idle()
 
-        with FakeServer(script, level=5) as server:
+        with FakeServer(script) as server:
             self.ask("acquire", "--endpoints", server.endpoint, "--retry-mismatch", "--wait", 0.5, *GPUS, code=78)
 
     def test_a_list_that_the_shell_split_is_explained(self):
@@ -172,19 +172,6 @@ class Usage(CliCase):
             for key, token in (("gpus", word), (word, "7"), (word, ""), (word, word), ("--verbose", word)):
                 self.assertSays(self.loquet("check", key, token), 64, "not a token")
             self.assertIn("usage: loquet check", self.output("--verbose", "check", word))
-
-    def test_both_need_feature_level_4(self):
-        with FakeServer(well_behaved, level=3) as server:
-            self.environment["LOQUET_ENDPOINTS"] = server.endpoint
-            self.assertSays(self.loquet("run", "--wait", "forever", *GPUS, "true"), 69, "with --pool", "feature level")
-            self.assertEqual(self.ask("check", "gpus", 7, code=69)["result"], "unsupported")
-            self.assertEqual(server.ops(), "")
-
-    def test_a_count_needs_feature_level_5(self):
-        with FakeServer(well_behaved, level=4) as server:
-            self.environment["LOQUET_ENDPOINTS"] = server.endpoint
-            self.assertSays(self.loquet("run", "--count", 2, *GPUS, "true"), 69, "with --count", "feature level")
-            self.assertEqual(server.ops(), "")
 
 
 class Checks(CliCase):

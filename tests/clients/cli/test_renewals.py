@@ -1,10 +1,9 @@
 """`loquet renew` without --lease: the lease is as long as it was."""
 
-import os
 import time
 
 from tests.clients.cli.clicase import CliCase
-from tests.support.lqscripted import FakeServer, Peer, well_behaved
+from tests.support.lqscripted import FakeServer, Peer
 
 
 class Renew(CliCase):
@@ -20,13 +19,13 @@ class Renew(CliCase):
     def test_a_slow_answer_makes_it_no_longer(self) -> None:
         def script(peer: Peer) -> None:
             while (request := peer.request()) is not None:
-                if request.op == "W":
+                if request.op == "Y":
                     time.sleep(0.15)
                     peer.tell(request, left=2000)
                 else:
                     peer.answer("K", request)
 
-        with FakeServer(script, level=2) as server:
+        with FakeServer(script) as server:
             answer = self.ask("renew", "k", 5, "--endpoints", server.endpoint)
         self.assertLessEqual(answer.get("ends_in_ms", 0), 2000 - 150)
 
@@ -40,37 +39,3 @@ class Renew(CliCase):
         self.assertEqual(self.loquet("renew", "k", token), (0, "renewed k\nthe lease length is unchanged\n", ""))
         answer = self.ask("renew", "k", token)
         self.assertEqual(set(answer), {"command", "result", "key", "token"})
-
-
-class Old(CliCase):
-    """Servers that can't do it yet: the default, as release 0.1.0 has it."""
-
-    serverless = True
-
-    def renew(self, script, level, *words):
-        with FakeServer(script, level=level) as server:
-            outcome = self.loquet("renew", "k", 5, *words, "--endpoints", server.endpoint)
-        self.assertEqual(outcome[0], 0, outcome)
-        return server.heard[-1].lease, outcome
-
-    def test_default_lease(self):
-        def refuses(peer):
-            while (request := peer.request()) is not None:
-                if request.op == "L":
-                    peer.refuse(request, 3)
-                else:
-                    peer.answer("K", request)
-
-        path = os.path.join(self.folder, "loquet.conf")
-        with open(path, "w", encoding="utf-8") as file:
-            file.write("lease = 60;\n")
-        for script, level, why in ((well_behaved, None, "old"), (refuses, 1, "level")):
-            with self.subTest(why):
-                lease, (_, out, err) = self.renew(script, level)
-                self.assertEqual((lease, err), (30, ""))
-                self.assertIn("lease 30 s, ends ", out)
-                said = self.renew(script, level, "--verbose")[1][2]
-                self.assertIn(why, said)
-                self.assertIn("the lease is 30 s unless --lease is given", said)
-                self.assertEqual(self.renew(script, level, "--config", path)[0], 60)
-                self.assertEqual(self.renew(script, level, "--lease", "2m")[0], 120)

@@ -109,10 +109,10 @@ class Holding(CliCase):
         with FakeServer(well_behaved) as server:
             status = self.loquet("run", "--lease", 2, "k", "--endpoints", server.endpoint, "--", "sleep", "1.8")
         self.assertEqual(status, (0, "", ""))
-        self.assertRegex(server.ops(), r"^AKKK?R$")  # a third one, if the machine was slow to end the command
-        self.assertEqual([request.lease for request in server.heard[:3]], [2, 2, 2])
+        self.assertRegex(server.ops(), r"^QXXXX?R$")  # a fourth one, if the machine was slow to end the command
+        self.assertEqual([request.lease for request in server.heard[:4]], [2] * 4)
         times = [request.at for request in server.heard]
-        for before, after in ((times[0], times[1]), (times[1], times[2])):
+        for before, after in ((times[0], times[1]), (times[2], times[3])):  # the start of the watch causes the second renewal
             self.assertTrue(0.6 < after - before < 0.9, times)
 
     def test_longer_than_its_lease(self):

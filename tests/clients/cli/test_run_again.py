@@ -1,25 +1,27 @@
 """`loquet run` holds nothing while it waits: if a server ends without having answered, it asks anew, unless it has no wait."""
 
+import math
 import time
 
 from tests.clients.cli.clicase import SLACK, CliCase
-from tests.support import lqwire
+from tests.support import frames, lqwire
 from tests.support.lqcluster import Cluster
-from tests.support.lqscripted import FakeServer, well_behaved
+from tests.support.lqscripted import FakeServer
 
 
 def answers(*ops):
-    """A script whose connections hear one request each, and answer with the next of `ops`: a word of the protocol, bytes
-    to send as they are, or None for an end without a word. After the last one all goes well."""
+    """A script whose connections hear one acquire each, and answer with the next of `ops`: a word of the protocol, a reason to
+    refuse, bytes to send as they are, or None for an end without a word. After the last one all goes well."""
     left = list(ops)
 
     def script(peer):
-        if not left:
-            well_behaved(peer)
-            return
-        request, op = peer.request(), left.pop(0)
+        while (request := peer.request()).op != "Q" or not left:
+            peer.confirm(request)
+        op = left.pop(0)
         if isinstance(op, bytes):
             peer.send(op)
+        elif isinstance(op, int):
+            peer.refuse(request, op)
         elif op is not None:
             peer.answer(op, request)
 
@@ -43,43 +45,24 @@ class Again(CliCase):
             with self.subTest(op=op):
                 server, outcome, took = self.run_true(answers(op, None, op), "--wait", 60)
                 self.assertEqual(outcome, (0, "", ""))
-                self.assertEqual(server.ops(), "AAAAR")
-                self.assertEqual(len({request.number for request in server.heard if request.op == "A"}), 4)
+                self.assertEqual(server.ops(), "QQQQR")
+                self.assertEqual(len({request.number for request in server.heard if request.op == "Q"}), 4)
                 self.assertLess(took, SLACK)
-
-    def test_one_attempt_without_a_wait(self):
-        """Below feature level 4, the attempt cannot be abandoned."""
-        for level in (None, 2, 3):
-            with self.subTest(level=level), FakeServer(answers(None), level=level) as server:
-                outcome = self.loquet("run", "--endpoints", server.endpoint, "k", "echo", "ran")
-                self.assertSays(outcome, 70, "unknown", "closed the connection", "30 s, plus the length of any outage", "was not started")
-                self.assertEqual((outcome[1], server.ops()), ("", "A"))
 
     def test_server_that_is_stopped_and_says_that_nothing_was_done(self):
         """A job that is started in the moment of a planned restart."""
-        left = []  # the reason in F
-
-        def script(peer):
-            if not left:
-                well_behaved(peer)
-                return
-            peer.send(b"I\x01\x01fake\n")
-            request = peer.request()
-            peer.refuse(request, left.pop())
-
-        left.append(5)
-        server, outcome, _ = self.run_true(script, "--wait", 5)
-        self.assertEqual((outcome, server.ops()), ((0, "", ""), "AAR"))
-        left.append(5)
-        server, outcome, _ = self.run_true(script)
+        server, outcome, _ = self.run_true(answers(frames.STOPPING), "--wait", 5)
+        self.assertEqual((outcome, server.ops()), ((0, "", ""), "QQR"))
+        server, outcome, _ = self.run_true(answers(frames.STOPPING))
         self.assertSays(outcome, 69, "was not acquired", "shutting down")
-        self.assertEqual(server.ops(), "A")
+        self.assertEqual(server.ops(), "Q")
 
     def test_only_what_is_left_of_the_wait(self):
         server, outcome, took = self.run_true(answers(*[None] * 1000), "--wait", "1.2")
         self.assertSays(outcome, 70, "unknown", "closed the connection")
-        waits = [request.wait for request in server.heard]
-        self.assertEqual((waits[0], waits[-1]), (2, 1))
+        waits = [request.wait for request in server.heard if request.op == "Q"]
+        self.assertEqual((math.ceil(waits[0]), math.ceil(waits[-1])), (2, 1))
+        self.assertEqual(waits, sorted(waits, reverse=True))
         self.assertLess(len(waits), 12, "pauses grow")
         self.assertTrue(0.5 < took < 1.2 + SLACK, took)
 
@@ -87,17 +70,17 @@ class Again(CliCase):
         """The next answer says that another client holds the key; but that may be the attempt whose answer was lost."""
         server, outcome, _ = self.run_true(answers(None, "T"), "--wait", 5)
         self.assertSays(outcome, 70, "unknown", "closed the connection")
-        self.assertEqual(server.ops(), "AA")
+        self.assertEqual(server.ops(), "QQZ")
 
     def test_election_after_a_crash(self):
         """The next server may have no leader yet: the acquire is definitely not granted, and worth another try."""
-        server, outcome, _ = self.run_true(answers(None, "B", "B"), "--wait", 5)
-        self.assertEqual((outcome, server.ops()), ((0, "", ""), "AAAAR"))
+        server, outcome, _ = self.run_true(answers(None, frames.NO_LEADER, frames.NO_LEADER), "--wait", 5)
+        self.assertEqual((outcome, server.ops()), ((0, "", ""), "QQQQR"))
 
     def test_no_lock_server(self):
-        server, outcome, _ = self.run_true(answers(b"HTTP/1.1 400 Bad Request\r\n\r\n"), "--wait", 5)
-        self.assertSays(outcome, 70, "does not speak the protocol")
-        self.assertEqual(server.ops(), "A")
+        server, outcome, _ = self.run_true(answers(b"HTTP/1.1 400 Bad Request\r\n\r\n"))
+        self.assertSays(outcome, 70, "does not speak the protocol", "was not started")
+        self.assertEqual(server.ops(), "QZ")
 
     def test_signal_between_attempts(self):
         with FakeServer(answers(*[None] * 1000)) as server:

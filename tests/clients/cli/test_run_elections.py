@@ -58,25 +58,22 @@ class Forever(KeysCase):
     def test_retries_every_answer_with_a_new_owner(self):
         config = pathlib.Path(self.folder, "loquet.conf")
         config.write_text('wait = "forever";\n')
-        for level, wait in ((None, 255), (2, 86_400_000)):
-            answers = ["T", "B", "close"]
+        answers = ["T", "B", "close"]
 
-            def script(peer, answers=answers):
-                while (request := peer.request()) is not None:
-                    if request.op == "W":
-                        peer.tell(request)
-                    elif not answers:
-                        peer.grant(request)
-                    elif (answer := answers.pop(0)) == "close":
-                        return
-                    else:
-                        peer.answer(answer, request)
+        def script(peer):
+            while (request := peer.request()) is not None:
+                if request.op != "Q" or not answers:
+                    peer.confirm(request)
+                elif (answer := answers.pop(0)) == "close":
+                    return
+                else:
+                    peer.answer(answer, request)
 
-            with FakeServer(script, level=level) as server:
-                self.assertEqual(self.output("acquire", "k", "--config", config, "--endpoints", server.endpoint), "4711\n")
-                acquires = [request for request in server.heard if request.op in "AS"]
-                self.assertEqual(len({request.number for request in acquires}), 4)
-                self.assertGreater(acquires[-1].wait * (1000 if level else 1), 0.95 * wait)
+        with FakeServer(script) as server:
+            self.assertEqual(self.output("acquire", "k", "--config", config, "--endpoints", server.endpoint), "4711\n")
+        acquires = [request for request in server.heard if request.op == "Q"]
+        self.assertEqual(len({request.number for request in acquires}), 4)
+        self.assertGreater(acquires[-1].wait, 0.95 * 86_400)
 
 
 class EarlyNotice(KeysCase):
@@ -125,7 +122,7 @@ class RefusedCheck(CliCase):
     def test_no_renew_checks_again_after_a_failover(self):
         def script(peer):
             while (request := peer.request()) is not None:
-                if request.op in "AS":
+                if request.op == "Q":
                     peer.grant(request)
                 elif request.op == "O":
                     peer.event(request)
@@ -134,7 +131,7 @@ class RefusedCheck(CliCase):
                 elif request.op != "U":
                     peer.answer("N", request)
 
-        with FakeServer(script, level=3) as server:
+        with FakeServer(script, sees_watches=True) as server:
             outcome = self.loquet("run", "k", "--endpoints", server.endpoint, LEASE, "--no-renew", "sleep", 60)
             self.assertSays(outcome, 76, "no longer holds it")
             self.assertLess(max(request.lease for request in server.heard if request.op == "X"), 179)

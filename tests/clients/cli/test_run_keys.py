@@ -163,10 +163,10 @@ class OneKeyFails(CliCase):
 
         def script(peer):
             while (request := peer.request()) is not None:
-                if request.op == "A":
+                if request.op == "Q":
                     peer.grant(request)
                 elif (request.op, request.key) != refused:
-                    peer.answer(request.op, request)
+                    peer.confirm(request)
 
         with FakeServer(script) as server:
             outcome = self.loquet("run", "--endpoints", server.endpoint, "--lease=2", *KEYS, *words)
@@ -174,7 +174,7 @@ class OneKeyFails(CliCase):
             return outcome
 
     def test_unconfirmed_renewal(self):
-        self.assertSays(self.run_against(("K", b"c"), "sleep", 60), 76, "the lock 'c' was lost")
+        self.assertSays(self.run_against(("X", b"c"), "sleep", 60), 76, "the lock 'c' was lost")
 
     def test_unconfirmed_minimum_hold(self):
         outcome = self.run_against(("R", b"a"), "--keep-at-least=4m", "no-such-command")

@@ -120,7 +120,7 @@ class NotRenewed(CliCase):
         with FakeServer(well_behaved) as server:
             command = ("run", "--no-renew", "--lease", 2, "k", "--endpoints", server.endpoint, "--", "sleep", "1")
             self.assertEqual(self.loquet(*command), (0, "", ""))
-        self.assertEqual(server.ops(), "AR")
+        self.assertEqual(server.ops(), "QR")
 
     def test_ended_before_its_end(self):
         run = self.start("run", "--no-renew", "--lease", 3, "k", "--", *self.holder("stubborn"))

@@ -2,7 +2,6 @@
 
 import contextlib
 import threading
-import time
 
 from tests.clients.cli.clicase import CliCase
 from tests.support.lqscripted import FakeServer
@@ -11,7 +10,7 @@ from tests.support.lqscripted import FakeServer
 def answer_after(seconds, peer, request):
     def answer():
         with contextlib.suppress(OSError):
-            peer.answer(request.op, request)
+            peer.confirm(request)
 
     threading.Timer(seconds, answer).start()
 
@@ -22,11 +21,7 @@ class LateGrant(CliCase):
     def slow_server(self, grant_s, renewal_s):
         def script(peer):
             while (request := peer.request()) is not None:
-                if request.op == "A":
-                    time.sleep(grant_s)
-                    peer.grant(request)
-                else:
-                    answer_after(renewal_s if request.op == "K" else 0, peer, request)
+                answer_after({"Q": grant_s, "X": renewal_s}.get(request.op, 0), peer, request)
 
         return FakeServer(script)
 
@@ -52,18 +47,18 @@ class LateGrant(CliCase):
         def script(peer):
             while (request := peer.request()) is not None:
                 is_lost = request.key == b"b" and all_granted.is_set()
-                if request.op in "AS" and request.key == b"c":
+                if request.op == "Q" and request.key == b"c":
                     threading.Timer(4, grant_last, (peer, request)).start()
-                elif request.op in "AS":
+                elif request.op == "Q":
                     peer.grant(request)
                 elif request.op == "O" and is_lost:
                     peer.event(request)
-                elif request.op in "KX" and request.key == b"c":
+                elif request.op == "X" and request.key == b"c":
                     answer_after(1.5, peer, request)
-                elif request.op in "KXR":
-                    peer.answer("N" if is_lost else request.op, request)
+                elif request.op in "XR":
+                    peer.answer("N" if is_lost else request.kind, request)
 
-        with FakeServer(script, level=3) as server:
+        with FakeServer(script, sees_watches=True) as server:
             options = ("--wait=60", "--lease=10", "--on-lost=warn", "--endpoints", server.endpoint)
             outcome = self.loquet("run", *options, "a", "--also=b", "--also=c", "echo", "started")
         self.assertSays(outcome, 76, "'b' was lost: the server reports that this client no longer holds it. The command was not started")

@@ -91,7 +91,7 @@ class Lost(CliCase):
 
         with FakeServer(script) as server:
             run = self.start_group("stubborn", endpoints=server.endpoint)
-            self.until(lambda: "AKK" in server.ops(), "it has renewed twice")
+            self.until(lambda: "QXX" in server.ops(), "it has renewed twice")
             self.assertGoneBy(run, server.heard[2].at + 0.98)
 
     def test_refused_renewal(self):
@@ -146,14 +146,14 @@ class Lost(CliCase):
 
         def script(peer):
             request = peer.request()
-            if request.op == "A":
+            if request.op == "Q":
                 peer.grant(request)
             else:
-                peer.answer(request.op, request)
+                peer.confirm(request)
 
         with FakeServer(script) as server:
             run = self.start_group(lease=1, count=1, endpoints=server.endpoint)
-            self.until(lambda: server.ops().startswith("AKKKKK"), "it has renewed five times")
+            self.until(lambda: server.ops().startswith("QXXXXX"), "it has renewed five times")
             run.terminate()
             self.assertEqual(run.end(), (143, "", ""))
         self.assertTrue(server.ops().endswith("R"))

@@ -114,15 +114,15 @@ class Scripted(CliCase):
 
         def script(peer):
             if (instance := self.instance) is not None:
-                peer.send(b"D" + instance.to_bytes(8, "big") + b"\n")
+                peer.instance = instance
                 self.reached.add(instance)
                 self.peer = peer
                 while (request := peer.request()) is not None and instance == self.instance:
                     self.heard.append((instance, request.op))
-                    if request.op == "A":
+                    if request.op == "Q":
                         peer.grant(request)
                     else:
-                        peer.answer(request.op, request)
+                        peer.confirm(request)
 
         self.environment["LOQUET_ENDPOINTS"] = self.enterContext(FakeServer(script)).endpoint
 
@@ -138,13 +138,13 @@ class Scripted(CliCase):
         self.assertEqual(self.heard, [])
         self.instance = 1
         self.peer.sock.shutdown(socket.SHUT_RDWR)
-        self.until(lambda: (1, "K") in self.heard, "it renews")
+        self.until(lambda: (1, "X") in self.heard, "it renews")
 
     def test_a_slow_release_is_confirmed_even_after_the_lease(self):
         def script(peer):
             peer.grant(peer.request())
             while (request := peer.request()).op != "R":
-                peer.answer(request.op, request)
+                peer.confirm(request)
             time.sleep(1.5)
             peer.answer("R", request)
 

@@ -48,12 +48,12 @@ class Waiting(CliCase):
             self.until(lambda: server.heard, "it has asked")
             run.terminate()
             self.assertEqual(run.end()[0], 143)
-        self.assertEqual(server.ops(), "AC")
+        self.assertEqual(server.ops(), "QC")
 
     def test_grant_that_crosses_the_signal_is_given_back(self):
         def script(peer):
             request = peer.request()
-            if request.op == "A":
+            if request.op == "Q":
                 peer.request()
                 peer.grant(request)
             else:
@@ -66,18 +66,18 @@ class Waiting(CliCase):
             self.until(lambda: server.heard, "it has asked")
             run.terminate()
             self.assertEqual(run.end()[0], 143)
-        self.assertEqual(server.ops(), "ACR")
+        self.assertEqual(server.ops(), "QCR")
         self.assertFalse(os.path.exists(marker))
 
     def test_server_that_does_not_listen_cannot_hold_it_up(self):
         with FakeServer(lambda peer: peer.idle()) as server:
             for again in (1, 2):  # nor does a second signal
                 run = self.start("run", "k", "--wait", 60, "--endpoints", server.endpoint, "true")
-                self.until(lambda n=again: len(server.heard) >= 2 * n - 1, "it has asked")
+                self.until(lambda n=again: server.ops().count("Q") == n, "it has asked")
                 began = time.monotonic()
                 run.send_signal(TERM)
                 if again == 2:
-                    self.until(lambda: server.heard[-1].op == "C", "it cancels")
+                    self.until(lambda: server.ops().count("C") == 2, "it cancels")
                     run.send_signal(TERM)
                 self.assertEqual(run.end()[0], 143)
                 self.assertLess(time.monotonic() - began, 1.25 + SLACK)
@@ -90,7 +90,7 @@ class Waiting(CliCase):
 
                 def script(peer, signalled=signalled):
                     request = peer.request()
-                    if request.op == "A":
+                    if request.op == "Q":
                         peer.request()
                         signalled.wait(PATIENCE)
                         peer.grant(request)
@@ -102,19 +102,19 @@ class Waiting(CliCase):
                     run = self.start(*words, "--endpoints", server.endpoint, *(["true"] if words[0] == "run" else []))
                     self.until(lambda server=server: server.heard, "it has asked")
                     run.terminate()
-                    self.until(lambda server=server: server.ops() == "AC", "it cancels")
+                    self.until(lambda server=server: server.ops() == "QC", "it cancels")
                     for name in ENDING + ODD + ("PIPE", "XFSZ"):
                         run.send_signal(number(name))
                     signalled.set()
                     self.assertEqual(run.end()[0], 143)
-                self.assertEqual(server.ops(), "ACR")
+                self.assertEqual(server.ops(), "QCR")
 
     def test_grant_that_is_long_on_its_way_is_given_back(self):
         """As over a satellite, or from a cluster whose commits are slow."""
 
         def script(peer):
             request = peer.request()
-            if request.op == "A":
+            if request.op == "Q":
                 peer.request()
                 time.sleep(0.8)
                 peer.grant(request)
@@ -127,7 +127,7 @@ class Waiting(CliCase):
             self.until(lambda: server.heard, "it has asked")
             run.terminate()
             self.assertEqual(run.end()[0], 143)
-        self.assertEqual(server.ops(), "ACR")
+        self.assertEqual(server.ops(), "QCR")
 
     def test_no_server_to_wait_for(self):
         endpoint = free_endpoint()

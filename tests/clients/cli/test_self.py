@@ -13,7 +13,7 @@ class Self(CliCase):
 
     def setUp(self):
         super().setUp()
-        self.fake = FakeServer(well_behaved, level=2)
+        self.fake = FakeServer(well_behaved)
         self.fake.__enter__()
         self.addCleanup(self.fake.__exit__)
         self.environment["LOQUET_ENDPOINTS"] = self.fake.endpoint
@@ -90,8 +90,3 @@ class Self(CliCase):
         self.assertSays(self.loquet("acquire", "k"), 64, "LOQUET_NAME", "without line feed")
         self.environment["LOQUET_NAME"] = ""
         self.assertEqual(self.loquet("acquire", "k")[0], 0)
-
-    def test_old_servers_hear_nothing(self):
-        with FakeServer(well_behaved) as old:
-            self.assertEqual(self.loquet("acquire", "--name", "x", "k", "--endpoints", old.endpoint)[0], 0)
-            self.assertEqual(old.names, [])

@@ -1,5 +1,6 @@
 """Configuration files: where they are found, what overrides what, and the message about a wrong one."""
 
+import math
 import os
 import subprocess
 
@@ -86,14 +87,14 @@ class Settings(CliCase):
             with self.subTest(words), FakeServer(script) as server:
                 self.write_user('endpoints = "%s"; wait = 2.5; lease = 60;\n' % server.endpoint)
                 self.assertEqual(self.loquet("acquire", "k", *words)[0], 0)
-                self.assertEqual((server.heard[0].wait, server.heard[0].lease), (wait, lease))
+                self.assertEqual((math.ceil(server.heard[0].wait), server.heard[0].lease), (wait, lease))
 
     def test_times_with_units(self):
         self.lease = None
         with FakeServer(well_behaved) as server:
             self.write_user('endpoints = "%s"; wait = "1.5 min"; lease = "2m";\n' % server.endpoint)
             self.assertEqual(self.loquet("acquire", "k")[0], 0)
-            self.assertEqual((server.heard[0].wait, server.heard[0].lease), (90, 120))
+            self.assertEqual((math.ceil(server.heard[0].wait), server.heard[0].lease), (90, 120))
 
     def test_json(self):
         self.write_user("json = true;\n")

@@ -1,10 +1,10 @@
 """Servers that are not there, freeze, lie or answer late: exit codes 69 and 70, and no lock stays held without
 anybody's knowledge."""
 
-import math
 import time
 
 from tests.clients.cli.clicase import SLACK, CliCase, boottime
+from tests.support import frames
 from tests.support.lqadmin import Single
 from tests.support.lqports import free_port
 from tests.support.lqscripted import FakeServer, well_behaved
@@ -63,21 +63,6 @@ class Frozen(CliCase):
             self.assertTrue(seconds - 0.01 <= took < seconds + SLACK, "%s took %.2f s" % (run.args, took))
         self.server.thaw()
 
-    def test_frozen_server_is_noticed_while_waiting(self):
-        """Below feature level 4: 7 s without a byte, as P after 2 s of silence goes unanswered."""
-
-        def freezes(peer):
-            peer.request()
-            while peer.sock.recv(4096):
-                pass
-
-        with FakeServer(freezes, level=3) as server:
-            run = self.start("acquire", "k", "--wait", 60, "--endpoints", server.endpoint)
-            self.until(lambda: server.heard, "it has asked")
-            began = time.monotonic()
-            self.assertSays(run.end(timeout=30), 70, "no answer")
-            self.assertTrue(6 < time.monotonic() - began < 9)
-
     def test_a_wait_with_a_claim_outlasts_a_frozen_server(self):
         connection, token = self.take("k", lease=60)
         run = self.start("acquire", "k", "--wait", 60)
@@ -114,39 +99,32 @@ class Odd(CliCase):
         return server, outcome
 
     def test_unknown_outcomes(self):
-        def closes(peer):
-            peer.request()
+        for name, reply in (
+            ("closes", lambda request: b""),
+            ("babbles", lambda request: b"HTTP/1.1 400 Bad Request\r\n\r\n"),
+            ("grants another", lambda request: frames.grant(request.but(key=b"another"), 4711)),
+            ("answers a release", lambda request: frames.answer(request, "R")),
+            ("half an answer", lambda request: b"A1234567" + request.number.to_bytes(8, "big")),
+            ("reports an error", lambda request: b"E\x01bye\x1b[31m\n"),
+        ):
 
-        def babbles(peer):
-            peer.request()
-            peer.send(b"HTTP/1.1 400 Bad Request\r\n\r\n")
+            def script(peer, reply=reply):
+                while (request := peer.request()).op != "Q":
+                    peer.confirm(request)
+                peer.send(reply(request))
 
-        def grants_another(peer):
-            request = peer.request()
-            peer.grant(request.but(key=b"another"))
-
-        def answers_a_release(peer):
-            peer.answer("R", peer.request())
-
-        def half_an_answer(peer):
-            peer.send(b"A1234567" + peer.request().number.to_bytes(8, "big"))
-
-        def is_going_down(peer):
-            peer.request()
-            peer.send(b"E\x06bye\x1b[31m\n")
-
-        for script in (closes, babbles, grants_another, answers_a_release, half_an_answer, is_going_down):
-            for options in ((), ("--wait", 5)):
-                with self.subTest(script.__name__, options=options):
+            for options, ops in (((), "^QZ$"), (("--wait", 1), "^Q+Z$")):
+                with self.subTest(name, options=options):
                     server, outcome = self.acquire(script, *options)
                     self.assertSays(outcome, 70, "unknown", server.endpoint)
                     self.assertNotIn("\x1b", outcome[2])
-                    self.assertEqual(server.ops(), "A", "never sent again")
+                    self.assertRegex(server.ops(), ops)
+                    self.assertEqual(len({request.claim for request in server.heard}), 1, "sent again only under its claim")
 
     def test_grant_after_the_deadline_is_given_back(self):
         def script(peer):
             request = peer.request()
-            if request.op == "A":
+            if request.op == "Q":
                 assert peer.request().op == "C"
                 peer.grant(request, 99)
             else:
@@ -155,10 +133,10 @@ class Odd(CliCase):
 
         server, outcome = self.acquire(script, "--wait", "0.3")
         self.assertSays(outcome, 70, "too late", "was released")
-        self.assertEqual(server.ops(), "ACR")
+        self.assertEqual(server.ops(), "QCR")
         self.assertEqual(server.heard[-1].number, 99)
 
-    def test_wait_on_the_wire_is_what_is_left_rounded_up(self):
+    def test_wait_on_the_wire_is_what_is_left(self):
         """The request can't be sent for a while, as nobody listens; then it is sent with a shorter wait."""
         port = free_port()
         began = boottime()
@@ -171,10 +149,9 @@ class Odd(CliCase):
 
         with FakeServer(script, port) as server:
             self.assertEqual(run.end()[0], 75)
-        (request,) = server.heard
+        request = server.heard[0]
         left = began + 3.5 - request.at
-        self.assertIn(request.wait, (math.ceil(left), math.ceil(left + 0.3)), "the program took a moment to start")
-        self.assertLess(request.wait, 4)
+        self.assertTrue(left <= request.wait <= left + 0.3, "the program took a moment to start")
 
     def test_owners_are_fresh(self):
         def script(peer):
@@ -184,7 +161,7 @@ class Odd(CliCase):
         with FakeServer(script) as server:
             for _ in range(3):
                 self.loquet("acquire", "k", "--endpoints", server.endpoint)
-        self.assertEqual(len({request.number for request in server.heard}), 3)
+        self.assertEqual(len({request.number for request in server.heard if request.op == "Q"}), 3)
 
     def test_release_is_repeated_elsewhere(self):
         def closes(peer):
@@ -206,7 +183,7 @@ class Odd(CliCase):
         """Only `run` knows that the lease was live."""
 
         def script(peer):
-            while (request := peer.request()).op == "A":
+            while (request := peer.request()).op == "Q":
                 peer.grant(request)
             if (one.ops() + two.ops()).count("R") % 2 == 0:
                 peer.answer("N", request)
@@ -226,7 +203,7 @@ class Odd(CliCase):
             self.assertSays(self.loquet("renew", "k", 5, "--endpoints", server.endpoint), 69, "unknown op")
 
     def test_long_wait_is_confirmed(self):
-        """Granted after more than half of the lease: K at once, and the end counts from it."""
+        """Granted after more than half of the lease: X at once, and the end counts from it."""
 
         def script(peer):
             request = peer.request()
@@ -237,5 +214,5 @@ class Odd(CliCase):
 
         with FakeServer(script) as server:
             answer = self.ask("acquire", "k", "--lease", 1, "--wait", 5, "--endpoints", server.endpoint)
-        self.assertEqual(server.ops(), "AK")
+        self.assertEqual(server.ops(), "QX")
         self.assertTrue(500 < answer["ends_in_ms"] <= 980, answer)

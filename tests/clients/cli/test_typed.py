@@ -1,5 +1,6 @@
 """Input as people type it, copy it and save it: the same result as the clean form, or a message that names the cause."""
 
+import math
 import os
 
 from tests.clients.cli.admins import Cluster
@@ -11,11 +12,11 @@ class Typed(CliCase):
     serverless = True
 
     def asked(self, *words):
-        """The (wait, lease) that a server is asked for."""
+        """The (wait, lease) that a server is asked for. The wait is rounded up, because it has already begun."""
         with FakeServer(well_behaved) as server:
             outcome = self.loquet("acquire", "k", *words, "--endpoints", server.endpoint)
         self.assertEqual(outcome[0], 0, outcome)
-        return server.heard[-1].wait, server.heard[-1].lease
+        return math.ceil(server.heard[-1].wait), server.heard[-1].lease
 
     def test_times(self):
         for text in ("5", " 5 ", "+5", "5.", "5.0", "05", "5s", "5\r", "4.9999", "5 s", "5 Sec", "4,9999", "5000ms", "0.0833333m"):
@@ -104,7 +105,7 @@ class Typed(CliCase):
                     file.write(change(text.encode()) % server.endpoint.encode())
                 outcome = self.loquet("acquire", "k", "--config", path)
                 self.assertEqual(outcome[0], 0, outcome)
-                self.assertEqual((server.heard[-1].wait, server.heard[-1].lease), (2, 60))
+                self.assertEqual((math.ceil(server.heard[-1].wait), server.heard[-1].lease), (2, 60))
 
     def test_configuration_files_that_are_not_taken(self):
         path = os.path.join(self.folder, "loquet.conf")

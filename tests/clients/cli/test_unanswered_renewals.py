@@ -16,12 +16,8 @@ def losing_first_renewal():
 
     def script(peer):
         while (request := peer.request()) is not None:
-            if request.op in "AS":
-                peer.grant(request)
-            elif request.op == "W":
-                peer.tell(request)
-            elif request.op == "R":
-                peer.answer("R", request)
+            if request.kind != "K":
+                peer.confirm(request)
             elif request.number == 0:
                 peer.answer("N", request)
             elif next(renewals) == 0:
@@ -35,42 +31,31 @@ def losing_first_renewal():
 class UnansweredRenewals(CliCase):
     serverless = True
 
-    def play(self, level, command, *words, code=0):
+    def play(self, command, *words, code=0):
         """Runs a command against two fake servers. Returns its JSON output and the opcodes that the servers received."""
         script = losing_first_renewal()
-        with FakeServer(script, level=level) as server, FakeServer(script, level=level) as other:
+        with FakeServer(script) as server, FakeServer(script) as other:
             other.heard = server.heard
             return self.ask(command, "--endpoints", f"{server.endpoint},{other.endpoint}", *words, code=code), server.ops()
 
     def test_renew(self):
-        answer, ops = self.play(2, "renew", "--lease", 2, "k", 5, code=70)
-        self.assertEqual((answer["result"], ops), ("indeterminate", "KK"))
-        self.assertIn("may still arrive", answer["message"])
-        self.assertEqual(self.play(3, "renew", "--lease", 2, "k", 5)[1], "XX")
+        self.assertEqual(self.play("renew", "--lease", 2, "k", 5)[1], "XX")
 
     def test_renew_for_the_same_lease_shortens_nothing(self):
-        self.assertEqual(self.play(2, "renew", "k", 5)[1], "LLW")
+        self.assertEqual(self.play("renew", "k", 5)[1], "XXY")
 
-    def test_long_acquire_releases_the_lock(self):
-        answer, ops = self.play(2, "acquire", "--lease", "10m", "k", code=70)
-        self.assertEqual((answer["result"], ops), ("indeterminate", "LSLLR"))
-        self.assertEqual(self.play(3, "acquire", "--lease", "10m", "k")[1], "LSXX")
+    def test_long_acquire(self):
+        self.assertEqual(self.play("acquire", "--lease", "10m", "k")[1], "LQXX")
 
     def test_run_survives_a_lost_renewal(self):
-        answer, ops = self.play(2, "run", "--lease", 2, "k", "--", "sleep", 1)
+        answer, ops = self.play("run", "--lease", 2, "k", "--", "sleep", 1)
         self.assertEqual(answer["release"], "released")
-        self.assertRegex(ops, "^AKK+R$")
-
-    def test_keep_at_least(self):
-        words = ("run", "--keep-at-least", 5, "--lease", 60, "k", "--", "true")
-        answer, _ = self.play(2, *words)
-        self.assertEqual(answer["release"], "indeterminate")
-        self.assertIn("may still arrive", answer["message"])
+        self.assertRegex(ops, "^QXX+R$")
 
     def test_keep_at_least_warns_of_a_renewal_that_can_only_extend(self):
         for lost, lease, seconds in (("the last", 60, 0), ("an automatic one", 2, 1)):
             with self.subTest(lost):
-                answer, _ = self.play(3, "run", "--keep-at-least", 5, "--lease", lease, "k", "--", "sleep", seconds)
+                answer, _ = self.play("run", "--keep-at-least", 5, "--lease", lease, "k", "--", "sleep", seconds)
                 self.assertEqual(answer["release"], "kept")
                 self.assertIn("beyond --keep-at-least", answer["message"])
 
@@ -78,14 +63,14 @@ class UnansweredRenewals(CliCase):
         def script(peer):
             renewals = []
             while (request := peer.request()) is not None:
-                if request.op == "A":
+                if request.op == "Q":
                     peer.grant(request)
                 elif request.op == "X":
                     renewals.append(request)
                     for each in renewals if len(renewals) == 3 else ():
                         peer.answer("K", each)
 
-        with FakeServer(script, level=3) as server:
+        with FakeServer(script) as server:
             outcome = self.loquet("run", "--endpoints", server.endpoint, "--keep-at-least", 5, "--also", "a", "k", "--", "sleep", 0.1)
         self.assertEqual((outcome, server.ops().count("X")), ((0, "", ""), 3))
 
@@ -96,11 +81,11 @@ class Quarantine(CliCase):
     def test_acquire_is_unavailable(self):
         def script(peer):
             while (request := peer.request()) is not None:
-                if request.op == "A":
+                if request.op == "Q":
                     peer.refuse(request, QUARANTINE)
 
         for wait in (0, 0.3):
-            with self.subTest(wait), FakeServer(script, level=3) as server:
+            with self.subTest(wait), FakeServer(script) as server:
                 self.assertSays(self.loquet("acquire", "--endpoints", server.endpoint, "--wait", wait, "k"), 69, "in quarantine")
 
 
@@ -113,11 +98,11 @@ class TwoInstances(CliCase):
         instances = itertools.count(0xA1)
 
         def script(peer):
-            peer.send(b"D" + next(instances).to_bytes(8, "big") + b"\n")
+            peer.instance = next(instances)
             while (request := peer.request()) is not None:
                 peer.answer("N", request)
 
-        with FakeServer(script, level=3) as server:
+        with FakeServer(script) as server:
             outcome = self.loquet("acquire", "--endpoints", server.endpoint, "--wait", 5, "--lease", "10m", "k")
         self.assertSays(outcome, 69, "two cluster instances", "00000000000000a1", "00000000000000a2")
         self.assertEqual(server.ops(), "L")

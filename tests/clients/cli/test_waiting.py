@@ -73,25 +73,23 @@ class Display(WaitingCase):
         self.take("m")
         self.assertIn("for 'm', position 1", self.line_of(self.start("run", "--verbose", "-w60", "a", "--also=m", "--also=z", "true")))
 
-    def test_server_without_holder_queries(self):
-        """One is too old for them, and the other never responds to them."""
-        for level in (None, 2):
-            waiters = []
+    def test_server_that_never_responds_to_holder_queries(self):
+        waiters = []
 
-            def script(peer, waiters=waiters):
-                while request := peer.request():
-                    if request.op == "A":
-                        waiters.append((peer, request))
-                    elif request.op in "RK":
-                        peer.answer(request.op, request)
+        def script(peer):
+            while request := peer.request():
+                if request.op == "Q":
+                    waiters.append((peer, request))
+                elif request.op != "Y":
+                    peer.confirm(request)
 
-            with self.subTest(level), FakeServer(script, level=level) as server:
-                run = self.start("run", "--verbose", "--wait", 60, "--endpoints", server.endpoint, "k", "true")
-                self.assertRegex(self.line_of(run), r"^loquet: waiting [\d.]+ s for 'k'\n")
-                ((peer, request),) = waiters
-                peer.grant(request)
-                self.assertEqual(run.end(SLACK)[0], 0)
-                self.assertEqual(server.ops(), "AWR" if level else "AR")
+        with FakeServer(script) as server:
+            run = self.start("run", "--verbose", "--wait", 60, "--endpoints", server.endpoint, "k", "true")
+            self.assertRegex(self.line_of(run), r"^loquet: waiting [\d.]+ s for 'k'\n")
+            ((peer, request),) = waiters
+            peer.grant(request)
+            self.assertEqual(run.end(SLACK)[0], 0)
+            self.assertEqual(server.ops(), "QYR")
 
 
 class ConnectionQuota(WaitingCase):

@@ -3,6 +3,7 @@
 import time
 
 from tests.clients.cli.clicase import CliCase
+from tests.support import frames
 from tests.support.lqscripted import FakeServer
 
 MINUTE, HOUR = 60000, 3600000
@@ -10,11 +11,11 @@ UNKNOWN = 2**64 - 1  # in place of the time for which the lock is held
 
 
 def held(**answer):
-    """A script: somebody holds whatever is asked for; W is answered so."""
+    """A script: somebody holds whatever is asked for; Y is answered so."""
 
     def script(peer):
         while (request := peer.request()) is not None:
-            if request.op == "W":
+            if request.op == "Y":
                 peer.tell(request, **answer)
             else:
                 peer.answer("T", request)
@@ -25,9 +26,9 @@ def held(**answer):
 class Refused(CliCase):
     serverless = True
 
-    def refused(self, script, *words, level=2):
+    def refused(self, script, *words):
         """What an acquire says on standard error."""
-        with FakeServer(script, level=level) as server:
+        with FakeServer(script) as server:
             status, out, err = self.loquet("acquire", "nightly", *words, "--endpoints", server.endpoint)
         self.assertEqual((status, out), (75, ""), err)
         return err
@@ -73,7 +74,7 @@ class Refused(CliCase):
         script = held(name=b"h me")
         self.assertEqual(self.refused(script, "--quiet"), "")
         self.assertEqual(self.refused(script, "--quiet", "--wait", "0.2"), "")
-        with FakeServer(script, level=2) as server:
+        with FakeServer(script) as server:
             self.assertEqual(self.loquet("run", "--quiet", "k", "--endpoints", server.endpoint, "true"), (75, "", ""))
             self.assertEqual(self.ask("acquire", "--quiet", "k", "--endpoints", server.endpoint, code=75)["holders"], 1)
         self.assertSays(self.loquet("run", "--quiet", "k", "--endpoints", "127.0.0.1:1", "true"), 69, "127.0.0.1:1")
@@ -81,7 +82,7 @@ class Refused(CliCase):
     def test_json(self):
         script = held(name=b"10.0.0.3:41000 web-3/4711 deploy", held=12 * MINUTE, left=25000, waiters=2)
         for words in (("acquire", "k"), ("run", "k", "true")):
-            with FakeServer(script, level=2) as server:
+            with FakeServer(script) as server:
                 answer = self.ask(words[0], "--endpoints", server.endpoint, *words[1:], code=75)
             self.assertIn("12 min", answer["message"])
             self.assertEqual((answer["result"], answer["holders"], answer["limit"], answer["waiters"]), ("timeout", 1, 1, 2))
@@ -92,7 +93,7 @@ class Refused(CliCase):
             )  # fmt: skip
 
     def test_servers_that_do_not_tell(self):
-        """An old server, a cluster that can't say it yet, one that keeps silent, and one where it just became free."""
+        """A server that refuses, one that keeps silent, and one where it just became free."""
 
         def silent(peer):
             peer.answer("T", peer.request())
@@ -100,7 +101,7 @@ class Refused(CliCase):
 
         def refuses(peer):
             peer.answer("T", peer.request())
-            peer.refuse(peer.request(), 3)
+            peer.refuse(peer.request(), frames.NO_RIGHT)
             peer.idle()
 
         def leaves(peer):
@@ -108,18 +109,18 @@ class Refused(CliCase):
             peer.request()
 
         today = "loquet: 'nightly' is held by another client. Use --wait TIME to wait for it\n"
-        for script, level in ((held(), None), (refuses, 1), (silent, 2), (leaves, 2), (held(holders=0), 2)):
-            with self.subTest(script.__name__, level=level):
+        for script in (refuses, silent, leaves, held(holders=0)):
+            with self.subTest(script.__name__):
                 began = time.monotonic()
-                self.assertEqual(self.refused(script, level=level), today)
+                self.assertEqual(self.refused(script), today)
                 self.assertLess(time.monotonic() - began, 1.25)
 
 
 class Who(CliCase):
     serverless = True
 
-    def who(self, script, code=0, level=2, ask=False):
-        with FakeServer(script, level=level) as server:
+    def who(self, script, code=0, ask=False):
+        with FakeServer(script) as server:
             if ask:
                 return self.ask("who", "k", "--endpoints", server.endpoint, code=code)
             outcome = self.loquet("who", "k", "--endpoints", server.endpoint)
@@ -166,12 +167,3 @@ class Who(CliCase):
     def test_nobody(self):
         self.assertEqual(self.who(held(holders=0), 76), "loquet: 'k' is not held\n")
         self.assertEqual(self.who(held(holders=0), 76, ask=True)["result"], "free")
-
-    def test_servers_that_can_not_tell(self):
-        def refuses(peer):
-            peer.refuse(peer.request(), 3)
-            peer.idle()
-
-        self.assertIn("old", self.who(held(), 69, level=None))
-        self.assertIn("level", self.who(refuses, 69, level=1))
-        self.assertEqual(self.who(held(), 69, level=None, ask=True)["result"], "unsupported")
