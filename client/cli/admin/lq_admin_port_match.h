@@ -2,7 +2,7 @@
  * is asked for its cluster's instance ID, and receives a ping with its group's random nonce, over a
  * connection that stays open. An admin port belongs to the endpoints if it reports having seen the
  * nonce (server/admin/openapi.yaml), or has the same instance ID and other members. Only the ID works
- * behind a load balancer, and only the nonce for a single server or a release before 0.3.0. */
+ * behind a load balancer, and only the nonce for a single server. */
 #ifndef LQ_ADMIN_PORT_MATCH_H
 #define LQ_ADMIN_PORT_MATCH_H
 

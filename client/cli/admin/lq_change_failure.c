@@ -3,15 +3,6 @@
 #include "lq_cli_tls.h"
 #include "lq_output.h"
 
-bool lq_change_failure_explain_older_leader(struct lq_member_outcome *outcome)
-{
-    bool is_older = outcome->refusal == LQ_REFUSAL_NO_ROUTE;
-    if (is_older) {
-        lq_member_explain(outcome, LQ_MEMBER_REFUSED, LQ_OLDER_LEADER);
-    }
-    return is_older;
-}
-
 enum lq_exit lq_change_failure_print(const struct lq_cli *cli,
                                      const struct lq_member_outcome *outcome, const char *not_done,
                                      const char *unconfirmed)
@@ -20,6 +11,10 @@ enum lq_exit lq_change_failure_print(const struct lq_cli *cli,
     case LQ_MEMBER_BUSY:
         return lq_out_fail(cli, "busy", LQ_EXIT_NOT_ACQUIRED, "%s: %s", not_done, outcome->message);
     case LQ_MEMBER_REFUSED:
+        if (outcome->refusal == LQ_REFUSAL_UNSUPPORTED) {
+            return lq_out_fail(cli, "unsupported", LQ_EXIT_UNAVAILABLE, "%s: " LQ_REPLY_UNSUPPORTED,
+                               not_done);
+        }
         return lq_out_fail(cli, "refused", LQ_EXIT_REFUSED, "%s: %s", not_done, outcome->message);
     case LQ_MEMBER_DENIED:
         return lq_cli_tls_deny(cli, not_done, outcome->message);

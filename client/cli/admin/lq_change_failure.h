@@ -4,12 +4,6 @@
 
 #include "lq_member_change.h"
 
-#define LQ_OLDER_LEADER "the leader runs an earlier release: finish the upgrade, then try again"
-
-/* A leader of an older release responds only that the URL path does not exist. Replaces that message
- * with LQ_OLDER_LEADER, and returns whether it did. */
-bool lq_change_failure_explain_older_leader(struct lq_member_outcome *outcome);
-
 /* Prints the error and returns the exit code. The message starts with `not_done` if the change was
  * definitely not made, and otherwise with `unconfirmed`. */
 enum lq_exit lq_change_failure_print(const struct lq_cli *cli,

@@ -1,5 +1,5 @@
 /* Reports the "limits" and "largest_users" fields of the node statuses. Each limit is shown for the
- * node on which it is fullest. Servers before release 0.3.0 send neither field. No network I/O. */
+ * node on which it is fullest. No network I/O. */
 #ifndef LQ_LIMIT_REPORT_H
 #define LQ_LIMIT_REPORT_H
 

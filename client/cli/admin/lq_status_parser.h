@@ -70,12 +70,19 @@ enum lq_reply_kind {
     LQ_REPLY_UNEXPECTED, /* not a valid admin API response */
 };
 
+/* Returns true if the server lacks the request's route, or the feature level for it. Every command
+ * then has the result "unsupported", the code LQ_EXIT_UNAVAILABLE and the reason below. */
+bool lq_reply_is_unsupported(long status, const json_t *json);
+
+#define LQ_REPLY_UNSUPPORTED                                                                       \
+    "the server does not support this request: upgrade all servers, then run 'loquet cluster "     \
+    "raise'"
+
 /* The reasons for a refusal that commands act on. */
 enum lq_reply_refusal {
     LQ_REFUSAL_OTHER,
-    LQ_REFUSAL_NO_ROUTE, /* the node's release does not know the URL path */
-    LQ_REFUSAL_USED_ID,  /* the new node's ID belonged to an earlier member */
-    LQ_REFUSAL_LEVEL,    /* the cluster's feature level is too low for revocations */
+    LQ_REFUSAL_UNSUPPORTED,
+    LQ_REFUSAL_USED_ID, /* the new node's ID belonged to an earlier member */
 };
 
 /* The response to a request that changes the cluster, such as adding a member. */
@@ -96,7 +103,7 @@ struct lq_reply_change lq_reply_change(long status, const json_t *json);
 enum lq_reply_force {
     LQ_REPLY_FORCE_RELEASED,
     LQ_REPLY_FORCE_NOT_HELD,
-    LQ_REPLY_FORCE_LEVEL,
+    LQ_REPLY_FORCE_UNSUPPORTED,
     LQ_REPLY_FORCE_UNAVAILABLE, /* try another node */
     LQ_REPLY_FORCE_REFUSED,
     /* The lock may or may not have been released. An unexpected response also has this result,

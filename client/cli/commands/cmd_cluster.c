@@ -79,15 +79,16 @@ static enum lq_exit send_to_leader(const struct lq_cli *cli, const struct action
         return LQ_EXIT_USAGE;
     }
     if (action == &raise_level && has_older_leader(&admins)) {
-        return lq_out_fail(cli, "refused", LQ_EXIT_REFUSED, "%s: " LQ_OLDER_LEADER,
-                           action->not_done);
+        return lq_out_fail(
+            cli, "refused", LQ_EXIT_REFUSED,
+            "%s: the leader runs an earlier release: finish the upgrade, then try again",
+            action->not_done);
     }
     if (action == &join) {
         lq_cluster_join(&admins, change.wait_ms, &outcome);
     } else {
         lq_member_change_run(&change, &outcome);
     }
-    (void)lq_change_failure_explain_older_leader(&outcome);
     return outcome.end == LQ_MEMBER_IN_EFFECT || outcome.end == LQ_MEMBER_BEGUN
                ? print_success(cli, action, &outcome)
                : lq_change_failure_print(cli, &outcome, action->not_done, action->unconfirmed);

@@ -292,13 +292,9 @@ static enum lq_exit report_outcome(const struct job *job, enum lq_reply_force re
         return report_released(job);
     case LQ_REPLY_FORCE_NOT_HELD:
         return report_not_held(job);
-    case LQ_REPLY_FORCE_LEVEL:
-        return lq_out_fail(
-            job->cli, "unsupported", LQ_EXIT_UNAVAILABLE,
-            "nothing was released: a cluster at feature level 1 does not support forced release "
-            "(see: loquet cluster --help). loquet release with the token %" PRIu64
-            " also frees the lock, but records no user or reason",
-            job->token);
+    case LQ_REPLY_FORCE_UNSUPPORTED:
+        return lq_out_fail(job->cli, "unsupported", LQ_EXIT_UNAVAILABLE,
+                           "nothing was released: " LQ_REPLY_UNSUPPORTED);
     case LQ_REPLY_FORCE_UNAVAILABLE:
         return lq_out_fail(job->cli, "no_leader", LQ_EXIT_UNAVAILABLE,
                            "nothing was released: %s: %s", address, reason);

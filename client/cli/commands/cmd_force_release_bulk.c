@@ -264,10 +264,8 @@ static enum attempt explain_post(struct job *job, enum lq_reply_force reply)
         return fail(job, FAILED, "denied", LQ_EXIT_DENIED, call->reason);
     }
     switch (reply) {
-    case LQ_REPLY_FORCE_LEVEL:
-        return fail(job, FAILED, "unsupported", LQ_EXIT_UNAVAILABLE,
-                    "a cluster at feature level 1 does not support forced release (see: loquet "
-                    "cluster --help)");
+    case LQ_REPLY_FORCE_UNSUPPORTED:
+        return fail(job, FAILED, "unsupported", LQ_EXIT_UNAVAILABLE, LQ_REPLY_UNSUPPORTED);
     case LQ_REPLY_FORCE_REFUSED:
         return fail(job, FAILED, "refused", LQ_EXIT_REFUSED, call->reason);
     case LQ_REPLY_FORCE_UNAVAILABLE:

@@ -162,18 +162,17 @@ struct lq_operation_outcome lq_blocking_release(struct lq_driver *driver,
     return outcome;
 }
 
-bool lq_blocking_give_up(struct lq_driver *driver, const struct lq_held_locks *locks,
+void lq_blocking_give_up(struct lq_driver *driver, const struct lq_held_locks *locks,
                          uint32_t hold_ms, enum loquet_result ret_results[LOQUET_KEYS_MAX])
 {
     uint64_t by_ms = lq_time_now_ms() + LQ_CLEANUP_RELEASE_MS;
     int alarm_fd = lq_alarm_open();
-    bool has_stray = false;
 
     for (size_t i = 0; i < locks->n; i++) {
         ret_results[i] = LOQUET_INDETERMINATE;
     }
     if (alarm_fd < 0) {
-        return false;
+        return;
     }
     for (size_t i = 0; i < locks->n; i++) {
         struct lq_request_params params = lq_blocking_params(
@@ -187,14 +186,12 @@ bool lq_blocking_give_up(struct lq_driver *driver, const struct lq_held_locks *l
         struct lq_operation_outcome outcome;
         take(driver, alarm_fd, &outcome);
         *(enum loquet_result *)outcome.user = outcome.result;
-        has_stray |= outcome.n_stray > 0;
     }
     (void)close(alarm_fd);
-    return has_stray;
 }
 
 void lq_blocking_release_all(struct lq_driver *driver, const struct lq_held_locks *locks)
 {
     enum loquet_result unused[LOQUET_KEYS_MAX];
-    (void)lq_blocking_give_up(driver, locks, 0, unused);
+    lq_blocking_give_up(driver, locks, 0, unused);
 }

@@ -43,8 +43,8 @@ struct lq_operation_outcome lq_blocking_release(struct lq_driver *driver,
                                                 const struct lq_held_lock *held, uint64_t limit_ms);
 
 /* Releases all locks at once or, if `hold_ms` is not 0, renews them for that time. Waits at most
- * LQ_CLEANUP_RELEASE_MS. Returns true if an unanswered renewal may still shorten a lease. */
-bool lq_blocking_give_up(struct lq_driver *driver, const struct lq_held_locks *locks,
+ * LQ_CLEANUP_RELEASE_MS. */
+void lq_blocking_give_up(struct lq_driver *driver, const struct lq_held_locks *locks,
                          uint32_t hold_ms, enum loquet_result ret_results[LOQUET_KEYS_MAX]);
 
 /* Releases locks that will not be used, ignoring the results. */

@@ -30,7 +30,7 @@ static void list_hashes(char ret_text[HASHES_MAX * HASH_LEN + 1])
         char name[32];
         const char *key;
         (void)snprintf(name, sizeof name, "LOQUET_KEY_%d", i);
-        key = getenv(i == 1 ? "LOQUET_KEY" : name); /* releases before 0.3.0 set only that */
+        key = getenv(name);
         if (key != NULL) {
             format_hash(key, ret_text + len);
             len += HASH_LEN;

@@ -15,15 +15,11 @@ struct lq_error_exit_blocker {
     struct loquet_items items;
 };
 
-/* Reports a failed acquire, naming the holder if known. If the key has reservations or the server's
- * response is ambiguous, this function sends further requests. The caller must therefore have no other
- * request in flight. */
+/* Reports a failed acquire, naming the holder if known. If the key has reservations, this function
+ * sends further requests. The caller must therefore have no other request in flight. */
 enum lq_exit lq_error_exit_acquire(const struct lq_cli *cli, struct lq_driver *driver,
                                    const struct lq_operation_outcome *outcome,
                                    const struct lq_error_exit_blocker *blocker);
-
-/* Returns true if the request failed because the servers' release or feature level is too low. */
-bool lq_error_exit_needs_upgrade(const struct lq_operation_outcome *outcome);
 
 /* Reports that the servers do not support or allow the request. `what` starts the message. */
 enum lq_exit lq_error_exit_unsupported(const struct lq_cli *cli, const struct lq_driver *driver,

@@ -90,7 +90,7 @@ struct lq_report_failure lq_report_explain(const struct lq_sources *sources)
                worst->address, endpoints);
     } else if (worst->state == LQ_SOURCE_UNSUPPORTED) {
         failure.result = "unsupported";
-        APPEND(&failure, "the server at %s %s. Upgrade it", worst->address, worst->call.reason);
+        APPEND(&failure, "%s: %s", worst->address, worst->call.reason);
     } else if (worst->state == LQ_SOURCE_INVALID) {
         failure = (struct lq_report_failure){"invalid", LQ_EXIT_USAGE, ""};
         APPEND(&failure, "%s rejected the query: %s", worst->address, worst->call.reason);

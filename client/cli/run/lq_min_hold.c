@@ -1,7 +1,6 @@
 #include "lq_min_hold.h"
 
-/* Leases are requested in multiples of one second, because every server version supports whole
- * seconds and none supports a lease under one second. */
+/* Leases are requested in multiples of one second, which is the shortest lease. */
 #define STEP_MS 1000
 
 void lq_min_hold_begin(struct lq_min_hold *min_hold, uint32_t keep_ms, uint64_t now_ms,

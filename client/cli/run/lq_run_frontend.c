@@ -192,7 +192,7 @@ static void give_up_locks(struct lq_run_frontend *frontend)
         frontend->group == 0 ? 0 : lq_min_hold_left_ms(&run->min_hold, lq_time_now_ms());
 
     report->held_until_ms = hold_ms > 0 ? run->min_hold.until_ms : 0;
-    report->has_stray = lq_blocking_give_up(run->driver, &run->locks, hold_ms, report->releases);
+    lq_blocking_give_up(run->driver, &run->locks, hold_ms, report->releases);
 }
 
 /* Cleans up after the supervisor was killed without sending a report. The kernel kills the group

@@ -119,7 +119,6 @@ static void on_released(struct lq_supervisor *supervisor,
     struct lq_run_report *report = &supervisor->report;
 
     lock->release = NULL;
-    report->has_stray |= outcome->n_stray > 0;
     report->may_outlast |= may_be_overtaken(&lock->interrupted, outcome);
     report->releases[index] = outcome->result;
     if (outcome->result == LOQUET_NOT_HELD) {

@@ -63,7 +63,7 @@ class Cluster:
     def __init__(self, n=3, rounds=1, commits=0):
         self.members = {i: ["127.0.0.1:%d" % (7000 + i), "voter"] for i in range(1, n + 1)}
         self.leader, self.term, self.index = 1, 5, 100
-        self.level = None  # as the status has it; None: servers of 0.1.0 say nothing of it
+        self.level = {"active": 6, "highest": 6, "not_ready": []}
         self.known_leader = None  # the leader that followers name; None: the real one
         self.rounds, self.commits, self.script = rounds, commits, None
         self.asked, self.uncommitted = 0, 0
@@ -110,13 +110,12 @@ class Cluster:
         commit = self.index - (1 if leads and self.uncommitted > 0 else 0)
         self.uncommitted -= leads and self.uncommitted > 0
         peers = [
-            {"node": i, "up": i in self.servers, "match_index": self.index - 10 + i if leads else 0}
+            {"node": i, "up": i in self.servers, "health": "ok", "match_index": self.index - 10 + i if leads else 0}
             for i in self.members
             if i != node
         ]
-        level = {"level": self.level} if self.level else {}
         return {
-            **level, "version": "0", "node": node, "name": "name-%d" % node, "cluster_id": CLUSTER_ID,
+            "level": self.level, "version": "0", "node": node, "name": "name-%d" % node, "cluster_id": CLUSTER_ID,
             "role": "leader" if leads else "follower", "term": self.term, "leader": self.leader_for(node),
             "ready": node not in self.not_ready, "not_ready": self.not_ready.get(node, ""), "connections": 40 + node,
             "members": self.member_list(node), "peers": peers,
@@ -146,8 +145,6 @@ class Cluster:
 
     def change(self, path, body):
         words = path.split("/")[2:]  # members, leader/transfer, members/N/VERB, cluster/raise
-        if words == ["cluster", "raise"] and not self.level:
-            return 404, {"error": "not_found", "message": "there is no '%s'. There are others" % path}
         if words == ["cluster", "raise"]:
             if self.level["not_ready"]:
                 return 400, {"error": "invalid", "message": "not all members are ready"}

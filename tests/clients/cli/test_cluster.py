@@ -1,8 +1,9 @@
-"""`loquet cluster raise`, and what `loquet status` says of levels."""
+"""`loquet cluster raise`, what `loquet status` says of levels, and servers whose level is too low."""
 
 from tests.clients.cli.admins import Cluster
 from tests.clients.cli.clicase import CliCase
 from tests.support.lqports import free_endpoint
+from tests.support.lqscripted import FakeServer, well_behaved
 
 OLD = {"node": 3, "reason": "it runs an earlier release"}
 
@@ -12,7 +13,7 @@ class Levels(CliCase):
 
     def cluster(self, active, *not_ready):
         cluster = Cluster().start(self)
-        cluster.level = {"active": active, "highest": 2, "not_ready": list(not_ready)}
+        cluster.level = {"active": active, "highest": 6, "not_ready": list(not_ready)}
         return cluster
 
     def test_raise(self):
@@ -24,45 +25,41 @@ class Levels(CliCase):
         answer = self.ask("cluster", "raise", "--admin", cluster.admins)
         self.assertEqual((answer["result"], answer["action"], answer["leader"]), ("done", "raise", cluster.leader))
 
-    def test_revoke_tells_an_old_cluster_from_other_refusals(self):
-        cluster = self.cluster(1)
-        for status, error, message, result in (
-            (404, "not_found", "in any words", "level"),
-            (400, "invalid", "revocations need feature level 4, but the cluster is at level 3", "level"),
-            (400, "invalid", "this is a member", "refused"),
-        ):
-            cluster.script = lambda *unused, answer=(status, {"error": error, "message": message}): answer
-            self.assertEqual(self.ask("revoke", "alice", "--admin", cluster.admins, code=78)["result"], result)
+    def test_every_change_tells_a_missing_route_from_other_refusals(self):
+        cluster = self.cluster(5)
+        for words in (("revoke", "alice"), ("cluster", "raise"), ("cluster", "end-quarantine"), ("member", "update", 2, "127.0.0.1:7009")):
+            for status, error, code, result, said in ((404, "not_found", 69, "unsupported", "loquet cluster raise"),
+                                                      (400, "invalid", 78, "refused", "in any words")):
+                cluster.script = lambda *unused, answer=(status, {"error": error, "message": "in any words"}): answer
+                answer = self.ask(*words, "--admin", cluster.admins, code=code)
+                self.assertEqual(answer["result"], result)
+                self.assertIn(said, answer["message"])
 
     def test_no_waiting(self):
-        cluster = self.cluster(1)
+        cluster = self.cluster(5)
         status, out, _ = self.loquet("cluster", "raise", "--no-wait", "--admin", cluster.admins)
         self.assertEqual(status, 0)
         self.assertRegex(out, "^begun: ")
 
     def test_not_all_are_ready(self):
-        cluster = self.cluster(1, OLD)
+        cluster = self.cluster(5, OLD)
         self.assertSays(self.loquet("cluster", "raise", "--admin", cluster.admins), 78, "not all members are ready")
-        self.assertEqual(cluster.level["active"], 1)
-
-    def test_an_earlier_release_leads(self):
-        cluster = Cluster().start(self)
-        self.assertSays(self.loquet("cluster", "raise", "--admin", cluster.admins), 78, "runs an earlier release: finish the upgrade")
+        self.assertEqual(cluster.level["active"], 5)
 
     def test_what_is_wrong_is_said(self):
         dead = free_endpoint()
         self.assertSays(self.loquet("cluster"), 64, "loquet cluster --help")
         self.assertSays(self.loquet("cluster", "lower"), 64, "'lower'")
         self.assertSays(self.loquet("cluster", "raise", "--admin", dead), 69, dead, "LOQUET_ADMIN")
-        cluster = self.cluster(1)
+        cluster = self.cluster(5)
         cluster.leader = 0
         self.assertSays(self.loquet("cluster", "raise", "--admin", cluster.admins), 69, "no leader")
 
     def test_status(self):
         for active, unready, said in (
-            (1, [OLD], "node 3 is not ready for feature level 2: it runs an earlier release"),
-            (1, [], "all members are ready for feature level 2: see loquet cluster --help"),
-            (2, [], None),
+            (5, [OLD], "node 3 is not ready for feature level 6: it runs an earlier release"),
+            (4, [], "all members are ready for feature level 6: see loquet cluster --help"),
+            (6, [], None),
         ):
             with self.subTest(active=active, unready=unready):
                 cluster = self.cluster(active, *unready)
@@ -72,3 +69,21 @@ class Levels(CliCase):
                 self.assertEqual("for feature level" in out, said is not None)
                 if said:
                     self.assertIn(said + "\n", out)
+
+
+class BelowTheLowestLevel(CliCase):
+    serverless = True
+
+    def test_only_releases_and_pings_pass(self):
+        with FakeServer(well_behaved, level=4) as server:
+            self.environment["LOQUET_ENDPOINTS"] = server.endpoint
+            for words in (("acquire", "k"), ("run", "--wait=forever", "k", "true"),
+                          ("renew", "k", 5), ("check", "k", 5), ("who", "k"), ("watch", "k"), ("leader", "k")):
+                with self.subTest(words):
+                    answer = self.ask(*words, code=69)
+                    self.assertEqual(answer["result"], "unsupported")
+                    self.assertIn("is below feature level 5: upgrade all servers, then run 'loquet cluster raise'", answer["message"])
+            self.assertSays(self.loquet("run", "--once-per=1d", "k", "true"), 69, "with --once-per", "loquet cluster raise")
+            self.output("ping")
+            self.output("release", "k", 5)
+        self.assertEqual(server.ops(), "R")

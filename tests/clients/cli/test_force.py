@@ -84,8 +84,7 @@ class Force(FakeNodeCase):
 
     def test_outcomes(self):
         for answer, code, said in (
-            ((409, {"error": "level", "message": "-"}), 69, "level 1"),
-            ((409, {"error": "level", "message": "-"}), 69, "loquet release with the token 7"),
+            ((409, {"error": "level", "message": "-"}), 69, "loquet cluster raise"),
             ((403, {"error": "host", "message": "wrong host"}), 78, "wrong host"),
             ((504, {"error": "unknown", "message": "no decision"}), 70, "with the token 7"),
             (None, 70, "it is unknown"),

@@ -213,9 +213,3 @@ class Failures(FakeNodeCase):
             done = json.loads(out)
             self.assertEqual((status, done["result"], done["released"], done["exact"]), (129, "interrupted", count, count > 0))
             self.assertEqual(len(self.node.asked(RELEASE)), 1)
-
-    def test_an_older_server(self):
-        del self.node.routes[PREVIEW]
-        self.node.routes["/v1/locks"] = lambda query: (400, {"error": "invalid", "message": "holder: there is no such parameter here"})
-        for words in (("force-release", "-y", "--prefix", "k"), ("locks", "--holder", "a")):
-            self.assertSays(self.loquet(*words), 69, "before 0.3.0", "Upgrade it")

@@ -187,11 +187,11 @@ class NodeSelection(FakeNodeCase):
         answer = self.ask("locks", "--all", "--rows", 1)
         self.assertEqual(([lock["key"] for lock in answer["locks"]], answer["admin"]), (["a", "b"], follower.admin))
 
-    def test_an_old_release(self):
+    def test_missing_routes(self):
         (node,) = self.start_fakes("leader")
         node.routes.clear()
-        for words in (*READERS, ("force-release", "k")):
-            self.assertSays(self.loquet(*words), 69, node.admin, "release 0.1.0", "Upgrade")
+        for words in (*READERS, ("force-release", "k"), ("force-release", "-y", "--prefix", "k")):
+            self.assertSays(self.loquet(*words), 69, node.admin, "does not support this request", "loquet cluster raise")
 
     def test_malformed_responses(self):
         (node,) = self.start_fakes("leader")

@@ -19,7 +19,6 @@ class Asker(CliCase):
 
     def test_changes_say_who_asks(self):
         cluster = Cluster().start(self)
-        cluster.level = {"active": 1, "highest": 2, "not_ready": []}
         self.output("member", "demote", 2, "--admin", cluster.admins)
         self.output("cluster", "raise", "--admin", cluster.admins)
         (asker,) = cluster.askers
@@ -223,13 +222,6 @@ class Changes(CliCase):
         self.assertSays(outcome, 78, "node 1 is the last voter\\x1b[2J")
         answer = self.ask("member", "remove", 1, "--admin", cluster.admins, code=78)
         self.assertEqual((answer["result"], answer["action"], answer["exit"]), ("refused", "remove", 78))
-
-    def test_an_update_skips_nodes_of_earlier_releases(self):
-        old, new = Cluster(1).start(self), Cluster().start(self)
-        old.script = lambda cluster, path, body: (404, {"error": "not_found", "message": "there is no '%s'" % path})
-        new.script = lambda cluster, path, body: STARTED
-        self.assertSays(self.member(old, "update", 2, ADDRESS), 78, "before 0.3.0")
-        self.assertIn("begun", self.output("member", "update", 2, ADDRESS, "--no-wait", "--admin", old.admins + "," + new.admins))
 
     def test_the_leader_removes_itself(self):
         cluster = Cluster().start(self)

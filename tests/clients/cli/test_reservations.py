@@ -218,14 +218,6 @@ class Failures(FakeNodeCase):
         node.routes["/v1/lock/reserve"] = lambda _: next(responses)
         self.assertEqual(self.output("reserve", "k", "--reason", "why"), "reserved 'k'\n")
 
-    def test_release_0_4_0_reports_only_a_slot(self):
-        (node,) = self.start_fakes("leader")
-        node.locks["k"] = ([holder(7, slot=2, limit=3)], [])
-        self.assertRegex(self.output("show", "k"), r"\nSLOT  HOLDER .*\n   2  deploy")
-        self.assertIn("in slot 2\n", self.output("locks"))
-        self.assertIn("still holds slot 2 of 'k'", self.output("why", "k", 7))
-        self.assertEqual(node.asked("/v1/reservations"), [])
-
 
 class Replicated(CliCase):
     serverless = True

@@ -116,9 +116,9 @@ class FakeServers(FakeNodeCase):
         self.assertSays(self.loquet("runs"), 0, "no leader")
         self.assertTrue(self.ask("runs")["outdated"])
 
-    def test_servers_of_release_0_11_0(self):
+    def test_servers_without_the_route(self):
         _, upgraded = self.start_fakes("leader", "follower")
-        self.assertSays(self.loquet("runs"), 69, "a release before 0.12.0", "Upgrade it")
+        self.assertSays(self.loquet("runs"), 69, "does not support this request")
         self.assertEqual(self.ask("runs", code=69)["result"], "unsupported")
         self.assertIsNone(self.ask("show", "k")["run"])
         self.assertNotIn("RUN", self.output("show", "k"))

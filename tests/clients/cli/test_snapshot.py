@@ -262,7 +262,7 @@ class Snapshot(CliCase):
         single.start()
         self.assertSays(self.save("--admin", single.admin_text()), 78,
                         "in-memory server, which has no snapshots: start it without --in-memory")
-        self.assertSays(self.save("--admin", old.admins), 69, "earlier release")
+        self.assertSays(self.save("--admin", old.admins), 69, "does not support this request")
         self.assertSays(self.save("--admin", "%s:%d," % self.node.admin + old.admins), 78, "a different cluster")
         old.not_ready = {1: "no leader is known"}
         self.assertSays(self.save("--admin", old.admins, "--wait", 0.3), 69, "no leader is known")

@@ -56,7 +56,7 @@ class Status(CliCase):
             wanted = [cluster.admin(node), node, "name-%d" % node, role, 5, 1, "yes", 100, 99, 3, 12, 3, 40 + node]
             self.assertEqual(rows[node - 1], [str(word) for word in wanted])
         self.assertEqual([" ".join(row) for row in rows[3:]],
-                         ["cluster 00000000deadbeef", "node 1 leads in term 5; 3 of 3 answered"])  # fmt: skip
+                         ["cluster 00000000deadbeef, level 6", "node 1 leads in term 5; 3 of 3 answered"])  # fmt: skip
 
     def test_columns_are_aligned(self):
         cluster = Cluster().start(self)

@@ -231,8 +231,9 @@ class Status(TlsCase):
     def test_nodes_that_differ(self):
         cluster = admins.Cluster(4).start(self)
         good = {"authenticates": True, "rights": True, "certificate_days": 15, "ca_days": None}
-        told = {1: {**good, "certificate_days": 14}, 2: {**good, "rights": False, "ca_days": 14},
-                3: {**good, "certificate_days": -1}, 4: None}
+        told = {1: {**good, "certificate_days": 14, "expiring": {"cert": 14 * lqpki.DAY}},
+                2: {**good, "rights": False, "ca_days": 14, "expiring": {"ca": 14 * lqpki.DAY}},
+                3: {**good, "certificate_days": -1, "expiring": {"cert": -1}}, 4: None}
         cluster.status = lambda node: {**admins.Cluster.status(cluster, node), "security": told[node]}
         answer = self.ask("status", "--admin", cluster.admins, code=77)
         self.assertEqual(answer["problems"], ["the certificate of node 3 has expired"])

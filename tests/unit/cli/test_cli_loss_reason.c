@@ -164,7 +164,7 @@ LQ_TEST(a_late_release_without_an_expiry)
                                          "grant of ann (::1) with token 7 was released too late");
 }
 
-LQ_TEST(level_1_expiry_omits_renewal_details)
+LQ_TEST(an_expiry_without_times_omits_renewal_details)
 {
     struct lq_locks_json_event *expiry = add(LQ_LOCKS_JSON_EXPIRED, 7, 60000);
     assert_contains(LQ_LOSS_REASON_EXPIRED, "never renewed");
