@@ -7,7 +7,7 @@
 #   a member's    every node could pose as that member
 # Only the names that a run introduces are checked, so that an edit by hand cannot block a renewal or a revocation.
 #
-# settings[dns_names] has the names, separated by commas. It is unset without any, so the files are those of earlier releases.
+# settings[dns_names] has the names, separated by commas. It is unset without any.
 
 readonly dns_names_max=4 # with two hosts, the longest names fit LQ_CERTIFICATE_NAMES_SIZE
 
@@ -114,8 +114,9 @@ check_dns_names() {
     local name listing=null
     if [ ${#new_dns_names[@]} -eq 0 ]; then return 0; fi
     if has_seen_cluster; then require_leader dns-name; fi
-    if cluster_stores_revocations; then
-        listing=$(as_operator revocations --json 2>/dev/null) || die 1 "--dns-name: cannot check the names, because loquet revocations failed"
+    if has_leader; then
+        listing=$(as_operator revocations --json 2>/dev/null) ||
+            die 1 "--dns-name: cannot check the names, because loquet revocations failed: $(jq -r .message <<<"$listing")"
     fi
     for name in "${new_dns_names[@]}"; do
         if is_host_of_node "$name"; then

@@ -73,6 +73,7 @@ unpack() {
     [ "$(cd "$new" && sha256sum "${files[@]}" | sort)" = "$(sort "$work/sums")" ] || refuse "$source is damaged: copy it again"
     node=$(field "$new" node) host=$(field "$new" host)
     [[ $node:$(field "$new" serial) =~ ^[0-9]+:[0-9]+$ && $host =~ ^[a-z0-9.:-]+$ ]] || refuse "$source has an invalid manifest"
+    [ -n "$(field "$new" overwrites)" ] || refuse "$source is from an earlier release of loquet-setup: upgrade that, and run it again"
 }
 
 check_certificates() {
@@ -140,23 +141,12 @@ may_overwrite() {
     [[ $1 =~ ^[0-9]+$ && $1 -gt $(field "$installed" serial) ]]
 }
 
-# Only loquet-setup 0.3.0 omits this field.
-tracks_revisions() {
-    [ -n "$(field "$new" overwrites)" ]
-}
-
-changes_hosts_or_quotas() {
-    local shared='^(endpoints|[a-z]+_quota) '
-    [[ $(grep -hE "$shared" "$new"/loquet{d,}.conf) != "$(block_of "$etc"/loquet{d,}.conf | grep -E "$shared")" ]]
-}
-
 # dns_names_in FOLDER: prints the DNS names in the node's certificate.
 dns_names_in() {
     openssl x509 -noout -ext subjectAltName -in "$1/tls/cert.pem" 2>/dev/null | grep -oE 'DNS:[^,]+' | cut -c5- | sort || true
 }
 
 # Refuses an outdated bundle, and one from a copy of the operator's directory that has missed the installed revision.
-# loquet-setup 0.3.0 lists no revisions, so its bundle may only renew certificates, and inherits the installed list.
 check_history() {
     local file revisions overwrites lacking differing=''
     if ! is_from_same_setup; then return 0; fi
@@ -169,16 +159,10 @@ check_history() {
         if differs "tls/$file"; then differing+=" $file"; fi
     done
     differing=${differing:+These files in $installed/tls differ:$differing. }
-    if tracks_revisions; then
-        lacking=$(comm -23 <(dns_names_in "$installed") <(dns_names_in "$new") | paste -sd,)
-        differing+=${lacking:+Only the installed certificate has the DNS names $lacking. }
-        refuse "another copy of the setup directory has installed changes that this bundle lacks, so it could undo revocations." \
-            "${differing}Use that copy, or repeat its changes and add loquet-setup --overwrite"
-    elif [ -n "$differing" ] || changes_hosts_or_quotas; then
-        refuse "the bundle is from an earlier release of loquet-setup, and could undo changes from another copy of the setup directory." \
-            "${differing}Upgrade loquet-setup, and run it again"
-    fi
-    echo "revisions $revisions" >>"$new/manifest"
+    lacking=$(comm -23 <(dns_names_in "$installed") <(dns_names_in "$new") | paste -sd,)
+    differing+=${lacking:+Only the installed certificate has the DNS names $lacking. }
+    refuse "another copy of the setup directory has installed changes that this bundle lacks, so it could undo revocations." \
+        "${differing}Use that copy, or repeat its changes and add loquet-setup --overwrite"
 }
 
 # Refuses a single server that the operator has set up to keep. check_held_locks covers the default one, which every node

@@ -468,25 +468,16 @@ class Files(test_setup.SetupCase):
         run_old_copy("--revoke sam --overwrite", 0)
 
     @isolated
-    def test_a_bundle_without_revisions_may_only_renew(self):
+    def test_a_bundle_without_revisions_is_refused_but_an_installed_one_is_updated(self):
         self.prepare()
         # Like loquet-setup 0.3.0, this copy writes no revisions.
         self.shell.type("mkdir tool && cp -r deploy/{setup,prometheus,certificates.sh} tool && "
                         r"sed -i 's/^    sha256sum manifest/sed -i -E \"\/^(revisions|overwrites) \/d\" manifest; &/' tool/setup/output.sh")
-
-        def run_old_tool(words, status):
-            self.shell.type("rm -rf copy && cp -r old copy && sed -i \"s/^serial .*/$(grep ^serial loquet-cluster/cluster)/\" copy/cluster")
-            return self.shell.type(f"tool/setup/setup.sh --dir copy {words} && {INSTALL.replace('loquet-cluster', 'copy')}", status)
-
-        self.shell.type(f"tool/setup/setup.sh {' '.join(HOSTS)} && {INSTALL} && tool/setup/setup.sh --client 'a=*' && {INSTALL}")
-        self.shell.type(f"loquet-setup && {INSTALL} && cp -r loquet-cluster old")
-        run_old_tool("", 0)
-        self.shell.type("sed -i 's/^serial /&1/' loquet-cluster/cluster")
-        self.assertIn("earlier release", run_old_tool("--lock-quota 5", 1))
-        self.shell.type(f"loquet-setup --client 'search=*' && {INSTALL}")
+        self.shell.type(f"{SETUP} && {INSTALL} && sed -i -E '/^(revisions|overwrites) /d' hosts/*/etc/loquet/bundle/manifest")
         before = contents("hosts")
-        self.assertIn("differ: rights", run_old_tool("", 1))
+        self.assertIn("earlier release", self.shell.type(f"tool/setup/setup.sh --client 'a=*' && {INSTALL}", 1))
         self.assertEqual(contents("hosts"), before)
+        self.shell.type(f"loquet-setup && {INSTALL} && grep ^revisions hosts/{HOSTS[0]}/etc/loquet/bundle/manifest")
 
     @isolated
     def test_tokens_that_were_made_by_hand_are_imported(self):

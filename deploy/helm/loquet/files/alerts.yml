@@ -431,7 +431,7 @@ groups:
             whether the node is lagging and whether leases are too short for its link: see docs/leases.md.
 
       - alert: LoquetLocksLost
-        # Late renewals also follow forced releases and restarts, and are all that releases before 0.9.0 report.
+        # Late renewals also follow forced releases and restarts.
         expr: >-
           max by (cluster) (rate(loquet_late_renewals_total[5m])) > 0
           or max by (cluster) (rate(loquet_lost_locks_total[5m])) > 0
