@@ -1,7 +1,7 @@
 """Tests `loquet reserve` and `unreserve`, and how other commands show reservations and the names of items."""
 
 from tests.clients.cli.clicase import CliCase, ScriptCase
-from tests.clients.cli.fake_locks_api import EVIL, FakeNodeCase, holder
+from tests.clients.cli.fake_locks_api import EVIL, FakeNodeCase
 from tests.clients.cli.pty_runner import Console
 from tests.support import lqwire
 from tests.support.lqcluster import Cluster
