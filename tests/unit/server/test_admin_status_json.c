@@ -166,7 +166,7 @@ static enum lq_reply_refusal refusal_of(const char *path, const char *body)
 
 LQ_TEST(reasons_of_refusals_are_understood)
 {
-    ck_assert_int_eq(refusal_of("/v1/later", "{}"), LQ_REFUSAL_NO_ROUTE);
+    ck_assert_int_eq(refusal_of("/v1/later", "{}"), LQ_REFUSAL_UNSUPPORTED);
     ck_assert_int_eq(refusal_of("/v1/members", "{\"node\": 9, \"address\": \"n9:7312\"}"),
                      LQ_REFUSAL_USED_ID);
     ck_assert_int_eq(refusal_of("/v1/members/9/promote", "{}"), LQ_REFUSAL_OTHER);
