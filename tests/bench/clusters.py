@@ -59,7 +59,6 @@ class Cluster:
     """The base class: processes with a log each, and a wait until they are ready."""
 
     name = None  # also the --protocol of lq_bench
-    may_use_claims = True
     stop_signal = signal.SIGKILL  # the data is thrown away, and a leader that stops in order waits for a successor
 
     def __init__(self, folder):
@@ -393,12 +392,6 @@ class Loquet(Cluster):
         """The nodes that say they lead, as numbers from 0."""
         bodies = [fetch("http://%s/v1/status" % admin) for admin in admins]
         return [i for i, body in enumerate(bodies) if body is not None and json.loads(body)["role"] == "leader"]
-
-
-class LoquetWithoutClaims(Loquet):
-    """Gets the acquire request of the 0.3.0 libraries."""
-
-    may_use_claims = False
 
 
 class LoquetWithRuns(Loquet):

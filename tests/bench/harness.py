@@ -15,8 +15,6 @@ from tests.bench import clusters, lqbench, reports, servers
 
 TROUBLE = (OSError, ValueError, subprocess.SubprocessError, http.client.HTTPException, *servers.TROUBLE)
 RIVALS = ("etcd", "zookeeper")
-# The previous release, the one before it, and 0.3.0. Each is also the option that names its program.
-BASELINES = ("baseline", "older_baseline", "fixed_baseline")
 RUN_TIMEOUT_S = 120  # beyond the measured time
 OWN_KEYS = ("--keys", "own", "--key-set", 100_000)
 
@@ -44,7 +42,7 @@ CONNECTED = {"64 connections": Shape(64), "64 on one connection": Shape(1, 64)}
 Warmup = tuple[tuple[Shape, float], ...]
 WARMUPS: dict[str, Warmup] = {
     "zookeeper": ((Shape(64, 1, "all nodes"), 12.5), (Shape(16, 64), 12.5)),
-    **dict.fromkeys(("loquet", "without_claims", "with_runs", "floor", *BASELINES), ((PIPELINED, 2),)),
+    **dict.fromkeys(("loquet", "with_runs", "floor", "baseline"), ((PIPELINED, 2),)),
 }
 DEFAULT_WARMUP = ((Shape(64), 2),)
 
@@ -54,7 +52,7 @@ Variants = dict[str, Callable[[], dict]]
 
 def load(cluster: clusters.Cluster, shape: Shape, seconds: float, *options: object) -> dict:
     """Runs lq_bench once and returns its report. Own keys are free and waits outlast the run, so any refusal is a failure."""
-    claims = lqbench.claim_options(cluster.addresses[0]) if cluster.name == "loquet" and cluster.may_use_claims else ()
+    claims = lqbench.claim_options(cluster.addresses[0]) if cluster.name == "loquet" else ()
     report = lqbench.run(
         "--protocol", cluster.name, "--target", ",".join(PLACES[shape.place](cluster.addresses)),
         "--server-pid", ",".join(map(str, cluster.pids)), "--connections", shape.connections, "--depth", shape.depth,
@@ -113,9 +111,9 @@ class Harness:
         create = {
             "loquet": clusters.Loquet, "standalone": clusters.Standalone, "floor": clusters.Floor, "zookeeper": clusters.ZooKeeper,
             "redis": clusters.Redis, "etcd": lambda folder: clusters.Etcd(folder, self.options.etcd),
-            **dict.fromkeys(BASELINES, lambda folder: clusters.Loquet(folder, program=getattr(self.options, system))),
+            "baseline": lambda folder: clusters.Loquet(folder, program=self.options.baseline),
             "http": clusters.LoquetHttp, "etcd-http": lambda folder: clusters.EtcdGateway(folder, self.options.etcd),
-            "nats": lambda folder: clusters.Nats(folder, self.options.nats), "without_claims": clusters.LoquetWithoutClaims,
+            "nats": lambda folder: clusters.Nats(folder, self.options.nats),
             "loquet-durable": lambda folder: clusters.Standalone(folder, "--data-dir=%s/loquet/data" % folder),
             "etcd-durable": lambda folder: clusters.Etcd(folder, self.options.etcd, size=1), "redis-durable": clusters.DurableRedis,
             "loquet-distant": clusters.DistantLoquet, "etcd-distant": lambda folder: clusters.DistantEtcd(folder, self.options.etcd),

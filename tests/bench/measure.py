@@ -46,7 +46,7 @@ SUMMARIZED = ("throughput", "delay")  # in the README
 # These sections continue with the warmed-up systems of the section before them.
 REUSES_SYSTEMS = ("latency", "connections", "failover")
 
-PREVIOUS_RELEASE, OLDER_RELEASE = "0.12.0", "0.11.0"
+PREVIOUS_RELEASE = "0.12.0"
 OTHERS = ("etcd", "zookeeper", "nats", "floor", "redis")
 
 # A run counts as disturbed if other processes and kernel threads used more than this fraction of a core.
@@ -69,12 +69,11 @@ def parse() -> argparse.Namespace:
     add("--out", type=pathlib.Path, default=root / "build/bench-results", metavar="FOLDER", help="for raw results (build/bench-results)")
     add("--dir", help="directory for the servers' data, on the disk to measure (TMPDIR)")
     add("--without", choices=(*OTHERS, "baseline"), action="append", default=[], metavar="SYSTEM",
-        help="leave out %s, or baseline (all earlier releases)" % ", ".join(OTHERS))  # fmt: skip
+        help="leave out %s, or baseline (the previous release)" % ", ".join(OTHERS))  # fmt: skip
     add("--etcd", default=str(root / "build/rivals/etcd"), metavar="PROGRAM", help="the etcd binary (build/rivals/etcd)")
     add("--nats", default=str(root / "build/rivals/nats-server"), metavar="PROGRAM", help="the NATS binary (build/rivals/nats-server)")
-    for option, version in (("--baseline", PREVIOUS_RELEASE), ("--older-baseline", OLDER_RELEASE), ("--fixed-baseline", "0.3.0")):
-        path = "build/baseline/%s/bin/loquetd" % version
-        add(option, default=str(root / path), metavar="PROGRAM", help="an optimized loquetd to compare with (%s)" % path)
+    baseline = "build/baseline/%s/bin/loquetd" % PREVIOUS_RELEASE
+    add("--baseline", default=str(root / baseline), metavar="PROGRAM", help="an optimized loquetd to compare with (%s)" % baseline)
     add("--client", action="append", metavar="DRIVER", help="measure only this library, named as in tests/clients/conformance (all)")
     add("--rounds", type=int, help="rounds of every measurement (by section); in progress, the number of kills")
     add("--time-factor", type=float, default=1, metavar="X", help="multiplies the duration of every run (1)")

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Installs and builds what the benchmarks need, and runs measure.py with the given options (see --help). It installs
-# Redis and ZooKeeper without starting their services, as root or with sudo. It builds the release preset, 0.3.0 and
-# the last two releases in build/baseline, and etcd and NATS in build/rivals.
+# Redis and ZooKeeper without starting their services, as root or with sudo. It builds the release preset, the last
+# release in build/baseline, and etcd and NATS in build/rivals.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
@@ -13,10 +13,9 @@ case " $* " in
     env -C "$root" cmake --preset release -DLOQUET_TESTS=ON -DLOQUET_BENCH=ON >/dev/null
     env -C "$root" cmake --build --preset release -j "${LQ_JOBS:-2}" --target loquetd loquet lq_bench lq_conformance
     "$root/tests/bench/build_rivals.sh" "$root/build/rivals" || echo "measure: continuing without etcd or NATS" >&2
-    if [[ (" $* " != *" --baseline"* || " $* " != *" --older-baseline"* || " $* " != *" --fixed-baseline"*) &&
-        " $* " != *[\ =]"baseline "* ]]; then
-        "$root/tests/cluster/upgrade/build_past_releases.sh" --optimised "$root/build/baseline" ||
-            echo "measure: cannot build the earlier releases; three sections need them, or --without baseline" >&2
+    if [[ " $* " != *" --baseline"* && " $* " != *[\ =]"baseline "* ]]; then
+        "$root/tests/cluster/upgrade/build_last_release.sh" --optimised "$root/build/baseline" ||
+            echo "measure: cannot build the last release; three sections need it, or --without baseline" >&2
     fi
     ;;
 esac

@@ -32,8 +32,7 @@ class Measure(unittest.TestCase):
             names = (name for name in measure.PAGES if measure.PAGES[name] == page)
             (root / page).write_text("".join("<!-- measured: %s -->\nold\n<!-- end -->\n" % name for name in names))
         readme.write_text("<!-- measured: summary -->\nold\n<!-- end -->\n")
-        baselines = (f"--{which}baseline={lqprograms.find('LOQUETD')}" for which in ("", "older-", "fixed-"))
-        options = (*TINY, *baselines, "--out", out, "--dir", root / "data", "--write-docs", root)
+        options = (*TINY, "--baseline", lqprograms.find("LOQUETD"), "--out", out, "--dir", root / "data", "--write-docs", root)
 
         done = run(*options)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
@@ -46,9 +45,9 @@ class Measure(unittest.TestCase):
         self.assertRegex(text, r"\| 1 client, follower (\| [\d.]+ / failed ){3}\|\n")
         self.assertRegex(text, r"\| Python \| [\d,.]+ / [\d,.]+ \|  \| [\d,.]+ / [\d,.]+ \| \d+ \| 1 / 1 \|")
         self.assertRegex(readme.read_text(), r"\nMeasured with .*Loquet \d+\.\d+\.\d+ on \d+ cores of \w")
-        self.assertRegex(text, r"(\| [\d.]+, (64 connections|pipelined)[, \w]* \| \d+\.\d\d \| too few rounds \| \d+\.\d\d \|\n){8}")
+        self.assertRegex(text, r"(\| [\d.]+, (64 connections|pipelined)[, \w]* \| \d+\.\d\d \| too few rounds \| \d+\.\d\d \|\n){4}")
         self.assertRegex(text, r"\| Python \| \d+ / \d+ \| [\d.]+ / [\d.]+ \| [\d.]+ / [\d.]+ \|\n")
-        self.assertRegex(text, r"\| Loquet (\| [\d,.]+ / [\d,.]+ ){2}\|\n(\| Loquet [\d.]+ (\| [\d,.]+ / [\d,.]+ ){2}\|\n){2}")
+        self.assertRegex(text, r"\| Loquet (\| [\d,.]+ / [\d,.]+ ){2}\|\n\| Loquet [\d.]+ (\| [\d,.]+ / [\d,.]+ ){2}\|\n")
         self.assertRegex(text, r"\| 2 s, Loquet (\| [\d,.]+ ){3}\| \d+ \+ \d+ \|\n")
 
         before = {path.name: path.read_text() for path in out.iterdir()}

@@ -46,38 +46,20 @@ class Verdicts(unittest.TestCase):
             data = {"loquet/256 connections": series(run(cpu=cpu, kernel=kernel)), "floor/256 connections": series(run())}
             self.assertEqual(len(missed("throughput", data)), count)
 
-    def test_only_a_loss_beyond_the_noise_with_the_same_requests_fails(self):
-        for baseline, rates, status, row in (
-            ("baseline", [96] * 15, 1, "0.96 | 0.96–0.96"), ("baseline", [97] * 15, 0, "0.97 | 0.97–0.97"),
-            ("baseline", [90] * 12 + [300] * 3, 1, "0.90 | 0.90–0.90"), ("baseline", [90] * 11 + [100] * 4, 0, "0.90 | 0.90–1.00"),
-            ("baseline", [50] * 5, 0, "0.50 | too few rounds"), ("fixed_baseline", [50] * 15, 0, "0.50 | 0.50–0.50"),
+    def test_only_a_loss_beyond_the_noise_fails(self):
+        for rates, status, row in (
+            ([96] * 15, 1, "0.96 | 0.96–0.96"), ([97] * 15, 0, "0.97 | 0.97–0.97"),
+            ([90] * 12 + [300] * 3, 1, "0.90 | 0.90–0.90"), ([90] * 11 + [100] * 4, 0, "0.90 | 0.90–1.00"),
+            ([50] * 5, 0, "0.50 | too few rounds"),
         ):  # fmt: skip
             drift = range(1, len(rates) + 1)  # the machine's speed in each round, which pairing must cancel
             found = show("release", {
                 "loquet/Pipelined": series(*(run(rate * speed, cpu=12) for rate, speed in zip(rates, drift))),
-                baseline + "/Pipelined": {**series(*(run(100 * speed) for speed in drift)), "version": "0.1.0"},
+                "baseline/Pipelined": {**series(*(run(100 * speed) for speed in drift)), "version": "0.1.0"},
             })  # fmt: skip
-            self.assertEqual(found[0], status, found[1])
+            self.assertEqual((found[0], "warning: too few rounds" in found[1]), (status, len(rates) == 5), found[1])
             self.assertIn("| 0.1.0, pipelined | %s | 1.20 |" % row, found[1])
             self.assertRegex(found[1], r"\n%s +pairs/s over 0.1.0, pipelined " % ("met" if rates[0] == 97 else "missed"))
-
-    def test_losses_that_have_added_up_fail(self):
-        for rate, rounds, status in (96, 15, 1), (97, 15, 0), (50, 5, 0):
-            found = show("release", {
-                "without_claims/Pipelined": series(*[run(rate)] * rounds),
-                "fixed_baseline/Pipelined": {**series(*[run(100)] * rounds), "version": "0.1.0"},
-            })  # fmt: skip
-            self.assertEqual((found[0], "warning: too few rounds" in found[1]), (status, rounds == 5), found[1])
-            self.assertIn("| 0.1.0, pipelined, without claims | 0.%d |" % rate, found[1])
-
-    def test_the_known_loss_fails_only_if_it_grows(self):
-        for load, rate, status in ("Pipelined", 90, 0), ("Pipelined", 89, 1), ("64 connections", 96, 1):
-            found = show("release", {
-                "without_claims/" + load: series(*[run(rate)] * 15),
-                "fixed_baseline/" + load: {**series(*[run(100)] * 15), "version": "0.3.0"},
-            })  # fmt: skip
-            self.assertEqual(found[0], status, found[1])
-            self.assertRegex(found[1], r"\nmissed +pairs/s over 0.3.0")
 
     def test_a_distant_cluster_is_compared_with_one_client_and_with_etcd(self):
         case = "30 ms, 64 connections, leader"

@@ -10,8 +10,7 @@ from tests.bench.harness import RIVALS, TROUBLE, Harness, Shape, load, settle
 from tests.bench.reports import NAMES, spread_cell, table
 from tests.bench.sections.machine import version_of
 
-RELEASES = ("baseline", "older_baseline")
-SYSTEMS = ("loquet", *RELEASES, *RIVALS)
+SYSTEMS = ("loquet", "baseline", *RIVALS)
 
 # For each fault: its title, signal and number of rounds. ZooKeeper needs ten seconds to notice a frozen leader.
 FAULTS = {"kill": ("Leader killed (SIGKILL)", signal.SIGKILL, 15), "freeze": ("Leader frozen (SIGSTOP)", signal.SIGSTOP, 7)}
@@ -41,8 +40,8 @@ def lose_leader(harness: Harness, system: str, signal_number: int) -> dict:
 
 def measure(harness: Harness) -> dict:
     harness.stop("loquet", "floor", "etcd")  # etcd still has the leases of earlier sections, which would slow its new leader
-    systems = [system for system in harness.selected(*SYSTEMS) if system not in RELEASES or harness.selected("baseline")]
-    versions = {system: version_of(getattr(harness.options, system)) for system in systems if system in RELEASES}
+    systems = harness.selected(*SYSTEMS)
+    versions = {"baseline": version_of(harness.options.baseline)} if "baseline" in systems else {}
     data = {}
     for fault, (_, signal_number, rounds) in FAULTS.items():
         plan = {
@@ -54,7 +53,7 @@ def measure(harness: Harness) -> dict:
 
 
 def render(data: dict) -> str:
-    names = NAMES | {system: "Loquet " + data[system + "/kill"]["version"] for system in RELEASES if system + "/kill" in data}
+    names = NAMES | ({"baseline": "Loquet " + data["baseline/kill"]["version"]} if "baseline/kill" in data else {})
     rows = [[names[system], *(spread_cell(data, "%s/%s" % (system, fault), "ms") for fault in FAULTS)]
             for system in SYSTEMS if system in names]
     return table(["Median / maximum in ms", *(title for title, *_ in FAULTS.values())], rows)
