@@ -180,5 +180,7 @@ class Machine:
     def show(self, name, unit="loquetd"):
         return self.sh("systemctl show --value --property=%s %s" % (name, unit))
 
-    def running_version(self):
-        return self.sh("/proc/%s/exe --version" % self.show("MainPID")).split()[1]
+    def runs(self, which):
+        """Returns whether the server is that of the "new" or "released" package. The two may have the same version number."""
+        packaged = self.sh("dpkg-deb --fsys-tarfile /srv/%s/loquetd_*.deb | tar -xO ./usr/bin/loquetd | sha256sum" % which)
+        return self.sh("sha256sum </proc/%s/exe" % self.show("MainPID")) == packaged

@@ -105,7 +105,7 @@ class PackageCase(unittest.TestCase):
             machine = Machine(self.network, number, disk)
             machine.offer(which)
             machine.sh("apt install ./loquetd_*.deb ./loquet_*.deb")
-            machine.until("loquet ping")  # 0.1.0 does not notify systemd when it is ready
+            machine.until("loquet ping")
             return machine
 
         return at_once(install, numbers)

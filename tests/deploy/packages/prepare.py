@@ -26,9 +26,8 @@ def bootstrap():
 
 def prepare():
     packagecase.at_once(lambda step: step(), [build, bootstrap])
-    past = ["libmicrohttpd12"] if any(RELEASED.glob("*.deb")) else []  # only the packages of past releases need it
     call(HERE / "archive.sh", ROOT, ARCHIVE, *NEW.glob("*.deb"), "prometheus", "prometheus-alertmanager", "openssh-server",
-         "curl", "gcc", "libc6-dev", "pkgconf", *past)
+         "curl", "gcc", "libc6-dev", "pkgconf")
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ NIGHTLY = f"TZ=NOON{time.gmtime().tm_hour - 12:+} loquet run --once-per 1d --wai
 class LastRelease(PackageCase):
     def setUp(self):
         super().setUp()
-        self.machine, = self.installed([1], "released/last")
+        self.machine, = self.installed([1], "released")
 
     def install(self, which, status=0):
         self.machine.offer(which)
@@ -34,7 +34,7 @@ class LastRelease(PackageCase):
         self.assertEqual(self.machine.show("ActiveState", "job"), "active")
 
     def roll_back_and_forward(self):
-        for which in ("released/last", "new"):
+        for which in ("released", "new"):
             self.install(which)
             self.machine.sh("systemctl restart loquetd")
             self.assertKept()

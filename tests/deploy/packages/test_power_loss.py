@@ -3,7 +3,7 @@
 import os
 
 from tests.deploy.packages.machines import Machine, Network
-from tests.deploy.packages.packagecase import LONG, PackageCase, disk_with_libraries, disks, field, follow
+from tests.deploy.packages.packagecase import LONG, PackageCase, disk_with_libraries, disks, follow
 
 # Each failure point is (system call, path). None means immediately after the installation finishes.
 UNPACKING = ("openat", "/usr/bin/loquetd.dpkg-new")
@@ -67,5 +67,5 @@ class Power(PackageCase):
                     machine.until("systemctl is-failed loquetd-unfinished && journalctl -b -p err | grep 'dpkg --configure -a'")
                     self.repair(machine)
                     machine.sh("systemctl restart loquetd")
-                self.assertEqual(machine.running_version(), field("loquetd", "Version"))
+                self.assertTrue(machine.runs("new"))
                 machine.until(renew)

@@ -1,9 +1,10 @@
-"""Tests upgrading the packages from 0.1.0 to the current version on three machines at once, while a client holds a lock."""
+"""Tests upgrading the packages from the last release to the current version on three machines at once, while a client holds a lock."""
 
+from tests.cluster.upgrade.upgradecase import RELEASE
 from tests.deploy.packages.packagecase import PackageCase, Procedure, at_once, field, follow
 
 CONFIGURE = """cat >>/etc/loquet/loquetd.conf <<EOF
-bootstrap = true;
+bootstrap = true; ca = "";
 node_id = {number}; data_dir = "/var/lib/loquet";
 listen = "{host}:7311"; peer = "{host}:7312"; admin = "{host}:7313";
 initial_cluster = "1=10.0.0.1:7312,2=10.0.0.2:7312,3=10.0.0.3:7312";
@@ -20,14 +21,12 @@ class Upgrade(PackageCase):
         first.until("loquet status")
         first.sh("systemd-run --unit holder loquet run --wait 60 --lease 30 held -- sh -c 'touch /run/held && sleep infinity'")
         first.until("[ -e /run/held ]")
-        for node in self.nodes:  # Release 0.1.0 has no such option, and does not read the file again.
-            node.sh("""echo 'ca = "";' >>/etc/loquet/loquetd.conf""")
         token, files = self.token(first), first.sh("cat /etc/loquet/loquet{,d}.conf")
         self.upgrade()
         self.go_back(first)
         self.hold_back(first)
         follow(first, "If a node was not restarted")
-        self.assertEqual(first.running_version(), field("loquetd", "Version"))
+        self.assertTrue(first.runs("new"))
         self.assertEqual(follow(first, "If a node was not restarted"), "")
         Procedure(first, "Raise the feature level").finish()
         self.assertEqual(self.own_status(first)["level"]["active"], 6)
@@ -45,11 +44,11 @@ class Upgrade(PackageCase):
         """Upgrades all nodes at once. Startup is slowed down so that uncoordinated restarts would overlap. The
         machines share a clock, so their timestamps are comparable."""
         for node in self.nodes:
-            self.assertEqual(node.running_version(), "0.1.0")
+            self.assertTrue(node.runs("released"))
             node.offer("new")
             node.sh("mkdir /run/systemd/system/loquetd.service.d && printf '[Service]\\nExecStartPre=sleep 1\\n' >$_/slow.conf")
         said = at_once(lambda node: Procedure(node, "Rolling upgrade").step(), self.nodes)
-        self.assertEqual([node.running_version() for node in self.nodes], 3 * [field("loquetd", "Version")], "\n".join(said))
+        self.assertTrue(all(node.runs("new") for node in self.nodes), "\n".join(said))
         self.assertEqual(follow(self.nodes[0], "Rolling upgrade", 1).split(),
                          [word for node in self.nodes for word in (node.host + ":7313", field("loquetd", "Version"))])
         downs = sorted([int(node.show("Active%sTimestampMonotonic" % edge)) for edge in ("Exit", "Enter")] for node in self.nodes)
@@ -57,11 +56,10 @@ class Upgrade(PackageCase):
         self.assertEqual(moments, sorted(moments), "two nodes were down at a time")
 
     def go_back(self, node):
-        node.sh("systemctl revert loquetd && cp /srv/released/*.deb . && sed -i /^ca/d /etc/loquet/loquetd.conf")
-        said = follow(node, "Roll back an upgrade", earlier="0.1.0")
+        node.sh("systemctl revert loquetd && cp /srv/released/*.deb .")
+        said = follow(node, "Roll back an upgrade", earlier=RELEASE.name)
         node.offer("new")
-        node.sh("""echo 'ca = "";' >>/etc/loquet/loquetd.conf""")
-        self.assertEqual(node.running_version(), "0.1.0", said)
+        self.assertTrue(node.runs("released"), said)
 
     def hold_back(self, node):
         """Checks each condition under which a package upgrade or loquet-restart must not restart a node."""
