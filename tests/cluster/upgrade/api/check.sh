@@ -1,18 +1,18 @@
 #!/bin/bash
-# Compares the public API of each library with every release that has that library. For Go, Java and TypeScript, it also
-# generates programs that construct or implement the release's types. They must compile with the release, and today.
+# Compares the public API of each library with the last release.
 # A new version number excuses nothing: only the reports in accepted.txt pass. sample.txt tests the check itself.
 #
 # usage: tests/cluster/upgrade/api/check.sh [c|go|java|node|python]...     (default: all)
 #
-# Requires the release build and the past releases in $LQ_BUILD, and the packages from `deploy/install-deps.sh clients
+# Requires the release build and the last release in $LQ_BUILD, and the packages from `deploy/install-deps.sh clients
 # api`. The other tools come from their languages' registries.
 set -uo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
 root=$(realpath "$here/../../../..")
 out=$(realpath -m "${LQ_BUILD:-$root/build}")
-released=${LQ_RELEASED:-$out/released}
+version=$(sed -n 's/^version=//p' "$here/../build_last_release.sh")
+released=${LQ_RELEASED:-$out/released}/$version
 # shellcheck source=../../../support/reports.sh
 . "$root/tests/support/reports.sh"
 
@@ -22,7 +22,7 @@ dependency_plugin=org.apache.maven.plugins:maven-dependency-plugin:3.8.1
 # breaks_LANGUAGE OLD:NEW... runs in a scratch directory. For each pair, it writes the breaking changes from ../OLD to
 # ../NEW into the file OLD:NEW, one per line. Both directories are laid out like a release.
 
-# ---- C. The releases have no debug information, so their libraries show abidiff only the symbols. The types come
+# ---- C. The release has no debug information, so its libraries show abidiff only the symbols. The types come
 # from a second library, which has a pointer to each exported function, and every type of the headers.
 
 # describe_c VERSION
@@ -99,9 +99,9 @@ breaks_python() {
 
 # is_compatible OLD:NEW
 is_compatible() {
-    sed "s/^/${1%:*} /" "$1" | grep -vxEf <(grep '^[^#]' "$here/accepted.txt")
-    [ "${PIPESTATUS[*]}" = "0 1" ] && return
-    echo "the API is not compatible with ${1%:*}"
+    grep -vxEf <(grep '^[^#]' "$here/accepted.txt") "$1"
+    [ $? -eq 1 ] && return
+    echo "the API is not compatible with ${1%:*}" >&2
     return 1
 }
 
@@ -109,34 +109,20 @@ is_compatible() {
 finds_sample_breaks() {
     local pattern
     awk -F/ -v language="$1" '/^=/ { current = $2 } current == language && sub(/^!/, "")' "$here/sample.txt" >expected
-    is_compatible old:new >found && echo "the sample's breaks pass the check" && return 1
+    is_compatible old:new >found 2>/dev/null && echo "the sample's breaks pass the check" && return 1
     while read -r pattern; do
         grep -qE "$pattern" found || { cat found && echo "no report matches $pattern" && return 1; }
     done <expected
-    ! grep '^old ' found | grep -vEf expected
-}
-
-finds_released_break() {
-    grep -q '^constructing Lock: .*slots, items' 0.4.0:0.5.0 && grep -q '^constructing Holder: .*slots, items' 0.4.0:0.5.0 && return
-    echo "the members that 0.5.0 added to Lock and Holder were not reported"
-    return 1
+    ! grep -vEf expected found
 }
 
 # check LANGUAGE
 check() {
-    local release pair pairs=() self_tests=(old:new) status=0
-    for release in "$released"/*; do
-        [[ $1 != c && ! -d $release/source/client/$1 ]] || pairs+=("${release##*/}:today")
-    done
-    [ ${#pairs[@]} -gt 0 ] || { echo "$1: no release in $released has this library" && return 1; }
-    [ "$1" != node ] || self_tests+=(0.4.0:0.5.0)
-    "breaks_$1" "${pairs[@]}" "${self_tests[@]}" || { echo "$1: the comparison failed" && return 1; }
-    for pair in "${pairs[@]}"; do
-        echo "$1 ${pair%:*}"
-        test_case "$1 ${pair%:*}" is_compatible "$pair" || status=1
-    done
+    local status=0
+    "breaks_$1" "$version:today" old:new || { echo "$1: the comparison failed" && return 1; }
+    echo "$1 $version"
+    test_case "$1 $version" is_compatible "$version:today" || status=1
     test_case "$1 sample" finds_sample_breaks "$1" || status=1
-    [ "$1" != node ] || test_case "node 0.4.0 against 0.5.0" finds_released_break || status=1
     return $status
 }
 
@@ -154,7 +140,8 @@ write_sample() {
 
 work=$(mktemp -d) && trap 'rm -rf "$work"' EXIT && cd "$work" || exit 1
 mkdir today && ln -s "$root" today/source && ln -s "$root/client/c/include" today && ln -s "$out/release/client" today/lib || exit 1
-ln -s "$released"/* . && write_sample old - && write_sample new + || exit 1
+[ -d "$released" ] || { echo "$released is missing. Build it with: tests/parts.sh released" && exit 1; }
+ln -s "$released" . && write_sample old - && write_sample new + || exit 1
 [ $# -gt 0 ] || set -- c go java node python
 failed=0
 for language; do

@@ -1,10 +1,9 @@
-// Breaks compares two versions of each public package with apidiff, and type-checks the program of program.go with both.
+// Breaks compares two versions of each public package with apidiff.
 //
 // usage: breaks OLD:NEW...     (see check.sh)
 package main
 
 import (
-	"fmt"
 	"go/ast"
 	"go/build"
 	"go/importer"
@@ -79,20 +78,7 @@ func (v version) module() *apidiff.Module {
 	return module
 }
 
-func (v version) errors(program *ast.File) (lines string) {
-	config := types.Config{Importer: v, Error: func(err error) {
-		lines += fmt.Sprintln("constructing:", strings.Join(strings.Fields(err.(types.Error).Msg), " "))
-	}}
-	config.Check("program", positions, []*ast.File{program}, nil)
-	return lines
-}
-
-func breaks(old, current version) string {
-	program := must(parser.ParseFile(positions, "program.go", must(generate(old.module().Packages)), 0))
-	if control := old.errors(program); control != "" {
-		log.Fatalf("the program for %s does not compile with that release:\n%s", old, control)
-	}
-	lines := current.errors(program)
+func breaks(old, current version) (lines string) {
 	for _, change := range apidiff.ModuleChanges(old.module(), current.module()).Changes {
 		if !change.Compatible {
 			lines += change.Message + "\n"

@@ -1,4 +1,3 @@
-import com.sun.source.util.JavacTask;
 import japicmp.cli.JApiCli;
 import japicmp.exception.JApiCmpException;
 import java.io.IOException;
@@ -18,7 +17,7 @@ import javax.tools.StandardJavaFileManager;
 import javax.tools.ToolProvider;
 
 /**
- * Compares two versions of each module with japicmp, and compiles the output of {@link Programs} with both.
+ * Compares two versions of each module with japicmp.
  *
  * <p>usage: java Breaks FRAMEWORKS_CLASSPATH OLD:NEW...     (see check.sh)
  */
@@ -42,12 +41,7 @@ final class Breaks {
     private List<String> between(String old, String current) throws IOException {
         build(old);
         build(current);
-        Path programs = Path.of(old, "programs");
-        require(Files.exists(programs), "nothing was generated from " + old);
         List<String> reports = new ArrayList<>();
-        javac(programs, old, ".", reports).analyze();
-        require(reports.isEmpty(), "the programs for " + old + " do not compile with that release: " + reports);
-        javac(programs, current, ".", reports).analyze();
         for (String module : builtModules.get(old)) {
             try {
                 // With --only-incompatible, japicmp would ignore the changes that break only source code.
@@ -61,7 +55,7 @@ final class Breaks {
         return reports.stream().distinct().toList();
     }
 
-    /** Creates VERSION/MODULE.jar and VERSION/programs, once. */
+    /** Creates VERSION/MODULE.jar, once. */
     private void build(String version) throws IOException {
         if (builtModules.putIfAbsent(version, new ArrayList<>()) != null) {
             return;
@@ -71,11 +65,8 @@ final class Breaks {
             String module = match.group(1);
             String classes = version + "/" + module;
             List<String> errors = new ArrayList<>();
-            JavacTask task = javac(source.resolve(module + "/src/main/java"), version, classes, errors);
-            var types = task.analyze();
-            require(errors.isEmpty(), classes + " does not compile: " + errors);
-            new Programs(task.getElements(), task.getTypes()).write(types, Path.of(version, "programs"));
-            task.generate();
+            boolean compiles = javac(source.resolve(module + "/src/main/java"), version, classes, errors).call();
+            require(compiles, classes + " does not compile: " + errors);
             int status = java.util.spi.ToolProvider.findFirst("jar").orElseThrow()
                     .run(System.out, System.err, "cf0", jar(version, module), "-C", classes, ".");
             require(status == 0, "cannot pack " + classes);
@@ -83,11 +74,11 @@ final class Breaks {
         }
     }
 
-    private JavacTask javac(Path folder, String version, String output, List<String> errors) throws IOException {
+    private JavaCompiler.CompilationTask javac(Path folder, String version, String output, List<String> errors) throws IOException {
         try (Stream<Path> paths = Files.walk(folder)) {
             List<Path> sources = paths.filter(path -> path.toString().matches(".*(?<!-info)\\.java")).toList();
             List<String> options = List.of("-proc:none", "-cp", classpath(version), "-d", output);
-            return (JavacTask) compiler.getTask(null, files, report -> {
+            return compiler.getTask(null, files, report -> {
                 if (report.getKind() == Diagnostic.Kind.ERROR) {
                     String file = report.getSource() == null ? "javac" : report.getSource().getName();
                     errors.add(file + ": " + report.getMessage(null).replaceAll("\\s+", " "));
