@@ -371,7 +371,7 @@ workflows() {
 # tidy [new]: runs clang-tidy on all C code, or without its static analyzer on what is new since the last release.
 tidy() {
     local last_release
-    last_release=$(sed -n 's/^ *[0-9.]*=\([0-9a-f]\{40\}\)$/\1/p' tests/cluster/upgrade/build_past_releases.sh | tail -n 1)
+    last_release=$(sed -n 's/^commit=//p' tests/cluster/upgrade/build_last_release.sh)
     compiling python static.check_tidy ${1:+--since "$last_release" --no-analyzer} \
         "$builds/tidy-stamps" "$builds/dev" "$builds/fuzz" "$builds/planted"
 }
@@ -441,18 +441,16 @@ cluster() {
 
 # Builds the previous releases for the upgrade tests.
 released() {
-    compiling tests/cluster/upgrade/build_past_releases.sh "$builds/released"
+    compiling tests/cluster/upgrade/build_last_release.sh "$builds/released"
 }
 
-# upgrade [older]: tests the last release, raising the level from the one below today's, and the data and configurations
-# of all releases. "older" runs the remaining tests instead.
-upgrade() {
-    local older='(_0_1_0 or _0_2_0 or _0_3_0) and not (test_data.py or test_config.py)'
-    older+=' or (_0_4_0 or _0_5_0 or _0_6_0 or _0_7_0 or _0_8_0 or _0_9_0 or _0_10_0 or _0_11_0) and (test_upgrade.py or test_mixed.py or test_restored.py) and not Status_0_4_0'
-    suite cluster/upgrade 3 "-k$([ $# -gt 0 ] || echo not)($older)"
+# Builds the last release, and writes its stored data to tests/cluster/upgrade/fixtures.
+fixture() {
+    released
+    python cluster.upgrade.write_fixture "$builds/released/$(sed -n 's/^version=//p' tests/cluster/upgrade/build_last_release.sh)"
 }
 
-# Compares the public API of each library with every earlier release.
+# Compares the public API of each library with the last release.
 api() {
     LQ_BUILD=$builds tests/cluster/upgrade/api/check.sh
 }

@@ -1,6 +1,6 @@
 """Runs conformance drivers against a cluster until standard input ends, and records a history for the checker.
 
-The only argument is JSON: out, seed, addresses, level (of the cluster), and drivers, {name: entry as in a driver.json}.
+The only argument is JSON: out, seed, addresses, and drivers, {name: entry as in a driver.json}.
 """
 
 import asyncio
@@ -32,12 +32,11 @@ class HistoryFile:
 class StrictUser(User):
     """A simulated client that never cancels and records every unknown acquire outcome, even one at the deadline."""
 
-    def __init__(self, client, history, seed, level):
+    def __init__(self, client, history, seed):
         super().__init__(client, history, collections.Counter(), random.Random(seed))
-        self.level = level
 
     async def acquire(self, key, limit, keep):
-        wait, limit = self.random.choice((0, 3)), limit if self.level >= 2 else 1
+        wait = self.random.choice((0, 3))
         call = await self.client.acquire(key, wait=wait, lease=LEASE, limit=limit, keep=keep).gives("ok", "unknown", *ANSWERS)
         request = {"key": key, "owner": next(_owners)}
         self.put(call.began, "send", op="S", wait_ms=wait * 1000, lease_ms=LEASE * 1000, limit=limit, **request)
@@ -75,7 +74,7 @@ def pool_for(drivers):
 
 
 async def share_pool(client, items, taken, finished):
-    """Holds an item of a short list throughout. After the raise to level 5, takes one of the whole list, and meets a reservation."""
+    """Holds an item of a short list throughout. At the end, takes one of the whole list, and meets a reservation."""
     first = await client.acquire("gpus", items=items[: len(items) // 2], lease=HOUR).gives("ok")
     await finished
     second = await client.acquire("gpus", items=items, lease=HOUR).gives("ok")
@@ -87,7 +86,7 @@ async def share_pool(client, items, taken, finished):
     need("no deployments" in holder.fields["name"], f"{client.program.driver.name}: {holder.fields}")
 
 
-async def record(out, seed, addresses, level, drivers):
+async def record(out, seed, addresses, drivers):
     stdin = asyncio.StreamReader()
     await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(stdin), sys.stdin)
     finished = asyncio.create_task(stdin.read())
@@ -97,11 +96,8 @@ async def record(out, seed, addresses, level, drivers):
         for name, entry in drivers.items():
             program = await stack.enter_async_context(Program(Driver(name, Path(out).parent, entry)))
             client = await Client(program).open(map(tuple, addresses), name=name)
-            jobs += [StrictUser(client, history, seeds.random(), level).live(way, finished.done) for way in (User.hurry, User.linger)]
-            if level >= 2:
-                jobs.append(hold_throughout(client, finished))
-            if level >= 4:
-                jobs.append(share_pool(client, pool_for(drivers), taken, finished))
+            jobs += [StrictUser(client, history, seeds.random()).live(way, finished.done) for way in (User.hurry, User.linger)]
+            jobs += [hold_throughout(client, finished), share_pool(client, pool_for(drivers), taken, finished)]
         print("started", flush=True)
         await together(jobs)
 

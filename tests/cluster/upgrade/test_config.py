@@ -1,4 +1,4 @@
-"""Tests that a configuration written for an earlier release has the same meaning in the current version."""
+"""Tests that a configuration written for the last release has the same meaning in the current version."""
 
 import re
 import ssl
@@ -6,8 +6,8 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from tests.cluster.upgrade.upgradecase import RELEASES, SINCE_0_2_0, TODAY, for_releases
-from tests.support import lqadmin, lqpki, lqserver, lqwire
+from tests.cluster.upgrade.upgradecase import RELEASE, TODAY, UpgradeCase
+from tests.support import lqadmin, lqpki, lqwire
 from tests.support.lqprocess import run
 
 
@@ -23,7 +23,7 @@ def config_line(name, value):
     return "%s = %s;\n" % (name.replace("-", "_"), value if is_literal else '"%s"' % value)
 
 
-class ConfigFiles:
+class ConfigFiles(UpgradeCase):
     def use_config_files(self, settings):
         """Moves each node's flags into a file, on top of `settings`. Takes effect at its next start."""
         for node in self.nodes():
@@ -34,35 +34,26 @@ class ConfigFiles:
             node.options = ["--config", str(path)]
 
 
-@for_releases(RELEASES)
 class Options(ConfigFiles):
     def test_no_option_is_removed(self):
-        released = documented_options(self.release)
+        released = documented_options(RELEASE)
         self.assertGreater(len(released), 30)
         self.assertEqual(released.keys() - documented_options(TODAY).keys(), set())
-
-    def test_sample_files_are_accepted(self):
-        samples = list(self.release.source.glob("deploy/**/loquetd.conf"))
-        self.assertTrue(samples)
-        for sample in samples:
-            status, _, err = lqserver.run_to_exit("--config", sample, "--insecure", "--check-config")
-            self.assertEqual(status, 0, err)
 
     def test_file_that_spells_out_the_defaults(self):
         single_server_only = ("quarantine", "sweep-ms")
         needs_certificate = ("tls-min",)
-        defaults = {name: value for name, value in documented_options(self.release).items()
+        defaults = {name: value for name, value in documented_options(RELEASE).items()
                     if value and name not in single_server_only + needs_certificate}
         self.assertGreater(len(defaults), 15)
         self.use_config_files(defaults | {"max-keys": "1"})
         self.grant(self.to(self.nodes()[0]), self.key(), lease=255)
-        for version in (self.release, TODAY):
+        for version in (RELEASE, TODAY):
             for node in self.nodes():
                 self.become(node, version)
             self.assertEqual(self.to(self.nodes()[0]).acquire(self.key(), self.owner()).op, "B", "max_keys is ignored")
 
 
-@for_releases(SINCE_0_2_0)
 class MutualTls(ConfigFiles):
     """Certificates, ACL and revocation list come from the release's own certificates.sh."""
 
@@ -75,7 +66,7 @@ class MutualTls(ConfigFiles):
         super().setUp()
 
     def certificates(self, *arguments):
-        run(self.release.source / "deploy/certificates.sh", "--dir", self.pki, *arguments)
+        run(RELEASE.source / "deploy/certificates.sh", "--dir", self.pki, *arguments)
 
     def files(self, name):
         return lqpki.Files(*(str(self.pki / name / file) for file in ("cert.pem", "key.pem", "ca.pem")))
@@ -109,12 +100,12 @@ class MutualTls(ConfigFiles):
         """Each restarted node also becomes leader once, so that each version replicates to the other over TLS."""
         self.use_config_files({"tls-min": "1.3"})
         token = self.grant(self.to(self.nodes()[0], tls=self.files("worker").context()), b"jobs/held", lease=255)
-        for version in (TODAY, self.release):
+        for version in (TODAY, RELEASE):
             for node in self.nodes():
                 self.become(node, version)
                 self.cluster.transfer(node).wait_ready()
                 self.check_client_port(node, token)
                 self.check_admin_port(node, token)
-                for client in (self.release, TODAY):
+                for client in (RELEASE, TODAY):
                     done = client.run("run", *self.files("worker").flags(), "--wait", "10", "jobs/run", "--", "true", nodes=[node])
                     self.assertEqual(done.returncode, 0, done.stderr)

@@ -1,10 +1,6 @@
 """Tests that an unknown outcome can occur without any fault. A client that reads its grant after its wait deadline
 releases the lock and reports an unknown outcome, as docs/protocol.md requires. This can happen at any time, not only
 shortly after a restart.
-
-A restart does make such a late grant more likely. When a 0.1.0 node stops, it can commit a grant that its client
-never receives. The key then stays held for the whole lease, and other clients start waiting for it at once. If a
-client's wait is as long as that lease, it is granted the key exactly at its deadline.
 """
 
 import os
@@ -12,15 +8,14 @@ import signal
 import subprocess
 import time
 
-from tests.cluster.upgrade.upgradecase import RELEASES, TODAY, V0_1_0, for_releases
+from tests.cluster.upgrade.upgradecase import RELEASE, TODAY, UpgradeCase
 from tests.support.lqwait import wait_until
 
 WAIT_S = 3
 EXIT_UNKNOWN = 70
 
 
-@for_releases([V0_1_0])
-class LateGrant:
+class LateGrant(UpgradeCase):
     def start_waiter(self, version, node, key):
         command = [version.loquet, "acquire", "--wait", str(WAIT_S), "--lease", "60", key]
         environment = {"LOQUET_ENDPOINTS": "%s:%d" % node.client}
@@ -33,7 +28,7 @@ class LateGrant:
         grant by pausing each client until after its deadline."""
         node = self.cluster.wait_for_leader()
         c, waiters = self.to(node), {}
-        for version in (*RELEASES, TODAY):
+        for version in (RELEASE, TODAY):
             key = self.key()
             token = self.grant(c, key)
             waiters[key] = self.start_waiter(version, node, key)

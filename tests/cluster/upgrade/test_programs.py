@@ -1,15 +1,14 @@
-"""Programs of each release, with its libraries and with today's, against a cluster that is upgraded, rolled back, and
+"""Programs of the last release, with its libraries and with today's, against a cluster that is upgraded, rolled back, and
 upgraded for good. A calm phase, in which no fault excuses anything, follows each of the three."""
 
-import collections
 import os
 import tempfile
 import time
 
-from tests.cluster.upgrade.client_workloads import DriverLoad, ThreadLoad, drivers
+from tests.cluster.upgrade.client_workloads import DriverLoad, drivers
 from tests.cluster.upgrade.driver_load import pool_for
-from tests.cluster.upgrade.unknown_outcomes import LATE_GRANT, LOST, UNKNOWN, blamed_fault, failures
-from tests.cluster.upgrade.upgradecase import LATE_MS, LONG, RELEASES, SINCE_0_2_0, TODAY, V0_1_0, V0_2_0, for_releases, verdict
+from tests.cluster.upgrade.unknown_outcomes import LATE_GRANT, LOST, UNKNOWN, failures
+from tests.cluster.upgrade.upgradecase import LATE_MS, LONG, RELEASE, TODAY, UpgradeCase, verdict
 
 # A node closes its connections before it exits. All that outlasts its restart is a reconnect backoff of at most 1 s.
 GRACE_MS = 1500
@@ -18,8 +17,7 @@ CALM_SECONDS = 10 if LONG else 2.5  # longer than the 2 s lease of the locks tha
 MAX_LATE_GRANTS = 5
 
 
-class Scenario:
-    spread = True
+class Programs(UpgradeCase):
     options = ("--segment-bytes=1M",)
 
     def setUp(self):
@@ -40,14 +38,14 @@ class Scenario:
         time.sleep(max(0, begin_ns / 1e9 + CALM_SECONDS - time.monotonic()))
         load.wait_for_grants(begin_ns)
 
-    def check(self, load, oldest_library):
+    def test_with_released_and_todays_libraries(self):
+        load = DriverLoad(self.cluster.folder, self.nodes(), drivers(self.cluster.folder), self.random.getrandbits(32))
         self.addCleanup(load.kill)
         load.wait_flowing().wait_for_grants(0)
-        for version in (TODAY, self.release):
+        for version in (TODAY, RELEASE):
             self.roll(version, load)
             self.calm(load)
         self.roll(TODAY, load)
-        self.raise_level()
         items = pool_for(load.programs)  # See share_pool in driver_load.py.
         self.assertEqual(self.nodes()[0].reserve("gpus", item=items[len(items) // 2], pool=items, reason="broken")[0], 200)
         self.assertEqual(self.nodes()[0].reserve("frozen", reason="no deployments")[0], 200)
@@ -62,38 +60,4 @@ class Scenario:
             self.fail(verdict(case))
         self.assertFalse(found[LOST], "locks were lost")
         self.assertLessEqual(len(late), MAX_LATE_GRANTS, found[LATE_GRANT])
-        # A stopping node resolves every open call, unless it or the library is 0.1.0: then each caller may lose one.
-        stopped = [version for version in (self.release, TODAY, self.release) for _ in self.nodes()]
-        self.check_unknown(case, found[UNKNOWN], [load.callers if V0_1_0 in (each, oldest_library) else 0 for each in stopped])
-
-    def check_unknown(self, case, outcomes, limits):
-        by_restart = collections.defaultdict(list)
-        for outcome in outcomes:
-            by_restart[blamed_fault(case, outcome)].append(outcome)
-        self.assertFalse(by_restart[None], "unknown outcomes in a calm phase")
-        for index, limit in enumerate(limits):
-            self.assertLessEqual(len(by_restart[index]), limit, "unknown outcomes of restart %d: %s" % (index + 1, by_restart[index]))
-
-
-@for_releases(RELEASES if LONG else [V0_1_0])
-class Threads(Scenario):
-    """The C program of 0.1.0."""
-
-    def check_library(self, library):
-        self.check(ThreadLoad(self.cluster.folder, self.nodes(), library, self.random.getrandbits(32)), library)
-
-    def test_with_the_released_library(self):
-        self.check_library(V0_1_0)
-
-    def test_with_todays_library(self):
-        self.check_library(TODAY)
-
-
-@for_releases(RELEASES if LONG else SINCE_0_2_0)
-class Drivers(Scenario):
-    """The release's C, Python, Node.js and Go programs, and its Java program from 0.3.0. 0.1.0 has none, and gets 0.2.0's."""
-
-    def test_with_released_and_todays_libraries(self):
-        programs = self.release if self.release in SINCE_0_2_0 else V0_2_0
-        mix = drivers(programs, self.cluster.folder)
-        self.check(DriverLoad(self.cluster.folder, self.nodes(), mix, self.random.getrandbits(32), level=self.release.level), programs)
+        self.assertFalse(found[UNKNOWN], "a stopping node resolves every open call")

@@ -3,7 +3,7 @@
 import unittest
 
 from tests.cluster.scenarios import test_durable
-from tests.cluster.upgrade.upgradecase import V0_12_0
+from tests.cluster.upgrade.upgradecase import RELEASE
 from tests.server.integration.test_data_directory import FAKETIME
 from tests.support import lqadmin, lqpki, lqprograms, lqwire
 
@@ -19,7 +19,7 @@ class Conversion(test_durable.CrashCase):
         flags = ca.node().flags()
         a_day_ahead = ("env", f"LD_PRELOAD={FAKETIME}", "FAKETIME=+1d", "FAKETIME_DONT_FAKE_MONOTONIC=1")
         old = lqadmin.Single("--data-dir", self.data, *flags, prefix=a_day_ahead)
-        old.program = lqprograms.require(V0_12_0.loquetd, "tests/parts.sh released")
+        old.program = lqprograms.require(RELEASE.loquetd, "tests/parts.sh released")
         self.addCleanup(old.kill)
         old.tls = self.node.tls = ca.client("ops").context()
         with lqwire.Connection(old.start().address, tls=old.tls) as c:

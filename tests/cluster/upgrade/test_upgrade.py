@@ -1,9 +1,9 @@
 """A rolling upgrade under load, node after node, and the same back again: no client of a node that is up notices it, and
 what is held stays held."""
 
-from tests.cluster.upgrade.upgradecase import RELEASES, TODAY, Held, for_releases
+from tests.cluster.upgrade.upgradecase import ALL_KINDS, RELEASE, TODAY, Held, UpgradeCase, in_namespaces
 
-MIX = "hot=12,churn=12,poll=4,long=4,burst=4,cancel=4,stranger=4"
+MIX = "hot=12,churn=12,poll=4,long=4,burst=4,cancel=4,stranger=4," + ALL_KINDS
 HELD = 3000
 
 
@@ -21,10 +21,10 @@ class RollingSteps:
             yield node
 
     def roll(self, version, leader_first):
-        load = self.load(self.with_shared_locks(MIX))
+        load = self.load(MIX)
         for node in self.order(leader_first):
             self.become(node, version, load)
-            self.works(self.release, *self.nodes())
+            self.works(RELEASE, *self.nodes())
             self.works(TODAY, *self.nodes())
         load.event("calm", within_s=2)
         case = self.judged(load)
@@ -35,28 +35,52 @@ class RollingSteps:
         held = Held(self.nodes()[0], HELD)
         for version in versions:
             self.roll(version, leader_first)
-            if self.release.level < 6:  # The next step shows that the request has left nothing in the log.
+            if self.level == 5:
                 self.refuses_runs(*self.nodes())
+            self.assertLevel(self.level)
             self.assertEqual(held.renew(self.nodes()[1]), [])
         self.assertEqual(held.release(self.nodes()[2]), [])
         for node in self.nodes():
             node.check_log()
 
 
-@for_releases(RELEASES)
 class Rolling(RollingSteps):
     def test_leader_first(self):
-        self.there_and_back(True, TODAY, self.release)
+        self.there_and_back(True, TODAY, RELEASE)
 
     def test_leader_last(self):
-        self.there_and_back(False, TODAY, self.release)
+        self.there_and_back(False, TODAY, RELEASE)
 
 
-@for_releases([release for release in RELEASES if release.level == TODAY.level])
-class Return(RollingSteps):
+class Level6(Rolling, UpgradeCase):
+    level = 6
+
+
+@in_namespaces
+class Level5(Rolling, UpgradeCase):
+    data_of, level = "0.11.0", 5
+
+    def test_raised_under_load(self):
+        """Runs are refused up to the raise, and served from then on. Nobody else notices anything."""
+        held = Held(self.nodes()[0], HELD)
+        load = self.load(MIX)
+        for node in self.nodes():
+            self.become(node, TODAY, load)
+        self.refuses_runs(*self.nodes())
+        self.raise_level()
+        load.wait_flowing()
+        self.runs_once("nightly", *self.nodes())
+        self.become(self.cluster.wait_for_leader(), TODAY, load)  # It replays the entries of both levels.
+        self.works(RELEASE, *self.nodes())
+        self.judged(load)
+        self.assertEqual(held.release(self.nodes()[1]), [])
+
+
+class Return(RollingSteps, UpgradeCase):
+    level = 6
+
     def prepare(self, node):
         node.program = TODAY.loquetd
 
     def test_a_cluster_that_todays_version_created(self):
-        self.raise_level()
-        self.there_and_back(False, self.release, TODAY)
+        self.there_and_back(False, RELEASE, TODAY)

@@ -1,6 +1,5 @@
 """Finds and classifies the calls in a client library's recorded history that had an unknown outcome or lost a lock."""
 
-import bisect
 from typing import NamedTuple
 
 NS = 1_000_000_000
@@ -38,14 +37,3 @@ def failures(history):
     for touch in history.touches:
         if touch.outcome == "N":
             yield Outcome(LOST, touch.answer, touch.event)
-
-
-def blamed_fault(case, outcome):
-    """Returns the index of the injected fault that explains the outcome, or None.
-
-    A fault explains the outcomes that occur while it lasts or in the grace period after it.
-    """
-    moment = outcome.event["t"]
-    if not case.in_fault(moment, moment):
-        return None
-    return bisect.bisect_right(case.history.faults, moment, key=lambda fault: fault.begin) - 1

@@ -1,28 +1,21 @@
-"""The ground of the tests in which a released version and this one meet.
+"""The ground of the tests in which the last release and this version meet. README.md describes them.
 
-The environment variable LQ_RELEASED names the folder that build_past_releases.sh has made, LOQUETD and LOQUET the programs of today.
-A node of a cluster here can be started as either: `self.become(node, self.release)`, `self.become(node, TODAY)`.
-
-No upgrade may lose a lock; test_programs.py bounds the unknown outcomes. api/check.sh compares the libraries' public APIs.
-To add a release, list it here and in build_past_releases.sh, advance both baselines in tests/bench/measure.py and the one in
-test_chart_upgrade.py, and review `upgrade` in tests/parts.sh. Pin a new feature level in test_table_released_levels.c.
-The last release may have today's level and version number. A test that needs a lower level uses BELOW_TODAYS_LEVEL.
+The environment variable LQ_RELEASED names the folder that build_last_release.sh has made, LOQUETD and LOQUET the programs of today.
+A node of a cluster here can be started as either: `self.become(node, RELEASE)`, `self.become(node, TODAY)`.
 """
 
 import itertools
 import os
 import re
 import subprocess
-import sys
 import time
 from pathlib import Path
 from typing import NamedTuple
 from unittest import mock
 
-from tests.support.lqcluster import NO_CREATE_DELAY  # noqa: F401  (for the tests)
-
 from tests.cluster.scenarios.load import Load, verdict
-from tests.support import lqprograms, lqserver, lqwire
+from tests.cluster.upgrade import fixture
+from tests.support import lqnamespaces, lqprograms, lqserver, lqwire
 from tests.support.clustercase import ClusterCase
 from tests.support.lqwait import wait_until
 
@@ -30,13 +23,13 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 LATE_MS = 5000  # none of this is about slow disks
 LEASE_S = 255
 RATE = 1000  # requests per second of a load
+ALL_KINDS = "reader=6,slots=4,pooler=4,grower=4"  # of a load's mix: readers, semaphores and pools, which use claims
 LONG = bool(os.environ.get("LQ_LONG"))
 ROOT = Path(HERE).parents[2]
 
 
 class Version(NamedTuple):
     name: str
-    level: int  # the highest feature level that it supports
     loquetd: str
     loquet: str
     lib: Path  # the folder of libloquet.so
@@ -52,47 +45,25 @@ class Version(NamedTuple):
         )  # fmt: skip
 
 
-def _released(name, level):
+def _last_release():
+    name = re.search(r"^version=(.*)", Path(HERE, "build_last_release.sh").read_text(), re.MULTILINE)[1]
     prefix = Path(lqprograms.path_of("LQ_RELEASED"), name)
-    return Version(name, level, str(prefix / "bin/loquetd"), str(prefix / "bin/loquet"), prefix / "lib", prefix / "source")
+    return Version(name, str(prefix / "bin/loquetd"), str(prefix / "bin/loquet"), prefix / "lib", prefix / "source")
 
 
 def _today():
-    level = int(re.search(r"#define LQ_LEVEL_MAX +(\d+)", (ROOT / "protocol/lq_feature_level.h").read_text())[1])
     loquet = lqprograms.path_of("LOQUET")
-    return Version("today", level, lqprograms.path_of("LOQUETD"), loquet, Path(loquet).absolute().parent.parent, ROOT)
+    return Version("today", lqprograms.path_of("LOQUETD"), loquet, Path(loquet).absolute().parent.parent, ROOT)
 
 
-V0_1_0 = _released("0.1.0", 1)
-V0_2_0 = _released("0.2.0", 2)
-V0_3_0 = _released("0.3.0", 3)
-V0_4_0 = _released("0.4.0", 4)
-V0_5_0 = _released("0.5.0", 5)
-V0_6_0 = _released("0.6.0", 5)
-V0_7_0 = _released("0.7.0", 5)
-V0_8_0 = _released("0.8.0", 5)
-V0_9_0 = _released("0.9.0", 5)
-V0_10_0 = _released("0.10.0", 5)
-V0_11_0 = _released("0.11.0", 5)
-V0_12_0 = _released("0.12.0", 6)
-TODAY = _today()
-RELEASES = (V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0, V0_9_0, V0_10_0, V0_11_0, V0_12_0)
-SINCE_0_2_0 = RELEASES[1:]
-BELOW_LEVEL_3 = RELEASES[:2]
-BELOW_TODAYS_LEVEL = list({release.level: release for release in RELEASES if release.level < TODAY.level}.values())  # the last of each
+RELEASE, TODAY = _last_release(), _today()
 
 
-def for_releases(releases):
-    """Class decorator: adds an UpgradeCase with the class's tests to its module for each release, such as Rolling_0_1_0."""
-
-    def add_cases(tests):
-        for release in releases:
-            name = "%s_%s" % (tests.__name__, release.name.replace(".", "_"))
-            case = type(name, (tests, UpgradeCase), {"release": release, "__module__": tests.__module__})
-            setattr(sys.modules[tests.__module__], name, case)
-        return tests
-
-    return add_cases
+def in_namespaces(cls):
+    """Class decorator for the tests that run a cluster on a fixture."""
+    stand_in = lqnamespaces.inside(cls)
+    stand_in.seconds, stand_in.spread = cls.seconds, True
+    return stand_in
 
 
 _holders = itertools.count()
@@ -123,21 +94,27 @@ class Held:
 
 
 class UpgradeCase(ClusterCase):
-    """`self.cluster` is new for each test, and runs `self.release`."""
+    """`self.cluster` is new for each test, and runs the last release."""
 
-    release = None
+    data_of = None  # If set, the cluster starts on the data of this release, and has its feature level. See in_namespaces().
     seconds = 240
 
     def setUp(self):
-        lqprograms.require(self.release.loquetd, "tests/parts.sh released")
+        lqprograms.require(RELEASE.loquetd, "tests/parts.sh released")
         lqprograms.find("LOQUETD")
         self._names = itertools.count()
         self._zone = "NOON%+d" % (time.gmtime().tm_hour - 12)  # in which no day ends during the test
         super().setUp()
 
     def prepare(self, node):
-        node.program = self.release.loquetd
-        node.unknown_options = [NO_CREATE_DELAY]
+        node.program = RELEASE.loquetd
+        if self.data_of:
+            fixture.fix_peer_address(node)
+
+    def start_cluster(self):
+        if self.data_of:
+            fixture.unpack(self.data_of, "log", self.cluster.folder)
+        self.cluster.start()
 
     def nodes(self):
         return list(self.cluster.nodes.values())
@@ -147,21 +124,18 @@ class UpgradeCase(ClusterCase):
         admins = ",".join("%s:%d" % node.admin for node in self.nodes())
         return version.run(*arguments, "--admin", admins, nodes=self.nodes())
 
-    def raise_level(self, version=TODAY):
-        """Raises the feature level to the highest of `version`, which all nodes run."""
+    def levels(self):
+        return [node.see("status")["level"] for node in self.nodes()]
 
-        def levels():
-            return [node.see("status")["level"] for node in self.nodes()]
+    def assertLevel(self, level):
+        self.assertEqual({each["active"] for each in self.levels()}, {level})
 
-        wait_until("all nodes are linked", lambda: all(each["active"] == version.level or not each["not_ready"] for each in levels()))
-        done = self.command(version, "cluster", "raise")
+    def raise_level(self):
+        """Raises the feature level to the highest that the nodes support."""
+        wait_until("all nodes are linked", lambda: not any(each["not_ready"] for each in self.levels()))
+        done = self.command(TODAY, "cluster", "raise")
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        wait_until("all nodes are at the new level", lambda: all(each["active"] == version.level for each in levels()))
-
-    def with_shared_locks(self, mix):
-        """Adds readers, semaphores and pools, which use claims, to a load's mix if the release supports them."""
-        by_level = {2: ",reader=6,slots=4", 4: ",pooler=4", 5: ",grower=4"}
-        return mix + "".join(kinds for level, kinds in by_level.items() if self.release.level >= level)
+        wait_until("all nodes are at the new level", lambda: all(each["active"] == each["highest"] for each in self.levels()))
 
     def become(self, node, version, load=None):
         """Restarts the node as that version, as an operator does, and waits until it is ready. With a load only effects
@@ -173,11 +147,6 @@ class UpgradeCase(ClusterCase):
         if load is not None:
             load.healed(fault)
             load.wait_flowing()
-
-    def run_released(self, node):
-        """Runs the release's server with the node's options until it exits."""
-        with mock.patch.dict(os.environ, LOQUETD=self.release.loquetd):
-            return lqserver.run_to_exit(*node.options)
 
     def load(self, mix, nodes=None, **options):
         """Clients at work; ends with the test."""

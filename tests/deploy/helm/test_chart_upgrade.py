@@ -3,13 +3,13 @@
 import os
 import pathlib
 
+from tests.cluster.upgrade.upgradecase import RELEASE
 from tests.deploy.containers.kubernetes_case import IS_LONG, LOQUET, NODES, PAGE, KubernetesCase
 from tests.deploy.containers.network import Host
 from tests.deploy.containers.runtime import Container, Image, Spec
 from tests.deploy.site.lqshell import isolated, run, until
 from tests.support import lqmanual, lqprograms
 
-RELEASE = "0.12.0"
 REPOSITORY = "registry.example.org/loquet"
 # Each job fails if its lock is lost or its outcome is unknown. The first holds a short lease throughout.
 LOAD = """cd /load
@@ -38,10 +38,10 @@ class Upgrade(KubernetesCase):
     @isolated
     def test_no_lock_is_lost(self):
         self.begin()
-        released = pathlib.Path(lqprograms.find("LQ_RELEASED"), RELEASE)
+        released = pathlib.Path(lqprograms.find("LQ_RELEASED"), RELEASE.name)
         old, new = Image(), Image()
         run("cp", "--remove-destination", released / "bin/loquetd", released / "bin/loquet", old.root / "usr/bin")
-        self.kubelet.images = {f"{REPOSITORY}:{RELEASE}": old, f"{REPOSITORY}:new": new}
+        self.kubelet.images = {f"{REPOSITORY}:{RELEASE.name}": old, f"{REPOSITORY}:new": new}
         self.shell.block("Install with existing secrets", "hosts=")
         values = f"image.repository={REPOSITORY}" + ("" if IS_LONG else ",stopDelaySeconds=2")
         self.shell.type(f"helm -n locks install loquet {released}/source/deploy/helm/loquet --set {values}")

@@ -1,7 +1,7 @@
 """The rules on what a real cluster tells while its nodes or its clients are in trouble, and while they are not.
 
 Seconds of a test would outlast no rule's `for`. So scrapes that were about 0.1 s apart are replayed 30 s apart, and each
-phase has a fixed number of them, however slow the machine is. The classes Library* and Release_0_8_0 run only in --release."""
+phase has a fixed number of them, however slow the machine is. The classes Library* run only in --release."""
 
 import asyncio
 import contextlib
@@ -168,9 +168,7 @@ class ClientCase(RecordedCase):
         self.replay(promtool.alerts([], among=JUDGED), promtool.alerts([], state="pending", among=OF_THE_CLIENTS))
 
 
-class EveryRelease:
-    """What also alerts on nodes of 0.8.0, which lack loquet_lost_locks_total."""
-
+class Clients(ClientCase):
     def test_renewals_after_forced_releases_fire(self):
         leader = self.cluster.wait_for_leader()
         holder = self.to(leader)
@@ -188,8 +186,6 @@ class EveryRelease:
         self.record(7)
         self.assertFires("LoquetLockQuotaNearlyFull", "LoquetConnectionQuotaNearlyFull")
 
-
-class Clients(EveryRelease, ClientCase):
     def test_paused_jobs_fire(self):
         paused = []
         for number in range(ROUNDS):
@@ -242,12 +238,6 @@ class Clients(EveryRelease, ClientCase):
         with running_jobs(self, self.nodes):
             self.restart_nodes()
         self.assertSilent()
-
-
-class Release_0_8_0(EveryRelease, ClientCase):
-    def prepare(self, node):
-        super().prepare(node)
-        node.program = lqprograms.require(lqprograms.path_of("LQ_RELEASED") + "/0.8.0/bin/loquetd", "tests/parts.sh released")
 
 
 class Library:
