@@ -8,7 +8,7 @@ root=$(cd "$(dirname "$0")/../.." && pwd)
 case " $* " in
 *" -h "* | *" --help "* | *" --report "*) ;;
 *)
-    "$root/deploy/install-deps.sh" build test bench clients past
+    "$root/deploy/install-deps.sh" build test bench clients
     "$root/deploy/install-deps.sh" zookeeper || echo "measure: continuing without ZooKeeper" >&2
     env -C "$root" cmake --preset release -DLOQUET_TESTS=ON -DLOQUET_BENCH=ON >/dev/null
     env -C "$root" cmake --build --preset release -j "${LQ_JOBS:-2}" --target loquetd loquet lq_bench lq_conformance
