@@ -141,7 +141,7 @@ static int find_wrapped(char *const *args, int at)
     return 0;
 }
 
-int lq_program_needed(char *const *args)
+struct lq_program_lookup lq_program_find_needed(char *const *args)
 {
     int at = 0, next;
 
@@ -149,7 +149,7 @@ int lq_program_needed(char *const *args)
            (next = find_wrapped(args, at)) != 0) {
         at = next;
     }
-    return at;
+    return (struct lq_program_lookup){.word = at, .error = lq_program_find(args[at])};
 }
 
 const char *lq_program_of_command(char *const *args)

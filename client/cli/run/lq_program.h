@@ -7,9 +7,14 @@
 /* Looks for a program as execvp does. Returns 0, or ENOENT, or EACCES if it cannot be executed. */
 int lq_program_find(const char *word);
 
-/* Returns the index of the word that must be a program for the command to do anything. That is 0, unless
- * the command begins with timeout, nice or nohup. `args` is NULL-terminated and not empty, as below. */
-int lq_program_needed(char *const *args);
+struct lq_program_lookup {
+    int word;  /* the index of the program among the command's words */
+    int error; /* as from lq_program_find */
+};
+
+/* Looks for the program without which a command does nothing. That is its first word, unless it begins
+ * with timeout, nice or nohup. `args` is NULL-terminated and not empty, as below. */
+struct lq_program_lookup lq_program_find_needed(char *const *args);
 
 /* Returns the name by which a user would know a command that is about to run, such as "psql" for
  * "timeout 1h psql -X". Returns NULL if the first word is no program. The result is always the name of an
