@@ -17,7 +17,7 @@ const struct lq_exit_row lq_exit_table[] = {
     {"77", "status: the cluster has problems, which the output lists"},
     {"78", "refused: other clients use a different --pool, a change is impossible, or the "
            "addresses belong to different servers; run --once-per: a clock or the time zone is "
-           "wrong, or there is no room for a record"},
+           "wrong, or there is no room for a record; run --redo: there is no run to repeat"},
     {"79", "denied: a permission is missing from the ACL, a certificate was rejected, or only one "
            "side uses TLS; the request had no effect"},
     {"126", "run, fence: the command cannot be executed"},

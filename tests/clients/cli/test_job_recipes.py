@@ -5,6 +5,7 @@ import pathlib
 import re
 import signal
 import subprocess
+import time
 import unittest
 
 import yaml
@@ -12,7 +13,7 @@ import yaml
 from tests.clients.cli.clicase import KILL, TERM, ScriptCase, children, name_of, program, zone_at_noon
 from tests.clients.cli.systemd_host import SERVICE, SystemdCase
 from tests.deploy.site.shown_output import normalize
-from tests.support import lqmanual
+from tests.support import lqmanual, lqruns
 
 PAGE, CI, KUBERNETES, RUN, FENCING = "docs/jobs.md", "docs/ci.md", "docs/kubernetes-jobs.md", "docs/run.md", "docs/fencing.md"
 *CRON_SETTINGS, CRON_LINE = lqmanual.block(PAGE, "cron").text.splitlines()
@@ -156,8 +157,23 @@ class Scripts(ScriptCase):
         self.script("nightly", "echo ran")
         hosts = [self.cron(installed_in=folder) for folder in ("/usr/local/bin", "/usr/local/bin", "/usr/bin")]
         self.assertEqual(sorted(host.end(20) for host in hosts), [(0, "", ""), (0, "", ""), (0, "ran\n", "")])
-        self.assertEqual(self.shell(lqmanual.block(PAGE, "Run the job again").text).end(), (0, "", ""))
+        self.assertEqual(self.shell(lqmanual.block(PAGE, "Run the job again", "loquet forget").text).end(), (0, "", ""))
         self.assertEqual(self.cron().end(), (0, "ran\n", ""))
+
+    def test_a_repeated_job_knows_its_day(self):
+        launched = time.time() - 3 * 86400
+        host = self.enterContext(lqruns.Host(self.server.address))
+        host.launched_ms = int(1000 * launched)
+        host.run("nightly", 1)
+        self.environment["TZ"] = "UTC"
+        self.script("report", 'echo "$@"')
+        job = pathlib.Path(self.folder, "nightly")
+        job.write_text(lqmanual.block(PAGE, "Tell the job which run it is").text.replace("/srv/app", self.folder))
+        job.chmod(0o755)
+        redo = lqmanual.block(PAGE, "Run the job again", "loquet run").text.replace("/srv/app", self.folder)
+        status, out, err = self.shell(redo.replace("--redo ", "")).end()
+        self.assertEqual((status != 0, out, "LOQUET_RUN_LAUNCHED" in err), (True, "", True))
+        self.assertEqual(self.shell(redo).end(), (0, time.strftime("--day %F\n", time.gmtime(launched)), ""))
 
     def test_the_other_pages_lead_with_the_same_line(self):
         self.assertEqual(lqmanual.block("README.md", "Loquet").text.strip(), CRON_LINE)

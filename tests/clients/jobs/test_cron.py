@@ -1,12 +1,13 @@
 """Three hosts run the cron line of docs/jobs.md, each under its own cron daemon."""
 
-from tests.clients.jobs.jobcase import SILENT, JobCase
+from tests.clients.jobs.jobcase import SILENT, Host, JobCase
 from tests.deploy.site.lqshell import isolated, run
 from tests.support import lqmanual
 
 PAGE = "docs/jobs.md"
 CRONTAB = lqmanual.block(PAGE, "cron").text
-FORGET = lqmanual.block(PAGE, "Run the job again").text
+FORGET = lqmanual.block(PAGE, "Run the job again", "loquet forget").text
+REDO = lqmanual.block(PAGE, "Run the job again", "loquet run").text
 
 
 class Cron(JobCase):
@@ -38,10 +39,9 @@ class Cron(JobCase):
         working.end_work(3)
         self.assertEqual(working.outcome()[0], 3)
         self.assertUnfinished(waiting, "with exit code 3")
-        run("sh", "-c", FORGET)
-        repeating = self.attempt(2, [self.cron(CRONTAB)])
+        repeating = self.attempt(2, [Host("sh", "-c", REDO)])
         repeating.end_work(0)
-        self.assertEqual(repeating.outcome(), SILENT)
+        self.assertEqual((repeating.outcome(), self.cron(CRONTAB).outcome(), len(self.began())), (SILENT, SILENT, 2))
 
     @isolated
     def test_a_crash_is_reported(self):

@@ -56,6 +56,14 @@ class Statements(JobCase):
         self.assertEqual(self.charges(TAKEOVER, "IMMEDIATE", Host.crash), 2)
 
     @isolated
+    def test_a_run_without_a_name_fails(self):
+        self.begin_with_database()
+        script("nightly.sql", TRANSACTION)
+        status, mail = self.cron(changed(EXACTLY_ONCE, "$(date +\\%F)", "$UNSET")).outcome()
+        self.assertEqual((status, self.database.charges()), (3, 0))
+        self.assertIn("violates check constraint", mail)
+
+    @isolated
     def test_a_crash_during_the_work(self):
         self.assertEqual(self.charges(EXACTLY_ONCE, "IMMEDIATE", Host.crash), 1)
 
