@@ -303,7 +303,8 @@ paths:
       tags: [Locks]
       summary: List the latest runs
       description: >-
-        Lists the latest run of each key that a job has used with `loquet run --once-per`. A page ends early at 32 KiB of keys.
+        Lists the latest run of each key that a job has used with `loquet run --once-per`, a library's `scheduled` or ShedLock.
+        A page ends early at 32 KiB of keys.
       x-permission: *see-prefix
       parameters:
         - {name: prefix, in: query, schema: {type: string}, description: *prefix}
@@ -1095,7 +1096,7 @@ components:
                 held: {type: integer, format: int64, description: The number of slots that are held.}
             run:
               anyOf: [{$ref: '#/components/schemas/Run'}, {type: 'null'}]
-              description: The key's latest run with `loquet run --once-per`, or null if the key has no record of one.
+              description: The key's latest scheduled run, or null if the key has no record of one.
     Request:
       type: object
       properties:
@@ -1297,13 +1298,14 @@ components:
       properties:
         state:
           type: string
-          enum: [running, succeeded, failed, lost]
+          enum: [running, succeeded, failed, lost, started]
           description: >-
             `lost` means that the attempt has reported no exit code, and no longer holds the lock. If its host was only cut off, it
-            may still report one.
+            may still report one. `started` replaces `running` and `lost` if the client's self-reported name ends with ` (ShedLock)`.
+            ShedLock reports no result, so this state is no sign of a failure.
         name: *name
         remote_address: {type: string, description: *remote}
-        launched_ms: {type: integer, format: int64, description: "When `loquet` was started for the first attempt, in that host's Unix time."}
+        launched_ms: {type: integer, format: int64, description: "When the first attempt was launched, in that host's Unix time."}
         attempts: {type: integer, format: int64, description: More than 1 after a takeover.}
         success_ms: {type: [integer, 'null'], format: int64, description: "`launched_ms` of the last run that succeeded, or null if none has."}
         exit: {type: integer, format: int64, description: Only if the run has succeeded or failed. The command's exit code.}

@@ -53,7 +53,8 @@ static enum lq_exit print(const struct lq_sources *sources, const struct lq_sour
         lq_out_line("no key that starts with %s has a run%s", lq_format_key(prefix).text,
                     strpbrk(prefix, "*?") != NULL ? " (the prefix is not a glob pattern)" : "");
     } else if (json_array_size(runs) == 0) {
-        lq_out_line("no key has a run: only loquet run --once-per records one");
+        lq_out_line(
+            "no key has a run: only scheduled jobs record one, as with loquet run --once-per");
     }
     lq_out_line("%s, %s", lq_format_count(json_array_size(runs), "run").text,
                 lq_format_as_of(&source->as_of, source->address).text);

@@ -45,7 +45,7 @@ interface OneLock extends Counts {
 }
 
 interface Run {
-  state: "running" | "succeeded" | "failed" | "lost"; name: string | null; remote_address?: string;
+  state: "running" | "succeeded" | "failed" | "lost" | "started"; name: string | null; remote_address?: string;
   launched_ms: number; attempts: number; success_ms: number | null; exit?: number; duration_ms?: number;
 }
 interface Runs { total: number; next: string | null; runs: (Run & { key: string })[] }

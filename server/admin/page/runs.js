@@ -8,7 +8,7 @@ import { client, failure, keyLink, pager, table } from "./widgets.js";
 
 const PAGE = 20;
 const COLUMNS = { State: "time", Launched: "time", Host: "", Attempts: "count", "Last success": "time" };
-const TONES = { running: "", succeeded: "good", failed: "bad", lost: "bad" };
+const TONES = { running: "", succeeded: "good", failed: "bad", lost: "bad", started: "" };
 
 /** @type {Feed<Runs>} */
 const feed = new Feed("runs", showRuns, why => show(failure(why)));
@@ -19,10 +19,18 @@ let listed = "";
 let cursors = [""];
 
 /** @param {Run} run */
+function lastSuccess(run) {
+  if (run.state === "started") {
+    return "not reported";
+  }
+  return run.success_ms === null ? "none" : date(run.success_ms);
+}
+
+/** @param {Run} run */
 const cellsOf = run => [
   [el(`span.state.${TONES[run.state]}`, run.state[0].toUpperCase(), run.state.slice(1)),
     !!run.exit && el("small", `exit code ${run.exit}`), run.duration_ms !== undefined && el("small", `after ${duration(run.duration_ms)}`)],
-  date(run.launched_ms), client({ ...run, node: null }), number(run.attempts), run.success_ms === null ? "none" : date(run.success_ms),
+  date(run.launched_ms), client({ ...run, node: null }), number(run.attempts), lastSuccess(run),
 ];
 
 /** @param {import("./dom.js").Content[]} content without any, the list is hidden */

@@ -22,7 +22,7 @@ class RealServers(CliCase):
         cluster = self.enterContext(lqcluster.Cluster())
         nodes = cluster.running()
         self.use(nodes, [node.client for node in nodes])
-        self.assertIn("no key has a run: only loquet run --once-per records one\n0 runs, as of", self.output("runs"))
+        self.assertIn("no key has a run: only scheduled jobs record one, as with loquet run --once-per\n0 runs, as of", self.output("runs"))
         self.assertIsNone(self.ask("show", "good")["run"])
         before_ms = 1000 * time.time() - 1000
         for key, status in (("good", 0), ("bad", 3)):
@@ -40,6 +40,15 @@ class RealServers(CliCase):
             self.assertEqual(self.ask("runs")["runs"], runs)
         self.assertIn("no key that starts with 'g*' has a run (the prefix is not a glob pattern)", self.output("runs", "g*"))
         self.assertSays(self.loquet("runs", "a\nb"), 64, "invalid prefix")
+
+    def test_a_run_of_shedlock_shows_no_failure(self):
+        server = self.enterContext(lqadmin.Single())
+        self.use([server], [server.address])
+        self.enterContext(lqruns.Host(server.address, "web1 (ShedLock)")).run("job", None)
+        self.assertRegex(self.output("runs"), r"\njob +started ")
+        shown = self.output("show", "job")
+        self.assertIn("\nstarted ", shown)
+        self.assertNotRegex(shown, "(?i)last success|lost")
 
     def test_pages_of_the_longest_keys_under_the_longest_prefix(self):
         server = self.enterContext(lqadmin.Single())

@@ -72,6 +72,20 @@ class States(RunsCase):
         self.host.step("job", lqruns.FINISH)
         self.assertEqual(self.run_of("job")["state"], "succeeded")
 
+    def test_a_run_of_shedlock_is_started_until_it_has_a_status(self):
+        host = self.enterContext(lqruns.Host(self.server.address, "web1 (ShedLock)"))
+        host.begin("job")
+        self.assertEqual(self.run_of("job")["state"], "started")
+        host.let_go("job")
+        self.assertEqual((self.run_of("job")["state"], self.server.samples()[GAUGE % "job"]), ("started", 0))
+        host.step("job", lqruns.FINISH, 1)
+        self.assertEqual(self.run_of("job")["state"], "failed")
+
+    def test_only_the_end_of_a_name_marks_shedlock(self):
+        for number, name in enumerate((None, "(ShedLock)", "a(ShedLock)", "a (ShedLock) b", "a (shedlock)")):
+            self.enterContext(lqruns.Host(self.server.address, name)).run(f"job{number}", None)
+            self.assertEqual(self.run_of(f"job{number}")["state"], "lost", name)
+
     def test_a_run_is_lost_as_soon_as_its_lease_has_ended(self):
         server = self.enterContext(Single("--sweep-ms=60000"))
         self.enterContext(lqruns.Host(server.address)).begin("job", lease_ms=1000)

@@ -37,6 +37,12 @@ class Runs(PageCase):
         self.see("#summary", "This key is free")
         self.assertEqual(self.texts("#run-section"), [])
 
+    def test_a_run_of_shedlock_does_not_look_like_a_failure(self):
+        self.enterContext(lqruns.Host(self.node.client, "web1 (ShedLock)")).run("job", None)
+        self.open(self.node)
+        self.see("#runs tbody tr", "Started", "not reported")
+        self.assertEqual(self.texts("#runs .bad, #runs .warn"), [])
+
     def test_the_list_has_pages_and_follows_the_search(self):
         keys = [f"job/{n:02}" for n in range(25)]
         for key in keys:

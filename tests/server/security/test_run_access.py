@@ -40,6 +40,10 @@ class RunAccess(SecureCase):
         run = self.ask(self.server, self.team, "GET", "/v1/lock?key=payroll")[1]["run"]
         self.assertEqual((run["name"], run["remote_address"]), ("ops", "127.0.0.1"))
 
+    def test_the_mark_of_shedlock_counts_before_the_address(self):
+        self.enterContext(lqruns.Host(self.server.address, "web1 (ShedLock)", tls=self.ops.context())).run("report", None)
+        self.assertEqual(self.ask(self.server, self.ops, "GET", "/v1/lock?key=report")[1]["run"]["state"], "started")
+
     def test_the_command_reports_a_denial(self):
         done = self.run_loquet(self.team, "runs", "--admin", self.server.admin_text())
         self.assertEqual((done.returncode, done.stdout), (79, ""))
