@@ -771,7 +771,7 @@ components:
               anyOf: [{$ref: '#/components/schemas/Usage'}, {type: 'null'}]
               description: The identity that is closest to its quota, or null if the option is not set.
             connection_quota: *quota
-        lock_quota_enforced: {type: boolean, description: Present and true if there is a `lock_quota`.}
+        lock_quota_enforced: {type: boolean, description: Only with a `lock_quota`. It is always true.}
         largest_users:
           type: [object, 'null']
           description: Null unless the caller has `see` on `*`.
