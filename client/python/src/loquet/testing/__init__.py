@@ -70,7 +70,7 @@ class Hold:
 
 
 class FakeServer:
-    """Serves real clients with FIFO queues, limits, pools, tokens, leases, claims, values, watches and token checks.
+    """Serves real clients with FIFO queues, limits, pools, tokens, leases, claims, values, watches, token checks and scheduled jobs.
 
     It is thread-safe and uses no socket. Leases and waits count real time, even while a test freezes the clock.
     `expire` ends a lease early.
@@ -95,7 +95,8 @@ class FakeServer:
         The client keeps its name and its hook. It starts open and without locks, and gets its earlier state back afterward.
         """
         settings = Settings("fake", client._settings._name, False, (None, None, None))
-        state = {"_settings": settings, "_network": MemoryNetworkFactory(self._state), "_drivers": {}, "_driver": None, "_closed": False}
+        state = {"_settings": settings, "_network": MemoryNetworkFactory(self._state), "_drivers": {}, "_driver": None, "_closed": False,
+                 "_scheduled_calls": {}}
         for name, value in state.items():
             self._cleanup.enter_context(mock.patch.object(client, name, value, create=True))
         self._cleanup.callback(_close_attached, client)
@@ -137,6 +138,11 @@ class FakeServer:
     def expire(self, key: str) -> int:
         """Ends the leases of all holders of the key. Clients cannot tell this from `force_release`."""
         return self.force_release(key)
+
+    def forget(self, key: str) -> bool:
+        """Deletes the record of a scheduled job, so that its next call runs it. Returns False if there was none."""
+        with self._state.mutex:
+            return self._state.runs.forget(key_of(key))
 
     def set_available(self, available: bool) -> None:
         """Starts or ends an outage. Locks outlast it if their leases do."""

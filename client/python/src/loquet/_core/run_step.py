@@ -1,0 +1,49 @@
+"""Sends one step of a scheduled run. Every step is safe to resend."""
+
+from __future__ import annotations
+
+import contextlib
+from typing import TYPE_CHECKING
+
+from .. import _limits as limits
+from .._errors import Closed
+from .._wire import OP_RUN, RUN_ANSWER, STEP_FINISH, RunAnswer
+from .idempotent_request import IdempotentRequest
+from .lease import Lease
+from .scheduler import Operation, Steps
+
+if TYPE_CHECKING:
+    from .core import Core
+
+
+class RunStep(Operation):
+    answer: RunAnswer
+    holder: str  # the name of the latest attempt's holder
+    instance: int
+    _lease: Lease | None = None
+
+    def __init__(self, core: Core, key: bytes, token: int, step: bytes, seconds: float) -> None:
+        self.scheduler, self._call = core.scheduler, IdempotentRequest(core.router, OP_RUN, next(core.owners), key)
+        self._call.token, self._call.step, self._seconds = token, step, seconds
+        self.delays_close = step[0] == STEP_FINISH
+        self.aborts_on_close = not self.delays_close
+
+    def while_held(self, lease: Lease) -> RunStep:
+        """Makes the step fail once the lease is lost."""
+        self._lease = lease
+        return self
+
+    def steps(self) -> Steps:
+        with contextlib.closing(self._send()) as sending:
+            for when in sending:
+                if self._lease and self._lease.loss:
+                    raise self._lease.error(self._lease.loss)
+                yield min(when, self.scheduler.now + limits.SWEEP_INTERVAL) if self._lease else when
+
+    def _send(self) -> Steps:
+        response = yield from self._call.run(self, self._seconds)
+        self.answer, self.holder = RunAnswer(*RUN_ANSWER.unpack_from(response.value)), response.name
+        _, self.instance, _, _ = response.numbers
+
+    def abandon(self) -> None:
+        self.stop(Closed())
