@@ -2,6 +2,7 @@
 
 import dataclasses
 import struct
+import time
 
 PROBE = int.from_bytes(b"loquet?2", "big")
 PROBE_3 = int.from_bytes(b"loquet?3", "big")
@@ -19,7 +20,7 @@ HEADERS = {
     "L": (">IQ", "lease number"), "R": (">Q", "number"), "C": (">Q", "number"), "P": (">Q", "number"), "W": (">H", "number"), "I": ("", ""),
     "X": (">IQ", "lease number"), "V": (">IIHQH", "wait lease limit number value_len"), "O": (">BQ", "mode number"), "U": (">Q", "number"),
     "Q": (">IIHQ16sIQH", "wait lease limit number claim attempt pool value_len"), "Z": (">Q16sI", "number claim attempt"),
-    "H": (">QQ", "token number"), "Y": (">BH", "of_reservation number"),
+    "H": (">QQ", "token number"), "r": (">QQH", "token number value_len"), "Y": (">BH", "of_reservation number"),
     "J": (">IIHQ16sIQBBHH", "wait lease limit number claim attempt pool count has_list list_len value_len"),
 }
 
@@ -50,7 +51,7 @@ class Request:
     claim: bytes = b""
     attempt: int = 0
     pool: int = 0
-    token: int = 0  # of a check
+    token: int = 0  # of a check or a run, whose step is in `value`
     count: int = 1
     has_list: int = 0
     list: bytes = b""  # as sent: each item is followed by a line feed
@@ -141,6 +142,11 @@ def verdict(request, left, slot=None, held=1):
     """Encodes the response to a check. `left` is in seconds, or None if the token does not hold the key."""
     fields = (0, 0) if left is None else (held, round(left * 1000))
     return struct.pack(">cQBIH", b"H", request.number, *fields, 65535 if slot is None else slot) + request.key + b"\n"
+
+
+def run_answer(request, instance, verdict, launched=0, attempts=0, status=0, name=b""):
+    record = struct.pack(">BQQQQIH", verdict, int(time.time() * 1000), launched, 0, 0, attempts, status)
+    return struct.pack(">cQQBH", b"r", request.number, instance, len(name), len(record)) + name + record + request.key + b"\n"
 
 
 def grant(request, token):

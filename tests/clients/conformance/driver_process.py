@@ -21,7 +21,7 @@ TIMEOUT = 15  # seconds to wait for any expected event
 REQUEST_TIMEOUT = 5  # timeout in seconds of a request that does not wait (the "one attempt without a wait" rule)
 ACQUIRING = ("acquire", "try", "acquire_all", "campaign", "adopt", "lead")  # the verbs that can report a lock
 # These fields are in seconds here, but in milliseconds in the line protocol.
-TIMES = ("wait", "lease", "time", "step", "max_hold", "keep_at_least")
+TIMES = ("wait", "lease", "time", "step", "max_hold", "keep_at_least", "once_per")
 
 
 class Failure(Exception):
@@ -91,7 +91,7 @@ def drivers(names):
 
 
 class Notice(NamedTuple):
-    """A line that a driver wrote at time `at` about a call or a client. `word` is "event", "elected", "deposed" or "warning"."""
+    """A line that a driver wrote at time `at` about a call or a client. `word` is its first word, such as "event" or "warning"."""
     word: str
     fields: dict
     at: float
@@ -99,7 +99,7 @@ class Notice(NamedTuple):
 
 class Call:
     """A command sent to a driver. Awaiting it sets `word` (the result, such as "ok"), `fields` and `ended`. The command
-    took effect between the times `began` and `ended`. `notices` has the lines that `observe` and `lead` write meanwhile.
+    took effect between the times `began` and `ended`. `notices` has the lines that the driver writes meanwhile.
     """
 
     def __init__(self, number, verb, asked, note):
@@ -230,7 +230,7 @@ class Program:
                     self.loss_texts[fields["lock"]] = fields.get("text", "")
                 elif (number, word) == ("*", "warning"):
                     self.warnings[fields["client"]].append(Notice(word, fields, now()))
-                elif number == "*" and word in ("event", "elected", "deposed"):
+                elif number == "*" and word in ("event", "elected", "deposed", "started", "stopped"):
                     self.calls[fields.pop("call")].notify(word, fields)
                 else:
                     self.calls.pop(number).end(word, fields)
@@ -289,6 +289,12 @@ class Client:
 
     def observe(self, key="job"):
         return self.call("observe", client=self.name, key=key)
+
+    def scheduled(self, key="job", once_per=86400, job="return", **options):
+        return self.call("scheduled", client=self.name, key=key, once_per=once_per, job=job, **options)
+
+    def end(self, call):
+        return self.call("end", call=call.number)
 
     def adopt(self, token, key="job", lease=30, keep=0):
         return self.call("adopt", client=self.name, lock=self.program.name(), key=key, token=token, lease=lease, keep=keep)

@@ -6,3 +6,4 @@ from . import campaigns, early_notice, key_sets, observers, real_elections, valu
 from . import claims, claims_abandon, claims_pings, real_claims  # noqa: F401
 from . import levels, loquet_conf, many_locks, max_hold, min_hold, never_connected, releases, slow_commits  # noqa: F401
 from . import pool_lists, pools, real_pools, token_checks  # noqa: F401
+from . import real_scheduled, scheduled_ends, scheduled_turns, scheduled_warnings  # noqa: F401

@@ -10,6 +10,7 @@ from urllib.parse import quote, unquote
 import loquet
 
 _output = threading.Lock()
+_job_errors = []
 logging.getLogger("loquet").addHandler(logging.NullHandler())  # Many cases provoke warnings.
 # No full collections. They would scan the clients of all earlier cases, which on a busy machine pauses the running cases for
 # most of a second, and the suite does not count a pause of the driver as a stall. Measurements set LQ_DEFAULT_GC.
@@ -30,7 +31,7 @@ def write(number, word, **fields):
 
 def write_error(number, error):
     words = {loquet.TlsError: "denied", loquet.Canceled: "cancelled", loquet.PoolMismatch: "mismatch"}
-    write(number, words.get(type(error), type(error).__name__.lower()), text=error)
+    write(number, "failed" if error in _job_errors else words.get(type(error), type(error).__name__.lower()), text=error)
 
 
 class Warnings(logging.Handler):
@@ -77,6 +78,30 @@ def acquire_call(client, word, fields):
     if word == "acquire_all":
         return client.lock_all, {**common, "keys": fields["keys"].split("\n")}
     return client.lock if word == "acquire" else client.try_lock, {**common, "key": fields["key"]}
+
+
+class JobError(Exception):
+    """The failure of a scheduled job."""
+
+
+def scheduled(client, fields):
+    options = {name: int(fields[name]) / 1000 for name in ("once_per", "wait", "lease", "max_hold") if name in fields}
+    return client.scheduled(fields["key"], take_over=fields.get("take_over") == "1", **options)
+
+
+def start_job(number, fields):
+    """Reports the start of a scheduled job, and raises its error if it has one. Returns whether it must wait."""
+    run = loquet.current_run()
+    launched = round(run.launched.timestamp() * 1000)
+    write("*", "started", call=number, token=loquet.current_lock().token, launched=launched, attempt=run.attempt)
+    if kind := {"fail": JobError, "held": loquet.Held}.get(fields["job"]):
+        _job_errors.append(error := kind("the job failed"))
+        raise error
+    return fields["job"] != "return"
+
+
+def scheduled_result(has_run):
+    return ("ok", {}) if has_run else ("none", {"text": "None"})
 
 
 def lock_fields(lock, fields):

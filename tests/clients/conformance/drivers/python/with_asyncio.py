@@ -9,7 +9,7 @@ import time
 import line_protocol
 import loquet
 
-clients, locks, calls, bodies = {}, {}, {}, {}
+clients, locks, calls, bodies, jobs = {}, {}, {}, {}, {}
 closed = set()
 
 
@@ -67,6 +67,22 @@ async def observe(number, client, fields):
         line_protocol.write_event(number, state)
 
 
+async def scheduled(number, client, fields):
+    @line_protocol.scheduled(client, fields)
+    async def job():
+        jobs[number] = asyncio.Event()
+        try:
+            if line_protocol.start_job(number, fields):
+                await jobs[number].wait()
+        except asyncio.CancelledError:
+            line_protocol.write("*", "stopped", call=number)
+            if fields["job"] == "obey":
+                raise
+        return True
+
+    return line_protocol.scheduled_result(await job())
+
+
 async def pairs(client, fields):
     async def caller(number):
         count = 0
@@ -93,6 +109,8 @@ async def do(number, word, fields):
     client, lock = clients.get(fields.get("client")), locks.get(fields.get("lock"))
     if word in ("acquire", "acquire_all", "try", "adopt", "campaign"):
         return await take(client, word, fields)
+    if word == "scheduled":
+        return await scheduled(number, client, fields)
     if word == "check":
         return "ok", line_protocol.check_fields(lock)
     if word == "check_token":
@@ -110,6 +128,8 @@ async def do(number, word, fields):
     elif word == "close":
         closed.add(client)
         await client.aclose()
+    elif word == "end":
+        jobs[fields["call"]].set()
     elif word == "hold":
         await hold(client, fields)
     elif word == "lead":
@@ -141,7 +161,7 @@ def report(number, task):
         line_protocol.write(number, result, **values)
     except asyncio.CancelledError:
         line_protocol.write(number, "cancelled", text="CancelledError")
-    except loquet.LoquetError as error:
+    except (loquet.LoquetError, line_protocol.JobError) as error:
         line_protocol.write_error(number, error)
 
 

@@ -11,6 +11,7 @@ import line_protocol
 import loquet
 
 clients, locks, elections = {}, {}, {}
+jobs = {}  # for each scheduled job that has started, the command that ends it
 
 
 def pairs(client, fields):
@@ -63,6 +64,27 @@ def elect(number, word, fields):
     return "cancelled", {"text": "returned"}
 
 
+def scheduled(number, client, fields):
+    @line_protocol.scheduled(client, fields)
+    def job():
+        jobs[number], lock = None, loquet.current_lock()
+        if line_protocol.start_job(number, fields):
+            while not jobs[number] and not lock.lost.wait(0.02):
+                pass
+            if jobs[number] != "end":
+                line_protocol.write("*", "stopped", call=number)
+            if jobs[number] == "cancel":
+                raise KeyboardInterrupt()
+            if fields["job"] == "obey":
+                lock.check()
+        return True
+
+    try:
+        return line_protocol.scheduled_result(job())
+    except KeyboardInterrupt:
+        return "cancelled", {"text": "KeyboardInterrupt"}
+
+
 def do(number, word, fields):
     client, lock = clients.get(fields.get("client")), locks.get(fields.get("lock"))
     if word in ("acquire", "acquire_all", "try", "adopt"):
@@ -73,6 +95,11 @@ def do(number, word, fields):
         return ("ok", line_protocol.lock_fields(lock, fields)) if lock else ("none", {"text": "None"})
     if number in elections:
         return elect(number, word, fields)
+    if word == "scheduled":
+        return scheduled(number, client, fields)
+    if word in ("end", "cancel") and fields["call"] in jobs:
+        jobs[fields["call"]] = word
+        return "ok", {}
     if word == "cancel":
         if fields["call"] not in elections:
             return "unsupported", {"text": "only a signal interrupts a blocking acquire"}
@@ -98,7 +125,7 @@ def run(number, word, fields):
     try:
         result, values = do(number, word, fields)
         line_protocol.write(number, result, **values)
-    except loquet.LoquetError as error:
+    except (loquet.LoquetError, line_protocol.JobError) as error:
         line_protocol.write_error(number, error)
 
 

@@ -1,0 +1,44 @@
+"""Scheduled calls of several replicas against a real server."""
+
+from .real_server import Observer, serve
+
+from tests.clients.conformance.case_fixture import case, until
+from tests.clients.conformance.driver_process import need
+from tests.clients.conformance.scripted_runs import never_starts, require_call, runs
+
+
+async def replicas(s):
+    require_call(s)
+    address = await serve(s)
+    return await Observer().connect(s, address), [await s.client([address]) for _ in range(3)]
+
+
+@case("One of three replicas runs the job, and the others return before it ends")
+async def once(s):
+    observer, clients = await replicas(s)
+    calls = [client.scheduled(job="wait") for client in clients]
+    await until("two replicas skip", lambda: sum(call.word is not None for call in calls) >= 2)
+    running, *others = sorted(calls, key=lambda call: call.word is not None)
+    for call in others:
+        await never_starts(call, "none")
+    await running.notice(0)
+    clients[0].end(running)
+    await runs(running)
+    await never_starts(clients[0].scheduled(), "none")
+    await observer.wait_until("the key is free", lambda seen: not seen.holders)
+
+
+@case("A failed run is unfinished, until replicas take it over in turn")
+async def taken_over(s):
+    observer, (one, two, three) = await replicas(s)
+    first = await runs(one.scheduled(job="fail"), "failed")
+    await never_starts(two.scheduled(), "unfinished")
+    stopped = two.scheduled(job="obey", take_over=1)
+    await stopped.notice(0)
+    waiting = three.scheduled(take_over=1)
+    await observer.wait_until("a waiter", lambda seen: seen.waiters)
+    two.cancel(stopped)
+    starts = [first, await runs(stopped, "cancelled"), await runs(waiting)]
+    need([(each["launched"], each["attempt"]) for each in starts] == [(first["launched"], attempt) for attempt in (1, 2, 3)],
+         f"the attempts saw {starts}")
+    await never_starts(one.scheduled(take_over=1), "none")
