@@ -173,6 +173,10 @@ class AsyncLock(BaseLock):
             self._listener.pin = None
             raise
 
+    def _forget_body(self) -> None:
+        """Ends the block without releasing the lock, so that a loss cancels nothing."""
+        self._body = self._listener.entered = None
+
     def _cancel(self, delay: float = 0.005) -> None:
         body, generator = self._body, self._generator
         if not body or self._cancelled:

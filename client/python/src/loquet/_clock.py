@@ -41,6 +41,11 @@ else:
     now = functools.partial(time.monotonic)  # The wrapper hides the function from tools that search modules for it.
 
 
+def wall_clock_ms() -> int:
+    """Returns the Unix time, by which runs of a scheduled job are told apart. Unlike `now`, a test may freeze it."""
+    return int(time.time() * 1000)
+
+
 def timer_delay(seconds: float) -> float:
     """Returns how long to set a timer for when `seconds` remain.
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 from typing import TYPE_CHECKING
 
 from .. import _limits as limits
@@ -34,11 +33,14 @@ class RunStep(Operation):
         return self
 
     def steps(self) -> Steps:
-        with contextlib.closing(self._send()) as sending:
+        sending = self._send()
+        try:
             for when in sending:
                 if self._lease and self._lease.loss:
                     raise self._lease.error(self._lease.loss)
                 yield min(when, self.scheduler.now + limits.SWEEP_INTERVAL) if self._lease else when
+        finally:
+            sending.close()
 
     def _send(self) -> Steps:
         response = yield from self._call.run(self, self._seconds)

@@ -1,0 +1,213 @@
+"""Tests what is specific to Python in scheduled calls. The conformance suite tests their rules."""
+
+import asyncio
+import inspect
+import pickle
+import signal
+import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from datetime import timedelta, timezone
+from unittest import mock
+
+import loquet
+from loquet.testing import FakeServer
+from support import TIMEOUT, Case, until
+
+DAY = timedelta(days=1)
+
+
+class WithFake(unittest.TestCase):
+    def setUp(self):
+        self.server = FakeServer()
+        self.addCleanup(self.server.close)
+        self.client, self.other = self.server.client(name="one"), self.server.client(name="two")
+
+    def assert_unfinished(self, text):
+        with self.assertRaisesRegex(loquet.Unfinished, text) as caught:
+            self.other.scheduled("k", once_per=DAY)(self.fail)()
+        self.assertEqual((caught.exception.key, self.server.holders("k")), ("k", []))
+
+
+class Blocking(WithFake):
+    def test_keeps_the_function_and_passes_its_result(self):
+        @self.client.scheduled("k", once_per=DAY)
+        def report(day: int, *, key: str = "x"):
+            """Its text."""
+            return day, key, loquet.current_lock().key, loquet.current_run()
+
+        self.assertEqual((report.__name__, report.__doc__), ("report", "Its text."))
+        self.assertEqual(list(inspect.signature(report).parameters), ["day", "key"])
+        *values, run = report(3, key="y")
+        self.assertEqual((values, run.attempt, run.launched.tzinfo), ([3, "y", "k"], 1, timezone.utc))
+        self.assertRaisesRegex(loquet.Invalid, "scheduled", loquet.current_run)
+
+    def test_runs_again_on_the_next_day_or_once_forgotten(self):
+        job = self.client.scheduled("k", once_per=DAY)(lambda: "ran")
+        with self.assertLogs("loquet", "WARNING"):
+            self.assertEqual([job(), job(), self.server.forget("k"), self.server.forget("k"), job()], ["ran", None, True, False, "ran"])
+        with mock.patch("time.time", return_value=time.time() + 86400):
+            self.assertEqual(job(), "ran")
+        self.assertRaisesRegex(loquet.Unfinished, "a later one", job)
+
+    def test_refuses_wrong_arguments_and_functions(self):
+        def generator():
+            yield
+
+        async def coroutine():
+            pass
+
+        for arguments in ({"once_per": "1d"}, {"once_per": True}, {"once_per": float("nan")}, {"wait": -1}, {"lease": 0}, {"max_hold": 0},
+                          {"key": "a\0b"}, {"key": generator}):
+            with self.assertRaisesRegex(loquet.Invalid, next(iter(arguments))):
+                self.client.scheduled(**{"key": "k", "once_per": DAY, **arguments})
+        blocking, awaiting = (each.scheduled("k", once_per=DAY) for each in (self.client, self.server.async_client()))
+        self.assertRaisesRegex(TypeError, "generator", blocking, generator)
+        self.assertRaisesRegex(TypeError, "use AsyncClient.scheduled", blocking, coroutine)
+        self.assertRaisesRegex(TypeError, "use Client.scheduled", awaiting, print)
+        self.assertRaisesRegex(TypeError, "use AsyncClient.scheduled", blocking(lambda: coroutine()))
+        self.assert_unfinished("status 1\\.")
+
+    def test_passes_any_exception_on(self):
+        for error, status in ((StopIteration(), 1), (loquet.Lost("another lock"), 1), (SystemExit(0), 143)):
+            self.server.forget("k")
+            with self.assertRaises(type(error)) as caught:
+                self.client.scheduled("k", once_per=DAY)(mock.Mock(side_effect=error))()
+            self.assertIs(caught.exception, error)
+            self.assert_unfinished(f"on 127.0.0.1 one has failed with status {status}\\.")
+
+    def test_a_loss_has_the_exception_as_its_cause(self):
+        @self.client.scheduled("k", once_per=DAY)
+        def job():
+            self.server.expire("k")
+            raise KeyError()
+
+        with self.assertRaises(loquet.Lost) as caught:
+            job()
+        self.assertIsInstance(caught.exception.__cause__, KeyError)
+        self.assert_unfinished("was lost")
+
+    def test_takes_over_on_the_fake_server(self):
+        @self.client.scheduled("k", once_per=DAY)
+        def failing():
+            runs.append(loquet.current_run())
+            runs.append(pool.submit(self.other.scheduled("k", once_per=DAY, take_over=True)(loquet.current_run)))
+            until(lambda: self.server.waiters("k"))
+            raise KeyError()
+
+        runs = []
+        with ThreadPoolExecutor() as pool:
+            self.assertRaises(KeyError, failing)
+        self.assertEqual(runs[1].result(), loquet.Run(runs[0].launched, 2))
+
+
+class Awaiting(WithFake):
+    def call(self, job, meanwhile=None):
+        async def main():
+            async with self.server.async_client() as client:
+                task = asyncio.ensure_future(client.scheduled("k", once_per=DAY)(job)())
+                if meanwhile:
+                    await meanwhile(task)
+                return await task
+
+        return asyncio.run(main())
+
+    def test_a_timeout_inside_the_job_is_no_cancellation(self):
+        async def job():
+            asyncio.current_task().cancel()  # Libraries time out like this, and not all of them call uncancel().
+            with self.assertRaises(asyncio.CancelledError):
+                await asyncio.sleep(TIMEOUT)
+            return loquet.current_run().attempt, loquet.current_lock().key
+
+        self.assertEqual(self.call(job), (1, "k"))
+
+    def test_an_exit_is_recorded_before_it_ends_the_loop(self):
+        async def job():
+            raise SystemExit(3)
+
+        self.assertRaises(SystemExit, self.call, job)
+        self.assert_unfinished("status 143")
+
+    def test_the_end_of_the_loop_lets_the_job_clean_up(self):
+        async def job():
+            try:
+                seen.append("started")
+                await asyncio.sleep(TIMEOUT)
+            finally:
+                await asyncio.sleep(0.01)
+                seen.append("cleaned")
+
+        async def main():
+            seen.append(asyncio.ensure_future(self.server.async_client().scheduled("k", once_per=DAY)(job)()))
+            while "started" not in seen:
+                await asyncio.sleep(0.001)
+
+        seen = []
+        asyncio.run(main())
+        self.assertIn("cleaned", seen)
+        self.assert_unfinished("status 143")
+
+    def test_a_cancellation_during_the_finish_still_records_the_success(self):
+        async def job():
+            self.server.set_available(False)
+            ended.append(True)
+
+        async def cancel(task):
+            while not ended:
+                await asyncio.sleep(0.001)
+            await asyncio.sleep(0.05)
+            task.cancel()
+            await asyncio.sleep(0.05)
+            self.server.set_available(True)
+
+        ended = []
+        self.assertRaises(asyncio.CancelledError, self.call, job, cancel)
+        self.assertIsNone(self.other.scheduled("k", once_per=DAY)(self.fail)())
+
+
+class Processes(Case):
+    def test_a_job_that_was_decorated_before_a_fork_runs_in_the_child(self):
+        program = self.start("""
+            import loquet, os
+            client = loquet.Client()
+            job = client.scheduled("k", once_per=3600)(os.getpid)
+            client.who("k")
+            if not (child := os.fork()):
+                os._exit(job() != os.getpid())
+            print(os.waitpid(child, 0)[1], job())""")
+        self.assertEqual(self.finish(program), "0 None\n")
+
+    def test_a_child_that_returns_from_the_job_records_nothing(self):
+        program = self.start("""
+            import loquet, os
+            @loquet.Client().scheduled("k", once_per=3600)
+            def job():
+                if child := os.fork():
+                    raise KeyError(os.waitpid(child, 0)[1])
+            try:
+                job()
+            except loquet.Lost:
+                os._exit(0)
+            except KeyError as error:
+                print(error)""")
+        self.assertEqual(self.finish(program), "0\n")
+        self.assertRaisesRegex(loquet.Unfinished, "status 1\\.", self.other.scheduled("k", once_per=3600)(self.fail))
+
+    def test_an_interrupt_is_recorded_and_a_warning_needs_no_logging_setup(self):
+        program = self.start("""
+            import loquet, signal, time
+            signal.signal(signal.SIGINT, signal.default_int_handler)
+            client = loquet.Client()
+            for _ in range(2):
+                client.scheduled("twice", once_per=3600)(int)()
+            client.scheduled("k", once_per=3600)(lambda: print("started") or time.sleep(60))()""")
+        self.assertEqual(self.line(program), "started")
+        program.send_signal(signal.SIGINT)
+        self.assertRegex(program.communicate(timeout=TIMEOUT)[1].decode(), "(?s)^'twice' is skipped.*KeyboardInterrupt")
+        self.assertRaisesRegex(loquet.Unfinished, "status 143", self.other.scheduled("k", once_per=3600)(self.fail))
+
+    def test_a_copy_of_the_client_has_made_no_call(self):
+        self.assertEqual(self.other.scheduled("k", once_per=3600)(int)(), 0)
+        with mock.patch("loquet._scheduled.logger") as logger, pickle.loads(pickle.dumps(self.other)) as copy:
+            self.assertIsNone(copy.scheduled("k", once_per=3600)(self.fail)())
+        logger.warning.assert_not_called()
