@@ -206,6 +206,22 @@ class Processes(Case):
         self.assertRegex(program.communicate(timeout=TIMEOUT)[1].decode(), "(?s)^'twice' is skipped.*KeyboardInterrupt")
         self.assertRaisesRegex(loquet.Unfinished, "status 143", self.other.scheduled("k", once_per=3600)(self.fail))
 
+    def test_a_call_that_is_collected_with_its_loop_raises_nothing(self):
+        program = self.start("""
+            import asyncio, gc, loquet
+            loop = asyncio.new_event_loop()
+            loop.set_exception_handler(lambda loop, context: None)
+            @loquet.AsyncClient().scheduled("k", once_per=3600)
+            async def job():
+                asyncio.get_running_loop().stop()
+                await asyncio.sleep(60)
+            loop.create_task(job())
+            loop.run_forever()
+            loop.close()
+            del loop, job
+            gc.collect()""")
+        self.assertEqual(self.finish(program), "")
+
     def test_a_copy_of_the_client_has_made_no_call(self):
         self.assertEqual(self.other.scheduled("k", once_per=3600)(int)(), 0)
         with mock.patch("loquet._scheduled.logger") as logger, pickle.loads(pickle.dumps(self.other)) as copy:
