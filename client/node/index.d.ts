@@ -40,8 +40,8 @@ export interface ClientOptions {
   /**
    * Receives reconnects (info) and losses (error). It is warned of failed renewals and background releases, leaked locks,
    * work that waits for its own key, and why no server was ever reached. Tokens are never logged. Default: none, unless
-   * `NODE_DEBUG=loquet`, which logs to stderr. One warning goes to the console by default: that a leaked lock is being
-   * renewed.
+   * `NODE_DEBUG=loquet`, which logs to stderr. Without a logger, the console is warned that a leaked lock is being renewed,
+   * and the warnings of {@link Client.scheduled} go to `process.emitWarning`.
    */
   logger?: Logger | undefined;
   /** Called for every event, like the subscribers of the diagnostics channel `loquet`. Its errors are only logged. */
@@ -97,8 +97,8 @@ export interface AcquireOptions extends AdoptOptions {
   /** How long to wait for the lock, including the time to connect; at most a day. Default: 0, a single attempt. */
   wait?: number | undefined;
   /**
-   * Keeps the key held for this long after the grant, even if the lock is released or the process dies, so that only one
-   * replica runs a scheduled job. From 1000 ms to the servers' `max_lease`. Default: 0, no minimum.
+   * Keeps the key held for this long after the grant, even if the lock is released or the process dies. From 1000 ms to
+   * the servers' `max_lease`. Default: 0, no minimum. For a scheduled job, use {@link Client.scheduled} instead.
    */
   keepAtLeast?: number | undefined;
   /** The maximum number of concurrent holders (a semaphore), up to 65,535. Default: 1. */
@@ -223,6 +223,41 @@ export interface Lock {
 
 export type Work<T> = (lock: Lock) => T | PromiseLike<T>;
 
+export interface ScheduleOptions {
+  /**
+   * The shortest time between two scheduled runs, from 1000 ms to 366 days. Calls within three quarters of it belong to one
+   * run.
+   */
+  oncePer: number;
+  /**
+   * Waits for another replica's run to end, and repeats it if it fails or its process dies. The job must be safe to repeat.
+   * Default: false.
+   */
+  takeOver?: boolean | undefined;
+  /**
+   * How long to wait for a turn, through outages too; at most a day. Default: half of `oncePer`, and at most an hour. With
+   * `takeOver`, the default is three quarters of `oncePer` once the run has begun.
+   */
+  wait?: number | undefined;
+  /** See {@link AdoptOptions.lease}. The lock is always renewed. */
+  lease?: number | undefined;
+  /** See {@link AdoptOptions.maxHold}. A job that outlasts it is lost, and may overlap with the next one. */
+  maxHold?: number | undefined;
+  /** Ends the wait, or aborts the lock's signal. The call rejects with its reason, even if the job then returns. */
+  signal?: AbortSignal | undefined;
+}
+
+/** One run of a scheduled job. */
+export interface Run {
+  /** When the call that made the first attempt began. All attempts share it. */
+  readonly launched: Date;
+  /** The number of this attempt, from 1. */
+  readonly attempt: number;
+}
+
+/** The job must not release or detach its lock, because its run would then count as lost. */
+export type Job<T> = (lock: Lock, run: Run) => T | PromiseLike<T>;
+
 /** The locks on several keys. Its members are those of a {@link Lock}, and the loss of one key is the loss of the set. */
 export interface LockSet extends Pick<Lock, 'signal' | 'held' | 'remaining' | 'check' | 'renew' | 'release'> {
   /** The fencing token of each key, in the order in which the keys were acquired. */
@@ -324,6 +359,19 @@ export class Client {
    */
   using<T>(key: string, options: AcquireOptions | undefined, work: Work<T>): Promise<T>;
   using<T>(key: string, work: Work<T>): Promise<T>;
+  /**
+   * Runs a job that every replica schedules on only one of them, and records how it ends. It needs feature level 6. Give
+   * each job one fixed key, because the servers have room for 4,096 records.
+   *
+   * Resolves to the job's result, or to undefined if this run has succeeded or, without `takeOver`, is in progress. Rejects
+   * with the job's own error, or with a {@link LostError} as `using` does. If the job cannot start, the call rejects with an
+   * {@link UnfinishedError}, or with an error of `acquire`, such as a {@link HeldError} if an earlier run outlasts the wait.
+   *
+   * It warns of a skip that does not look like another replica's run of the same tick, of an earlier run that was lost, and
+   * of a result that it could not record. In an outage, it tries to record a success for the wait, the lease or 60 s,
+   * whichever is longest, but for only 2 s after an abort or `close`.
+   */
+  scheduled<T>(key: string, options: ScheduleOptions, job: Job<T>): Promise<T | undefined>;
   /** Acquires the lock on `key`, which must be 1 to 1024 bytes of UTF-8 without a line feed. */
   acquire(key: string, options?: AcquireOptions): Promise<Lock>;
   /** Like `acquire`, but resolves to null instead of rejecting with a {@link HeldError}. Other errors still reject. */
@@ -352,9 +400,9 @@ export class Client {
   /** Resolves when a ready server has responded. */
   ping(): Promise<void>;
   /**
-   * Aborts pending acquires and observers, and waits up to 2 s for pending releases. Locks that are still held are
-   * reported as lost, but not released. Their own release still works, and frees the key. All other calls fail,
-   * including `release(key, token)`.
+   * Aborts pending acquires and observers, and waits up to 2 s for pending releases and results of jobs. Locks that are
+   * still held are reported as lost, but not released. Their own release still works, and frees the key. All other calls
+   * fail, including `release(key, token)`.
    */
   close(): Promise<void>;
   /** Returns the configuration, without credentials. */
@@ -364,7 +412,7 @@ export class Client {
 
 export type ErrorCode =
   | 'LOQUET_HELD' | 'LOQUET_BUSY' | 'LOQUET_UNAVAILABLE' | 'LOQUET_UNKNOWN' | 'LOQUET_LOST'
-  | 'LOQUET_DENIED' | 'LOQUET_TLS' | 'LOQUET_INVALID' | 'LOQUET_POOL_MISMATCH' | 'LOQUET_CLOSED';
+  | 'LOQUET_DENIED' | 'LOQUET_TLS' | 'LOQUET_INVALID' | 'LOQUET_POOL_MISMATCH' | 'LOQUET_UNFINISHED' | 'LOQUET_CLOSED';
 
 export class LoquetError extends Error {
   constructor(message: string, details?: { key?: string; cause?: unknown });
@@ -410,5 +458,7 @@ export class TlsError extends LoquetError { readonly code: 'LOQUET_TLS'; }
 export class InvalidError extends LoquetError { readonly code: 'LOQUET_INVALID'; }
 /** The lock was not acquired because its pool does not agree with that of a holder, waiter or reserved item. */
 export class PoolMismatchError extends LoquetError { readonly code: 'LOQUET_POOL_MISMATCH'; }
+/** The job was not started, because this run has failed or was lost and `takeOver` is off, or a later run has begun. */
+export class UnfinishedError extends LoquetError { readonly code: 'LOQUET_UNFINISHED'; }
 /** The client was closed. */
 export class ClosedError extends LoquetError { readonly code: 'LOQUET_CLOSED'; }

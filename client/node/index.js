@@ -4,12 +4,12 @@
 const { Client } = require('./lib/client');
 const {
   LoquetError, HeldError, BusyError, UnavailableError, UnknownError, LostError, DeniedError, TlsError, InvalidError,
-  PoolMismatchError, ClosedError,
+  PoolMismatchError, UnfinishedError, ClosedError,
 } = require('./lib/errors');
 
 // The names are listed explicitly because tools find the named exports by scanning this source.
 module.exports = {
   Client,
   LoquetError, HeldError, BusyError, UnavailableError, UnknownError, LostError, DeniedError, TlsError, InvalidError,
-  PoolMismatchError, ClosedError,
+  PoolMismatchError, UnfinishedError, ClosedError,
 };

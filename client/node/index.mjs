@@ -5,6 +5,6 @@ import loquet from './index.js';
 export const {
   Client,
   LoquetError, HeldError, BusyError, UnavailableError, UnknownError, LostError, DeniedError, TlsError, InvalidError,
-  PoolMismatchError, ClosedError,
+  PoolMismatchError, UnfinishedError, ClosedError,
 } = loquet;
 export default loquet;

@@ -32,8 +32,8 @@ export interface FakeHolder {
 }
 
 /**
- * An in-memory lock service with FIFO queues, limits, pools, increasing tokens, leases, claims, values, watches and
- * token checks. It opens no socket.
+ * An in-memory lock service with FIFO queues, limits, pools, increasing tokens, leases, claims, values, watches,
+ * token checks and the records of scheduled runs. It opens no socket.
  *
  * It needs no timer to respond. If a test advances fake timers, waits time out and leases expire accordingly, except that
  * a lock that is renewed automatically stays held while the server is available. A lease that is granted during a
@@ -54,6 +54,8 @@ export class FakeServer {
   expire(key: string): number;
   /** Releases a key as an operator would. For its holders, this is the same as `expire`. */
   forceRelease(key: string): number;
+  /** Deletes the record of a scheduled job, so that the next call runs it again. Returns whether there was one. */
+  forget(key: string): boolean;
   /**
    * Starts or ends an outage. During an outage, calls fail at once with an `UnavailableError`, except for waiting
    * acquires, which keep trying until their deadlines, and campaigns and observers, which continue. Leases keep running.
@@ -70,6 +72,6 @@ export class FakeServer {
   holders(key?: string): FakeHolder[];
   /** Returns the number of acquires that are queued for a key. */
   waiters(key: string): number;
-  /** Closes all clients and drops all locks. */
+  /** Closes all clients and drops all locks and run records. */
   close(): Promise<void>;
 }

@@ -38,6 +38,7 @@ class DeniedError extends LoquetError { code = /** @type {const} */ ('LOQUET_DEN
 class TlsError extends LoquetError { code = /** @type {const} */ ('LOQUET_TLS'); }
 class InvalidError extends LoquetError { code = /** @type {const} */ ('LOQUET_INVALID'); }
 class PoolMismatchError extends LoquetError { code = /** @type {const} */ ('LOQUET_POOL_MISMATCH'); }
+class UnfinishedError extends LoquetError { code = /** @type {const} */ ('LOQUET_UNFINISHED'); }
 class ClosedError extends LoquetError { code = /** @type {const} */ ('LOQUET_CLOSED'); }
 
 class HeldError extends LoquetError {
@@ -71,7 +72,7 @@ function printable(text) {
 
 module.exports = {
   LoquetError, HeldError, BusyError, UnavailableError, UnknownError, LostError, DeniedError, TlsError, InvalidError,
-  PoolMismatchError, ClosedError, printable,
+  PoolMismatchError, UnfinishedError, ClosedError, printable,
 };
 
 // Set the names explicitly, because a minifier renames the classes.

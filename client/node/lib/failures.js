@@ -4,7 +4,7 @@
 const {
   BusyError, ClosedError, DeniedError, InvalidError, PoolMismatchError, TlsError, UnavailableError,
 } = require('./errors');
-const { ACQUIRES, ErrorCode, LEVEL_MIN, Op, READS, Reason } = require('./wire');
+const { ACQUIRES, ErrorCode, Op, READS, Reason, levelFor } = require('./wire');
 
 /**
  * @typedef {object} Failure
@@ -87,15 +87,15 @@ const LIMITS = new Map([
   [Reason.MAX_REQUESTS, 'the connection has reached its limit on pending requests (max_requests)'],
 ]);
 
-/** @type {Failure} for an acquire or check withheld because of conflicting instance IDs; see instance-conflict.js */
+/** @type {Failure} for an acquire, check or run withheld because of conflicting instance IDs; see instance-conflict.js */
 const INSTANCE_CONFLICT = unreachable('connected to two different cluster instances');
 
 /** @type {(server: string) => Failure} */
 const otherInstance = (server) => final(InvalidError, `${server} belongs to another cluster instance`);
 
-/** @type {(server: string) => Failure} */
-const tooOld = (server) => final(InvalidError,
-  `${server} is below feature level ${LEVEL_MIN}: upgrade all servers, then run 'loquet cluster raise'`);
+/** @type {(server: string, op: string) => Failure} */
+const tooOld = (server, op) => final(InvalidError,
+  `${server} is below feature level ${levelFor(op)}: upgrade all servers, then run 'loquet cluster raise'`);
 
 /** @type {Failure} */
 const NEEDS_LIST = unreachable("the server asked for the pool's list, but no time was left to send it");
@@ -133,7 +133,7 @@ function ofReason(reason, { op, text }, server, identity) {
       op === Op.WATCH ? `${server} does not allow this kind of watch`
         : `${server} does not allow a lease this long: max_lease, which also limits keepAtLeast, is 1 h `
           + 'unless changed. Ask for less, or raise it on every node with loquetd --max-lease');
-    case Reason.LEVEL: return tooOld(server);
+    case Reason.LEVEL: return tooOld(server, op);
     case Reason.NO_LEADER: return noLeader(server);
     case Reason.STOPPING: return stopping(server);
     case Reason.QUARANTINE: return isRead || op === Op.CHECK ? refused(quarantine(server).text) : quarantine(server);

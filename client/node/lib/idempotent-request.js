@@ -1,4 +1,4 @@
-// Idempotent requests, which are safe to resend: releases, renewals, abandons, queries and checks.
+// Idempotent requests, which are safe to resend: releases, renewals, abandons, queries, checks and the steps of runs.
 'use strict';
 
 const { now, runningTime } = require('./clock');
@@ -152,7 +152,7 @@ function unansweredRenewalError(key, what) {
 
 /**
  * @param {string} key
- * @param {'acquired' | 'released' | 'renewed' | 'looked up' | 'checked' | 'observed'} done
+ * @param {'acquired' | 'released' | 'renewed' | 'looked up' | 'checked' | 'observed' | 'started'} done
  * @param {{failure: Failure, uncertain?: boolean}} failure
  */
 function errorOf(key, done, { failure: { type: Type, text, cause }, uncertain }) {

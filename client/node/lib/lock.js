@@ -78,6 +78,12 @@ class Lock {
   }
 }
 
+/** @param {Error} loss @param {unknown} error Makes the work's error the cause of the loss, unless that is circular. */
+function blame(loss, error) {
+  if (error !== loss && Object(error).cause !== loss) loss.cause = error;
+  return loss;
+}
+
 /**
  * Runs `work` under a lock, and releases the lock once `work` has settled.
  * @template T
@@ -94,9 +100,7 @@ async function guard(lease, work, signal) {
     lease.check();
     return await work(new Lock(lease));
   } catch (error) {
-    await lease.dispose().catch((loss) => {
-      if (error !== loss && Object(error).cause !== loss) loss.cause = error;
-    });
+    await lease.dispose().catch((loss) => blame(loss, error));
     throw error;
   } finally {
     forget?.();
@@ -104,4 +108,4 @@ async function guard(lease, work, signal) {
   }
 }
 
-module.exports = { Lock, guard };
+module.exports = { Lock, blame, guard };

@@ -14,6 +14,14 @@ export async function use(client: Client, error: unknown): Promise<bigint> {
   return client.using('k', { wait: 1, signal: AbortSignal.timeout(1) }, async ({ token }) => token);
 }
 
+export async function nightly(client: Client): Promise<number> {
+  // @ts-expect-error oncePer is required
+  await client.scheduled('k', { takeOver: true }, () => {});
+  // @ts-expect-error a skip has no result
+  const attempt: number = await client.scheduled('k', { oncePer: 1000 }, (_, run) => run.attempt);
+  return await client.scheduled('k', { oncePer: 1000 }, async (_, { launched }) => launched.getTime()) ?? attempt;
+}
+
 export async function pools(client: Client): Promise<string | undefined> {
   const gpus = ['gpu0', 'gpu1'] as const;
   // @ts-expect-error a string is not a list of items

@@ -85,7 +85,7 @@ for (const suffix of ['', '_probe', '_shared', '_level_3', '_watch', '_claims', 
 }
 
 /** The most bytes between the header and the key that the decoder may wait for. */
-const PARTS_MAX = { O: 255 + 1024, J: 128, M: 1024, Y: 255 + 255 + 64 * 258 };
+const PARTS_MAX = { O: 255 + 1024, r: 255 + 1024, J: 128, M: 1024, Y: 255 + 255 + 64 * 258 };
 
 const randomBytes = (random, length) => Buffer.alloc(length).map(() => random(256));
 
@@ -103,8 +103,9 @@ function randomFrame(random) {
     frame[name] = BIGINTS.includes(name) ? value : Number(value);
   }
   if (op === 'H') frame.isHeld %= 2;
-  if ('OMY'.includes(op)) frame.name = text(frame.nameSize = size(op === 'M' ? 1024 : 200), ['\n', 'é']);
+  if ('OMYr'.includes(op)) frame.name = text(frame.nameSize = size(op === 'M' ? 1024 : 200), ['\n', 'é']);
   if (op === 'O') frame.value = randomBytes(random, frame.valueSize = size(1024));
+  if (op === 'r') frame.value = randomBytes(random, frame.valueSize = 39 + size(1024 - 39));
   if ('JY'.includes(op)) frame.slots = Array.from({ length: size(64) }, () => random(65_536));
   if (op === 'J') frame.slotsSize = 2 * frame.slots.length;
   if (op === 'Y') {

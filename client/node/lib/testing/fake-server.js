@@ -34,6 +34,7 @@ class FakeServer {
     const instance = randomBytes(8).readBigUInt64BE() | 1n;
     this.#state = {
       table: this.#table, available: true, nextFailures: [], failing: new Set(), lists: new Map(), maxLease, instance,
+      runs: new Map(),
     };
   }
 
@@ -93,6 +94,11 @@ class FakeServer {
     return this.expire(key);
   }
 
+  /** @param {string} key */
+  forget(key) {
+    return this.#state.runs.delete(args.checkKey(key));
+  }
+
   /** @param {boolean} available */
   setAvailable(available) {
     if (typeof available !== 'boolean') throw args.invalid('available', 'true or false', available);
@@ -135,6 +141,7 @@ class FakeServer {
     // Ends the releases that have outlasted their clients.
     await Promise.all([...this.#routers].map((router) => router.close()));
     this.#routers.clear();
+    this.#state.runs.clear();
     for (const grant of this.#table.allHolders()) this.#table.remove(grant);
   }
 

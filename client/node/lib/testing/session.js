@@ -7,18 +7,21 @@ const { now } = require('../clock');
 const failures = require('../failures');
 const { digestOf } = require('../pool');
 const { soon } = require('../real-timers');
+const { decodeStep, encodeAnswer } = require('../run-record');
 const wire = require('../wire');
+const { applyStep } = require('./runs');
 
 const { Op, Reason } = wire;
 
 /**
  * @import {Table, Waiter} from './table'
  * @typedef {{op: string, text: string, id: bigint, wait: number, lease: number, limit: number, mode: number,
- *   value?: Uint8Array, claim: string, attempt: number, pool: bigint, token: bigint, count?: number, hasList?: number,
+ *   value?: Buffer, claim: string, attempt: number, pool: bigint, token: bigint, count?: number, hasList?: number,
  *   list?: string[]}} Request times in ms; `claim` includes the key
  * @typedef {{table: Table, available: boolean, nextFailures: ('busy' | 'unknown' | 'lost')[], failing: Set<string>,
- *   lists: Map<bigint, string[]>, maxLease: number, instance: bigint}} State `failing` has the claims that must end
- *   unknown, so that their later attempts are refused; `lists` are by digest
+ *   lists: Map<bigint, string[]>, runs: Map<string, import('./runs').RunRecord>, maxLease: number,
+ *   instance: bigint}} State `failing` has the claims that must end unknown, so that their later attempts are refused;
+ *   `lists` are by digest
  */
 
 const IDENTITY = '127.0.0.1';
@@ -91,7 +94,7 @@ class Session extends EventEmitter {
 
   /** Reports whether the server is available. If it is not, withdraws all waits and ends all watches. */
   announce() {
-    this.#send({ op: Op.INFO, text: 'fake', level: wire.LEVEL_MIN, ready: Number(this.#state.available) });
+    this.#send({ op: Op.INFO, text: 'fake', level: wire.LEVEL_RUNS, ready: Number(this.#state.available) });
     if (this.#state.available) return;
     this.#cancelAll();
     for (const watch of this.#watches.values()) this.#fail(watch, Reason.NO_LEADER);
@@ -150,6 +153,7 @@ class Session extends EventEmitter {
     else if (op === Op.WATCH) this.#watch(request);
     else if (op === Op.CHECK) this.#check(request);
     else if (op === Op.DETAILS) this.#who(request);
+    else if (op === Op.RUN) this.#run(request);
     else this.#releaseOrRenew(request);
   }
 
@@ -247,6 +251,17 @@ class Session extends EventEmitter {
     const grant = this.#state.table.find(request.text, request.token);
     const slot = grant?.slots[0] ?? wire.NO_SLOT;
     this.#respond(request, Op.CHECK, { isHeld: grant ? 1 : 0, left: this.#leftOf(grant), slot });
+  }
+
+  /** @param {Request} request */
+  #run(request) {
+    const { table, runs, instance } = this.#state;
+    const { text: key, token, value } = request;
+    const grant = table.find(key, token);
+    const name = grant?.limit === 1 && !grant.pool ? nameOf(grant) : undefined;
+    const [verdict, record] = applyStep(decodeStep(/** @type {Buffer} */ (value)), token, name, runs.get(key));
+    if (record.attempts > 0) runs.set(key, record);
+    this.#respond(request, Op.RUN, { instance, name: record.name, value: encodeAnswer({ ...record, verdict }) });
   }
 
   /** @param {Request} request */

@@ -3,11 +3,13 @@
 
 const { once } = require('node:events');
 const readline = require('node:readline');
-const { Client, LoquetError } = require('../../../../../client/node');
+const { Client, HeldError, LoquetError } = require('../../../../../client/node');
 
 const clients = new Map();
 const locks = new Map();
 const calls = new Map();
+/** For each scheduled call with a waiting job, the function that ends the job. */
+const jobs = new Map();
 
 function writeLine(number, word, fields = {}) {
   const pairs = Object.entries(fields).filter(([, value]) => value !== undefined)
@@ -53,6 +55,18 @@ function fieldsOf({ leader, holders, instance, revision }) {
   return { holders, instance, revision, ...(leader && { name: nameOf(leader), value: leader.value.toString('hex') }) };
 }
 
+/** Does what the field `job` says. `failure` is the error of its own. */
+async function perform(job, failure, { token, signal }, { launched, attempt }, call) {
+  writeLine('*', 'started', { call, token, launched: launched.getTime(), attempt });
+  if (job === 'fail' || job === 'held') throw failure;
+  if (job === 'return') return true;
+  if (!signal.aborted) await Promise.race([once(signal, 'abort'), new Promise((resolve) => jobs.set(call, resolve))]);
+  jobs.delete(call);
+  if (signal.aborted) writeLine('*', 'stopped', { call });
+  if (job === 'obey') signal.throwIfAborted();
+  return true;
+}
+
 /** Each command returns a result word and fields, or undefined for a plain "ok". */
 const commands = {
   open({ client, endpoints, name, tls, cert, key, ca, log }) {
@@ -89,6 +103,21 @@ const commands = {
       writeLine('*', 'event', { call, ...fieldsOf(state), reset: Number(state.reset) });
     }
   },
+  async scheduled({ client, key, job, wait, lease, ...fields }, signal, call) {
+    const options = {
+      oncePer: Number(fields.once_per), takeOver: fields.take_over === '1', signal, ...holdOf(fields),
+      wait: wait && Number(wait), lease: lease && Number(lease),
+    };
+    const failure = new (job === 'held' ? HeldError : Error)('the job failed');
+    try {
+      const ran = await clients.get(client).scheduled(key, options, (lock, run) => perform(job, failure, lock, run, call));
+      return ran ? ['ok'] : ['none', { text: 'skipped' }];
+    } catch (error) {
+      if (error !== failure) throw error;
+      return ['failed', { text: error.message }];
+    }
+  },
+  end: ({ call }) => jobs.get(call)?.(),
   cancel: ({ call }) => calls.get(call)?.abort(),
   async release({ lock: name }) {
     const lock = locks.get(name);
