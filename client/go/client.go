@@ -11,7 +11,8 @@
 // another client. However, a process can be paused between any two instructions. Where that matters, have the protected
 // resource reject any token smaller than the largest it has seen.
 //
-// [Client.Election] elects a leader and lets other clients follow it. [Client.LockAll] acquires several keys.
+// [Client.Scheduled] runs a scheduled job on one replica. [Client.Election] elects a leader and lets other clients follow
+// it. [Client.LockAll] acquires several keys.
 //
 // [Client] and [Lock] are safe for concurrent use by multiple goroutines. To test code that uses them without a server,
 // see package [loquet/loquettest]. Child processes inherit no connections or locks.
@@ -30,6 +31,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -63,6 +65,7 @@ type Config struct {
 	// of held locks that the application has dropped, and if no server has ever been reached. It is also warned of
 	// work that waits for its own lock with that lock's context. A message appears at most five times in 30 s, and the
 	// attribute "suppressed" counts the rest. Tokens are never logged. If Logger is nil, the client logs none of this.
+	// The warnings of [Client.Scheduled] are never suppressed, and go to [slog.Default] if Logger is nil.
 	Logger *slog.Logger
 
 	// Hook receives the client's events, for metrics and tracing. It may be nil.
@@ -99,6 +102,7 @@ type Client struct {
 	scheduler scheduler
 	renewals  renewalQueue
 	late      lateReleases
+	lastCalls sync.Map // for each key with a run record, the launch of the latest call of Scheduled that ran or skipped
 	isClosing atomic.Bool
 	closed    chan struct{}
 }
@@ -138,8 +142,8 @@ func newClient(config Config, endpoints []endpoint, credentials *credentials) *C
 func (c *Client) newOwner() uint64 { return c.owner.Add(1) }
 
 // Close stops all calls, observers, connections and goroutines of the client within about two seconds. In that time it
-// also finishes the releases that were already requested, and abandons attempts whose outcome is unknown. It always
-// returns nil.
+// also finishes the releases that were already requested, records the results of jobs that have ended, and abandons
+// attempts whose outcome is unknown. It always returns nil.
 //
 // Locks that are still held are reported as lost. Close does not release them, because the work that they protect may
 // need time to stop. [Lock.Release] still frees such a lock, during and after Close. All other calls fail with [ErrClosed].

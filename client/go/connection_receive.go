@@ -207,7 +207,7 @@ func (c *connection) refusal(q *requestFrame, reason byte) *Error {
 		return fail(ErrInvalid, "the servers do not allow a lease of %v: max_lease, which also limits KeepAtLeast, "+
 			"is 1 h unless changed. Ask for less, or raise it on every node with loquetd --max-lease", q.lease)
 	case reasonLevel:
-		return c.tooOld()
+		return c.tooOld(q)
 	case reasonNoLeader:
 		return c.noLeader()
 	case reasonStopping:
@@ -238,9 +238,9 @@ func otherPoolError(key, detail string) *Error {
 		"the order of the items counts%s", quote(key), detail)
 }
 
-func (c *connection) tooOld() *Error {
+func (c *connection) tooOld(q *requestFrame) *Error {
 	return fail(ErrInvalid, "%s is below feature level %d: upgrade all servers, then run 'loquet cluster raise'",
-		c.server, minLevel).because(errors.ErrUnsupported)
+		c.server, q.level()).because(errors.ErrUnsupported)
 }
 
 func (c *connection) otherInstanceError() *Error {

@@ -29,10 +29,13 @@ var (
 	// ErrTLS means that TLS failed with every server: a certificate was rejected, or only one side uses TLS.
 	ErrTLS = errors.New("loquet: TLS failed")
 	// ErrInvalid means that an argument or setting is invalid, or that the servers do not allow or support it.
-	// If their feature level is below 5, the error also matches [errors.ErrUnsupported].
+	// If their feature level is too low, the error also matches [errors.ErrUnsupported].
 	ErrInvalid = errors.New("loquet: invalid")
 	// ErrPoolMismatch means that the lock was not acquired because others use a [Pool] or [PoolSize] that does not agree.
 	ErrPoolMismatch = errors.New("loquet: pool mismatch")
+	// ErrUnfinished means that a scheduled job was not started: this run has failed or was lost and the call lacks
+	// [TakeOver], or a later run has begun.
+	ErrUnfinished = errors.New("loquet: the run is unfinished")
 	// ErrClosed means that the client was closed.
 	ErrClosed = errors.New("loquet: the client is closed")
 	// ErrReleased is what [context.Cause] returns for a lock's context after [Lock.Release].

@@ -12,6 +12,24 @@ import (
 	"loquet/loquettest"
 )
 
+func ExampleClient_Scheduled() {
+	server := loquettest.NewFakeServer(nil)
+	defer server.Close()
+	report := func(ctx context.Context, run loquet.Run) error {
+		fmt.Println("sending the report, attempt", run.Attempt)
+		return nil
+	}
+
+	// The scheduler of each replica makes this call at 02:00.
+	for _, replica := range []*loquet.Client{server.Client(), server.Client()} {
+		fmt.Println(replica.Scheduled(context.Background(), "nightly", 24*time.Hour, report))
+	}
+	// Output:
+	// sending the report, attempt 1
+	// true <nil>
+	// false <nil>
+}
+
 func ExampleElection_Run() {
 	server := loquettest.NewFakeServer(nil)
 	defer server.Close()

@@ -1,4 +1,4 @@
-// Sends and retries idempotent requests: releases, renewals, queries and token checks.
+// Sends and retries idempotent requests: releases, renewals, queries, token checks and the steps of runs.
 
 package loquet
 

@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// KeepAtLeast keeps the key held for d after the grant, even if the lock is released or the process dies, so that only
-// one replica runs a scheduled job. An earlier [Lock.Release] sets the lease to the rest of d. It ranges from one second
-// to the servers' max_lease. The default is 0, which sets no minimum. [Client.Adopt] and elections refuse it.
+// KeepAtLeast keeps the key held for d after the grant, even if the lock is released or the process dies. An earlier
+// [Lock.Release] sets the lease to the rest of d. It ranges from one second to the servers' max_lease. The default is 0,
+// which sets no minimum. [Client.Adopt] and elections refuse it. For a scheduled job, use [Client.Scheduled] instead.
 func KeepAtLeast(d time.Duration) Option { return func(o *acquireParams) { o.minHold.keep = d } }
 
 // A minHold is the time for which a key must stay held. The zero value sets none.

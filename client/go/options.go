@@ -13,7 +13,9 @@ type Option func(*acquireParams)
 
 // Wait sets how long to wait for a lock that is held by others. The wait is at most a day, and ends early if the
 // context is done. The default is 0, which makes a single attempt.
-func Wait(d time.Duration) Option { return func(o *acquireParams) { o.wait, o.endless = d, false } }
+func Wait(d time.Duration) Option {
+	return func(o *acquireParams) { o.wait, o.endless, o.hasWait = d, false, true }
+}
 
 // WaitForever waits for the lock until the context is done. It keeps its position in the queue however long that takes.
 func WaitForever() Option { return func(o *acquireParams) { o.wait, o.endless = day, true } }
@@ -49,6 +51,8 @@ type acquireParams struct {
 	wait, lease     time.Duration
 	maxHold         time.Duration
 	minHold         minHold
+	hasWait         bool // an option has set the wait
+	takeOver        bool // only for Client.Scheduled
 	limit           int
 	hasLimit        bool  // an option has set the limit
 	pool            *pool // nil without a pool
@@ -60,35 +64,49 @@ type acquireParams struct {
 }
 
 func newAcquireParams(key string, options []Option) (acquireParams, *Error) {
-	o := acquireParams{key: key, lease: defaultLease, limit: 1, count: 1}
-	for _, option := range options {
-		option(&o)
+	o := applyOptions(key, options)
+	if o.takeOver {
+		return *o, fail(ErrInvalid, "TakeOver applies only to Scheduled")
 	}
+	err := o.check()
+	return *o, err
+}
+
+func applyOptions(key string, options []Option) *acquireParams {
+	o := &acquireParams{key: key, lease: defaultLease, limit: 1, count: 1}
+	for _, option := range options {
+		option(o)
+	}
+	return o
+}
+
+// check validates the key and the options, and derives the limit and the lease from them.
+func (o *acquireParams) check() *Error {
 	if o.wait < 0 || o.wait > day {
-		return o, fail(ErrInvalid, "wait must be from 0 to 24h, not %v", o.wait)
+		return fail(ErrInvalid, "wait must be from 0 to 24h, not %v", o.wait)
 	}
 	if err := o.limitToPool(); err != nil {
-		return o, err
+		return err
 	}
 	if err := o.checkCount(); err != nil {
-		return o, err
+		return err
 	}
 	if o.limit < 1 || o.limit > maxLimit {
-		return o, fail(ErrInvalid, "limit must be from 1 to %d, not %d", maxLimit, o.limit)
+		return fail(ErrInvalid, "limit must be from 1 to %d, not %d", maxLimit, o.limit)
 	}
 	if o.maxHold < 0 {
-		return o, fail(ErrInvalid, "maximum hold time must not be negative, but is %v", o.maxHold)
+		return fail(ErrInvalid, "maximum hold time must not be negative, but is %v", o.maxHold)
 	}
 	if len(o.value) > maxValue {
-		return o, fail(ErrInvalid, "value is %d bytes long; the maximum is %d", len(o.value), maxValue)
+		return fail(ErrInvalid, "value is %d bytes long; the maximum is %d", len(o.value), maxValue)
 	}
 	if err := checkLease(o.lease); err != nil {
-		return o, err
+		return err
 	}
 	if err := o.coverMinHold(); err != nil {
-		return o, err
+		return err
 	}
-	return o, checkKey(key)
+	return checkKey(o.key)
 }
 
 func checkLease(lease time.Duration) *Error {

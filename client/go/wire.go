@@ -32,10 +32,13 @@ const (
 	opExtendOnly = 'X'
 	opDetails    = 'Y'
 	opAbandon    = 'Z'
+	opRun        = 'r'
 )
 
-// The lowest feature level that the client works with.
-const minLevel = 5
+const (
+	minLevel = 5 // the lowest feature level that the client works with
+	runLevel = 6
+)
 
 // Modes of a watch.
 const (
@@ -116,14 +119,14 @@ type requestFrame struct {
 	wait, lease time.Duration
 	limit       uint16
 	mode        byte      // opWatch; for opDetails, the kind
-	value       string    // opClaim and opPool
+	value       string    // opClaim and opPool; for opRun, the step
 	claimID     *[16]byte // opClaim, opPool and opAbandon
 	attempt     uint32    // likewise
 	digest      uint64    // the pool of an acquire, or 0
 	count       byte      // the number of slots that it asks for
 	hasList     bool      // the server may ask for the pool's list
 	list        string    // that list, once a server has asked for it
-	token       uint64    // opCheck
+	token       uint64    // opCheck and opRun
 	// minHold applies only to releases. While it lasts, the release is sent as a renewal for its rest.
 	minHold *minHold
 }
@@ -143,6 +146,7 @@ type response struct {
 	level  byte           // opInfo: the feature level
 	holder *HolderDetails // opDetails
 	state  *State         // opWatch: the event
+	run    *runAnswer     // opRun
 }
 
 func (a *response) isGrant() bool { return a.op == opGranted || a.op == opPool }
@@ -167,7 +171,7 @@ func (q *requestFrame) appendTo(b []byte) []byte {
 	switch q.op {
 	case opWatch, opDetails:
 		b = append(b, q.mode)
-	case opCheck:
+	case opCheck, opRun:
 		b = wire.AppendUint64(b, q.token)
 	case opClaim, opPool:
 		b = wire.AppendUint32(b, milliseconds(q.wait))
@@ -194,7 +198,7 @@ func (q *requestFrame) appendTo(b []byte) []byte {
 		}
 		b = wire.AppendUint16(append(b, q.count, hasList), uint16(len(q.list)))
 		b = append(append(wire.AppendUint16(b, uint16(len(q.value))), q.list...), q.value...)
-	} else if q.op == opClaim {
+	} else if q.op == opClaim || q.op == opRun {
 		b = append(wire.AppendUint16(b, uint16(len(q.value))), q.value...)
 	}
 	return append(append(b, q.key...), '\n')
@@ -202,12 +206,23 @@ func (q *requestFrame) appendTo(b []byte) []byte {
 
 func (q *requestFrame) acquires() bool { return q.op == opClaim || q.op == opPool }
 
+// level returns the feature level that the request needs.
+func (q *requestFrame) level() byte {
+	if q.op == opRun {
+		return runLevel
+	}
+	return minLevel
+}
+
 // reads reports whether the request asks for the state of a key, which needs the permission 'see'.
 func (q *requestFrame) reads() bool { return q.op == opDetails || q.op == opWatch }
 
-// changes reports whether the request can modify a lock. A request with token 0 cannot, because no holder has that
-// token.
+// changes reports whether the request can modify a lock or a run record. A request with token 0 cannot, because no
+// holder has that token.
 func (q *requestFrame) changes() bool {
+	if q.op == opRun {
+		return q.token != 0
+	}
 	return !q.reads() && q.op != opPing && q.op != opCheck && q.number != 0
 }
 

@@ -15,7 +15,7 @@ const heldAt = 9 // the offset of the field held in the response to a check
 var headerSize = [256]int{
 	opGranted: 17, opTimeout: 9, opBusy: 9, opRelease: 9, opNotHeld: 9, opRenewed: 9,
 	opPing: 9, opError: 2, opInfo: 3, opFailed: 11, opExtendOnly: 9, opInstance: 9, opWatch: 30,
-	opAbandon: 9, opCheck: 16, opPool: 19, opMismatch: 11, opDetails: 29,
+	opAbandon: 9, opCheck: 16, opPool: 19, opMismatch: 11, opDetails: 29, opRun: 20,
 }
 
 // keyOffset returns the offset of the key in the response at the start of b, or a lower bound if the header is
@@ -27,13 +27,13 @@ func keyOffset(b []byte) int {
 	}
 	last := int(wire.Uint16(b[size-2:])) // Most headers with variable parts end with the length of the last one.
 	switch op := b[0]; {
-	case op == opWatch && last <= maxValue:
+	case op == opWatch && last <= maxValue, op == opRun && answerSize <= last && last <= maxValue:
 		return size + int(b[size-3]) + last
 	case op == opDetails && last <= maxCount*(3+maxItem):
 		return size + int(b[size-4]) + int(b[size-3]) + last
 	case op == opPool && last <= 2*maxCount && last%2 == 0, op == opMismatch && last <= maxText:
 		return size + last
-	case op == opWatch || op == opDetails || op == opPool || op == opMismatch:
+	case op == opWatch || op == opDetails || op == opPool || op == opMismatch || op == opRun:
 		return 0
 	}
 	return size
@@ -95,6 +95,8 @@ func parseResponse(b []byte) response {
 		a.number, a.holder = uint64(wire.Uint16(b[1:])), parseDetails(b[:offset])
 	case opWatch:
 		a.number, a.state = wire.Uint64(b[1:]), parseState(b[:offset])
+	case opRun:
+		a.number, a.run = wire.Uint64(b[1:]), parseRunAnswer(b[:offset])
 	default:
 		a.number = wire.Uint64(b[1:])
 	}

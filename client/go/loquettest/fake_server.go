@@ -5,8 +5,8 @@
 //	err := runReport(ctx, server.Client()) // errors.Is(err, loquet.ErrHeld)
 //
 // Its clients are real [loquet.Client] values, which reach it without a socket. It has the FIFO queues, limits, pools,
-// fencing tokens, token checks, leases, values, watches and claims of a real server with the default settings, but no
-// ACLs, quotas or reservations.
+// fencing tokens, token checks, leases, values, watches, claims and run records of a real server with the default
+// settings, but no ACLs, quotas or reservations.
 //
 // Inside a testing/synctest bubble, waits and leases follow the bubble's fake clock. Create the server in the bubble.
 package loquettest
@@ -38,6 +38,7 @@ type FakeServer struct {
 	mu            sync.Mutex
 	changed       sync.Cond // signaled when a client has handled all responses on a connection
 	table         table
+	runs          map[string]runRecord
 	conns         map[*conn]struct{}
 	clients       []*loquet.Client
 	unavailable   bool
@@ -51,7 +52,7 @@ func NewFakeServer(t TB) *FakeServer {
 	if t == nil {
 		t = noTest{}
 	}
-	s := &FakeServer{t: t, instance: rand.Uint64() | 1, conns: map[*conn]struct{}{}}
+	s := &FakeServer{t: t, instance: rand.Uint64() | 1, conns: map[*conn]struct{}{}, runs: map[string]runRecord{}}
 	s.changed.L = &s.mu
 	s.table = table{mu: &s.mu, keys: map[string]*entry{}, records: map[claimKey]record{}, revision: 1, onChange: s.notify}
 	s.table.lists = map[uint64]string{}

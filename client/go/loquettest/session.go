@@ -18,7 +18,7 @@ const (
 	maxLease     = time.Hour // the default of max_lease
 	maxName      = 200       // bytes, including the address
 	address      = "loquettest"
-	featureLevel = 5
+	featureLevel = 6
 	probeNonce   = 0x6c6f717565743f33 // "loquet?3"
 
 	watchChanges = 0
@@ -53,6 +53,7 @@ const (
 	opExtendOnly = 'X'
 	opDetails    = 'Y'
 	opAbandon    = 'Z'
+	opRun        = 'r'
 )
 
 // A request is a decoded frame from a client.
@@ -66,7 +67,8 @@ type request struct {
 	attempt     attempt
 	pool        pool
 	hasList     bool
-	token       uint64 // of a check
+	token       uint64 // of a check or step
+	step        step
 }
 
 // parseRequest decodes the frame at the start of b, and returns the bytes after it. The frames come from package loquet,
@@ -100,6 +102,9 @@ func parseRequest(b []byte) (q request, rest []byte) {
 		takeAttempt()
 	case opCheck:
 		q.token, q.number = take(8), take(8)
+	case opRun:
+		q.token, q.number, _ = take(8), take(8), take(2)
+		q.step = step{byte(take(1)), byte(take(1)), take(8), take(8), take(8)}
 	case opWatch:
 		q.mode, q.number = byte(take(1)), take(8)
 	case opExtend, opExtendOnly:
@@ -170,6 +175,8 @@ func (c *conn) execute(q request) {
 		c.describe(q)
 	case q.op == opCheck:
 		c.check(q)
+	case q.op == opRun:
+		c.run(q)
 	case q.op != opRelease:
 		c.send(c.renew(q), q.key, q.number)
 	case t.release(q.key, q.number):

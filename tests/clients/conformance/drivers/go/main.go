@@ -21,8 +21,8 @@ import (
 )
 
 var (
-	clients, locks, calls sync.Map // keyed by the names that the suite assigns
-	out                   = log.New(os.Stdout, "", 0)
+	clients, locks, calls, jobs sync.Map // keyed by the names that the suite assigns
+	out                         = log.New(os.Stdout, "", 0)
 )
 
 // results maps errors to the result words of the driver protocol. The first match wins.
@@ -33,6 +33,7 @@ var results = []struct {
 	{context.Canceled, "cancelled"}, {loquet.ErrUnknown, "unknown"}, {loquet.ErrLost, "lost"}, {loquet.ErrReleased, "lost"},
 	{loquet.ErrClosed, "closed"}, {loquet.ErrHeld, "held"}, {loquet.ErrBusy, "busy"}, {loquet.ErrUnavailable, "unavailable"},
 	{loquet.ErrDenied, "denied"}, {loquet.ErrTLS, "denied"}, {loquet.ErrInvalid, "invalid"}, {loquet.ErrPoolMismatch, "mismatch"},
+	{loquet.ErrUnfinished, "unfinished"},
 }
 
 func must[T any](value T, err error) T {
@@ -99,6 +100,9 @@ func (f fields) options() []loquet.Option {
 	}
 	if f["max_hold"] != "" {
 		options = append(options, loquet.MaxHold(f.time("max_hold")))
+	}
+	if f["take_over"] == "1" {
+		options = append(options, loquet.TakeOver())
 	}
 	if f["keep"] == "0" {
 		options = append(options, loquet.NoRenewal())
@@ -202,6 +206,13 @@ func run(ctx context.Context, command string, f fields) (string, error) {
 		return holdMany(ctx, f)
 	case "held":
 		return countHeld(f), nil
+	case "scheduled":
+		return scheduled(ctx, f)
+	case "end":
+		if end, ok := jobs.LoadAndDelete(f["call"]); ok {
+			close(end.(chan struct{}))
+		}
+		return "ok", nil
 	case "acquire_all":
 		return acquireAll(ctx, f)
 	}
@@ -243,6 +254,34 @@ func describe(s loquet.State) string {
 		text += fmt.Sprintf(" name=%s value=%x", url.PathEscape(strings.TrimSpace(l.Address+" "+l.Name)), l.Value)
 	}
 	return text
+}
+
+func scheduled(ctx context.Context, f fields) (string, error) {
+	failure := map[string]error{"fail": errors.New("the job failed"), "held": &loquet.Error{Kind: loquet.ErrHeld}}[f["job"]]
+	end := make(chan struct{})
+	jobs.Store(f["number"], end)
+	defer jobs.Delete(f["number"])
+	ran, err := f.client().Scheduled(ctx, f["key"], f.time("once_per"), func(ctx context.Context, run loquet.Run) error {
+		out.Printf("* started call=%s token=%d launched=%d attempt=%d", f["number"], run.Token, run.Launched.UnixMilli(), run.Attempt)
+		if f["job"] != "wait" && f["job"] != "obey" {
+			return failure
+		}
+		select {
+		case <-end:
+		case <-ctx.Done():
+			if out.Printf("* stopped call=%s", f["number"]); f["job"] == "obey" {
+				return context.Cause(ctx)
+			}
+		}
+		return nil
+	}, f.options()...)
+	switch {
+	case err != nil && err == failure:
+		return "failed text=" + url.PathEscape(err.Error()), nil
+	case !ran:
+		return "none text=skipped", err
+	}
+	return "ok", err
 }
 
 func acquireAll(ctx context.Context, f fields) (string, error) {

@@ -1,0 +1,81 @@
+// The records of scheduled jobs ("Runs" in docs/protocol.md). The fake server compares no clocks, and has room for every key.
+
+package loquettest
+
+const (
+	stepBegin  = 1
+	stepFinish = 3
+
+	verdictOK         = 0
+	verdictSucceeded  = 1
+	verdictUnfinished = 2
+	verdictLater      = 3
+	verdictNotHolder  = 4
+
+	statusNone = 256
+	answerSize = 39
+)
+
+// A step reads or changes a runRecord. Its times are in Unix milliseconds.
+type step struct {
+	kind, status       byte
+	from, to, launched uint64
+}
+
+// A runRecord describes the latest run of a key. The zero value stands for no record.
+type runRecord struct {
+	launched, token uint64
+	attempts        uint32
+	status          uint16
+	name            string
+}
+
+// apply executes a step and returns its verdict. h is the token's holder, or nil.
+func (r *runRecord) apply(s step, token uint64, h *holder) byte {
+	isThisRun := s.from <= r.launched && r.launched < s.to
+	isOwn := isThisRun && r.token == token
+	switch {
+	case s.kind == stepFinish && !isOwn:
+		return verdictNotHolder
+	case s.kind == stepFinish:
+		if r.status == statusNone {
+			r.status = uint16(s.status)
+		}
+	case isThisRun && r.status == 0:
+		return verdictSucceeded
+	case r.launched >= s.to:
+		return verdictLater
+	case h == nil || h.limit != 1 || h.pool.size > 0:
+		return verdictNotHolder
+	case isOwn && r.status == statusNone:
+	case isOwn, isThisRun && s.kind == stepBegin:
+		return verdictUnfinished
+	default:
+		if !isThisRun {
+			*r = runRecord{launched: s.launched}
+		}
+		r.token, r.attempts, r.status, r.name = token, r.attempts+1, statusNone, address+" "+h.name
+	}
+	return verdictOK
+}
+
+func (c *conn) run(q request) {
+	r := c.server.runs[q.key]
+	verdict := r.apply(q.step, q.token, c.server.table.find(q.key, q.token))
+	if r.attempts > 0 {
+		c.server.runs[q.key] = r
+	}
+	var unused uint64 // The client reads neither the clock, the last success nor the duration.
+	c.send(opRun, q.key, q.number, c.server.instance, byte(len(r.name)), uint16(answerSize), []byte(r.name),
+		verdict, unused, r.launched, unused, unused, r.attempts, r.status)
+}
+
+// Forget deletes the record of a scheduled job, so that the next call of [loquet.Client.Scheduled] runs it again. It reports
+// whether there was one.
+func (s *FakeServer) Forget(key string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_, found := s.runs[key]
+	delete(s.runs, key)
+	return found
+}
