@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"log"
 	"log/slog"
 	"net/url"
@@ -385,6 +386,8 @@ func word(result string, err error) string {
 }
 
 func main() {
+	slog.SetDefault(slog.New(slog.NewTextHandler(io.Discard, nil))) // It gets the warnings of clients without a logger.
+	log.SetOutput(os.Stderr)                                        // SetDefault has redirected it.
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		words, f := strings.Split(lines.Text(), " "), fields{}
 		for _, field := range words[2:] {
