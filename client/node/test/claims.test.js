@@ -79,6 +79,22 @@ for (const [where, source] of Object.entries({
   });
 }
 
+test('the claims of a batch differ, and a later call reads new bits', async (t) => {
+  const child = start(t, process.execPath, ['-e', `
+    const fs = require('fs'), { readSync } = fs;
+    let reads = 0;
+    fs.readSync = (...args) => (reads++, readSync(...args));
+    const { Claim } = require('../lib/claim'), { fillIn } = Claim.prototype, claims = new Set();
+    Claim.prototype.fillIn = function (frame) { fillIn.call(this, frame); claims.add(frame.claim.join()); };
+    const client = new (require('../testing').FakeServer)().client();
+    Promise.all(Array.from({ length: 200 }, (_, key) => client.acquire('k' + key))).then(async () => {
+      const before = reads;
+      await client.acquire('later');
+      console.log([claims.size, before < 20, reads - before].join());
+    });`], { cwd: __dirname });
+  assert.equal(await child.succeeds(), '201,true,1\n');
+});
+
 test('a waiting call replaces a grant whose response was lost', async (t) => {
   const { server, client } = setUp(t);
   const hold = server.hold('k');
