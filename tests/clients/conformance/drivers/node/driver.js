@@ -185,5 +185,6 @@ async function run(line) {
 }
 
 // A client without a logger warns the process.
-process.removeAllListeners('warning').on('warning', (warning) => warning.name === 'LoquetWarning' || console.error(warning));
+process.removeAllListeners('warning')
+  .on('warning', (warning) => warning.name === 'LoquetWarning' || console.error(warning));
 readline.createInterface({ input: process.stdin }).on('line', run).on('close', () => process.exit(0));
