@@ -11,6 +11,7 @@ import loquet.internal.wire.Text;
 /** Validates arguments before anything is sent. */
 final class Arguments {
     private static final Duration DAY = Duration.ofMillis(Protocol.DAY_MS);
+    private static final Duration YEAR = Duration.ofDays(366);
     private static final Duration CENTURY = Duration.ofDays(36_500);
     private static final Duration LEASE_MIN = Duration.ofMillis(Protocol.LEASE_MIN_MS);
     /** A PEM header, that header in base64 at each of its three alignments, or the first line of a PEM body. */
@@ -69,6 +70,13 @@ final class Arguments {
     static long keepMs(Duration time) {
         if (!time.isZero() && (time.compareTo(LEASE_MIN) < 0 || time.compareTo(DAY) > 0)) {
             throw invalid("keepAtLeast must be zero, or from 1 s to the servers' max_lease, which is at most one day, not " + time);
+        }
+        return roundUp(time);
+    }
+
+    static long oncePerMs(Duration time) {
+        if (time.compareTo(Duration.ofSeconds(1)) < 0 || time.compareTo(YEAR) > 0) {
+            throw invalid("oncePer must be from 1 s to 366 days, not " + time);
         }
         return roundUp(time);
     }

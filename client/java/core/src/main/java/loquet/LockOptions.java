@@ -106,8 +106,8 @@ public final class LockOptions {
 
     /**
      * Keeps the key held for this long after the grant, or for a set after its last grant, even if the lock is released or the process
-     * dies. Use it so that only one replica runs a scheduled job. An earlier release sets the lease to the rest of this time, which is from
-     * 1 s to the servers' {@code max_lease}. Zero, the default, means no minimum. An adopted lock cannot have one.
+     * dies. An earlier release sets the lease to the rest of this time, which is from 1 s to the servers' {@code max_lease}. Zero, the
+     * default, means no minimum. An adopted lock cannot have one. For a scheduled job, use {@link LoquetClient#scheduled} instead.
      */
     public LockOptions withKeepAtLeast(Duration time) {
         MinHold valid = MinHold.of(Arguments.keepMs(time), leaseMs);

@@ -7,7 +7,7 @@ import java.util.Optional;
  * {@link InvalidRequestException} includes {@link PoolMismatchException}.
  */
 public abstract sealed class LoquetException extends RuntimeException permits LockHeldException, ServerBusyException, UnavailableException,
-        UnknownOutcomeException, LockLostException, DeniedException, InvalidRequestException, ClientClosedException {
+        UnknownOutcomeException, LockLostException, DeniedException, InvalidRequestException, ClientClosedException, UnfinishedException {
     private static final long serialVersionUID = 1;
 
     /** The key, or null. */

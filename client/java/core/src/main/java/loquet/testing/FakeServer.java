@@ -29,8 +29,8 @@ import loquet.internal.wire.Text;
 
 /**
  * A lock server inside the JVM, for the tests of applications. It serves real clients on a free loopback port, with the queues, limits,
- * pools, tokens, token checks, leases, claims, values and watches of a real server, but no reservations. It is thread-safe, and its
- * threads are daemon threads.
+ * pools, tokens, token checks, leases, claims, values, watches and run records of a real server, but no reservations. It is thread-safe,
+ * and its threads are daemon threads.
  *
  * <pre>{@code
  * try (FakeServer server = FakeServer.start()) {
@@ -204,6 +204,11 @@ public final class FakeServer implements AutoCloseable {
     /** Ends the leases of all holders of the key. Clients cannot tell this from {@link #forceRelease}. */
     public int expire(String key) {
         return forceRelease(key);
+    }
+
+    /** Deletes the record of a scheduled job's latest run, so that the next call runs the job again. Returns whether there was one. */
+    public boolean forget(String key) {
+        return call(() -> service.runs.forget(key));
     }
 
     /** Starts or ends an outage, like that of a cluster without a leader. Locks outlast it if their leases do. */

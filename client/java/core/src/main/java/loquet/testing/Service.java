@@ -15,6 +15,7 @@ import loquet.internal.wire.Protocol;
 final class Service {
     final Table table = new Table(key -> announce(key, Protocol.WATCH_CHANGES));
     final Claims claims = new Claims(table);
+    final Runs runs = new Runs();
     final List<Session> sessions = new ArrayList<>();
     /** The outcomes of the next acquires. */
     final Queue<FakeServer.Fault> faults = new ArrayDeque<>();

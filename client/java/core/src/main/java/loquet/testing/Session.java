@@ -13,6 +13,8 @@ import loquet.internal.wire.Frame;
 import loquet.internal.wire.Op;
 import loquet.internal.wire.Protocol;
 import loquet.internal.wire.Reason;
+import loquet.internal.wire.RunAnswer;
+import loquet.internal.wire.RunStep;
 
 /** The fake server's side of one connection. It applies requests to the table and produces responses, without any I/O. */
 final class Session {
@@ -74,7 +76,7 @@ final class Session {
     /** Reports the server's readiness. An outage ends all waits and watches. */
     void reportReadiness() {
         if (probed) {
-            output.accept(Frame.of(Op.INFO, "fake", Protocol.LEVEL_MIN, service.available ? Protocol.READY : Protocol.NOT_READY));
+            output.accept(Frame.of(Op.INFO, "fake", Protocol.LEVEL_RUNS, service.available ? Protocol.READY : Protocol.NOT_READY));
         }
         if (!service.available) {
             watches.keySet().forEach(id -> output.accept(Frame.of(Op.FAILED, id.key, Op.WATCH, Reason.NO_LEADER, id.number)));
@@ -114,6 +116,7 @@ final class Session {
             case Op.RELEASE -> release(request);
             case Op.DETAILS -> describe(id.key, (int) id.number);
             case Op.CHECK -> check(id, table.holder(id.key, request.token()));
+            case Op.RUN -> step(id, RunStep.of(request), request.token());
             case Op.WATCH -> {
                 watches.put(id, request.watchMode());
                 watches.remove(id, Protocol.WATCH_ONCE);
@@ -243,6 +246,15 @@ final class Session {
         int slot = holder == null || holder.slots.isEmpty() ? Protocol.NO_SLOT : holder.slots.get(0);
         output.accept(holder == null ? Frame.of(Op.CHECK, id.key, id.number, 0, 0, slot)
                 : Frame.of(Op.CHECK, id.key, id.number, 1, leftMs(holder), slot));
+    }
+
+    private void step(Id id, RunStep step, long token) {
+        Attempt holder = table.holder(id.key, token);
+        boolean isExclusive = holder != null && holder.limit == 1 && holder.slots.isEmpty();
+        RunAnswer.Verdict verdict = service.runs.apply(id.key, step, token, isExclusive ? nameOf(holder) : null);
+        Runs.Entry run = service.runs.get(id.key);
+        RunAnswer answer = new RunAnswer(verdict, service.instance, run.name(), run.launched(), run.attempts(), run.status());
+        output.accept(answer.toFrame(id.key, id.number));
     }
 
     private long leftMs(Attempt holder) {

@@ -31,7 +31,7 @@ final class Refusals {
             case Reason.RANGE -> Failure.of(Kind.INVALID, connection.describe(request.op == Op.WATCH ? "does not support this kind of watch"
                     : "does not allow a lease of " + Text.seconds(request.leaseMs) + ": max_lease, which also limits keepAtLeast,"
                             + " is 1 h unless changed. Ask for less, or raise it on every node with loquetd --max-lease"));
-            case Reason.LEVEL -> levelTooLow(connection);
+            case Reason.LEVEL -> levelTooLow(connection, request.level());
             case Reason.OTHER_POOL -> otherPool(request.key, "");
             case Reason.MAX_WATCHES -> Failure.of(Kind.BUSY, connection.describe(
                     "has reached its limit on watches (max_watches, max_watches_per_connection, lock_quota or max_state_bytes)"));
@@ -39,9 +39,10 @@ final class Refusals {
         };
     }
 
-    static Failure levelTooLow(Connection connection) {
-        return Failure.of(Kind.INVALID, connection.describe(
-                "is below feature level " + Protocol.LEVEL_MIN + ": upgrade all servers, then run 'loquet cluster raise'"));
+    static Failure levelTooLow(Connection connection, int level) {
+        return Failure.of(Kind.INVALID, connection.describe("is below feature level " + level
+                + (level == Protocol.LEVEL_RUNS ? ", which scheduled runs need" : "")
+                + ": upgrade all servers, then run 'loquet cluster raise'"));
     }
 
     /** {@code detail} is the text of MISMATCH, or empty. */
