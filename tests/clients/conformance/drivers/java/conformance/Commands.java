@@ -40,6 +40,7 @@ final class Commands {
     private final Map<String, LoquetClient> clients = new ConcurrentHashMap<>();
     private final Map<String, LockHandle> locks = new ConcurrentHashMap<>();
     private final Map<String, List<LoquetLock>> manyLocks = new ConcurrentHashMap<>();
+    private final Jobs jobs = new Jobs();
 
     /** Returns the fields of "ok", or null for "none". */
     Map<String, ?> run(Line line) throws InterruptedException, ExecutionException {
@@ -51,6 +52,7 @@ final class Commands {
             case "adopt" -> keep(line, client.adopt(key, line.token(), options(line)));
             case "acquire_all" -> acquireAll(client, line);
             case "campaign" -> keep(line, election(client, line).campaign(line.value()));
+            case "scheduled" -> jobs.call(client, line) ? Map.of() : null;
             case "lead" -> lead(client, line);
             case "leader" -> describe(client.election(key).leader());
             case "observe" -> observe(client, line);
@@ -70,6 +72,7 @@ final class Commands {
     private void runWithoutResult(LoquetClient client, Line line) {
         switch (line.word()) {
             case "open" -> clients.put(line.text("client"), open(line));
+            case "end" -> jobs.end(line.text("call"));
             case "close" -> client.close();
             case "release" -> locks.get(line.text("lock")).release();
             case "renew" -> ((LoquetLock) locks.get(line.text("lock"))).renew(line.time("lease"));

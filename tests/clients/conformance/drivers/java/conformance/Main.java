@@ -20,6 +20,7 @@ import loquet.PoolMismatchException;
 import loquet.ServerBusyException;
 import loquet.TlsException;
 import loquet.UnavailableException;
+import loquet.UnfinishedException;
 import loquet.UnknownOutcomeException;
 
 /** The conformance driver of the Java client. Each command runs in its own thread, and "cancel" interrupts that thread. */
@@ -29,7 +30,8 @@ public final class Main {
             entry(UnavailableException.class, "unavailable"), entry(UnknownOutcomeException.class, "unknown"),
             entry(LockLostException.class, "lost"), entry(DeniedException.class, "denied"), entry(TlsException.class, "denied"),
             entry(InvalidRequestException.class, "invalid"), entry(PoolMismatchException.class, "mismatch"),
-            entry(ClientClosedException.class, "closed"), entry(InterruptedException.class, "cancelled"));
+            entry(ClientClosedException.class, "closed"), entry(InterruptedException.class, "cancelled"),
+            entry(UnfinishedException.class, "unfinished"), entry(Jobs.Failed.class, "failed"));
 
     /** Interrupts a command's thread, even if the command has not started yet, but never after it has ended. */
     private static final class Call {
