@@ -4,8 +4,8 @@ import java.nio.ByteBuffer;
 
 /** What the client uses of a RUN response. Without a record, {@code launched} and {@code attempts} are 0. */
 public record RunAnswer(Verdict verdict, long instance, String name, long launched, int attempts, int status) {
-    /** The verdicts of a begin, take-over or finish, in the order of their codes. */
-    public enum Verdict { OK, SUCCEEDED, UNFINISHED, LATER_RUN, NOT_HOLDER, CLOCKS_DIFFER, FULL }
+    /** The verdicts of a begin, take-over or finish, in the order of their codes. UNKNOWN stands for any other code. */
+    public enum Verdict { OK, SUCCEEDED, UNFINISHED, LATER_RUN, NOT_HOLDER, CLOCKS_DIFFER, FULL, UNKNOWN }
 
     public static final int NO_STATUS = 256;
 
@@ -15,13 +15,14 @@ public record RunAnswer(Verdict verdict, long instance, String name, long launch
     private static final int STATUS_AT = 37;
 
     public static boolean isValid(Frame response) {
-        return response.value().length == SIZE && (response.value()[0] & 0xff) < Verdict.values().length;
+        return response.value().length == SIZE;
     }
 
     public static RunAnswer of(Frame response) {
         ByteBuffer input = ByteBuffer.wrap(response.value());
-        return new RunAnswer(Verdict.values()[input.get(0)], response.instance(), response.name(), input.getLong(LAUNCHED_AT),
-                input.getInt(ATTEMPTS_AT), input.getChar(STATUS_AT));
+        Verdict verdict = Verdict.values()[Math.min(input.get(0) & 0xff, Verdict.UNKNOWN.ordinal())];
+        return new RunAnswer(verdict, response.instance(), response.name(), input.getLong(LAUNCHED_AT), input.getInt(ATTEMPTS_AT),
+                input.getChar(STATUS_AT));
     }
 
     /** Returns the response of the test double, which leaves the fields that no client reads at 0. */

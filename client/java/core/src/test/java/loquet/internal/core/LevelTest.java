@@ -10,6 +10,7 @@ import java.util.List;
 import loquet.internal.core.Scene.Sent;
 import loquet.internal.wire.Frame;
 import loquet.internal.wire.Reason;
+import loquet.internal.wire.RunStep;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -42,6 +43,16 @@ class LevelTest {
         }
         assertEquals("", scene.ops());
         announce(5);
+        scene.hold(30_000, false);
+    }
+
+    @Test
+    void onlyAStepOfARunNeedsLevelSix() {
+        scene.level = 5;
+        Failure failure = scene.start(Query.run(core, "job", 0, RunStep.around(1000, 750), 5)).failure();
+        assertEquals(Failure.Kind.INVALID, failure.kind());
+        assertContains("is below feature level 6, which scheduled runs need", failure.text());
+        assertEquals("", scene.ops());
         scene.hold(30_000, false);
     }
 
