@@ -21,7 +21,7 @@
     <!-- The version of every module. -->
     <revision>0.12.0</revision>
     <!-- The adapters are built against these versions. `check.sh previous` tests the same jars with the previous major versions. -->
-    <shedlock.version>7.10.1</shedlock.version>
+    <shedlock.version>7.12.0</shedlock.version>
     <spring-integration.version>7.2.1</spring-integration.version>
     <spring-boot.version>4.2.1</spring-boot.version>
     <maven.compiler.release>17</maven.compiler.release>

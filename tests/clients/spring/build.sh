@@ -26,4 +26,4 @@ build() {
 }
 
 build 3.5.16 6.10.0 LoquetLockRegistry6
-build 4.2.1 7.10.1 LoquetLockRegistry
+build 4.2.1 7.12.0 LoquetLockRegistry

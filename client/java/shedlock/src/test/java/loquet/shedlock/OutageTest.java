@@ -14,8 +14,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ScheduledFuture;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import loquet.Event;
 import loquet.LoquetClient;
@@ -85,25 +83,18 @@ class OutageTest {
 
     @Test
     void keepAliveAndLockAtLeastForOutlastAFailedRenewal() throws Exception {
-        CompletableFuture<Runnable> extension = new CompletableFuture<>();
-        ScheduledThreadPoolExecutor timer = new ScheduledThreadPoolExecutor(1) {
-            @Override
-            public ScheduledFuture<?> scheduleAtFixedRate(Runnable task, long delay, long period, TimeUnit unit) {
-                extension.complete(task);
-                return super.scheduleAtFixedRate(task, delay, period, unit);
-            }
-        };
+        KeepAliveTimer timer = new KeepAliveTimer();
         try (Fixture other = new Fixture(ofHours(1))) {
             SimpleLock kept = new KeepAliveLockProvider(test.provider, timer).lock(Fixture.job(ofMinutes(5), ZERO)).orElseThrow();
             SimpleLock ending = other.lock(ofHours(1), ofMinutes(2));
             List.of(test, other).forEach(each -> each.server.setAvailable(false));
-            extension.join().run(); // An exception would end the schedule.
+            timer.extendNow(); // An exception would end the schedule.
             ending.unlock();
             eventually("the failures", () -> test.count(Event.Kind.RENEW_FAILED) > 0 && other.count(Event.Kind.RENEW_FAILED) > 0);
             List.of(test, other).forEach(each -> each.server.setAvailable(true));
             eventually("the renewals", () -> test.count(Event.Kind.RENEWED) == 1 && other.count(Event.Kind.RENEWED) == 1);
             other.assertLease(ofMinutes(1), ofSeconds(116));
-            extension.join().run();
+            timer.extendNow();
             eventually("the next extension", () -> test.count(Event.Kind.RENEWED) == 2);
             kept.unlock();
             assertFalse(test.isLocked());

@@ -19,9 +19,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.ScheduledFuture;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import loquet.Event;
 import loquet.LoquetClient;
 import loquet.ServerBusyException;
@@ -243,18 +240,11 @@ class ProviderTest {
 
     @Test
     void keepAliveExtendsFromAnotherThread() throws Exception {
-        CompletableFuture<Runnable> extension = new CompletableFuture<>();
-        ScheduledThreadPoolExecutor timer = new ScheduledThreadPoolExecutor(1) {
-            @Override
-            public ScheduledFuture<?> scheduleAtFixedRate(Runnable task, long delay, long period, TimeUnit unit) {
-                extension.complete(task);
-                return super.scheduleAtFixedRate(task, delay, period, unit);
-            }
-        };
+        KeepAliveTimer timer = new KeepAliveTimer();
         try {
             SimpleLock lock = new KeepAliveLockProvider(provider, timer).lock(configuration("job", ofMinutes(5), ZERO)).orElseThrow();
             for (int renewals : List.of(1, 2)) {
-                CompletableFuture.runAsync(extension.join()).join();
+                CompletableFuture.runAsync(timer::extendNow).join();
                 eventually(renewals + " renewals", () -> count(Event.Kind.RENEWED) == renewals);
             }
             assertEquals(tokenOf("job"), currentToken());
