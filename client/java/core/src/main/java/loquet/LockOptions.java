@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.time.Duration;
 import java.util.List;
+import loquet.internal.bridge.Bridge;
 import loquet.internal.core.MinHold;
 import loquet.internal.core.Pool;
 import loquet.internal.core.Terms;
@@ -18,6 +19,13 @@ public final class LockOptions {
     private static final LockOptions DEFAULTS =
             new LockOptions(new Terms(0, 30_000, UNSET, true, new byte[0], false, 0, Pool.NONE, MinHold.NONE));
 
+    static {
+        Bridge.install(new AdapterAccess());
+    }
+
+    /** See {@link Bridge#withLabel}. It is usually empty. */
+    final String label;
+
     private final long waitMs;
     private final long leaseMs;
     /** The argument of withLimit, or UNSET. */
@@ -29,6 +37,11 @@ public final class LockOptions {
     private final Pool pool;
 
     private LockOptions(Terms terms) {
+        this(terms, "");
+    }
+
+    private LockOptions(Terms terms, String label) {
+        this.label = label;
         waitMs = terms.waitMs();
         leaseMs = terms.leaseMs();
         limit = terms.limit();
@@ -141,6 +154,10 @@ public final class LockOptions {
                     : "a count needs a pool: call withPool");
         }
         return new Terms(waitMs, minHold.firstLeaseMs(), holders(), autoRenew, value, namesHolder, maxHoldMs, pool, minHold);
+    }
+
+    LockOptions withLabel(String text) {
+        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, maxHoldMs, pool, minHold), text);
     }
 
     private LockOptions replacePool(Pool newPool) {

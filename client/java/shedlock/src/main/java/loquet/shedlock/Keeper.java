@@ -102,6 +102,11 @@ final class Keeper {
         lock.release();
     }
 
+    void releaseInBackground() {
+        guarded(this::stop);
+        lock.releaseAsync();
+    }
+
     /** Returns a future that completes if the timer has released the lock. */
     CompletableFuture<Void> expired() {
         return expired.copy();

@@ -9,12 +9,16 @@ import static loquet.Support.assertContains;
 import static loquet.Support.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.List;
 import loquet.Event;
+import loquet.LoquetClient;
+import loquet.testing.FakeServer;
 import net.javacrumbs.shedlock.core.SimpleLock;
+import net.javacrumbs.shedlock.support.LockException;
 import org.junit.jupiter.api.Test;
 
 /** Tests durations above max_lease. */
@@ -79,6 +83,43 @@ class LongDurationTest {
             eventually("the end of the lock", () -> !test.isLocked());
             assertTrue(System.nanoTime() - start >= ofSeconds(3).toNanos());
             assertEquals(List.of(0L, 1L), List.of(test.count(Event.Kind.LOST), test.count(Event.Kind.RELEASED)));
+        }
+    }
+
+    @Test
+    void aRecordSkipsTheJobWithoutAWarningUntilItIsForgotten() throws Exception {
+        try (Fixture test = new Fixture(ofHours(1))) {
+            test.lock(ofHours(23), ofHours(23)).unlock();
+            test.server.expire(Fixture.KEY);
+            assertTrue(test.provider.lock(Fixture.job(ofHours(23), ofHours(23))).isEmpty());
+            eventually("the release", () -> !test.isLocked());
+            assertTrue(test.provider.awaitIdle(ZERO));
+            assertTrue(test.server.forget(Fixture.KEY));
+            test.lock(ofDays(99_999), ofDays(99_999)).unlock();
+            assertEquals(List.of(), test.warnings);
+        }
+    }
+
+    @Test
+    void aLockAtLeastForWithinMaxLeaseNeedsNoRecord() {
+        try (Fixture test = new Fixture(ofHours(6))) {
+            test.lock(ofHours(23), ofHours(6)).unlock();
+            assertFalse(test.server.forget(Fixture.KEY));
+        }
+    }
+
+    @Test
+    void anUnansweredBeginFailsTheCallAndIsNotRetriedUnderANewToken() throws Exception {
+        try (FakeServer server = FakeServer.start(); LoquetClient client = server.builder().onEvent(event -> {
+            if (event.kind() == Event.Kind.ACQUIRED) {
+                server.setAvailable(false);
+            }
+        }).build()) {
+            LoquetLockProvider provider = new LoquetLockProvider(client, "shedlock/", ZERO);
+            LockException failure = assertThrows(LockException.class, () -> provider.lock(Fixture.job(ofHours(23), ofHours(23))));
+            assertContains("cannot record the run", failure.getMessage());
+            server.setAvailable(true);
+            eventually("the release", () -> server.holders(Fixture.KEY).isEmpty());
         }
     }
 

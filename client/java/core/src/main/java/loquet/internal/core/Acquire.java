@@ -39,6 +39,7 @@ public final class Acquire extends Operation<Lease> {
     /** Whether a server has asked for the pool's list. */
     private boolean sendsList;
     private boolean undone;
+    private String label = "";
 
     public Acquire(Core core, String key, Terms terms, Consumer<Failure> onLoss) {
         super(core, key);
@@ -46,6 +47,12 @@ public final class Acquire extends Operation<Lease> {
         lease = new Lease(core, key, terms, onLoss);
         waits = terms.waitMs() > 0;
         retry = waits ? Request.Retry.UNLESS_DENIED : Request.Retry.ONE_ROUND;
+    }
+
+    /** Sets the {@link Request#label}, before the start. */
+    public Acquire labeled(String text) {
+        label = text;
+        return this;
     }
 
     @Override
@@ -94,6 +101,7 @@ public final class Acquire extends Operation<Lease> {
         request.sendsList = sendsList;
         request.value = terms.value();
         request.waits = waits;
+        request.label = label;
         core.router.submit(request);
         awaitResponse();
     }

@@ -286,7 +286,7 @@ public final class Connection {
         request.sentRunning = scheduler.running;
         request.connection = this;
         pending.add(request);
-        write(request.frame());
+        request.writeTo(this, identity);
     }
 
     void write(Frame frame) {

@@ -3,6 +3,8 @@ package loquet.internal.wire;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.math.BigDecimal;
+import java.nio.ByteBuffer;
+import java.nio.CharBuffer;
 
 /** Validates text, and formats keys, names and times for messages. */
 public final class Text {
@@ -16,6 +18,13 @@ public final class Text {
         byte[] bytes = text.getBytes(UTF_8);
         // An unpaired surrogate is encoded as '?', which would turn different texts into the same one.
         return bytes.length > 0 && bytes.length <= most && text.equals(new String(bytes, UTF_8));
+    }
+
+    /** Returns the longest start of the text that has at most this many bytes of UTF-8. */
+    public static String truncated(String text, int most) {
+        CharBuffer input = CharBuffer.wrap(text);
+        UTF_8.newEncoder().encode(input, ByteBuffer.allocate(Math.max(most, 0)), true);
+        return text.substring(0, input.position());
     }
 
     /** Replaces unprintable characters with '?', so that untrusted text is safe to show in a terminal or log. */
