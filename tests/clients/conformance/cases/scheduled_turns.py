@@ -134,6 +134,7 @@ WAITS = {  # the options, the record, and the waits of successive acquires that 
     "half": ({"once_per": 100}, None, [1, 2, 4, 8, 16, 32, 50, 50]),
     "hour": ({}, None, [*(2**power for power in range(12)), 3600]),
     "given": ({"wait": 10}, None, [1, 2, 4, 8, 10]),
+    "short": ({"wait": 1.6}, None, [0.8, 1.6]),
     "take_over_not_begun": ({"once_per": 20, "take_over": 1}, None, [1, 2, 4, 8, 10]),
     "take_over": ({"take_over": 1}, RUNNING, [0.75 * DAY] * 2),
     "take_over_given": ({"wait": 10, "take_over": 1}, RUNNING, [10, 10]),
