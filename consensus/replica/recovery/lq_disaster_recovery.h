@@ -29,9 +29,9 @@
  *   value that this node id has used, so the next start is a new incarnation.
  * - Locks stay held, and leases resume from the time of the last entry. Downtime does not count, so
  *   leases end late rather than early.
- * - The new cluster keeps the old one's feature level, but has at least
- *   LQ_DISASTER_RECOVERY_LEVEL_MIN. It stays in quarantine until every lease of the old cluster
- *   must have expired, and it probes the addresses of the old members (lq_quarantine.h). */
+ * - The new cluster keeps the old one's feature level, but has at least LQ_LEVEL_MIN. It stays in
+ *   quarantine until every lease of the old cluster must have expired, and it probes the addresses
+ *   of the old members (lq_quarantine.h). */
 #ifndef LQ_DISASTER_RECOVERY_H
 #define LQ_DISASTER_RECOVERY_H
 
