@@ -1,4 +1,4 @@
-"""Measures every figure in the documentation, in about 80 minutes on two cores, and prints the tables and goals.
+"""Measures every figure in the documentation, in about 95 minutes on two cores, and prints the tables and goals.
 
 Each section's raw results are kept in FOLDER/SECTION.json. The output covers every section found there, so --only repeats one
 section and keeps the others. With --only, --write-docs rewrites only those sections. If another system fails, its cells say so.
@@ -38,7 +38,7 @@ PAGES = {
     "machine": BENCHMARKS, "throughput": BENCHMARKS, "latency": BENCHMARKS, "connections": RESULTS, "failover": BENCHMARKS,
     "delay": BENCHMARKS, "progress": BENCHMARKS, "holding": RESULTS, "disks": BENCHMARKS, "fleet": RESULTS, "isolation": RESULTS,
     "release": RESULTS, "standalone": RESULTS, "durable": RESULTS, "tls": RESULTS, "http": RESULTS, "waiters": RESULTS,
-    "watchers": RESULTS, "notice": RESULTS, "capacity": SIZING, "values": SIZING,
+    "watchers": RESULTS, "notice": RESULTS, "calls": BENCHMARKS, "capacity": SIZING, "values": SIZING,
 }  # fmt: skip
 SECTIONS = {name: importlib.import_module("tests.bench.sections." + name) for name in (*PAGES, "background")}
 SUMMARIZED = ("throughput", "delay")  # in the README
@@ -74,7 +74,9 @@ def parse() -> argparse.Namespace:
     add("--nats", default=str(root / "build/rivals/nats-server"), metavar="PROGRAM", help="the NATS binary (build/rivals/nats-server)")
     baseline = "build/baseline/%s/bin/loquetd" % PREVIOUS_RELEASE
     add("--baseline", default=str(root / baseline), metavar="PROGRAM", help="an optimized loquetd to compare with (%s)" % baseline)
-    add("--client", action="append", metavar="DRIVER", help="measure only this library, named as in tests/clients/conformance (all)")
+    add("--client", action="append", metavar="DRIVER",
+        help="measure only this library, named as in tests/clients/conformance; calls also knows 'command' (all)")  # fmt: skip
+    add("--nodes", type=int, choices=(1, 3), default=1, help="in calls, one durable server as for Redis, or a cluster (1)")
     add("--rounds", type=int, help="rounds of every measurement (by section); in progress, the number of kills")
     add("--time-factor", type=float, default=1, metavar="X", help="multiplies the duration of every run (1)")
     add("--size-factor", type=float, default=1, metavar="X", help="scales large counts and rates, to try out the tools (1)")

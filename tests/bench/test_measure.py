@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
@@ -19,6 +20,15 @@ def run(*options):
     return subprocess.run(command, cwd=lqbench.ROOT, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=240)
 
 
+def own_baseline(root):
+    """Lays out this build as if it were the previous release, and returns its server."""
+    (root / "baseline/bin").mkdir(parents=True)
+    (root / "baseline/source").symlink_to(lqbench.ROOT)
+    for name in ("loquet", "loquetd"):
+        (root / "baseline/bin" / name).symlink_to(os.path.abspath(lqprograms.find(name.upper())))
+    return root / "baseline/bin/loquetd"
+
+
 class Measure(unittest.TestCase):
     alone = True
     seconds = 400
@@ -32,7 +42,7 @@ class Measure(unittest.TestCase):
             names = (name for name in measure.PAGES if measure.PAGES[name] == page)
             (root / page).write_text("".join("<!-- measured: %s -->\nold\n<!-- end -->\n" % name for name in names))
         readme.write_text("<!-- measured: summary -->\nold\n<!-- end -->\n")
-        options = (*TINY, "--baseline", lqprograms.find("LOQUETD"), "--out", out, "--dir", root / "data", "--write-docs", root)
+        options = (*TINY, "--baseline", own_baseline(root), "--out", out, "--dir", root / "data", "--write-docs", root)
 
         done = run(*options)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
@@ -57,6 +67,15 @@ class Measure(unittest.TestCase):
         published = (root / measure.RESULTS).read_text()
         self.assertEqual(run(*options, "--only", "release", "--without", "baseline").returncode, 0)
         self.assertEqual((root / measure.RESULTS).read_text(), published)
+
+    def test_calls_in_every_language(self):
+        root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        done = run("--only", "calls", "--rounds", 1, "--time-factor", 0.01, "--baseline", own_baseline(root), "--out", root / "out")
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        compared = r"\| [\d,.]+: \*\*[\d.]+×\*\* \([\d.–]+\) "
+        for sides, ending, rows in ((3, r"\| [Rr]ed", 20), (2, r"\| [Rr]ed", 10), (1, r"(?:\|  ){3}\|", 4), (0, r"(?:\|  ){3}\|", 2)):
+            found = re.findall(r"\| (?:1|64) \| [\d,.]+ (?:%s){%d}%s" % (compared, sides, ending), done.stdout)
+            self.assertEqual(len(found), rows, done.stdout)
 
     def test_a_lock_without_a_value_meets_its_memory_goal(self):
         """This runs at full scale, because memory does not depend on the machine's load."""

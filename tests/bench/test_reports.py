@@ -227,6 +227,15 @@ class Docs(unittest.TestCase):
             docs_writer.replace_block(self.page, "x", reports.table(["", head], [["a", "3"]]), origin, keeps_rows=True)
             self.assertEqual(self.page.read_text(), text % (reports.table(["", head], [["a", "3"], *kept]), origin))
 
+    def test_calls_are_ratios_of_medians_and_show_a_loss(self):
+        def timed(*rates):
+            runs = [{"calls": 2 * each, "seconds": 2} for each in rates]
+            return {"runs": runs, "failures": [], "nodes": 3, "rounds": 3, "seconds": 2, "baseline": None, "rival": "redsync 4"}
+
+        text = measure.SECTIONS["calls"].render({"loquet/go/scheduled/1": timed(100, 200, 600), "redis/go/lock/1": timed(400, 800, 300)})
+        self.assertIn("| Go | 1 | 200 |  | 400: **0.50×** (0.25–2.00) | redsync 4 |", text)
+        self.assertIn("Loquet is a cluster of three nodes", text)
+
     def test_the_manual_has_every_mark(self):
         for name, path in {**measure.PAGES, "summary": "README.md"}.items():
             self.page.write_text(pathlib.Path(lqbench.ROOT, path).read_text())

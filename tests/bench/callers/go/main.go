@@ -1,0 +1,103 @@
+// Times calls through Loquet's library or redsync. See ../../call_timer.py for the protocol.
+//
+// usage: callers loquet|redis ADDRESS
+package main
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"os"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/go-redsync/redsync/v4"
+	"github.com/go-redsync/redsync/v4/redis/goredis/v9"
+	"github.com/redis/go-redis/v9"
+	"loquet"
+)
+
+type calls map[string]func(keys []string)
+
+var ctx = context.Background()
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+func must[T any](value T, err error) T {
+	check(err)
+	return value
+}
+
+func loquetCalls(address string) calls {
+	client := must(loquet.New(loquet.Config{Endpoints: address}))
+	return calls{
+		"lock":      func(keys []string) { check(must(client.Acquire(ctx, keys[0])).Release()) },
+		"set":       func(keys []string) { check(must(client.LockAll(ctx, keys)).Release()) },
+		"scheduled": func(keys []string) { scheduled(client, keys[0]) },
+	}
+}
+
+func redisCalls(address string) calls {
+	// The default pool has ten connections per core, for which 64 callers would queue.
+	locks := redsync.New(goredis.NewPool(redis.NewClient(&redis.Options{Addr: address, PoolSize: 64})))
+	lock := func(keys []string) {
+		for _, key := range keys {
+			mutex := locks.NewMutex(key, redsync.WithExpiry(30*time.Second))
+			check(mutex.Lock())
+			defer func() { must(mutex.Unlock()) }()
+		}
+	}
+	return calls{"lock": lock, "set": lock}
+}
+
+type run struct {
+	name, prefix  string
+	callers, most int
+	seconds       float64
+}
+
+func (r run) repeat(call func([]string), caller int, began time.Time) (count int64) {
+	keys := make([]string, 1, 8)
+	if r.name == "set" {
+		keys = keys[:8]
+	}
+	for i := range keys {
+		keys[i] = fmt.Sprintf("%s%d/%d", r.prefix, caller, i)
+	}
+	for n := caller; n < r.most && (count == 0 || time.Since(began).Seconds() < r.seconds); n += r.callers {
+		if r.name == "scheduled" {
+			keys[0] = r.prefix + strconv.Itoa(n)
+		}
+		call(keys)
+		count++
+	}
+	return count
+}
+
+func main() {
+	side := map[string]func(string) calls{"loquet": loquetCalls, "redis": redisCalls}[os.Args[1]](os.Args[2])
+	for {
+		var r run
+		if _, err := fmt.Scanln(&r.name, &r.callers, &r.seconds, &r.most, &r.prefix); err != nil {
+			return
+		}
+		var group sync.WaitGroup
+		var count atomic.Int64
+		began := time.Now()
+		for caller := range r.callers {
+			group.Add(1)
+			go func() {
+				defer group.Done()
+				count.Add(r.repeat(side[r.name], caller, began))
+			}()
+		}
+		group.Wait()
+		fmt.Println(count.Load(), time.Since(began).Seconds())
+	}
+}

@@ -1,0 +1,78 @@
+"""Times calls from asyncio tasks, through Loquet's library or redis-py. See ../../call_timer.py for the protocol.
+
+usage: with_asyncio.py loquet|redis ADDRESS
+"""
+
+import asyncio
+import contextlib
+import sys
+import time
+from collections.abc import Awaitable, Callable
+
+Calls = dict[str, Callable[[list[str]], Awaitable[None]]]
+
+
+def loquet_calls(address: str) -> Calls:
+    import loquet
+
+    client = loquet.AsyncClient(address)
+
+    async def lock(keys: list[str]) -> None:
+        async with client.lock(keys[0]):
+            pass
+
+    async def lock_all(keys: list[str]) -> None:
+        async with client.lock_all(keys):
+            pass
+
+    async def job() -> bool:
+        return True
+
+    async def scheduled(keys: list[str]) -> None:
+        if not await client.scheduled(keys[0], once_per=1, wait=30)(job)():
+            raise RuntimeError("the job was skipped")
+
+    return {"lock": lock, "set": lock_all, "scheduled": scheduled}
+
+
+def redis_calls(address: str) -> Calls:
+    import redis.asyncio
+
+    client = redis.asyncio.Redis.from_url("redis://" + address)
+
+    async def lock(keys: list[str]) -> None:
+        async with client.lock(keys[0], timeout=30):
+            pass
+
+    async def lock_all(keys: list[str]) -> None:
+        async with contextlib.AsyncExitStack() as stack:
+            for key in keys:
+                await stack.enter_async_context(client.lock(key, timeout=30))
+
+    return {"lock": lock, "set": lock_all}
+
+
+async def time_calls(calls: Calls, name: str, callers: int, seconds: float, most: int, prefix: str) -> tuple[int, float]:
+    call, began = calls[name], time.monotonic()
+
+    async def repeat(caller: int) -> int:
+        own, count = [f"{prefix}{caller}/{i}" for i in range(8 if name == "set" else 1)], 0
+        for n in range(caller, most, callers):
+            await call([f"{prefix}{n}"] if name == "scheduled" else own)
+            count += 1
+            if time.monotonic() - began >= seconds:
+                break
+        return count
+
+    return sum(await asyncio.gather(*map(repeat, range(callers)))), time.monotonic() - began
+
+
+async def main() -> None:
+    calls = {"loquet": loquet_calls, "redis": redis_calls}[sys.argv[1]](sys.argv[2])
+    while line := await asyncio.to_thread(sys.stdin.readline):
+        name, callers, seconds, most, prefix = line.split()
+        print(*await time_calls(calls, name, int(callers), float(seconds), int(most), prefix), flush=True)
+
+
+if __name__ == "__main__":
+    asyncio.run(main())

@@ -1,0 +1,88 @@
+"""Times calls from threads, through Loquet's library, redis-py or the command. See ../../call_timer.py for the protocol.
+
+usage: with_threads.py loquet|redis ADDRESS, or with_threads.py command ADDRESS PROGRAM
+"""
+
+import contextlib
+import subprocess
+import sys
+import threading
+import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+
+Calls = dict[str, Callable[[list[str]], None]]
+
+
+def loquet_calls(address: str) -> Calls:
+    import loquet
+
+    client = loquet.Client(address)
+
+    def lock(keys: list[str]) -> None:
+        with client.lock(keys[0]):
+            pass
+
+    def lock_all(keys: list[str]) -> None:
+        with client.lock_all(keys):
+            pass
+
+    def scheduled(keys: list[str]) -> None:
+        if not client.scheduled(keys[0], once_per=1, wait=30)(lambda: True)():
+            raise RuntimeError("the job was skipped")
+
+    return {"lock": lock, "set": lock_all, "scheduled": scheduled}
+
+
+def redis_calls(address: str) -> Calls:
+    import redis
+
+    client = redis.Redis.from_url("redis://" + address)
+
+    def lock(keys: list[str]) -> None:
+        with client.lock(keys[0], timeout=30):
+            pass
+
+    def lock_all(keys: list[str]) -> None:
+        with contextlib.ExitStack() as stack:
+            for key in keys:
+                stack.enter_context(client.lock(key, timeout=30))
+
+    return {"lock": lock, "set": lock_all}
+
+
+def command_calls(address: str, program: str) -> Calls:
+    def run(keys: list[str], *options: str) -> None:
+        also = ["--also=" + key for key in keys[1:]]
+        if subprocess.check_output([program, "run", "--endpoints", address, *options, *also, keys[0], "/bin/echo"]) != b"\n":
+            raise RuntimeError("the job was skipped")
+
+    return {"lock": run, "set": run, "scheduled": lambda keys: run(keys, "--once-per=1s", "--wait=1")}
+
+
+def time_calls(calls: Calls, name: str, callers: int, seconds: float, most: int, prefix: str) -> tuple[int, float]:
+    call, began = calls[name], []
+    barrier = threading.Barrier(callers, lambda: began.append(time.monotonic()))
+
+    def repeat(caller: int) -> int:
+        own, count = [f"{prefix}{caller}/{i}" for i in range(8 if name == "set" else 1)], 0
+        barrier.wait()
+        for n in range(caller, most, callers):
+            call([f"{prefix}{n}"] if name == "scheduled" else own)
+            count += 1
+            if time.monotonic() - began[0] >= seconds:
+                break
+        return count
+
+    with ThreadPoolExecutor(callers) as pool:
+        return sum(pool.map(repeat, range(callers))), time.monotonic() - began[0]
+
+
+def main() -> None:
+    calls = {"loquet": loquet_calls, "redis": redis_calls, "command": command_calls}[sys.argv[1]](*sys.argv[2:])
+    for name, callers, seconds, most, prefix in map(str.split, sys.stdin):
+        print(*time_calls(calls, name, int(callers), float(seconds), int(most), prefix), flush=True)
+
+
+if __name__ == "__main__":
+    main()
