@@ -606,7 +606,7 @@ go_exhaustive() {
 }
 
 app_frameworks() {
-    LQ_BUILD=$builds tests/clients/apps/install_frameworks.sh python node go
+    LQ_BUILD=$builds tests/clients/apps/install_frameworks.sh python node go spring
 }
 
 # apps [NAME]...: runs applications on real frameworks, with freshly built client packages. The tests mostly wait.

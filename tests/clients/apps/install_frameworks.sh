@@ -2,7 +2,7 @@
 # Installs the pinned frameworks of the application tests, and the tools of tests/server/http, under LQ_BUILD/apps (default:
 # build/apps). Does nothing, and needs no network, if they are up to date.
 #
-# usage: tests/clients/apps/install_frameworks.sh [python|node|go|schemathesis|generator]...   default: all
+# usage: tests/clients/apps/install_frameworks.sh [python|node|go|spring|schemathesis|generator]...   default: all
 #
 # Requires the packages from `deploy/install-deps.sh apps`. LQ_PYTHON is the interpreter to test with.
 set -euo pipefail
@@ -10,7 +10,7 @@ set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 out=$(realpath -m "${LQ_BUILD:-$here/../../../build}")/apps
 python=${LQ_PYTHON:-/usr/bin/python3}
-wanted=${*:-python node go schemathesis generator}
+wanted=${*:-python node go spring schemathesis generator}
 generator=org.openapitools:openapi-generator-cli:7.27.0
 mkdir -p "$out"
 
@@ -47,6 +47,12 @@ install_go() {
     GOMODCACHE=$PWD/modules go mod download -modcacherw
 }
 
+install_spring() {
+    cp "$here/spring/pom.xml" .
+    mvn --batch-mode --quiet "-Dmaven.repo.local=$PWD/maven" org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
+        -DoutputDirectory=jars
+}
+
 install_schemathesis() {
     local pip=(bin/python -m pip --quiet --disable-pip-version-check)
     "$python" -m venv .
@@ -68,5 +74,6 @@ install_generator() {
 update python "$out $("$python" -VV) $(cat "$here/requirements.txt" "$here/install_frameworks.sh" | sha256sum)"
 update node "$(sha256sum <"$here/package-lock.json")"
 update go "$(sha256sum <"$here/go/go.sum")"
+update spring "$(sha256sum <"$here/spring/pom.xml")"
 update schemathesis "$out $("$python" -VV) $(sha256sum <"$here/../../server/http/requirements.txt")"
 update generator "$out $("$python" -VV) $generator $(sha256sum <"$here/../../server/http/generated/requirements.txt")"

@@ -1,72 +1,80 @@
-"""The recipes of docs/schedulers.md, with three replicas of each scheduler. Only their times are changed."""
+"""The Celery example of docs/schedulers.md with a real broker, and the alert of docs/job-alerts.md in a real Prometheus."""
 
+import json
 import shutil
-import subprocess
+import signal
 import time
-from collections import defaultdict
+import urllib.parse
+import urllib.request
 
-from tests.clients.apps.appcase import HERE, INSTALLED, PYTHON, ROOT, AppCase
-from tests.support import lqmanual
+import yaml
 
-APSCHEDULER = lqmanual.block("docs/schedulers.md", "APScheduler").text
-NODE_CRON = lqmanual.block("docs/schedulers.md", "node-cron").text
-GOCRON = lqmanual.block("docs/schedulers.md", "gocron").text
-REPLICAS, TICKS = 3, 3
-INTERVAL = 5  # seconds; the wait is 1 s and the hold 2 s
-RAN, SKIPPED = "sending the report", "another replica has this run"
-LINE_BUFFERED = "import sys; sys.stdout.reconfigure(line_buffering=True)\n"  # so that the replicas' lines do not mix
+from tests.clients.apps.appcase import BIN
+from tests.clients.apps.schedulercase import PAGE, Job, SchedulerCase, Service, apscheduler, changed
+from tests.support import lqadmin, lqmanual, lqprograms
+from tests.support.lqports import free_port
+
+(RULE,) = yaml.safe_load(lqmanual.block("docs/job-alerts.md", "Add the alert").text)["groups"][0]["rules"]
+PERIOD, THRESHOLD, FOR = 2, 10, 2  # seconds
 
 
-class Schedulers(AppCase):
-    def replace(self, text, changes):
-        for old, new in changes.items():
-            self.assertEqual(text.count(old), 1, old)
-            text = text.replace(old, new)
-        return text
+class Celery(SchedulerCase):
+    def test_duplicates_are_skipped(self):
+        """The beat sends the daily task every second."""
+        (self.folder / "tasks.py").write_text(changed(lqmanual.block(PAGE, "Celery").text, {"crontab(hour=2, minute=0)": "1"}))
+        broker = self.folder / "redis"
+        self.start(shutil.which("redis-server"), "--port", 0, "--unixsocket", broker, "--save", "")
+        self.until("the broker listens", broker.exists)
+        self.environment.update(CELERY_BROKER_URL=f"redis+socket://{broker}", C_FORCE_ROOT="1", JOB="nightly")
+        worker = self.start(BIN / "celery", "--app", "tasks", "worker", "--concurrency", 3, "--loglevel", "info", "--without-mingle")
+        beat = self.start(BIN / "celery", "--app", "tasks", "beat")
+        self.until("five tasks have ended", lambda: self.output().count("] succeeded in") >= 5)
+        self.finish(beat, signal.SIGTERM)
+        self.finish(worker, signal.SIGTERM)
+        self.assertEqual([each["event"] for each in self.events("start", "finish")], ["start", "finish"])
+        self.assertIn("'nightly' is skipped", self.output())
 
-    def runs_per_tick(self, command):
-        """Returns the number of runs in consecutive ticks, from the first in which all replicas took part."""
-        def finished_ticks():
-            nonlocal seen
-            tick, lines = int((time.time() + 0.5) // INTERVAL), self.output().split("\n")[:-1]
-            for line in lines[seen:]:
-                self.check(line.endswith((RAN, SKIPPED)), "a replica logged a problem")
-                outcomes[tick].append(line.endswith(RAN))
-            seen = len(lines)
-            first = min((each for each in outcomes if len(outcomes[each]) == REPLICAS), default=tick)
-            ticks = [outcomes[first + offset] for offset in range(TICKS)]
-            return len(ticks[-1]) == REPLICAS and ticks
 
-        outcomes, seen = defaultdict(list), self.output().count("\n")
-        replicas = [self.start(*command) for _ in range(REPLICAS)]
-        ticks = self.until(f"{TICKS} ticks have passed", finished_ticks)
-        for replica in replicas:
-            self.processes.remove(replica)
-            replica.kill()
-            replica.wait()
-        return [sum(each) for each in ticks]
+class Alert(SchedulerCase):
+    starts_server = False
 
-    def check_recipe(self, recipe, times, option, command_for):
-        recipe = self.replace(recipe, times)
-        self.assertEqual(self.runs_per_tick(command_for(recipe)), [1] * TICKS)
-        self.assertEqual(self.runs_per_tick(command_for(self.replace(recipe, {option: ""}))), [REPLICAS] * TICKS)
+    def connect_servers(self):
+        self.single = self.enterContext(lqadmin.Single())
+        return [self.single.address]
 
-    def test_apscheduler(self):
-        times = {"hour=2": f'second="*/{INTERVAL}"', "wait=5": "wait=1", "=600": "=2"}
-        self.check_recipe(APSCHEDULER, times, ", keep_at_least=2", lambda text: (PYTHON, "-E", "-c", LINE_BUFFERED + text))
+    def start_prometheus(self, *keys):
+        rules = [{**RULE, "alert": key, "for": f"{FOR}s",
+                  "expr": changed(RULE["expr"], {"[31h]": f"[{THRESHOLD}s]", "31 * 3600": str(THRESHOLD), '"nightly"': f'"{key}"'})}
+                 for key in keys]
+        (self.folder / "job-alerts.yml").write_text(json.dumps({"groups": [{"name": "jobs", "rules": rules}]}))
+        (self.folder / "prometheus.yml").write_text(json.dumps({
+            "global": {"scrape_interval": "1s", "evaluation_interval": "1s"}, "rule_files": ["job-alerts.yml"],
+            "scrape_configs": [{"job_name": "loquet", "static_configs": [
+                {"targets": ["%s:%d" % self.single.admin], "labels": {"cluster": "loquet-cluster"}}]}]}))
+        self.address = f"127.0.0.1:{free_port()}"
+        self.start(lqprograms.require("/usr/bin/prometheus", "deploy/install-deps.sh recipes"), "--config.file=prometheus.yml",
+                   "--storage.tsdb.path=series", f"--web.listen-address={self.address}", "--log.level=warn")
 
-    def test_node_cron(self):
-        times = {"0 2 * * *": f"*/{INTERVAL} * * * * *", "5000": "1000", "600_000": "2000"}
-        self.check_recipe(NODE_CRON, times, ", keepAtLeast: 2000", lambda text: ("node", "--input-type=module", "--eval", text))
+    def query(self, expression, label):
+        """Returns this label's values in the result, or None while Prometheus is starting."""
+        url = f"http://{self.address}/api/v1/query?" + urllib.parse.urlencode({"query": expression})
+        try:
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=10) as response:
+                return {each["metric"][label] for each in json.load(response)["data"]["result"]}
+        except OSError:
+            return None
 
-    def test_gocron(self):
-        def build(text):
-            (module / "main.go").write_text(text)
-            subprocess.run(["env", "GOPROXY=off", f"GOMODCACHE={INSTALLED}/go/modules", "go", "build", "-buildvcs=false", "-o", "replica"],
-                           cwd=module, check=True)
-            return [module / "replica"]
-
-        module = shutil.copytree(HERE / "go", self.folder / "go")
-        subprocess.run(["go", "mod", "edit", "-require=loquet@v0.0.0", f"-replace=loquet={ROOT}/client/go"], cwd=module, check=True)
-        times = {'"0 2 * * *", false': f'"*/{INTERVAL} * * * * *", true', "5*time.Second": "time.Second", "10*time.Minute": "2*time.Second"}
-        self.check_recipe(GOCRON, times, ", loquet.KeepAtLeast(2*time.Second)", build)
+    def test_it_fires_only_for_the_job_that_fails(self):
+        keys = {"healthy", "failing"}
+        for key in keys:
+            Service(self, apscheduler, Job(key, PERIOD)).add_replica()
+        self.start_prometheus(*keys)
+        self.until("Prometheus has both successes", lambda: self.query("loquet_run_success_time_seconds > 0", "key") == keys)
+        self.until("the rules have seen them", lambda: self.query("ALERTS", "alertname") == set())
+        (self.folder / "failing").touch()
+        began = time.time()
+        self.until("the alert fires", lambda: self.query('ALERTS{alertstate="firing"}', "alertname") == {"failing"})
+        self.assertEqual(self.query(f"max_over_time(ALERTS[{int(time.time() - began)}s])", "alertname"), {"failing"})
+        self.assertGreater(len(self.events("start", key="failing")), len(self.events("finish", key="failing")) + 1)
+        (self.folder / "failing").unlink()
+        self.until("a success clears the alert", lambda: self.query("ALERTS", "alertname") == set())

@@ -17,7 +17,6 @@ from tests.support import lqmanual, lqruns
 
 PAGE, CI, KUBERNETES, RUN, FENCING = "docs/jobs.md", "docs/ci.md", "docs/kubernetes-jobs.md", "docs/run.md", "docs/fencing.md"
 *CRON_SETTINGS, CRON_LINE = lqmanual.block(PAGE, "cron").text.splitlines()
-MINIMUM_HOLD = lqmanual.block(PAGE, "Use a minimum hold on older servers").text
 NO_OVERLAP = lqmanual.block(PAGE, "Keep jobs from overlapping").text
 ONE_STEP = lqmanual.block(CI, "One step of a CI pipeline").text
 WORKFLOW = yaml.safe_load(lqmanual.block(CI, "Several steps of a CI pipeline").text)
@@ -195,17 +194,10 @@ class Scripts(ScriptCase):
         self.assertIn("sending signal TERM", err)
         self.assertSays(self.cron().end(), 70, "is unfinished")
 
-    def test_cron_with_a_minimum_hold(self):
-        self.script("nightly", "echo ran")
-        self.assertEqual([self.cron({"5s": "0.2s"}, line=MINIMUM_HOLD).end() for _ in range(2)], [(0, "ran\n", ""), (0, "", "")])
-        self.assertSays(self.cron({"10m": "23h"}, line=MINIMUM_HOLD).end(), 64, "max_lease")
-        self.server.kill()
-        self.assertSays(self.cron({"5s": "0.2s"}, line=MINIMUM_HOLD).end(), 69)
-
     def test_hosts_at_adjacent_steps_of_the_conversion_run_the_job_once(self):
-        option = lqmanual.span(PAGE, "Use a minimum hold on older servers", "--once-per 1d")
-        old = MINIMUM_HOLD.replace("5s", "0.2s")
-        halfway = old.replace(" run ", f" run {option} ")
+        """The changelog converts a line with a minimum hold in two steps."""
+        old = CRON_LINE.replace("--once-per 1d", "--quiet -E 0 --wait 0.2s --keep-at-least 10m")
+        halfway = old.replace(" run ", " run --once-per 1d ")
         self.script("nightly", "echo ran")
         for number, lines in enumerate(((old, halfway), (halfway, old), (halfway, CRON_LINE), (CRON_LINE, halfway))):
             outcomes = [self.cron({" nightly ": f" job{number} "}, line=line).end() for line in lines]

@@ -1,0 +1,29 @@
+"""The work of the examples in docs/schedulers.md. The other files in this folder do the same in their languages.
+
+It appends "ready", "start" and "finish" to the ledger. It lasts while the file `busy` exists, and stops if its lock is lost.
+This one also fails while a file has the name of its job.
+"""
+
+import json
+import os
+import time
+
+import loquet
+
+
+def note(event: str) -> None:
+    with open(os.environ["LEDGER"], "a") as ledger:
+        ledger.write(json.dumps({"event": event, "key": os.environ["JOB"], "pid": os.getpid(), "ms": time.time() * 1000}) + "\n")
+
+
+def send_report() -> None:
+    note("start")
+    while os.path.exists("busy"):
+        loquet.current_lock().check()
+        time.sleep(0.1)
+    if os.path.exists(os.environ["JOB"]):
+        raise RuntimeError("the report failed")
+    note("finish")
+
+
+note("ready")
