@@ -63,7 +63,7 @@ fuzz() {
 }
 
 step_lint() {
-    is_formatted . "$driver" "$root/tests/bench/etcd_driver" "$root/tests/server/http/generated" &&
+    is_formatted . "$driver" "$root/tests/bench/etcd_driver" "$root/tests/bench/callers/go" "$root/tests/server/http/generated" &&
         go vet ./... && go -C "$driver" vet . && run_staticcheck || return
     [ "${LQ_LONG:-}" = 1 ] || return 0
     for target in darwin/arm64 windows/amd64 linux/386; do
