@@ -16,6 +16,7 @@ var (
 
 	errSingleServer = errors.New("is a single server, which shares no locks with the other endpoints: " +
 		"list only one server, or only the nodes of one cluster")
+	errNoInfo = errors.New("the server responded to the probe without INFO")
 )
 
 // Read reads from the stream for c.responses, which calls it only after all buffered frames have been handled.
@@ -207,7 +208,7 @@ func (c *connection) refusal(q *requestFrame, reason byte) *Error {
 		return fail(ErrInvalid, "the servers do not allow a lease of %v: max_lease, which also limits KeepAtLeast, "+
 			"is 1 h unless changed. Ask for less, or raise it on every node with loquetd --max-lease", q.lease)
 	case reasonLevel:
-		return c.tooOld(q)
+		return tooOld(c.server.endpoint, q.level())
 	case reasonNoLeader:
 		return c.noLeader()
 	case reasonStopping:
@@ -238,9 +239,9 @@ func otherPoolError(key, detail string) *Error {
 		"the order of the items counts%s", quote(key), detail)
 }
 
-func (c *connection) tooOld(q *requestFrame) *Error {
+func tooOld(e endpoint, level byte) *Error {
 	return fail(ErrInvalid, "%s is below feature level %d: upgrade all servers, then run 'loquet cluster raise'",
-		c.server, q.level()).because(errors.ErrUnsupported)
+		e, level).because(errors.ErrUnsupported)
 }
 
 func (c *connection) otherInstanceError() *Error {

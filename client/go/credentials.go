@@ -222,6 +222,8 @@ func dialError(e endpoint, err error) *Error {
 		return fail(ErrTLS, "%s %v", e, err)
 	case errors.Is(err, errSingleServer):
 		return fail(ErrInvalid, "%s %v", e, err)
+	case errors.Is(err, errNoInfo):
+		return tooOld(e, minLevel)
 	case errors.As(err, &unverified):
 		return fail(ErrTLS, "the certificate of %s is not trusted: %v", e, unverified.Err).because(err)
 	case errors.As(err, new(tls.RecordHeaderError)):

@@ -97,6 +97,9 @@ const otherInstance = (server) => final(InvalidError, `${server} belongs to anot
 const tooOld = (server, op) => final(InvalidError,
   `${server} is below feature level ${levelFor(op)}: upgrade all servers, then run 'loquet cluster raise'`);
 
+/** @type {(server: string) => Failure} for a handshake without INFO, which says nothing about the other servers */
+const noInfo = (server) => ({ ...tooOld(server, Op.PING), retry: 'again', denied: true });
+
 /** @type {Failure} */
 const NEEDS_LIST = unreachable("the server asked for the pool's list, but no time was left to send it");
 
@@ -188,5 +191,5 @@ const blocked = (ms) => `this process was blocked for ${(ms / 1000).toFixed(1)} 
 
 module.exports = {
   CLOSED, INSTANCE_CONFLICT, LIMITS, NEEDS_LIST, unreachable, insecure, timedOut, unresolved, noLeader, tooOld,
-  otherInstance, poolMismatch, printable, ofReason, ofError, ofSocket, blocked,
+  noInfo, otherInstance, poolMismatch, printable, ofReason, ofError, ofSocket, blocked,
 };

@@ -18,18 +18,19 @@ static void announce(struct lq_connection *connection, uint8_t level, bool ready
     answer_frame(connection, &info, now_ms);
 }
 
-/* Dials a server below LQ_LEVEL_MIN. Without `has_info`, it only echoes the probe. */
-static struct lq_connection *connect_old(bool has_info)
+static struct lq_connection *connect_old(void)
 {
-    struct lq_connection *connection;
+    return connect_at_level(LOW, INSTANCE, true, 0);
+}
 
-    if (has_info) {
-        return connect_at_level(LOW, INSTANCE, true, 0);
-    }
-    connection = dial(0);
+/* Dials a server that only echoes the probe. */
+static void connect_without_info(void)
+{
+    struct lq_connection *connection = dial(0);
+
     lq_core_connected(core, connection, 0);
     answer(connection, probes_written(connection, 0), 'P', 0);
-    return connection;
+    ck_assert(lq_core_is_closed(connection));
 }
 
 static void expect_refusal(struct lq_connection *connection)
@@ -62,11 +63,29 @@ LQ_TABLE_TEST(requests_fail_at_once, refused)
     params.lease_ms = refused[_i].lease_ms;
     params.holder = &holder;
     params.state = &state;
-    for (int has_info = 0; has_info < 2; has_info++) {
-        use_addresses(3);
-        (void)lq_core_submit(core, &params, 0);
-        expect_refusal(connect_old(has_info));
+    (void)lq_core_submit(core, &params, 0);
+    expect_refusal(connect_old());
+}
+
+LQ_LOOP_TEST(a_server_without_info_is_skipped, 0, 2)
+{
+    struct lq_connection *connection;
+
+    (void)acquire(_i == 0 ? 0 : 60000, 30, 0);
+    connect_without_info();
+    connection = connect_now(0);
+    answer(connection, written(connection, 0), 'A', 0);
+    expect(LOQUET_ACQUIRED, 0);
+}
+
+LQ_LOOP_TEST(a_request_is_invalid_if_no_server_sends_info, 0, 2)
+{
+    (void)acquire(_i == 0 ? 0 : 60000, 30, 0);
+    for (int i = 0; i < 3; i++) {
+        connect_without_info();
     }
+    expect(LOQUET_INVALID, 0);
+    ck_assert(outcome.why == LQ_WHY_NO_INFO && !outcome.maybe_sent);
 }
 
 LQ_TEST(a_campaign_ends)
@@ -75,7 +94,7 @@ LQ_TEST(a_campaign_ends)
 
     lq_campaign_prepare(&params, 0);
     (void)lq_core_submit(core, &params, 0);
-    expect_refusal(connect_old(true));
+    expect_refusal(connect_old());
 }
 
 LQ_TEST(an_observer_ends)
@@ -83,18 +102,18 @@ LQ_TEST(an_observer_ends)
     const struct lq_request_params key = params_of(LQ_GOAL_WATCH, 0);
     const struct lq_client_watch *observer = lq_client_watch_observe(core, &key, 0);
 
-    expect_silence(connect_old(true), 0);
+    expect_silence(connect_old(), 0);
     ck_assert(observer->phase == LQ_CLIENT_WATCH_ENDED &&
               observer->outcome.why == LQ_WHY_FEATURE_LEVEL);
 }
 
-LQ_LOOP_TEST(releases_and_pings_pass, 0, 2)
+LQ_TEST(releases_and_pings_pass)
 {
     struct lq_connection *connection;
 
     (void)submit(LQ_GOAL_RELEASE, 0);
     (void)submit(LQ_GOAL_PING, 0);
-    connection = connect_old(_i == 0);
+    connection = connect_old();
     answer(connection, written(connection, 0), 'R', 0);
     expect(LOQUET_RELEASED, 0);
     answer(connection, written(connection, 0), 'P', 0);
@@ -106,7 +125,7 @@ LQ_TEST(the_same_connection_works_after_the_raise)
     struct lq_connection *connection;
 
     (void)acquire(0, 30, 0);
-    connection = connect_old(true);
+    connection = connect_old();
     expect_refusal(connection);
     announce(connection, LQ_LEVEL_MIN, true, 10);
     (void)acquire(0, 30, 10);
@@ -151,8 +170,8 @@ LQ_TEST(an_unknown_attempt_stays_unknown_and_its_abandon_is_not_sent)
     struct lq_frame frame;
 
     lq_core_lost(core, acquire_sent(60000, 30, 0, &frame), 0, LQ_WHY_EOF, 0);
-    expect_silence(connect_old(true), 0);
+    expect_silence(connect_old(), 0);
     expect(LOQUET_INDETERMINATE, 0);
-    expect_silence(connect_old(true), 0);
+    expect_silence(connect_old(), 0);
     ck_assert(lq_core_is_idle(core));
 }

@@ -6,7 +6,7 @@ from time import monotonic as now
 from .claims import granted
 from .real_server import Observer
 
-from tests.clients.conformance.case_fixture import POLL, case, took
+from tests.clients.conformance.case_fixture import POLL, case, sleep_until, took, until
 from tests.clients.conformance.driver_process import Late, need
 from tests.clients.conformance.scripted_server import LEVEL
 from tests.support import frames
@@ -53,11 +53,72 @@ async def release_passes(s):
     await client.release(lock).gives("ok")
 
 
-@case("A server that responds to the probe without INFO is refused too, and gets only pings", servers=(1, 2))
+def omit_info(s, servers):
+    """Makes the servers that are in the list at the time of a probe respond without INFO."""
+    s.on_probe = lambda conn: conn.pong_probes() if conn.server in servers else conn.complete_handshake()
+
+
+def need_only_probes(s, servers):
+    sent = [request for request in s.requests if request.conn.server in servers]
+    need(all(request.op == "P" and request.number in (frames.PROBE_3, frames.PROBE_LIST) for request in sent),
+         "a server without INFO got more than the probes")
+
+
+@case("If every endpoint responds to the probe without INFO, every call is invalid at once", servers=(1, 2))
 async def without_info(s, servers):
-    s.on_probe = lambda conn: conn.pong_probes()
+    omit_info(s, s.servers)
     await refuses_all(await s.start(servers))
-    need(all(request.op == "P" for request in s.requests), "the client sent a request")
+    need_only_probes(s, s.servers)
+
+
+@case("A server without INFO is skipped: calls are granted, and a lock survives the loss of its connection", wait=(0, 8))
+async def without_info_beside_a_node(s, wait):
+    await s.listen(2)
+    old, good = s.servers
+    omit_info(s, [old])
+    for number in range(3):  # A client may start at either server.
+        client = await s.client()
+        lock = await s.hold(client, key=f"job{number}", wait=wait, lease=6, keep=1)
+    s.serve("K")
+    for conn in good.connections():
+        conn.cut()
+    await sleep_until(lock.began + 6.5)
+    await client.check(lock).gives("ok")
+    need_only_probes(s, [old])
+
+
+@case("A server without INFO beside a node that is down is an outage, which a wait outlasts")
+async def without_info_in_an_outage(s):
+    await s.listen()
+    await s.listen(is_down=True)
+    old, down = s.servers
+    omit_info(s, [old])
+    client = await s.client()
+    call = await client.acquire().gives("unavailable")
+    need(CURE in call.text, f"the message does not name the cure: {call.text!r}")
+    s.serve("A")
+    call = client.acquire(wait=10)
+    await sleep_until(call.began + 1.5)
+    need(len(old.connections()) <= 6, "the server without INFO was redialed without a pause", Late)
+    down.is_down = False
+    await call.gives("ok")
+    need_only_probes(s, [old])
+
+
+@case("Automatic renewal goes on while every endpoint responds without INFO")
+async def without_info_until_upgraded(s):
+    client = await s.start(2)
+    lock = await s.hold(client, lease=9, keep=1)
+    old = list(s.servers)
+    omit_info(s, old)
+    for conn in list(s.connections):
+        conn.cut()
+    await sleep_until(lock.began + 4)  # The first renewal is due after 3 s.
+    await client.who().gives("invalid")
+    s.serve("K")
+    old.pop()
+    await until("a renewal", lambda: s.seen("K"))
+    await client.check(lock).gives("ok")
 
 
 @case("The level of a server that is not ready means nothing", when=("creation", "restart"), verb=("acquire", "campaign"))

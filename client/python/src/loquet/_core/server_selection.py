@@ -43,7 +43,7 @@ class Server:
         return self.endpoint.unresolved("the DNS lookup timed out")
 
     def is_denied(self) -> bool:
-        """Returns whether TLS has failed, or this is a single server that refuses a client with several endpoints."""
+        """Returns whether TLS has failed, or the server sends no INFO, or is a single server among several endpoints."""
         return self.failure is not None and self.failure.error in (TlsError, Invalid)
 
     def fail(self, failure: Failure, now: float, rng: random.Random) -> None:

@@ -26,7 +26,7 @@ public final class Connection {
     double opensBy;
     /** The cluster's instance ID, or 0. */
     long instance;
-    /** The feature level, or 0 if the server has sent no INFO. */
+    /** The feature level, or 0 before the first INFO. */
     int level;
     /** The number of sent requests that somebody is still waiting for, including watches. */
     int load;
@@ -385,7 +385,9 @@ public final class Connection {
             throw new ProtocolException("an unexpected pong");
         }
         String key = ready ? null : router.queue.oldestKey();
-        if (key != null) {
+        if (level == 0) {
+            end(Failure.reported(Kind.INVALID, Refusals.levelTooLow(this, Protocol.LEVEL_MIN).text()));
+        } else if (key != null) {
             // Ask why the server is not ready. Renewing token 0 changes nothing, and the response has the reason.
             queryingReason = true;
             write(Frame.of(Op.EXTEND_ONLY, key, 0, 0));
@@ -405,7 +407,7 @@ public final class Connection {
     }
 
     private void finishHandshake() {
-        if (level > 0 && !core.config.name().isEmpty()) {
+        if (!core.config.name().isEmpty()) {
             write(Frame.of(Op.INFO, core.config.name()));
         }
         established = true;

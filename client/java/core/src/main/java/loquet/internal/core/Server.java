@@ -44,7 +44,7 @@ final class Server {
         return Failure.of(Failure.Kind.UNAVAILABLE, "cannot resolve host '" + endpoint.host() + "': " + problem);
     }
 
-    /** Returns whether TLS has failed, or this is a single server that refuses a client with several endpoints. */
+    /** Returns whether TLS has failed, or the server sends no INFO, or is a single server among several endpoints. */
     boolean isDenied() {
         return failure != null && (failure.kind() == Failure.Kind.TLS || failure.kind() == Failure.Kind.INVALID);
     }

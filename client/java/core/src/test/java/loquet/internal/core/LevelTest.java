@@ -12,8 +12,6 @@ import loquet.internal.wire.Frame;
 import loquet.internal.wire.Reason;
 import loquet.internal.wire.RunStep;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the refusal of servers below feature level 5. */
 class LevelTest {
@@ -30,10 +28,19 @@ class LevelTest {
         List.copyOf(core.router.connections).forEach(each -> scene.send(each, Frame.of('I', "", level, 1)));
     }
 
-    @ParameterizedTest
-    @ValueSource(ints = {0, 4})
-    void everyCallIsRefusedAtOnceUntilTheLevelIsRaised(int level) {
-        scene.level = level;
+    @Test
+    void aServerWithoutInfoIsDisconnected() {
+        scene.level = 0;
+        Failure failure = scene.start(waitForKey()).failure();
+        assertEquals(Failure.Kind.INVALID, failure.kind());
+        assertContains("server:1 is below feature level 5: upgrade all servers", failure.text());
+        assertEquals("", scene.ops());
+        assertTrue(core.router.connections.isEmpty());
+    }
+
+    @Test
+    void everyCallIsRefusedAtOnceUntilTheLevelIsRaised() {
+        scene.level = 4;
         for (Operation<?> call : List.of(waitForKey(), Query.status(core, "job", 0), Query.check(core, "job", 1), new MaxLease(core, "job"),
                 new Campaign(core, "job", Campaign.terms(30_000, 0, new byte[0]), scene.losses::add),
                 new Adopt(core, "job", 1, Scene.terms(0, 30_000, false), scene.losses::add), new Observer(core, "job", state -> { }))) {
