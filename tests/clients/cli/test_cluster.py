@@ -70,6 +70,14 @@ class Levels(CliCase):
                 if said:
                     self.assertIn(said + "\n", out)
 
+    def test_status_has_the_highest_active_level_of_any_node(self):
+        cluster = Cluster()
+        status_of = cluster.status
+        levels = {1: (4, 4), 2: (4, 4), 3: (1, 6)}  # The newest node has applied nothing.
+        cluster.status = lambda node: {**status_of(node), "level": dict(zip(("active", "highest"), levels[node]), not_ready=[])}
+        _, out, _ = self.loquet("status", "--admin", cluster.start(self).admins)
+        self.assertIn("cluster 00000000deadbeef, level 4\n", out)
+
 
 class BelowTheLowestLevel(CliCase):
     serverless = True
