@@ -65,6 +65,7 @@ class Durable(RevocationCase):
     def start(self):
         self.server = self.single(f"--data-dir={self.folder / 'data'}")
         self.servers = [self.server]
+        wait_until("the server is ready", lambda: self.server.see("status")["ready"])
 
     def test_a_name_ends_its_connections_and_stays_revoked_until_it_is_lifted(self):
         self.start()
