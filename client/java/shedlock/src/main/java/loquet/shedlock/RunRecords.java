@@ -1,6 +1,8 @@
 package loquet.shedlock;
 
 import java.time.Duration;
+import java.util.HashSet;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import loquet.LockOptions;
 import loquet.LoquetException;
@@ -21,11 +23,29 @@ final class RunRecords {
 
     private static final Logger LOGGER = LoggerFactory.getLogger("loquet.shedlock");
     private static final Duration RESEND_MIN = Duration.ofSeconds(5);
+    /** Dynamic lock names must not fill the servers' table of records, which all jobs share. */
+    private static final int NAMES_MAX = 100;
 
     private final AtomicBoolean warned = new AtomicBoolean();
+    private final AtomicBoolean warnedOfNames = new AtomicBoolean();
+    private final Set<String> names = new HashSet<>();
 
     static LockOptions marked(LockOptions options) {
         return Bridge.get().withLabel(options, "(ShedLock)");
+    }
+
+    /** Returns whether the name is among the first that needed a record. Warns once if it is not. */
+    boolean admit(String name) {
+        synchronized (names) {
+            if (names.contains(name) || names.size() < NAMES_MAX && names.add(name)) {
+                return true;
+            }
+        }
+        if (!warnedOfNames.getAndSet(true)) {
+            LOGGER.warn("'{}' and further new names run without the record that keeps their lockAtLeastFor through a restart: a provider "
+                    + "records at most {} lock names. Keep the lockAtLeastFor of dynamic names within max_lease", name, NAMES_MAX);
+        }
+        return false;
     }
 
     /** Throws a LockException, which ends the call: a retry under a new token could find this begin, and skip the job in silence. */

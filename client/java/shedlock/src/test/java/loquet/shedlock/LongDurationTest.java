@@ -13,10 +13,12 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import loquet.Event;
 import loquet.LoquetClient;
 import loquet.testing.FakeServer;
+import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.SimpleLock;
 import net.javacrumbs.shedlock.support.LockException;
 import org.junit.jupiter.api.Test;
@@ -97,6 +99,22 @@ class LongDurationTest {
             assertTrue(test.server.forget(Fixture.KEY));
             test.lock(ofDays(99_999), ofDays(99_999)).unlock();
             assertEquals(List.of(), test.warnings);
+        }
+    }
+
+    @Test
+    void aProviderRecordsAtMostAHundredNames() throws Exception {
+        try (Fixture test = new Fixture(ofHours(1))) {
+            for (int i = 0; i <= 102; i++) {
+                int number = i % 102; // The first name comes again at the end.
+                String name = "reminder-" + number;
+                String key = "shedlock/" + name;
+                test.provider.lock(new LockConfiguration(Instant.now(), name, ofHours(2), ofHours(2))).orElseThrow().unlock();
+                assertEquals(number < 100, test.client.status(key, 0).holder().orElseThrow().name().endsWith("(ShedLock)"), name);
+                test.server.expire(key);
+                assertEquals(number < 100, test.server.forget(key), name);
+            }
+            assertEquals(1, test.warnings.stream().filter(text -> text.contains("at most 100 lock names")).count());
         }
     }
 
