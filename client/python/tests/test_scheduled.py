@@ -58,7 +58,7 @@ class Blocking(WithFake):
             pass
 
         for arguments in ({"once_per": "1d"}, {"once_per": True}, {"once_per": float("nan")}, {"wait": -1}, {"lease": 0}, {"max_hold": 0},
-                          {"key": "a\0b"}, {"key": generator}):
+                          {"key": "a\0b"}, {"key": generator}, {"take_over": "false"}, {"take_over": 1}):
             with self.assertRaisesRegex(loquet.Invalid, next(iter(arguments))):
                 self.client.scheduled(**{"key": "k", "once_per": DAY, **arguments})
         blocking, awaiting = (each.scheduled("k", once_per=DAY) for each in (self.client, self.server.async_client()))

@@ -44,7 +44,21 @@ async def refused(s):
     client = await s.start()
     for arguments in ({"once_per": 0}, {"once_per": 0.999}, {"once_per": 366 * DAY + 1}, {"key": ""}, {"key": "a\nb"}):
         await never_starts(client.scheduled(**arguments), "invalid")
+    call = await never_starts(client.scheduled("a\0b"), "invalid")
+    need("NUL" in call.text, f"the message does not name the cause: {call.text!r}")
     need(not s.seen("r") + s.seen("A"), "the client sent a request")
+
+
+@case("A call fails at once inside a `loquet run` of its own key, but not of another")
+async def enclosed(s):
+    Record(s)
+    await s.listen()
+    client = await s.isolated_client({"LOQUET_KEY": "job"})
+    for take_over in (0, 1):
+        call = await never_starts(client.scheduled("job", take_over=take_over), "invalid")
+        need("enclosing 'loquet run'" in call.text, f"the message does not name the cause: {call.text!r}")
+    need(not s.seen("r") + s.seen("A"), "the client sent a request")
+    await runs(client.scheduled("job-2"))
 
 
 @case("Below feature level 6, or without the permission, a call fails at once", why=("level", "F3", "F1"))
@@ -134,7 +148,6 @@ WAITS = {  # the options, the record, and the waits of successive acquires that 
     "half": ({"once_per": 100}, None, [1, 2, 4, 8, 16, 32, 50, 50]),
     "hour": ({}, None, [*(2**power for power in range(12)), 3600]),
     "given": ({"wait": 10}, None, [1, 2, 4, 8, 10]),
-    "short": ({"wait": 1.6}, None, [0.8, 1.6]),
     "take_over_not_begun": ({"once_per": 20, "take_over": 1}, None, [1, 2, 4, 8, 10]),
     "take_over": ({"take_over": 1}, RUNNING, [0.75 * DAY] * 2),
     "take_over_given": ({"wait": 10, "take_over": 1}, RUNNING, [10, 10]),
@@ -165,6 +178,28 @@ async def deadline(s, take_over):
     s.on["A"] = lambda acquire: asyncio.get_running_loop().call_later(acquire.wait, s.answer, acquire, "T")
     call = (await s.start()).scheduled(once_per=2, take_over=1) if take_over else (await s.start()).scheduled(once_per=3)
     took(await never_starts(call, "held"), 1.5, 1.5)
+
+
+LAST_LOOKS = {  # the options, the record when the wait ends, and the result
+    "running": ({}, RUNNING, "none"),
+    "done": ({}, DONE, "none"),
+    "failed": ({}, FAILED, "unfinished"),
+    "take_over": ({"take_over": 1}, RUNNING, "ok"),
+    "take_over_given": ({"take_over": 1, "wait": 1}, RUNNING, "held"),
+}
+
+
+@case("Before a call reports a held key, it queries once more", look=LAST_LOOKS)
+async def last_look(s, look):
+    def refuse(acquire):
+        record.before, s.on["A"] = before, record.grant
+        s.answer(acquire, "T")
+
+    options, before, word = LAST_LOOKS[look]
+    record = Record(s)
+    s.on["A"] = lambda acquire: asyncio.get_running_loop().call_later(acquire.wait + 0.02, refuse, acquire)
+    call = (await s.start()).scheduled(once_per=2, **options)
+    await (runs(call) if word == "ok" else never_starts(call, word))
 
 
 @case("An acquire that ends unknown or unavailable is followed by another round", how=("silence", "outage"))

@@ -22,7 +22,11 @@ HISTORIES = {
     "skipped-here": ([((1, 0), "none"), ((1, 0), "none")], True),
     "stood-by-here": ([((1, NO_STATUS), "none"), ((1, NO_STATUS), "none")], True),
     "after-loss": ([((DAY, NO_STATUS), "ok")], True),
-    "unrecorded": ([(None, "ok")], True),
+    "brief-same-tick": ([((14, 0), "none")], False),  # These two have a period of a minute.
+    "brief-late": ([((16, 0), "none")], True),
+    # No limit on the rate may drop any of the three warnings.
+    **{f"{name}-{number:02}": ([call], True) for number in range(12)
+       for name, call in (("many-skips", ((301, 0), "none")), ("many-losses", ((DAY, NO_STATUS), "ok")), ("unrecorded", (None, "ok")))},
 }
 
 
@@ -34,11 +38,11 @@ async def warnings(s):
     record = Record(s)
     await s.listen()
     client = await s.isolated_client(log=1)
-    record.on["finish"] = lambda finish: record.answer(finish, NOT_HOLDER if finish.key == b"unrecorded" else None)
+    record.on["finish"] = lambda finish: record.answer(finish, NOT_HOLDER if finish.key.startswith(b"unrecorded") else None)
     for key, (calls, _) in HISTORIES.items():
         for record.before, word in calls:
             s.on["A"] = record.grant if word == "ok" else lambda acquire: s.answer(acquire, "T")
-            await client.scheduled(key, once_per=DAY).gives(word)
+            await client.scheduled(key, once_per=60 if key.startswith("brief") else DAY).gives(word)
     record.before = 0, 0
     for pause in (0.8, 0.2):
         await client.scheduled("next-window", once_per=1).gives("none")

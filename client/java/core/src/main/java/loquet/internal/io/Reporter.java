@@ -71,6 +71,13 @@ public final class Reporter {
         }
     }
 
+    /** Logs a warning that may be the only trace of a missed run, in this thread. */
+    public void warnWithoutLimit(String message) {
+        if (logger.isLoggable(Level.WARNING)) {
+            logger.write(Level.WARNING, message, null);
+        }
+    }
+
     /** Waits briefly, and never beyond {@code limit}, until the submitted events are logged, because the JVM may end next. */
     void flush(double limit) {
         double deadline = Math.min(Clock.now() + FLUSH, limit);
