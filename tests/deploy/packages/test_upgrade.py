@@ -77,7 +77,7 @@ class Upgrade(PackageCase):
         self.assertIn("cannot reach it", node.sh("LOQUET_CONFIG=/dev/null loquet-restart", 1))
         self.assertIn("must name all members", node.sh("LOQUET_ADMIN=10.0.0.1,10.0.0.2 loquet-restart", 1))
         follow(node, "Run several servers on one machine")
-        self.assertIn("point to different clusters", node.sh("LOQUET_ENDPOINTS=127.0.0.1:7321 loquet-restart loquetd", 1))
+        self.assertIn("is not one of the servers responding", node.sh("LOQUET_ENDPOINTS=127.0.0.1:7321 loquet-restart loquetd", 1))
         self.nodes[2].sh("echo ExecStartPre=false >>/run/systemd/system/loquetd.service.d/slow.conf && systemctl daemon-reload")
         self.assertIn("the cluster has not fully recovered", self.nodes[2].sh("loquet-restart", 1))
         # Reinstalling the package leaves the stopped node stopped.
