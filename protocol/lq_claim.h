@@ -1,5 +1,5 @@
 /* A claim identifies one acquisition of one key across its attempts, so that a client can supersede
- * or abandon an attempt whose outcome it never learned (docs/protocol.md, "Claims"). A claim is a
+ * or abandon an attempt whose outcome it never learned (docs/internals/protocol.md, "Claims"). A claim is a
  * secret: never log or display it. */
 #ifndef LQ_CLAIM_H
 #define LQ_CLAIM_H

@@ -1,5 +1,5 @@
 /* Key validation. A key is 1 to LQ_KEY_MAX bytes of valid UTF-8 without a line feed
- * (docs/protocol.md, "Frames"). */
+ * (docs/internals/protocol.md, "Frames"). */
 #ifndef LQ_KEY_H
 #define LQ_KEY_H
 

@@ -1,5 +1,5 @@
 /* Validates a pool as its user describes it, and computes the digest by which the lock table
- * compares pools (docs/protocol.md, "Pools" and the "validate a pool" rule). */
+ * compares pools (docs/internals/protocol.md, "Pools" and the "validate a pool" rule). */
 #ifndef LQ_POOL_DIGEST_H
 #define LQ_POOL_DIGEST_H
 

@@ -1,4 +1,4 @@
-/* Revocations that an administrator has made (docs/decisions/0048-revocation.md). Each has a subject,
+/* Revocations that an administrator has made (docs/internals/decisions/0048-revocation.md). Each has a subject,
  * which is a client's name, or "sha256:HEX" for a certificate's public key or for a bearer token.
  * Integers are big-endian.
  *

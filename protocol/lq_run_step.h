@@ -1,4 +1,4 @@
-/* The values of RUN frames, which read and write the record of a key's latest run (docs/protocol.md,
+/* The values of RUN frames, which read and write the record of a key's latest run (docs/internals/protocol.md,
  * "Runs"). A step is also stored in the log, as the value of a RUN command. Integers are big-endian.
  *
  *   step     kind u8 | status u8 | from_ms u64 | to_ms u64 | launched_ms u64

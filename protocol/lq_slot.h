@@ -1,5 +1,5 @@
 /* A pool is a semaphore whose holders each get slots: numbers, from 0, that no other holder
- * has (docs/protocol.md, "Pools"). An acquire names its pool by a digest that the client computes. The
+ * has (docs/internals/protocol.md, "Pools"). An acquire names its pool by a digest that the client computes. The
  * digest 0 stands for no pool. */
 #ifndef LQ_SLOT_H
 #define LQ_SLOT_H

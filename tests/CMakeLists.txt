@@ -1,4 +1,4 @@
-# ./tests/run.sh builds and runs all tests. docs/testing.md explains how to read and extend them.
+# ./tests/run.sh builds and runs all tests. docs/internals/testing.md explains how to read and extend them.
 loquet_find(CHECK check ON)
 set(LOQUET_TEST_PYTHON /usr/bin/python3 CACHE FILEPATH "The Python that runs the tests")
 # Runs the module of the package `tests` that follows it.

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Builds Loquet and runs its tests. Prints one line per part (a build step or test suite), and the progress after
-# 30 s of silence. Ends with "N passed, N failed". See docs/testing.md.
+# 30 s of silence. Ends with "N passed, N failed". See docs/internals/testing.md.
 #
 # usage: tests/run.sh [--all | --release | --soak MINUTES] [--only NAME]... [--serial] [--strict] [--list]
 #   (no option)     the quick run: unit tests, simulated clusters, and a real one under faults

@@ -1,4 +1,4 @@
-// Acquires a lock according to the client rules in docs/protocol.md.
+// Acquires a lock according to the client rules in docs/internals/protocol.md.
 
 package loquet
 

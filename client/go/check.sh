@@ -1,6 +1,6 @@
 #!/bin/bash
 # Checks the Go client: runs gofmt, go vet, staticcheck, and the tests under the race detector. The tests include the
-# install commands and example programs of docs/go.md.
+# install commands and example programs of docs/programs/go.md.
 #
 # usage: client/go/check.sh [lint|test]...     (default: both)
 #

@@ -1,4 +1,4 @@
-// Tests the install commands and the code of docs/go.md, and the programs in the folder examples.
+// Tests the install commands and the code of docs/programs/go.md, and the programs in the folder examples.
 
 package loquet
 
@@ -39,7 +39,7 @@ func Example() {
 }
 `
 
-// A user is the fixture for the examples in docs/go.md: a separate module in which to build them, and a server.
+// A user is the fixture for the examples in docs/programs/go.md: a separate module in which to build them, and a server.
 type user struct {
 	dir, endpoint string
 	client        *Client
@@ -69,7 +69,7 @@ func TestDocumentationExamples(t *testing.T) {
 		"report": u.report, "worker": u.worker, "election": u.election, "follower": u.follower, "testing": u.testing,
 		"train": u.train,
 	}
-	page, err := os.ReadFile("../../docs/go.md")
+	page, err := os.ReadFile("../../docs/programs/go.md")
 	ok(t, err)
 	u.run(t, `go mod init example; cp -r "$SOURCE"/client/go/examples/* .`, "")
 	var functions string

@@ -46,7 +46,7 @@ func (e *Election) Campaign(ctx context.Context, value string) (*Leadership, err
 		if err == nil {
 			return &Leadership{lock}, nil
 		}
-		// The "campaign until canceled" rule in docs/protocol.md.
+		// The "campaign until canceled" rule in docs/internals/protocol.md.
 		isTransient := err.Kind == ErrHeld || err.Kind == ErrBusy || err.Kind == ErrUnavailable || err.Kind == ErrUnknown
 		if !isTransient || contextErr(ctx) != nil {
 			return nil, withContextErr(ctx, err).withKey(e.key)

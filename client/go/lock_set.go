@@ -1,5 +1,5 @@
 // Several locks that are acquired, lost and released together (the "acquire several keys in order" rule in
-// docs/protocol.md).
+// docs/internals/protocol.md).
 
 package loquet
 

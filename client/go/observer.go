@@ -1,5 +1,5 @@
 // Turns the events of a watch into states that never go backward, and keeps only the latest state for a slow
-// application (the "resume watches" rule in docs/protocol.md).
+// application (the "resume watches" rule in docs/internals/protocol.md).
 
 package loquet
 

@@ -1,4 +1,4 @@
-// Pools, which give each holder of a key its slots (the "validate a pool" rule in docs/protocol.md).
+// Pools, which give each holder of a key its slots (the "validate a pool" rule in docs/internals/protocol.md).
 
 package loquet
 

@@ -191,7 +191,7 @@ func (rt *router) withdraw(r *request) bool {
 }
 
 // cancel withdraws an acquire that has not been sent. If it has been sent, cancel asks the server to cancel it. See the
-// "cancel at the deadline" rule in docs/protocol.md.
+// "cancel at the deadline" rule in docs/internals/protocol.md.
 func (rt *router) cancel(r *request) {
 	rt.mu.Lock()
 	defer rt.unlock()
@@ -201,7 +201,7 @@ func (rt *router) cancel(r *request) {
 }
 
 // closeOverdue aborts an overdue acquire by closing its connection. See the "cancel at the deadline" rule in
-// docs/protocol.md.
+// docs/internals/protocol.md.
 func (rt *router) closeOverdue(r *request) {
 	rt.mu.Lock()
 	defer rt.unlock()

@@ -1,4 +1,4 @@
-// The steps that read or change the record of a scheduled job, and their answers ("Runs" in docs/protocol.md).
+// The steps that read or change the record of a scheduled job, and their answers ("Runs" in docs/internals/protocol.md).
 
 package loquet
 

@@ -1,4 +1,4 @@
-// Asks whether a token holds its key (the "never guess a check" rule in docs/protocol.md).
+// Asks whether a token holds its key (the "never guess a check" rule in docs/internals/protocol.md).
 
 package loquet
 

@@ -1,4 +1,4 @@
-// Keeps watches running across outages and failovers (the "resume watches" rule in docs/protocol.md).
+// Keeps watches running across outages and failovers (the "resume watches" rule in docs/internals/protocol.md).
 //
 //	queued -> live on a connection -> pausing -> queued ...
 //

@@ -1,4 +1,4 @@
-// The frames of docs/protocol.md: encodes requests, and says which responses fit them.
+// The frames of docs/internals/protocol.md: encodes requests, and says which responses fit them.
 
 package loquet
 
@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Opcodes; see docs/protocol.md.
+// Opcodes; see docs/internals/protocol.md.
 const (
 	opGranted    = 'A'
 	opBusy       = 'B'

@@ -1,4 +1,4 @@
-// Splits the input into the response frames of docs/protocol.md, and decodes them.
+// Splits the input into the response frames of docs/internals/protocol.md, and decodes them.
 
 package loquet
 

@@ -2,7 +2,7 @@
 # Builds and checks the Java libraries.
 #
 # usage: client/java/check.sh [build|lint|test|previous]...     (default: the first three)
-#   build   runs the install command of docs/java.md, with compiler warnings as errors
+#   build   runs the install command of docs/programs/java.md, with compiler warnings as errors
 #   lint    runs Checkstyle and SpotBugs on that build
 #   test    runs the tests, including those against a real server (*IT) and the manual's examples
 #   previous   tests the adapters of that build with the previous major versions of their frameworks
@@ -31,7 +31,7 @@ maven() {
 
 step_build() {
     local command
-    read -ra command < <(grep -m1 '^mvn ' docs/java.md) || give_up "docs/java.md has no install command"
+    read -ra command < <(grep -m1 '^mvn ' docs/programs/java.md) || give_up "docs/programs/java.md has no install command"
     "${command[@]}" "${options[@]}"
 }
 

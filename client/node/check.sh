@@ -1,6 +1,6 @@
 #!/bin/bash
 # Checks the Node.js client: runs eslint, the type checker and the tests, which include the packed package and the
-# examples in docs/node.md.
+# examples in docs/programs/node.md.
 #
 # usage: client/node/check.sh
 #

@@ -1,6 +1,6 @@
 /* The journal is a node's write-ahead log: its persistent Raft state, stored in segment files. This
  * module does no I/O. It produces the bytes to write and validates the bytes that were read; the
- * caller provides files, threads, clocks and random numbers. docs/decisions/0010-journal-format.md
+ * caller provides files, threads, clocks and random numbers. docs/internals/decisions/0010-journal-format.md
  * describes the format and the crash states that it distinguishes.
  *
  * At startup the caller scans all segments, oldest first. The scan replays their records and ends

@@ -3,7 +3,7 @@
 #ifndef LQ_REPAIR_ADVICE_H
 #define LQ_REPAIR_ADVICE_H
 
-#define LQ_ADVICE_SALVAGE "(--recover --salvage accepts damage; docs/disaster-recovery.md)"
+#define LQ_ADVICE_SALVAGE "(--recover --salvage accepts damage; docs/operate/disaster-recovery.md)"
 
 /* For a member whose data cannot be trusted. That includes its ID and its list of voters, so the
  * sentence depends on neither. */
@@ -16,7 +16,8 @@
 /* Replaces LQ_ADVICE_REPAIR on a durable server, which would serve on an empty directory. */
 #define LQ_ADVICE_REPAIR_DURABLE                                                                   \
     "Keep the directory, and recover or restore the server "                                       \
-    "(docs/disaster-recovery.md). To keep all that is intact, run `loquet-reset-node --recover "   \
+    "(docs/operate/disaster-recovery.md). To keep all that is intact, run `loquet-reset-node "     \
+    "--recover "                                                                                   \
     "--salvage`, or without the packages `loquetd --recover DIR --salvage --to NEW`"
 
 /* Replaces LQ_ADVICE_REPAIR on a node that has only itself in `initial_cluster`. That list may
@@ -24,7 +25,7 @@
 #define LQ_ADVICE_REPAIR_ALONE                                                                     \
     "Keep the directory. If this node is still the only voter, recover or restore the "            \
     "cluster " LQ_ADVICE_SALVAGE "; if the cluster has grown, see "                                \
-    "docs/membership.md#replace-a-dead-node"
+    "docs/operate/nodes.md#replace-a-dead-node"
 
 /* For a node that was removed from the cluster. */
 #define LQ_ADVICE_REJOIN                                                                           \

@@ -1,5 +1,5 @@
 /* The access control list (ACL): which client names have which permission on which keys
- * (docs/access.md). The file has one rule per line, `right name key`, and there are no deny
+ * (docs/operate/access.md). The file has one rule per line, `right name key`, and there are no deny
  * rules. This module does no I/O. */
 #ifndef LQ_ACL_H
 #define LQ_ACL_H

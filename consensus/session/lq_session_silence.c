@@ -1,7 +1,7 @@
 /* Ends the waits of claims that would probably never receive their grant.
  *
  * - A client of the binary protocol pings while it waits. If it falls silent, its waiters leave their
- *   queues (docs/protocol.md, "Silent waiters").
+ *   queues (docs/internals/protocol.md, "Silent waiters").
  * - An HTTP client can neither ping nor learn that this node has lost its quorum. Its outcome is
  *   reported as unknown in that case, so that it sends its next attempt to another node.
  *

@@ -1,4 +1,4 @@
-/* Watches (docs/protocol.md, "Watches"). Private to consensus/session.
+/* Watches (docs/internals/protocol.md, "Watches"). Private to consensus/session.
  *
  *    STARTING -- first event --> CURRENT <-- event -- BLOCKED
  *                                 |   ^                  ^

@@ -1,5 +1,5 @@
 /* Applies ACQUIRE commands. The functions mirror the tables under Acquire and Claims in
- * docs/protocol.md. */
+ * docs/internals/protocol.md. */
 #include "lq_check.h"
 #include "lq_claims.h"
 #include "lq_frame.h"

@@ -1,4 +1,4 @@
-/* Claims in the lock table (docs/protocol.md, "Claims"). For one key, a claim has at most one holder
+/* Claims in the lock table (docs/internals/protocol.md, "Claims"). For one key, a claim has at most one holder
  * or waiter, and at most one record (lq_claim_records.h). Its latest attempt is the higher of theirs.
  *
  * An ACQUIRE whose attempt is not above the latest gets SUPERSEDED and changes nothing. Otherwise, if

@@ -1,4 +1,4 @@
-/* The lists of items, and the agreement between pools that they prove (docs/protocol.md, "Lists").
+/* The lists of items, and the agreement between pools that they prove (docs/internals/protocol.md, "Lists").
  *
  * The pools that use a key are all prefixes of the largest of them. A request that agrees with that
  * one thus agrees with all, and one list per key is enough: it names the items of every shorter pool.

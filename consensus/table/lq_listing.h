@@ -1,6 +1,6 @@
 /* Paginated listing of locks. A page is built incrementally while commands continue to be applied,
  * yet it shows the exact state of the table at a single point in time
- * (docs/decisions/0026-lock-inspection.md). */
+ * (docs/internals/decisions/0026-lock-inspection.md). */
 #ifndef LQ_LISTING_H
 #define LQ_LISTING_H
 

@@ -1,4 +1,4 @@
-/* What the table knows about the pool of one key (docs/protocol.md, "Pools"): which pools are in use,
+/* What the table knows about the pool of one key (docs/internals/protocol.md, "Pools"): which pools are in use,
  * which slots are held, the list of items, and the reservations. It is kept apart from the key's lock,
  * which it can outlive, so that other locks need no space for it. It exists while the key has a pool in
  * use, a list or a reservation.

@@ -1,4 +1,4 @@
-/* Applies RESERVE and UNRESERVE commands (docs/protocol.md, "Reservations"). */
+/* Applies RESERVE and UNRESERVE commands (docs/internals/protocol.md, "Reservations"). */
 #include "lq_mem.h"
 #include "lq_slots.h"
 

@@ -1,4 +1,4 @@
-/* Applies RUN commands. The functions mirror the rules in docs/protocol.md, "Runs". */
+/* Applies RUN commands. The functions mirror the rules in docs/internals/protocol.md, "Runs". */
 #include "lq_check.h"
 #include "lq_run_records.h"
 #include "lq_table_impl.h"

@@ -44,7 +44,7 @@ bool lq_slot_set_has(const struct lq_slot_set *set, uint16_t slot);
 void lq_slots_hold(struct lq_table *table, struct lq_sharer *sharer);
 void lq_slots_vacate(struct lq_table *table, struct lq_sharer *sharer);
 
-/* ---- Admission (docs/protocol.md, "Granting slots"). */
+/* ---- Admission (docs/internals/protocol.md, "Granting slots"). */
 
 /* A waiter's reach is the number of slots, from 0, that it keeps from later requests. A waiter without
  * a pool reaches further than any pool, and one that is not blocking has a reach of 0. */

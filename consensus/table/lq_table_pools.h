@@ -1,4 +1,4 @@
-/* Queries about the pools and reservations of a lock table (docs/protocol.md, "Pools"). All pointers
+/* Queries about the pools and reservations of a lock table (docs/internals/protocol.md, "Pools"). All pointers
  * in the results are owned by the table, and valid until the next command. */
 #ifndef LQ_TABLE_POOLS_H
 #define LQ_TABLE_POOLS_H

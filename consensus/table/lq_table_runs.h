@@ -1,4 +1,4 @@
-/* Queries about the records of runs in a lock table (docs/protocol.md, "Runs"). A record is owned by the
+/* Queries about the records of runs in a lock table (docs/internals/protocol.md, "Runs"). A record is owned by the
  * table, and valid until the next command. */
 #ifndef LQ_TABLE_RUNS_H
 #define LQ_TABLE_RUNS_H

@@ -1,7 +1,7 @@
 /* The private data structures of the lock table. lq_table_impl.h declares the functions on them.
  *
  * The invariants here hold after every command, and belong to the safety argument in
- * docs/audit.md. A source such as "protocol, Acquire" is a section of docs/protocol.md.
+ * docs/internals/audit.md. A source such as "protocol, Acquire" is a section of docs/internals/protocol.md.
  * check_order, check_holder_limits and check_slot examine the simulator's reference model. They
  * cover this table because compare_model requires the same outcomes of both. */
 #ifndef LQ_TABLE_STATE_H

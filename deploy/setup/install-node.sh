@@ -170,7 +170,7 @@ check_history() {
 check_durable() {
     [[ -z $(own_settings | names_among 'durable|data_dir|ca') || -n $(own_settings | value_of node_id)$(block_of "$etc/loquetd.conf") ]] ||
         refuse "$etc/loquetd.conf sets up a single server, and the bundle's cluster would not have its locks. To keep them, add" \
-            "certificates and nodes by hand: see docs/install.md and docs/growing.md. To give them up, stop loquetd, move its" \
+            "certificates and nodes by hand: see docs/install/servers.md and docs/growing.md. To give them up, stop loquetd, move its" \
             "data away, empty that file, and give loquet cluster init a --quarantine of the longest lease or minimum hold" \
             "(--keep-at-least) plus 1%"
 }
@@ -183,7 +183,7 @@ check_data() {
         is_same_setup=yes
     elif [ -e "$installed/manifest" ]; then
         advice="This node was installed from another setup directory: use that one. If it is lost, see"
-        advice+=" docs/certificates.md#restore-the-setup-directory. "
+        advice+=" docs/operate/certificates.md#restore-the-setup-directory. "
     fi
     advice+="If that data is no longer needed, stop loquetd and move the files out of $data"
     has_data=''
@@ -315,7 +315,7 @@ listed_voter() {
 }
 
 print_next_step() {
-    local next if_lost="if most nodes are lost for good, follow docs/disaster-recovery.md instead"
+    local next if_lost="if most nodes are lost for good, follow docs/operate/disaster-recovery.md instead"
     next=$(field "$new" next)
     if [[ -z $voter && -n $next && (-n $has_data || $next != *' update '*) ]]; then
         log "next, on the operator's machine: $next"
@@ -369,7 +369,7 @@ else
 fi
 [[ -n $prefix || $EUID -eq 0 ]] || die 1 "must run as root"
 for program in loquetd loquet openssl jq; do
-    command -v $program >/dev/null || die 1 "$program is not installed, or not in PATH: see docs/install.md"
+    command -v $program >/dev/null || die 1 "$program is not installed, or not in PATH: see docs/install/servers.md"
 done
 [ -n "$prefix" ] || getent group loquet loquet-admin >/dev/null || die 1 "the groups loquet and loquet-admin must exist: install the packages, or run systemd-sysusers"
 

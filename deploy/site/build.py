@@ -24,7 +24,7 @@ ROOT = HERE.parents[1]
 # This file marks a directory as output of this script, which makes it safe to replace.
 MARK = ".loquet-site"
 # The sources of the pages that the search covers. Decision records, tests and source files would outrank the guides.
-SEARCHED = re.compile(r"README\.md|docs/(?!decisions/).*\.md|deploy/.*\.md|client/c/include/.*\.h")
+SEARCHED = re.compile(r"README\.md|docs/(?!internals/decisions/).*\.md|deploy/.*\.md|client/c/include/.*\.h")
 
 
 def collect() -> site_pages.Site:

@@ -4,7 +4,7 @@
 #ifndef LQ_LIMITS_H
 #define LQ_LIMITS_H
 
-/* ---- Wire protocol (docs/protocol.md). These limits are not configurable. */
+/* ---- Wire protocol (docs/internals/protocol.md). These limits are not configurable. */
 
 /* Maximum key length in bytes: enough for any path or URL used as a lock name, and cheap to copy.
  */
@@ -102,7 +102,7 @@
 /* Maximum length of a "HOST:PORT" address, without the NUL. */
 #define LQ_ADDRESS_MAX 262
 
-/* ---- Limits of the lock table (see docs/protocol.md). */
+/* ---- Limits of the lock table (see docs/internals/protocol.md). */
 
 /* Maximum number of keys held at the same time. */
 #define LQ_KEYS_DEFAULT 4000000
@@ -294,14 +294,14 @@
 
 /* ---- Time. */
 
-/* Interval at which a standalone server sweeps expired keys (docs/protocol.md, "Expiry"). */
+/* Interval at which a standalone server sweeps expired keys (docs/internals/protocol.md, "Expiry"). */
 #define LQ_SWEEP_MS_DEFAULT 5000
 
 /* A connection is closed after the server sends an ERROR frame or the client's input ends. The
  * server first waits up to this long for the remaining responses to be sent. */
 #define LQ_LINGER_MS 1000
 
-/* The server detects an unreachable client host within this time (see docs/protocol.md). */
+/* The server detects an unreachable client host within this time (see docs/internals/protocol.md). */
 #define LQ_DEAD_CLIENT_MS 15000
 
 /* ---- TLS. */

@@ -202,7 +202,8 @@ static void check_setting(json_t *warnings, const struct lq_node_view *view, siz
 
 static void check_backup(json_t *warnings, const struct lq_node_view *view)
 {
-    const char *advice = "run loquet snapshot save, or see \"Schedule backups\" in docs/backup.md";
+    const char *advice =
+        "run loquet snapshot save, or see \"Schedule backups\" in docs/operate/backup.md";
     if (view->backups.failed_wall_ms > view->backups.saved_wall_ms) {
         warn(warnings, "backup_failed",
              "the latest backup failed: see the output of loquet snapshot save, or the log of the "

@@ -18,11 +18,11 @@ tags:
   - name: Revocations
     description: These routes [revoke access](../../docs/revocation.md). A change needs a server with `ca`, and without `in_memory`.
   - name: Backups
-    description: These routes need a cluster. See [Backup](../../docs/backup.md).
+    description: These routes need a cluster. See [Backup](../../docs/operate/backup.md).
   - name: Cluster
     description: >-
       These routes need a cluster. Send a change to the leader, except for `init`, `join` and `rejoin`, which go to the node
-      that they change. See [Membership](../../docs/membership.md).
+      that they change. See [Membership](../../docs/operate/nodes.md).
 
 paths:
   /v1/status:
@@ -60,7 +60,7 @@ paths:
       x-permission: none
       responses:
         '200':
-          description: "The server is [ready](../../docs/guarantees.md#readiness). The body is `ready`."
+          description: "The server is [ready](../../docs/start/guarantees.md#readiness). The body is `ready`."
           content: {text/plain: {schema: {type: string}}}
         '503':
           description: The body is one line with the reason. A request with an unknown `Host` gets none.
@@ -89,7 +89,7 @@ paths:
       summary: Match a client port to its server
       description: >-
         Addresses do not prove that a client port and an admin port belong to the same server, for example behind a proxy. To
-        check, send a [ping](../../docs/protocol.md#ping) with a random nonce to the client port, wait for the pong, keep the
+        check, send a [ping](../../docs/internals/protocol.md#ping) with a random nonce to the client port, wait for the pong, keep the
         connection open, and send this request.
       x-permission: *see-any
       parameters: [{name: nonce, in: query, required: true, schema: {type: string}, description: The nonce in decimal.}]
@@ -321,7 +321,7 @@ paths:
       tags: [Locks]
       summary: Reserve a key or an item
       description: >-
-        Takes a key, or one item of its [pool](../../docs/pools.md), out of use. Reserving again replaces `reason`, `by` and any
+        Takes a key, or one item of its [pool](../../docs/jobs/pools.md), out of use. Reserving again replaces `reason`, `by` and any
         `pool`, and keeps the time. Any node accepts the request, also in quarantine, and responds after the commit.
       x-permission: *admin-key
       parameters: [{name: key, in: query, required: true, schema: {type: string, minLength: 1}}]
@@ -574,7 +574,7 @@ paths:
       summary: Create a cluster
       description: >-
         Makes this empty node an initial member. Send it to each initial member, with the same random ID.
-        [Never automate it](../../docs/operations.md#start-a-cluster).
+        [Never automate it](../../docs/install/by-hand.md#start-a-cluster).
       x-permission: *admin-all
       requestBody:
         required: true
@@ -634,7 +634,7 @@ paths:
     post:
       tags: [Cluster]
       summary: End the quarantine
-      description: Read [what the quarantine protects](../../docs/guarantees.md#quarantine) first.
+      description: Read [what the quarantine protects](../../docs/start/guarantees.md#quarantine) first.
       x-permission: *admin-all
       requestBody:
         required: true
@@ -745,7 +745,7 @@ components:
         config_error: {type: string, description: Only if the last reload found the configuration invalid.}
         warnings:
           type: array
-          description: "[Troubleshooting](../../docs/troubleshooting.md) explains each warning."
+          description: "[Troubleshooting](../../docs/operate/troubleshooting.md) explains each warning."
           items: {type: object, properties: {code: {type: string}, message: {type: string}}}
         table:
           type: object
@@ -802,7 +802,7 @@ components:
             refused: {type: integer, format: int64, description: The watches refused at a limit since startup.}
         http:
           type: object
-          description: Only with the [HTTP API](../../docs/http-api.md).
+          description: Only with the [HTTP API](../../docs/programs/http.md).
           properties:
             address: {type: string}
             connections: {type: integer, format: int64}
@@ -818,7 +818,7 @@ components:
         - $ref: '#/components/schemas/Membership'
         - type: object
           properties:
-            instance_id: {type: [string, 'null'], description: "The ID that [clients compare](../../docs/protocol.md#instance-id)."}
+            instance_id: {type: [string, 'null'], description: "The ID that [clients compare](../../docs/internals/protocol.md#instance-id)."}
             serving: {type: boolean, description: Client requests are accepted into the log.}
             health: {type: string, enum: [ok, slow_disk, behind, hung_disk, full_disk, unreachable]}
             election_ms: {type: integer, format: int64, description: The time that an election is currently given.}
@@ -1102,7 +1102,7 @@ components:
       properties:
         name: &name
           type: [string, 'null']
-          description: The client's [identity](../../docs/guarantees.md#identity), then a space and its self-reported name.
+          description: The client's [identity](../../docs/start/guarantees.md#identity), then a space and its self-reported name.
         remote_address: {type: string, description: &remote Only with mTLS. The client's address.}
         value: {type: string, description: Only if the request has a value that is UTF-8.}
         value_base64: {type: string, description: Only if it has a value that is not UTF-8.}

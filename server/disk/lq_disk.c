@@ -102,9 +102,10 @@ static const char *why_to_stop(const struct lq_disk *disk)
     if (is_emptied(disk)) {
         return "files were deleted from its data directory. Do not restart a durable server or a "
                "sole voter as it is, because locks that are still held could be granted again: "
-               "restore a backup, or start over with a quarantine (docs/disaster-recovery.md). If "
+               "restore a backup, or start over with a quarantine "
+               "(docs/operate/disaster-recovery.md). If "
                "other voters have a quorum, replace the node "
-               "(docs/membership.md#replace-a-dead-node)";
+               "(docs/operate/nodes.md#replace-a-dead-node)";
     }
     return "it is unknown what reached the disk, and reading the data back would not be reliable. "
            "Check the disk and the kernel log, then restart the node";

@@ -149,7 +149,7 @@ void lq_disk_worker_poke(struct lq_disk_worker *worker);
  * sleeps. It then returns true, unless the workers are being stopped or one has failed.
  *
  * Use this only for calls that redo all of their work. Never use it to repeat just a sync
- * (docs/decisions/0016). */
+ * (docs/internals/decisions/0016). */
 bool lq_disk_worker_retry(struct lq_disk_worker *worker, int error);
 
 /* Removes a file. A copy-on-write file system needs free space even for a removal, so this function

@@ -1,5 +1,5 @@
 /* Journal writes through io_uring. The event loop submits direct writes, which bypass the page
- * cache, and polls for their completion. No other thread is involved (docs/decisions/0028).
+ * cache, and polls for their completion. No other thread is involved (docs/internals/decisions/0028).
  *
  * The journal's worker thread still handles the rare cases: switching segments, the first write
  * after startup, and a batch that is very large or reaches the segment's last block. After each of

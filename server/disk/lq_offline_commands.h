@@ -1,5 +1,5 @@
 /* Offline operations on a data directory: inspection, and disaster recovery into a new cluster
- * (docs/decisions/0013-disaster-recovery.md). */
+ * (docs/internals/decisions/0013-disaster-recovery.md). */
 #ifndef LQ_OFFLINE_COMMANDS_H
 #define LQ_OFFLINE_COMMANDS_H
 

@@ -1,4 +1,4 @@
-/* The bearer tokens of the HTTP lock API (docs/access.md). The file has one line per token,
+/* The bearer tokens of the HTTP lock API (docs/operate/access.md). The file has one line per token,
  * `NAME sha256:HEX`, where NAME is the name that the ACL and the quotas use. A set is immutable.
  * This module does no I/O. */
 #ifndef LQ_BEARER_TOKENS_H

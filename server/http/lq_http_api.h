@@ -1,4 +1,4 @@
-/* The HTTP lock API (docs/http-api.md), without I/O. A connection translates HTTP requests into
+/* The HTTP lock API (docs/programs/http.md), without I/O. A connection translates HTTP requests into
  * frames for an ordinary session (lq_session.h) and the session's frames into HTTP responses. HTTP
  * clients therefore share the wait queues, ACL, quotas and scheduler with all other clients.
  *

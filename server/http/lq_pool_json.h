@@ -1,4 +1,4 @@
-/* The `pool` of an acquire. Here the server is the client of docs/protocol.md, "Pools": it computes
+/* The `pool` of an acquire. Here the server is the client of docs/internals/protocol.md, "Pools": it computes
  * the digest, and keeps the items until the grant tells which of them to return. */
 #ifndef LQ_POOL_JSON_H
 #define LQ_POOL_JSON_H

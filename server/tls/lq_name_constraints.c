@@ -1,5 +1,5 @@
 /* GnuTLS checks name constraints too, but accepts some forbidden names
- * (docs/decisions/0036-certificate-lifecycle.md). Its parsers are not used either: they end a list
+ * (docs/internals/decisions/0036-certificate-lifecycle.md). Its parsers are not used either: they end a list
  * of constraints or names at an empty directory name, without an error.
  *
  * An ACL sees names as text, without their type. A name is therefore checked against the constraints

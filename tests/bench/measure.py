@@ -32,7 +32,7 @@ from tests.support.lqprocess import allow_all_files
 # A section NAME is the module sections.NAME, with measure(harness) and render(data), and optionally judge(data, goals). Its data
 # maps "SYSTEM" or "SYSTEM/CASE" to a series (see reports.py). A section with KEEPS_ROWS is one table, whose rows on the page stay
 # unless they were measured again.
-BENCHMARKS, SIZING, RESULTS = "docs/benchmarks.md", "docs/sizing.md", "tests/bench/RESULTS.md"
+BENCHMARKS, SIZING, RESULTS = "docs/internals/benchmarks.md", "docs/operate/sizing.md", "tests/bench/RESULTS.md"
 # The default sections, in the order in which they run, and their pages.
 PAGES = {
     "machine": BENCHMARKS, "throughput": BENCHMARKS, "latency": BENCHMARKS, "connections": RESULTS, "failover": BENCHMARKS,

@@ -175,9 +175,9 @@ class FailingSections(unittest.TestCase):
     def test_the_other_sections_are_written_and_one_can_be_repeated(self):
         root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (root / "docs").mkdir()
-        page, names = root / "docs/benchmarks.md", ("latency", "connections", "failover")
+        page, names = root / "docs/internals/benchmarks.md", ("latency", "connections", "failover")
         old = "".join("<!-- measured: %s -->\n\nold\n\n<!-- end -->\n" % name for name in names)
-        self.enterContext(mock.patch.dict(measure.PAGES, dict.fromkeys(names, "docs/benchmarks.md")))
+        self.enterContext(mock.patch.dict(measure.PAGES, dict.fromkeys(names, "docs/internals/benchmarks.md")))
         self.enterContext(mock.patch.object(measure, "origin", return_value="a build"))
         good = {"loquet/10": series(run(sustained=True))}
         for name, outcomes in zip(names, ([KeyError("bug"), good], [{"loquet": series({})}], [good])):

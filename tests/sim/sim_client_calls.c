@@ -1,4 +1,4 @@
-/* Calls that follow the client rules for claims and pools in docs/protocol.md. A call is one
+/* Calls that follow the client rules for claims and pools in docs/internals/protocol.md. A call is one
  * acquisition under one claim, on a connection of its own. It pings while it waits, supersedes an
  * unknown attempt through another node, and abandons what stays unknown.
  *

@@ -1,4 +1,4 @@
-/* Whom the reference model may grant a key, and with which slots (docs/protocol.md, "Semaphores and
+/* Whom the reference model may grant a key, and with which slots (docs/internals/protocol.md, "Semaphores and
  * read-write locks" and "Granting slots"). No queue has 64 pools of increasing size, so the model's
  * search for a waiter has no bound. */
 #include "sim_reference_model_impl.h"

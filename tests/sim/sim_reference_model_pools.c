@@ -1,4 +1,4 @@
-/* Lists, agreement and reservations in the reference model (docs/protocol.md, "Pools"). No run comes
+/* Lists, agreement and reservations in the reference model (docs/internals/protocol.md, "Pools"). No run comes
  * near the bounds on the numbers of lists and reservations, so the model has none. */
 #include "sim_reference_model_impl.h"
 

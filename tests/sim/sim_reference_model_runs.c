@@ -1,5 +1,5 @@
 /* The records of runs in the reference model. The numbered rules are those for a begin in
- * docs/protocol.md, "Runs". */
+ * docs/internals/protocol.md, "Runs". */
 #include "sim_reference_model_impl.h"
 
 #include "lq_check.h"

@@ -7,7 +7,7 @@ import sys
 from tests.static import tree
 from tests.support import junit, lqmanual
 
-AUDIT = "docs/audit.md"
+AUDIT = "docs/internals/audit.md"
 # "`f` and `g` in `file.c`", or the table cells "`f`, `g` | `file.c`"
 LOCATION = re.compile(r"((?:`\w+`,? (?:and )?)+)(?:in|\|) `([\w/]+\.c)`")
 DEFINITION = re.compile(r"^\w[\w *]*[ *](\w+)\([^;{]*\n\{", re.MULTILINE)
@@ -74,11 +74,11 @@ def main() -> int:
             invariants[path] = comments
     report = junit.Report("citations")
     sources = {path: tree.read(path) for path in map(str, tree.with_suffix(".c", ".h")) if not path.startswith("tests/")}
-    report.add("docs/architecture.md", page_faults("docs/architecture.md", sources))
+    report.add("docs/internals/architecture.md", page_faults("docs/internals/architecture.md", sources))
     report.add(AUDIT, page_faults(AUDIT, sources) + token_writer_faults(sources))
     programs = (text for path, text in sources.items() if path.startswith(("server/", "consensus/", "client/c/", "client/cli/")))
     source = re.sub(r'"[\s\\]+"', "", "".join(programs))
-    for page in "docs/troubleshooting.md", "docs/inspecting-locks.md":
+    for page in "docs/operate/troubleshooting.md", "docs/inspecting-locks.md":
         report.add(page, message_faults(page, source))
     for layer in "consensus/replica", "consensus/table", "client/c/core":
         report.add(layer, [] if any(path.startswith(layer) for path in invariants) else ["states no invariant"])

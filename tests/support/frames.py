@@ -1,4 +1,4 @@
-"""The server side of docs/protocol.md: decodes requests and encodes responses. Performs no I/O."""
+"""The server side of docs/internals/protocol.md: decodes requests and encodes responses. Performs no I/O."""
 
 import dataclasses
 import struct

@@ -18,7 +18,7 @@ def size(text):
 
 def formula():
     """Returns the factor of each option in the manual's formula. The constant term has the name ""."""
-    text = lqmanual.block("docs/sizing.md", "Peak memory", "peak = ").text.removeprefix("peak = ")
+    text = lqmanual.block("docs/operate/sizing.md", "Peak memory", "peak = ").text.removeprefix("peak = ")
     terms = [re.fullmatch(r"(\d+(?: \w+B)?)?(?: × )?([a-z_]*)", term.strip()) for term in text.split("+")]
     return {term[2]: size(term[1] or "1") for term in terms}
 

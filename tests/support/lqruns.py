@@ -1,4 +1,4 @@
-"""Makes records of runs over the wire (docs/protocol.md, "Runs"), in any number and state, and with any launch time."""
+"""Makes records of runs over the wire (docs/internals/protocol.md, "Runs"), in any number and state, and with any launch time."""
 
 import struct
 import time

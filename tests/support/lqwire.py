@@ -1,4 +1,4 @@
-"""A raw client of the Loquet protocol, written from docs/protocol.md alone: it shares no code with the project.
+"""A raw client of the Loquet protocol, written from docs/internals/protocol.md alone: it shares no code with the project.
 
 Three layers, each usable without the next:
 

@@ -1,5 +1,5 @@
 /* A campaign: an acquire that is repeated until it succeeds (the "campaign until canceled" rule in
- * docs/protocol.md). It does no I/O.
+ * docs/internals/protocol.md). It does no I/O.
  *
  * To campaign, pass the parameters of an acquire through lq_campaign_prepare, and submit them. The
  * request has one outcome, however many attempts it takes:

@@ -1,5 +1,5 @@
 /* Acquires several keys as one request (the "acquire several keys in order" rule in
- * docs/protocol.md). It does no I/O.
+ * docs/internals/protocol.md). It does no I/O.
  *
  *     struct lq_lock_set *set = lq_lock_set_new(keys, n_keys);
  *

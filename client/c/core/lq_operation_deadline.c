@@ -10,7 +10,7 @@
 
 /* Sends CANCEL for an acquire that was already sent, and waits until `until_ms` for the response.
  * Used when the acquire reaches its deadline or the caller cancels it. See the "cancel at the
- * deadline" rule in docs/protocol.md. */
+ * deadline" rule in docs/internals/protocol.md. */
 static void cancel(struct lq_core *core, struct lq_operation *request, uint64_t until_ms)
 {
     LQ_CHECK(request->phase == LQ_PHASE_SENT && request->step == LQ_OP_ACQUIRE);
@@ -93,7 +93,7 @@ void lq_operation_limit_deadline(struct lq_core *core, struct lq_operation *requ
  * on the case:
  * - If the application canceled the acquire and other requests share the connection, the connection
  *   accepts no new requests and closes once those requests finish.
- * - Otherwise it closes at once (the "cancel at the deadline" rule of docs/protocol.md). */
+ * - Otherwise it closes at once (the "cancel at the deadline" rule of docs/internals/protocol.md). */
 static void end_margin(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     struct lq_connection *connection = request->connection;

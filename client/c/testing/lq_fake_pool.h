@@ -1,5 +1,5 @@
 /* The pools of the test double: the lists of its keys, which pools agree, and who may be granted
- * (docs/protocol.md, "Pools"). The double has no reservations, and never forgets a list. */
+ * (docs/internals/protocol.md, "Pools"). The double has no reservations, and never forgets a list. */
 #ifndef LQ_FAKE_POOL_H
 #define LQ_FAKE_POOL_H
 

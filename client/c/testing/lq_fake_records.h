@@ -1,5 +1,5 @@
 /* The records of the test double: what it remembers of a claim that no longer holds or waits
- * (docs/protocol.md, "Records"). It does no I/O. */
+ * (docs/internals/protocol.md, "Records"). It does no I/O. */
 #ifndef LQ_FAKE_RECORDS_H
 #define LQ_FAKE_RECORDS_H
 

@@ -47,7 +47,7 @@ static const char *bad_certificate_text(const struct lq_client_tls_client *clien
                                        : "it is not valid yet by the server's clock, or malformed";
 }
 
-/* Returns why the server rejected the client's certificate (see docs/protocol.md), or NULL if the
+/* Returns why the server rejected the client's certificate (see docs/internals/protocol.md), or NULL if the
  * alert is not about the certificate. */
 static const char *alert_text(const struct lq_client_tls_client *client, int alert)
 {

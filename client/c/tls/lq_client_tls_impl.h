@@ -36,7 +36,7 @@ void lq_client_tls_leave(void);
 SSL_CTX *lq_client_tls_context_new(struct lq_client_tls_client *client);
 
 /* Writes the first name in the client certificate of `context` to `ret_name`, or "" if there is
- * none. The name is formatted as servers display it (docs/access.md). */
+ * none. The name is formatted as servers display it (docs/operate/access.md). */
 void lq_client_tls_context_name(const SSL_CTX *context, char *ret_name, size_t cap);
 
 /* These functions implement struct lq_client_tls_calls. The server's certificate must

@@ -1,4 +1,4 @@
-/* `loquet fence` runs a command unless a higher token has been seen (docs/fencing.md):
+/* `loquet fence` runs a command unless a higher token has been seen (docs/programs/protect-data.md):
  *
  *   lock the state file -> compare tokens -> sync the token -> run the command -> exit
  *

@@ -133,7 +133,7 @@ static enum lq_exit print_text(const struct lq_status_poll *view)
     if (view->has_expired) {
         lq_out_line("if the clocks are right, renew the expired certificates, for example "
                     "with " LQ_RENEW_COMMAND
-                    "; see docs/certificates.md#if-the-certificates-have-expired");
+                    "; see docs/operate/certificates.md#if-the-certificates-have-expired");
     } else if (code_of(view) == LQ_EXIT_DENIED) {
         lq_out_line("set the trusted CAs with --ca, and the client certificate with --cert and "
                     "--key; see loquet status --help");

@@ -1,4 +1,4 @@
-// Claims in the lock table of the fake server; see "Claims" in docs/protocol.md. Its clients run in the same process and
+// Claims in the lock table of the fake server; see "Claims" in docs/internals/protocol.md. Its clients run in the same process and
 // are never silent, and the number of records is not limited.
 
 package loquettest

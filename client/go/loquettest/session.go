@@ -1,4 +1,4 @@
-// Executes the request frames of docs/protocol.md, and encodes their responses.
+// Executes the request frames of docs/internals/protocol.md, and encodes their responses.
 
 package loquettest
 

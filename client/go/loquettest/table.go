@@ -1,4 +1,4 @@
-// The lock table of the fake server. It follows docs/protocol.md, and expires leases exactly, as a cluster does.
+// The lock table of the fake server. It follows docs/internals/protocol.md, and expires leases exactly, as a cluster does.
 
 package loquettest
 

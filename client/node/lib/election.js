@@ -17,7 +17,7 @@ const { WATCH_ONCE, watchFrame } = require('./wire');
  * @import {Lease} from './lease'
  */
 
-/** A campaign continues after these errors (the "campaign until canceled" rule in docs/protocol.md). */
+/** A campaign continues after these errors (the "campaign until canceled" rule in docs/internals/protocol.md). */
 const TRANSIENT = [BusyError, UnavailableError, UnknownError];
 
 class Leadership {

@@ -1,4 +1,4 @@
-// Keeps a watch on a key running across outages and failovers (the "resume watches" rule in docs/protocol.md). Nothing
+// Keeps a watch on a key running across outages and failovers (the "resume watches" rule in docs/internals/protocol.md). Nothing
 // in this file keeps the process alive.
 'use strict';
 

@@ -1,4 +1,4 @@
-// Tests the installed package, and runs every example of docs/node.md and of the folder examples.
+// Tests the installed package, and runs every example of docs/programs/node.md and of the folder examples.
 'use strict';
 
 const assert = require('node:assert/strict');
@@ -13,7 +13,7 @@ const read = (path) => fs.readFileSync(path, 'utf8');
 const blocks = (page, kind) => read(`${ROOT}/${page}`).split(`\`\`\`${kind}\n`).slice(1)
   .map((rest) => rest.split('```')[0]);
 // tests/deploy/site/test_setup_libraries.py runs the example for a secure cluster.
-const programs = blocks('docs/node.md', 'js').filter((text) => !text.includes('/etc/shop/'));
+const programs = blocks('docs/programs/node.md', 'js').filter((text) => !text.includes('/etc/shop/'));
 const examples = new Map(programs.map((text) => [/^\/\/ (\S+)/.exec(text)[1], text]));
 for (const name of fs.readdirSync(`${__dirname}/../examples`)) examples.set(name, read(`${__dirname}/../examples/${name}`));
 const unrun = new Set(examples.keys());
@@ -24,7 +24,7 @@ function run(t, name, endpoints) {
 }
 
 fs.writeFileSync(`${cwd}/package.json`, '{}');
-for (const command of blocks('docs/node.md', 'sh')) {
+for (const command of blocks('docs/programs/node.md', 'sh')) {
   execSync(command, { cwd, env: { ...process.env, LOQUET_SOURCE: ROOT, npm_config_offline: 'true' } });
 }
 for (const [name, text] of examples) fs.writeFileSync(`${cwd}/${name}`, text);

@@ -1,4 +1,4 @@
-"""The examples of docs/python.md. When run as a program, writes them to the given directory."""
+"""The examples of docs/programs/python.md. When run as a program, writes them to the given directory."""
 
 import sys
 from pathlib import Path
@@ -7,7 +7,7 @@ ROOT = Path(__file__).resolve().parents[3]
 sys.path.append(str(ROOT))
 from tests.support import lqmanual  # noqa: E402
 
-PAGE = "docs/python.md"
+PAGE = "docs/programs/python.md"
 DOCUMENTED = {"take_a_lock": lqmanual.block(PAGE, "Take a lock").text, "errors": lqmanual.block(PAGE, "Errors").text,
               "asyncio": lqmanual.block(PAGE, "asyncio").text, "generator": lqmanual.block(PAGE, "Async generators").text,
               "try_lock": lqmanual.block(PAGE, "Try without waiting").text, "loss": lqmanual.block(PAGE, "Lock loss").text,

@@ -1,4 +1,4 @@
-"""Tests which system clocks a lease follows on each platform (docs/decisions/0021-lease-clock.md)."""
+"""Tests which system clocks a lease follows on each platform (docs/internals/decisions/0021-lease-clock.md)."""
 
 import re
 import runpy

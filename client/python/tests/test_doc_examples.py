@@ -1,4 +1,4 @@
-"""Tests the installed package and every example in docs/python.md and in the folder examples."""
+"""Tests the installed package and every example in docs/programs/python.md and in the folder examples."""
 
 import importlib.metadata
 import os
@@ -22,7 +22,7 @@ async def main():
         print(*[batch async for batch in batches(client)])
 asyncio.run(main())
 """
-SECURE = block("docs/python.md", "Connect to a secure cluster", "client").text  # tests/deploy/site/test_setup_libraries.py runs it
+SECURE = block("docs/programs/python.md", "Connect to a secure cluster", "client").text  # tests/deploy/site/test_setup_libraries.py runs it
 OUTPUTS = {"take_a_lock": r"working with token \d+", "exports": r"exporting orders with token \d+",
            "errors": r"'deploy' is held by .*", "asyncio": r"worked with token \d+\ncleaned up",
            "gpus": "training on gpu0,gpu1\nstill held", "try_lock": "cleaning up", "loss": r"(importing batch \d\n){3}",
@@ -45,7 +45,7 @@ class Page(Case):
 
         For pip, PIP_NO_BUILD_ISOLATION=0 disables build isolation.
         """
-        command = block("docs/python.md", "Install", "pip install ./").text
+        command = block("docs/programs/python.md", "Install", "pip install ./").text
         shutil.copytree(ROOT / "client/python", self.folder / "client/python")
         offline = {"PATH": os.defpath, "PIP_NO_INDEX": "1", "PIP_NO_BUILD_ISOLATION": "0", "PIP_NO_CACHE_DIR": "1", "PIP_TARGET": "to"}
         done = subprocess.run(command, shell=True, cwd=self.folder, env=offline, capture_output=True, text=True)
@@ -53,7 +53,7 @@ class Page(Case):
 
     def test_short_examples(self):
         self.assertEqual(set(EXAMPLES), {*OUTPUTS, "worker", "leader", "follower", "test_exports"})
-        self.assertCountEqual(python_in("docs/python.md"), [*DOCUMENTED.values(), SECURE])
+        self.assertCountEqual(python_in("docs/programs/python.md"), [*DOCUMENTED.values(), SECURE])
         self.assertEqual(python_in("client/python/README.md"), [EXAMPLES["take_a_lock"]])
         for title, output in OUTPUTS.items():
             with self.subTest(title):

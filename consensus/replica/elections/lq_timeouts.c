@@ -1,5 +1,5 @@
 /* Timeouts that follow the measured round-trip and sync times
- * (docs/decisions/0015-raft-timeouts.md). Each lies between the configured election timeout and
+ * (docs/internals/decisions/0015-raft-timeouts.md). Each lies between the configured election timeout and
  * CAP_MS, and equals the former on fast disks and links.
  *
  *   contact    covers a response that needs no disk: a heartbeat, a ping or a pre-vote

@@ -1,7 +1,7 @@
 /* The replica's interface to Raft, and the only caller of libraft's raft_step. Distribution builds
  * of libraft do not check its preconditions, so the engine does: neither misuse nor unvalidated
  * peer input may reach the library. The engine also works around the libraft pitfalls listed in
- * docs/decisions/0012-libraft-integration.md.
+ * docs/internals/decisions/0012-libraft-integration.md.
  *
  * Callbacks run synchronously, inside the call that causes them. Times are in ms of the node's
  * clock. */

@@ -3,7 +3,7 @@
  * An entry is committed once a quorum has stored it during the entry's own term, whoever notices
  * that. With two or three voters, the leader and one follower are a quorum. So the leader
  * acknowledges its own writes to a follower, with the message that followers use for theirs.
- * docs/decisions/0053-early-commits.md has the argument. If the message is lost, omitted or ignored,
+ * docs/internals/decisions/0053-early-commits.md has the argument. If the message is lost, omitted or ignored,
  * the follower waits for the leader's commit index.
  *
  * libraft is not told, because it would take a made-up AppendEntries for contact with the leader.

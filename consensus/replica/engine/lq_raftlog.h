@@ -22,7 +22,7 @@ struct lq_raftlog_point {
 };
 
 /* In these invariants, a log includes the entries that its snapshot has replaced.
- * docs/audit.md explains the citations and the exceptions.
+ * docs/internals/audit.md explains the citations and the exceptions.
  *
  * Invariant (Leader Append-Only, Raft 3.5): a leader never overwrites or removes an entry of its
  * log. Check: check_append_only.

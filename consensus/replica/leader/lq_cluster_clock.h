@@ -1,7 +1,7 @@
 /* Cluster time measures leases. It is a lower bound on the real time since the cluster was created,
  * in ms. Only the leader advances it. Followers keep an estimate that never exceeds the leader's
  * value, so that the next leader can continue from its estimate
- * (docs/decisions/0011-cluster-time.md).
+ * (docs/internals/decisions/0011-cluster-time.md).
  *
  * A local clock may drift from real time by LQ_CLOCK_RATE_PERCENT, so two clocks may drift apart by
  * slightly more than twice that. An estimate therefore advances at 98% of the local clock. It then

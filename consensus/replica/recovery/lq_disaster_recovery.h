@@ -6,7 +6,7 @@
  * Both produce the contents of two files for an empty data directory: a snapshot and the first
  * journal (write-ahead log) segment. lq_recovery and lq_replica_new start a node from them that is
  * the only member and voter. Other nodes are then added as usual. The input files are not modified.
- * Only an operator can start these operations; docs/decisions/0013-disaster-recovery.md explains
+ * Only an operator can start these operations; docs/internals/decisions/0013-disaster-recovery.md explains
  * when to use them and what is lost.
  *
  * Recovery applies every entry on the disk. The commit index is not stored, so the last entries may

@@ -10,7 +10,7 @@
 
 /* Invariant (Raft 3.8, decision 0010): unless the disk is refused, recovery finds the last durable
  * term and vote, and every entry that counted as stored. A snapshot may stand in for entries, and
- * one from a leader discards the uncommitted entries that conflict with it. See docs/audit.md
+ * one from a leader discards the uncommitted entries that conflict with it. See docs/internals/audit.md
  * for losses that go unnoticed. Check: check_recovery. */
 struct lq_recovery {
     uint64_t cluster;

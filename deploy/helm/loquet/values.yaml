@@ -1,4 +1,4 @@
-# See docs/helm.md. Install one release per namespace, because the objects have fixed names.
+# See docs/install/kubernetes.md. Install one release per namespace, because the objects have fixed names.
 
 image:
   # Required. No image is published, so build one and push it to your registry.
@@ -20,7 +20,7 @@ tls:
   # script:       you provide secrets made from the directories of deploy/certificates.sh, which include the ACL.
   source: script
   secrets:
-    # For server and client authentication, with the names under "Install with existing secrets" in docs/helm.md.
+    # For server and client authentication, with the names under "Install with existing secrets" in docs/install/kubernetes.md.
     nodes: loquet-tls
     # For the name operator (certificates.sh --admin operator).
     admin: loquet-admin

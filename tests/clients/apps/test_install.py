@@ -16,9 +16,9 @@ from tests.support import lqcase, lqmanual
 from tests.support.lqprocess import run
 
 REVISION = "tested"
-PYTHON_BLOCKS = lqmanual.recipes("docs/python.md", "Install")
-NODE_BLOCKS = lqmanual.recipes("docs/node.md", "Install")
-GO_BLOCKS = lqmanual.recipes("docs/go.md", "Install")
+PYTHON_BLOCKS = lqmanual.recipes("docs/programs/python.md", "Install")
+NODE_BLOCKS = lqmanual.recipes("docs/programs/node.md", "Install")
+GO_BLOCKS = lqmanual.recipes("docs/programs/go.md", "Install")
 
 
 def block_with(word, blocks):
@@ -165,5 +165,5 @@ int main(void)
     def test_git_url(self):
         self.environment.update(PREFIX=str(self.folder / "prefix"), CMAKE_BUILD_TYPE="Debug", CMAKE_BUILD_PARALLEL_LEVEL="2")
         (self.project / "job.c").write_text(self.PROGRAM)
-        self.shell(lqmanual.block("docs/client-library.md", "Install").text + "rm -rf loquet")
+        self.shell(lqmanual.block("docs/programs/c.md", "Install").text + "rm -rf loquet")
         self.check_lock("./job")

@@ -1,4 +1,4 @@
-"""Runs the Django view of docs/web-apps.md in gunicorn on PostgreSQL, and counts the deposits that remain."""
+"""Runs the Django view of docs/programs/web-apps.md in gunicorn on PostgreSQL, and counts the deposits that remain."""
 
 from tests.clients.apps.appcase import BIN, TIMEOUT, AppCase
 from tests.clients.fencing import recipes
@@ -29,7 +29,7 @@ class Django(AppCase):
     def test_every_accepted_deposit_remains(self):
         self.database = self.enterContext(Postgres()).create()
         self.database.query(recipes.ACCOUNTS)
-        write_bank(self.folder, lqmanual.block("docs/web-apps.md", "Django").text)
+        write_bank(self.folder, lqmanual.block("docs/programs/web-apps.md", "Django").text)
         fd = self.listen()
         master = self.start(BIN / "gunicorn", "--preload", "--workers", 4, "--bind", f"fd://{fd}", "django_bank", pass_fds=[fd],
                             **self.database.environment)

@@ -1,4 +1,4 @@
-"""Runs the recipes of docs/web-apps.md in their frameworks, under the faults of webcase.py. Only their ports are changed."""
+"""Runs the recipes of docs/programs/web-apps.md in their frameworks, under the faults of webcase.py. Only their ports are changed."""
 
 import os
 import shutil
@@ -13,7 +13,7 @@ from tests.clients.fencing import recipes
 from tests.support import lqmanual, lqprograms
 from tests.support.lqprocess import run
 
-PAGE = "docs/web-apps.md"
+PAGE = "docs/programs/web-apps.md"
 
 
 class ExpressCase(WebCase):

@@ -20,7 +20,7 @@ from tests.support.lqprocess import run
 
 LEASE, WAIT, CALLERS = 10, 15, 100
 # Commits are slow, so that the next holder reads before any commit that follows its release.
-SCHEMA = lqmanual.block("docs/fencing.md", "PostgreSQL", "CREATE").text + lqmanual.block("docs/web-apps.md", "Before you start").text + """
+SCHEMA = lqmanual.block("docs/programs/protect-data.md", "PostgreSQL", "CREATE").text + lqmanual.block("docs/programs/web-apps.md", "Before you start").text + """
 INSERT INTO account SELECT generate_series(10, 99), 0;
 CREATE TABLE gate (id int);
 CREATE FUNCTION pass_gate(number int) RETURNS void LANGUAGE plpgsql AS

@@ -15,7 +15,7 @@ from tests.clients.cli.systemd_host import SERVICE, SystemdCase
 from tests.deploy.site.shown_output import normalize
 from tests.support import lqmanual, lqruns
 
-PAGE, CI, KUBERNETES, RUN, FENCING = "docs/jobs.md", "docs/ci.md", "docs/kubernetes-jobs.md", "docs/run.md", "docs/fencing.md"
+PAGE, CI, KUBERNETES, RUN, FENCING = "docs/jobs/scheduled.md", "docs/jobs/ci.md", "docs/kubernetes-jobs.md", "docs/jobs/run.md", "docs/programs/protect-data.md"
 *CRON_SETTINGS, CRON_LINE = lqmanual.block(PAGE, "cron").text.splitlines()
 NO_OVERLAP = lqmanual.block(PAGE, "Keep jobs from overlapping").text
 ONE_STEP = lqmanual.block(CI, "One step of a CI pipeline").text

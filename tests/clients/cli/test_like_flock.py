@@ -1,6 +1,6 @@
 """Runs each scenario under flock and under `loquet run`: on a terminal with bash and with dash, and under systemd.
 
-$LOCK is the tool, and `k` is its file or key. Where the results differ, docs/run.md must list the difference.
+$LOCK is the tool, and `k` is its file or key. Where the results differ, docs/jobs/run.md must list the difference.
 """
 
 import os
@@ -285,4 +285,4 @@ class Systemd(Comparison, SystemdCase):
 class Manual(unittest.TestCase):
     def test_each_listed_difference_has_a_scenario(self):
         tested = re.findall(r'self\.differs\("([^"]+)"', pathlib.Path(__file__).read_text())
-        self.assertEqual(len(lqmanual.rows("docs/run.md", "Differences from flock")), len(set(tested)), set(tested))
+        self.assertEqual(len(lqmanual.rows("docs/jobs/run.md", "Differences from flock")), len(set(tested)), set(tested))

@@ -7,7 +7,7 @@ from tests.clients.cli.oncecase import OnceCase
 from tests.support import lqmanual, lqwire
 from tests.support.lqadmin import Single
 
-ROWS = [(int(code), result.strip("`"), words.strip("`")) for code, words, result, _ in lqmanual.rows("docs/run.md", "Once per period")]
+ROWS = [(int(code), result.strip("`"), words.strip("`")) for code, words, result, _ in lqmanual.rows("docs/jobs/run.md", "Once per period")]
 DAY_MS = 86400_000
 
 
@@ -19,7 +19,7 @@ class Outcomes(OnceCase):
         self.assertEqual(report["result"], result)
 
     def test_troubleshooting_has_every_message(self):
-        spans = lqmanual.section("docs/troubleshooting.md", "A scheduled job did not run").spans
+        spans = lqmanual.section("docs/operate/troubleshooting.md", "A scheduled job did not run").spans
         self.assertEqual([words for _, _, words in ROWS if words not in spans], [])
 
     def test_a_recorded_run(self):

@@ -1,4 +1,4 @@
-"""Runs the recipes of docs/pools.md."""
+"""Runs the recipes of docs/jobs/pools.md."""
 
 import contextlib
 import os
@@ -11,7 +11,7 @@ import time
 from tests.clients.cli.clicase import ScriptCase, members
 from tests.support.lqmanual import block, recipes
 
-PAGE = "docs/pools.md"
+PAGE = "docs/jobs/pools.md"
 ONE_GPU, TWO_GPUS, WHO = recipes(PAGE, "GPUs on several machines")
 (DEVICE,) = recipes(PAGE, "Test devices beside a shared daemon")
 (GROW,) = recipes(PAGE, "Change the list")
@@ -152,7 +152,7 @@ class Recipes(ScriptCase):
         self.script("deploy", "echo deployed")
         self.assertEqual(self.shell(freeze).end()[:2], (0, block(PAGE, "Freeze deployments", "reserved").text))
         self.assertSays(self.loquet("run", "deploy/production", "true"), 75, "is reserved by", "until the audit ends")
-        deployment = self.shell(recipes("docs/ci.md", "One step of a CI pipeline")[0])
+        deployment = self.shell(recipes("docs/jobs/ci.md", "One step of a CI pipeline")[0])
         self.assertIn("until the audit ends", next(line for line in deployment.stderr if "reserved" in line))
         self.assertEqual(self.shell(thaw).end()[0], 0)
         self.assertEqual(deployment.end()[:2], (0, "deployed\n"))

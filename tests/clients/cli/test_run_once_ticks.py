@@ -57,7 +57,7 @@ class Ticks(OnceCase):
         self.let_exit()
         self.assertEqual(self.call_five_hours_ago("x" * 200, 2).end(), SILENT)
         self.set_local_time(2, 0)
-        words = lqmanual.span("docs/troubleshooting.md", "A scheduled job did not run", "in another")
+        words = lqmanual.span("docs/operate/troubleshooting.md", "A scheduled job did not run", "in another")
         self.assertSays(self.call("b").end(), 78, words, "loquet forget")
         self.assertEqual((self.report("--take-over", code=78)["result"], len(self.starts())), ("time_zone", 1))
 

@@ -8,7 +8,7 @@ from tests.support import lqmanual, lqruns
 DAY_MS = 86_400_000
 SILENT = (0, "", "")
 LAUNCHED = 'echo "${LOQUET_RUN_LAUNCHED-unset}"'
-ROWS = [(int(code), result.strip("`"), words.strip("`")) for code, words, result, _ in lqmanual.rows("docs/run.md", "Repeat a run")]
+ROWS = [(int(code), result.strip("`"), words.strip("`")) for code, words, result, _ in lqmanual.rows("docs/jobs/run.md", "Repeat a run")]
 
 
 class ClockBehind(Network):
@@ -119,7 +119,7 @@ class Refusals(RedoCase):
         self.assertSays(self.loquet("acquire", "--redo", "job"), 64, "--redo")
 
     def test_troubleshooting_has_every_message(self):
-        spans = lqmanual.section("docs/troubleshooting.md", "A scheduled job did not run").spans
+        spans = lqmanual.section("docs/operate/troubleshooting.md", "A scheduled job did not run").spans
         self.assertEqual([words for _, _, words in ROWS if words not in spans], [])
 
 

@@ -127,7 +127,7 @@ class Status(CliCase):
         status, out, _ = self.loquet("status", "--admin", cluster.admins)
         self.assertEqual(status, 77)
         self.assertIn("no leader is known; 2 of 2 answered", out)
-        self.assertIn("docs/disaster-recovery.md", out)
+        self.assertIn("docs/operate/disaster-recovery.md", out)
         self.assertEqual([row[5] for row in self.rows(out)[:2]], ["-", "-"])
 
     def test_the_highest_term_counts(self):

@@ -239,5 +239,5 @@ class Status(TlsCase):
         self.assertEqual(answer["problems"], ["the certificate of node 3 has expired"])
         self.assertIn("TLS on 3 of 4 nodes, client certificates (mTLS), no ACL", answer["notes"][0])
         warnings = ("the certificate of node 1 expires in 14 days: " + RENEW, "node 2 does not enforce an ACL, unlike other nodes",
-                    'a CA of node 2 expires in 14 days: see "Rotate the CA" in docs/certificates.md', "node 4 has no TLS")
+                    'a CA of node 2 expires in 14 days: see "Rotate the CA" in docs/operate/certificates.md', "node 4 has no TLS")
         self.assertEqual(answer["notes"][1:], ["warning: " + text for text in warnings])

@@ -1,4 +1,4 @@
-"""The run record of a scripted server ("Runs" in docs/protocol.md), and the steps that the cases of scheduled calls share."""
+"""The run record of a scripted server ("Runs" in docs/internals/protocol.md), and the steps that the cases of scheduled calls share."""
 
 import struct
 from typing import NamedTuple

@@ -3,7 +3,7 @@
 from tests.support import lqmanual
 
 # Commits are slow, so that the next holder reads before any commit that follows its release.
-ACCOUNTS = lqmanual.block("docs/fencing.md", "PostgreSQL", "CREATE").text + """
+ACCOUNTS = lqmanual.block("docs/programs/protect-data.md", "PostgreSQL", "CREATE").text + """
 CREATE TABLE account (id int PRIMARY KEY, balance bigint);
 INSERT INTO account VALUES (7, 0);
 CREATE FUNCTION delay() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(0.03); RETURN NULL; END';

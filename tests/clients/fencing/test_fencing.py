@@ -1,4 +1,4 @@
-"""Runs the snippets from docs/fencing.md verbatim against loquetd, PostgreSQL and SQLite.
+"""Runs the snippets from docs/programs/protect-data.md verbatim against loquetd, PostgreSQL and SQLite.
 
     tests/clients/fencing/test_fencing.py [Class[.test]]
 
@@ -15,7 +15,7 @@ from tests.support import lqpostgres
 from tests.support.lqmanual import recipes
 from tests.support.lqwait import wait_until
 
-PAGE = "docs/fencing.md"
+PAGE = "docs/programs/protect-data.md"
 PATIENCE = 60
 REPORT = "CREATE TABLE report (id int, runs int, fence bigint NOT NULL DEFAULT 0); INSERT INTO report VALUES (7, 0, 0);"
 
@@ -73,7 +73,7 @@ class Files(Case):
         self.check_increments(*recipes(PAGE, "Files and commands"), "report", "make-report", "report.txt")
 
     def test_every_accepted_increment_of_a_pool_item_remains(self):
-        (line,) = recipes("docs/pools.md", "Protect an item from a paused holder")
+        (line,) = recipes("docs/jobs/pools.md", "Protect an item from a paused holder")
         self.check_increments(line, "disks", "make-index", "disk0/index", LOQUET_ITEM="disk0")
 
     def test_a_late_writer_changes_nothing_under_readers(self):
@@ -89,7 +89,7 @@ class Files(Case):
 
 
 class Database:
-    """Tests shared by both databases. `title` is the section of docs/fencing.md, and `console` is the SQL shell command."""
+    """Tests shared by both databases. `title` is the section of docs/programs/protect-data.md, and `console` is the SQL shell command."""
 
     def prepare(self):
         once, self.write, self.line = recipes(PAGE, self.title)

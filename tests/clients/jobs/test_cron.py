@@ -1,10 +1,10 @@
-"""Three hosts run the cron line of docs/jobs.md, each under its own cron daemon."""
+"""Three hosts run the cron line of docs/jobs/scheduled.md, each under its own cron daemon."""
 
 from tests.clients.jobs.jobcase import SILENT, Host, JobCase
 from tests.deploy.site.lqshell import isolated, run
 from tests.support import lqmanual
 
-PAGE = "docs/jobs.md"
+PAGE = "docs/jobs/scheduled.md"
 CRONTAB = lqmanual.block(PAGE, "cron").text
 FORGET = lqmanual.block(PAGE, "Run the job again", "loquet forget").text
 REDO = lqmanual.block(PAGE, "Run the job again", "loquet run").text

@@ -1,4 +1,4 @@
-"""Stops a restic backup through rclone, with the option that docs/run.md gives for it."""
+"""Stops a restic backup through rclone, with the option that docs/jobs/run.md gives for it."""
 
 import os
 import pathlib
@@ -24,5 +24,5 @@ class Restic(JobCase):
         self.export(PATH=f"{tools}:{os.environ['PATH']}", RESTIC_PASSWORD="test", RESTIC_REPOSITORY="rclone::local:repository")
         pathlib.Path("files").write_bytes(os.urandom(3_000_000))
         run("restic", "init")
-        self.assertEqual(self.locks_after_stopping(*lqmanual.span("docs/run.md", "Signals", "--forward-to c").split()), [])
+        self.assertEqual(self.locks_after_stopping(*lqmanual.span("docs/jobs/run.md", "Signals", "--forward-to c").split()), [])
         run("restic", "prune")

@@ -12,8 +12,8 @@ from tests.support import lqmanual, lqpki, lqports, lqserver
 from tests.support.lqcluster import Cluster
 from tests.support.lqprograms import ROOT
 
-TAKE_A_LOCK = lqmanual.block("docs/python.md", "Take a lock").text
-ASYNCIO = lqmanual.block("docs/python.md", "asyncio").text
+TAKE_A_LOCK = lqmanual.block("docs/programs/python.md", "Take a lock").text
+ASYNCIO = lqmanual.block("docs/programs/python.md", "asyncio").text
 
 
 class Windows(unittest.TestCase):

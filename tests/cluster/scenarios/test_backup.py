@@ -1,4 +1,4 @@
-"""What docs/backup.md says: a snapshot of a cluster that serves, or a copy of a data directory, becomes a new cluster."""
+"""What docs/operate/backup.md says: a snapshot of a cluster that serves, or a copy of a data directory, becomes a new cluster."""
 
 import concurrent.futures
 import glob

@@ -1,5 +1,5 @@
 """Tests that an unknown outcome can occur without any fault. A client that reads its grant after its wait deadline
-releases the lock and reports an unknown outcome, as docs/protocol.md requires. This can happen at any time, not only
+releases the lock and reports an unknown outcome, as docs/internals/protocol.md requires. This can happen at any time, not only
 shortly after a restart.
 """
 

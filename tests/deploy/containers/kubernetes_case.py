@@ -16,7 +16,7 @@ from tests.deploy.containers.runtime import HAS_TOOLS, Image, show_logs
 from tests.deploy.site.lqshell import Case, Shell, run, until
 from tests.support import lqmanual
 
-PAGE, KUSTOMIZE = "docs/helm.md", "deploy/kubernetes/README.md"
+PAGE, KUSTOMIZE = "docs/install/kubernetes.md", "deploy/kubernetes/README.md"
 HOME = "/api/v1/namespaces/locks"
 LOQUET = "kubectl -n locks exec loquet-admin-0 -- loquet"
 NODES = ("loquet-0", "loquet-1", "loquet-2")

@@ -1,4 +1,4 @@
-"""Runs one platform's commands for docs/disaster-recovery.md, and checks the cluster after each procedure."""
+"""Runs one platform's commands for docs/operate/disaster-recovery.md, and checks the cluster after each procedure."""
 
 import json
 import time

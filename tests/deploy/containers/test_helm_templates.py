@@ -117,7 +117,7 @@ class Chart(unittest.TestCase):
         run("helm", "lint", "--strict", CHART, "--set", "image.repository=loquet")
 
     def test_the_manual_certifies_the_same_names(self):
-        command = lqmanual.block("docs/helm.md", "Install with existing secrets", "hosts=").commands[0]
+        command = lqmanual.block("docs/install/kubernetes.md", "Install with existing secrets", "hosts=").commands[0]
         nodes = self.render(tls={"source": "cert-manager"})["Certificate/loquet-nodes"]
         self.assertEqual(nodes["spec"]["dnsNames"], run("bash", "-c", command + "; echo $hosts").split())
 
@@ -133,7 +133,7 @@ class Chart(unittest.TestCase):
         self.assertLessEqual({"loquet.123.svc.k8s.example", "*.example.org"}, set(issued["loquet"]["dnsNames"]))
 
     def test_only_the_named_secret_is_copied(self):
-        values = yaml.safe_load(lqmanual.block("docs/helm.md", "Connect clients").text)
+        values = yaml.safe_load(lqmanual.block("docs/install/kubernetes.md", "Connect clients").text)
         options = values["tls"]["certManager"] | {"clients": ["billing", "search"]}
         objects = self.render(tls={"source": "cert-manager", "certManager": options})
         copied = {name: template for name, each in objects.items() if (template := each.get("spec", {}).get("secretTemplate"))}

@@ -9,7 +9,7 @@ from tests.deploy.site.lqshell import Case, Shell, isolated, until
 from tests.support import lqmanual
 from tests.support.lqmanual import covers
 
-PAGE = "docs/helm.md"
+PAGE = "docs/install/kubernetes.md"
 PODS = "/api/v1/namespaces/locks/pods"
 NODES = "/apis/apps/v1/namespaces/locks/statefulsets/loquet"
 KUBECTL = "kubectl --warnings-as-errors -n locks"

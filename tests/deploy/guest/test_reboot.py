@@ -19,13 +19,13 @@ class Reboot(GuestCase):
     def test_a_durable_server_and_its_jobs_return(self):
         guest = self.guest
         (guest.source / "scheduler").write_text(SCHEDULER)
-        (guest.source / "scheduler.service").write_text(lqmanual.block("docs/jobs.md", "A systemd service", "# scheduler").text)
+        (guest.source / "scheduler.service").write_text(lqmanual.block("docs/jobs/scheduled.md", "A systemd service", "# scheduler").text)
         guest.boot()
         guest.install()
         guest.type("systemd-sysusers $PWD/deploy/debian/*.sysusers && install -D -m 644 -t /etc/loquet deploy/debian/loquetd.conf")
         guest.type("cp deploy/loquetd.service deploy/loquet-backup.* scheduler.service /etc/systemd/system")
         guest.type("systemctl enable --now loquetd")
-        guest.page = "docs/install.md"
+        guest.page = "docs/install/servers.md"
         guest.section("Keep the single server")
         # No lease ends during the test, so only a release can free the scheduler's key.
         guest.type("""echo 'lease = "1h";' >/etc/loquet/loquet.conf""")

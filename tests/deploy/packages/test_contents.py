@@ -33,7 +33,7 @@ class Contents(unittest.TestCase):
         root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         call("dpkg-deb", "--extract", *NEW.glob("loquetd_*.deb"), root)
         links = [(page, link) for page in root.rglob("*.md") for _, line in prose(page.read_text()) for link in LINK.findall(line)]
-        self.assertIn((root / "usr/share/doc/loquetd/README.md", "docs/install.md"), links)
+        self.assertIn((root / "usr/share/doc/loquetd/README.md", "docs/install/servers.md"), links)
         self.assertEqual([f"{page.relative_to(root)}: {fault}" for page, link in links if (fault := link_fault(page, link))], [])
 
     def test_instances_differ_by_their_name_alone(self):

@@ -54,7 +54,7 @@ class ReducedBuilds(unittest.TestCase):
     def test_the_command_line_alone(self):
         self.hide("libuv", "libsodium", "gnutls", "liburing", "libsystemd", "raft")
         self.assertIn("-DLOQUET_CLI=ON", self.configure(status=1))
-        commands = "\n".join(lqmanual.commands_under("docs/building.md", "Build only the command line"))
+        commands = "\n".join(lqmanual.commands_under("docs/install/packages.md", "Build only the command line"))
         commands = commands.replace("=build/", "=~/") + " -DCMAKE_BUILD_TYPE=None -DLOQUET_LTO=OFF -DLOQUET_HARDEN=OFF"
         self.relocate("jansson", "jansson", "cli/deps/libs")
         self.environment["LDFLAGS"] = f"-Wl,-rpath,{self.folder}/cli/deps/libs/lib"  # as in build/deps/env

@@ -1,5 +1,5 @@
 """Simulates the documentation's machines 10.0.0.N as addresses in the test's private network, and starts nodes on
-them as docs/operations.md describes."""
+them as docs/install/by-hand.md describes."""
 
 import pathlib
 import re
@@ -7,7 +7,7 @@ import re
 from tests.deploy.site.lqshell import Shell, run, typed
 from tests.support import lqmanual
 
-PAGE = "docs/operations.md"
+PAGE = "docs/install/by-hand.md"
 
 
 def script(path, line):

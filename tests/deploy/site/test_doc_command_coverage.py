@@ -17,15 +17,15 @@ from tests.support.lqmanual import ROOT
 
 # Pages whose tests run every block.
 ELSEWHERE = {
-    "docs/go.md": "client/go/doc_examples_test.go",
-    "docs/java.md": "client/java/check.sh",
-    "docs/node.md": "client/node/test/package.test.js",
+    "docs/programs/go.md": "client/go/doc_examples_test.go",
+    "docs/programs/java.md": "client/java/check.sh",
+    "docs/programs/node.md": "client/node/test/package.test.js",
     "docs/reference/commands.md": "tests/clients/cli/test_help.py",
 }
 # The tests in these folders of tests/deploy mark their sections with @covers. Any other test runs the sections that it looks up.
 MARKING = ("site", "containers", "helm")
 # The commands on these pages take hours, and some of them run this test.
-NOT_RUN = ("docs/benchmarks.md", "tests/bench/RESULTS.md", "docs/testing.md", "tests/support/judge/README.md", "tests/sim/README.md")
+NOT_RUN = ("docs/internals/benchmarks.md", "tests/bench/RESULTS.md", "docs/internals/testing.md", "tests/support/judge/README.md", "tests/sim/README.md")
 OPTION = re.compile(r"(?<![\w-])--[a-z][\w-]*")
 
 

@@ -10,7 +10,7 @@ from tests.deploy.site.test_tutorial import HELD, normalize
 from tests.support import lqmanual
 from tests.support.lqmanual import ROOT, covers
 
-PAGE = "docs/how-locks-work.md"
+PAGE = "docs/start/how-locks-work.md"
 
 
 class LockBasics(Case):
@@ -50,6 +50,6 @@ class LockBasics(Case):
 
     def use_the_library(self):
         """The comment after each print is its output."""
-        program = "".join(block.text for block in lqmanual.all_blocks("docs/clients.md") if block.language == "python")
+        program = "".join(block.text for block in lqmanual.all_blocks("docs/programs/libraries.md") if block.language == "python")
         printed = run("env", f"PYTHONPATH={ROOT}/client/python/src", sys.executable, "-Bc", program)
         self.assertEqual(printed.splitlines(), re.findall(r"print\(.*\)  # (.*)", program))

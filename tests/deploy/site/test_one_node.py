@@ -247,7 +247,7 @@ class OneNode(test_advice.AdviceCase):
         self.assertIn("the last node", self.shell.type(f"loquet-setup --remove {FIRST}", 64))
         self.stop(FIRST)
         self.assertIn("use --move", self.shell.type(f"loquet-setup --replace {FIRST}=10.0.0.2", 1))
-        move = lqmanual.span("docs/disaster-recovery.md", "A single node", "loquet-setup --move")
+        move = lqmanual.span("docs/operate/disaster-recovery.md", "A single node", "loquet-setup --move")
         self.assertIn("loquet-reset-node --restore", self.shell.type(move.replace("OLD=NEW", f"{FIRST}=10.0.0.2")))
         self.assertNotIn("cluster join", self.shell.type("ssh 10.0.0.2 loquet-reset-node --restore - <backup"))
         self.start("10.0.0.2")

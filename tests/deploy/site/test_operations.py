@@ -8,7 +8,7 @@ from tests.deploy.site.lqshell import Case, Shell, isolated, until
 from tests.support import lqmanual
 from tests.support.lqmanual import covers
 
-HEALTH, MAINTENANCE, MEMBERSHIP = "docs/health.md", "docs/maintenance.md", "docs/membership.md"
+HEALTH, MAINTENANCE, MEMBERSHIP = "docs/health.md", "docs/maintenance.md", "docs/operate/nodes.md"
 
 
 class Operations(Case):

@@ -13,8 +13,8 @@ from tests.support.lqmanual import ROOT, covers
 from tests.support.lqprograms import BUILD
 
 PAGE = "README.md"
-BUILDING = "docs/building.md"
-LIBRARY = "docs/client-library.md"
+BUILDING = "docs/install/packages.md"
+LIBRARY = "docs/programs/c.md"
 ENDPOINTS = "10.0.0.1,10.0.0.2,10.0.0.3"
 JOB = """#include <loquet.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-"""Runs the general part of docs/disaster-recovery.md. tests/deploy/containers and tests/deploy/packages run the platform-specific parts."""
+"""Runs the general part of docs/operate/disaster-recovery.md. tests/deploy/containers and tests/deploy/packages run the platform-specific parts."""
 
 import pathlib
 import re
@@ -9,7 +9,7 @@ from tests.support import lqmanual, lqprograms
 from tests.support.faults import lqfaults
 from tests.support.lqmanual import covers
 
-PAGE = "docs/disaster-recovery.md"
+PAGE = "docs/operate/disaster-recovery.md"
 BY_HAND = "Without loquet-setup"
 ACQUIRE = "loquet acquire --endpoints 10.0.0.1 --lease 10m"
 
@@ -48,7 +48,7 @@ class Recovery(Case):
         self.lose_cluster()
         output = self.shell.type(lqmanual.commands_under(PAGE, BY_HAND)[0])
         cluster = re.search(r"new cluster is (\w{16})", output)[1]
-        members = re.search("initial_cluster.*", lqmanual.block("docs/operations.md", "Start a cluster", "node_id").text)[0]
+        members = re.search("initial_cluster.*", lqmanual.block("docs/install/by-hand.md", "Start a cluster", "node_id").text)[0]
         self.machines.start(1, 1)
         self.wait_for_quarantine()
         for node in (2, 3):

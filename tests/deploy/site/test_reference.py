@@ -14,7 +14,7 @@ from tests.support.lqmanual import covers
 PAGE = "docs/command-line.md"
 COMMANDS = "docs/reference/commands.md"
 ELECTIONS = "docs/elections.md"
-INSPECTING, HTTP = "docs/inspecting-locks.md", "docs/http-api.md"
+INSPECTING, HTTP = "docs/inspecting-locks.md", "docs/programs/http.md"
 TOKEN = "1798150000000042"
 LOCK_TABLE = "KEY HELD FOR LEASE LEFT WAITERS HOLDER"
 GRANT_TABLE = "TOKEN HELD FOR LEASE LEFT RENEWED NODE"
@@ -230,9 +230,9 @@ class WithoutAClient(Case):
             assert_transcript(block, shell.type(*block.commands))
         self.assertIn('"token"', shell.type(*acquire.commands))
 
-    @covers("docs/protocol.md", "Frames")
+    @covers("docs/internals/protocol.md", "Frames")
     @isolated
     def test_frames(self):
-        shell = single_server("docs/protocol.md")
+        shell = single_server("docs/internals/protocol.md")
         for answer in b"AT":
             self.assertRegex(shell.section("Frames"), f"^00000000: {answer:x}")

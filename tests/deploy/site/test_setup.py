@@ -14,10 +14,10 @@ from tests.deploy.site.shown_output import assert_shown
 from tests.support import lqmanual
 from tests.support.lqmanual import ROOT, covers
 
-PAGE = "docs/install.md"
-MEMBERSHIP = "docs/membership.md"
-ACCESS = "docs/access.md"
-GUIDE = "deploy/prometheus/README.md"
+PAGE = "docs/install/servers.md"
+MEMBERSHIP = "docs/operate/nodes.md"
+ACCESS = "docs/operate/access.md"
+GUIDE = "docs/operate/monitoring.md"
 HOSTS = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
 SETUP = "loquet-setup " + " ".join(HOSTS)
 SSH = r"""#!/bin/bash
@@ -107,7 +107,7 @@ class Cluster(SetupCase):
             self.assertFalse([path for path, text in contents(folder).items() if ca_key in text])
 
     def rotate(self):
-        self.shell.type(lqmanual.commands_under("docs/certificates.md", "Use one-hour certificates")[0])
+        self.shell.type(lqmanual.commands_under("docs/operate/certificates.md", "Use one-hour certificates")[0])
         for host in HOSTS:
             self.shell.until(f"loquet status --json --admin {host} | jq -e '.nodes[0].status.security.certificate_days == 0'; "
                              "[ ${PIPESTATUS[1]} = 0 ]")

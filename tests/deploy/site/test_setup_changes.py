@@ -165,7 +165,7 @@ class Access(RunningCase):
     @isolated
     def test_the_manual_writes_secrets_and_backups_to_private_files(self):
         self.prepare()
-        archive = lqmanual.block("docs/certificates.md", "Back up the setup directory")
+        archive = lqmanual.block("docs/operate/certificates.md", "Back up the setup directory")
         self.shell.type("umask 022 && mkdir loquet-cluster && touch loquet-cluster.tar.gz")
         self.shell.type(*archive.commands)
         self.assertEqual(os.stat("loquet-cluster.tar.gz").st_mode & 0o777, 0o600)
@@ -269,7 +269,7 @@ class Access(RunningCase):
         self.assertIn("its data is unchanged", self.shell.type(f"ssh {HOSTS[0]} loquet-reset-node --restore - <billing/token", 1))
         self.shell.type(f"ls hosts/{HOSTS[0]}/var/lib/loquet/identity")
         self.shell.type(f"""echo 'cluster_id = "0123456789abcdef";' >>hosts/{HOSTS[1]}/etc/loquet/loquetd.conf""")
-        page = "docs/disaster-recovery.md"
+        page = "docs/operate/disaster-recovery.md"
         for command in lqmanual.block(page, "Restore a backup", "ssh root@10.0.0.12").commands:
             self.shell.type(command.replace("@10.0.0.1", "@10.0.0."))
         self.shell.type(lqmanual.block(page, "Restore from a node's own backups").text.replace("/var/lib/loquet-backups", "backups"))
@@ -330,7 +330,7 @@ class Copies(RunningCase):
 
 
 class Advice(RunningCase):
-    RECOVERY = "docs/disaster-recovery.md"
+    RECOVERY = "docs/operate/disaster-recovery.md"
 
     @isolated
     def test_an_outage_leads_to_the_recovery_and_never_to_deleting_the_directory(self):

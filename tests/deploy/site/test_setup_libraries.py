@@ -9,19 +9,19 @@ from tests.deploy.site.test_setup import HOSTS, SETUP, SetupCase
 from tests.support import lqmanual
 from tests.support.lqmanual import ROOT, covers
 
-PAGE, HEADING = "docs/clients.md", "Connect to a secure cluster"
+PAGE, HEADING = "docs/programs/libraries.md", "Connect to a secure cluster"
 EXAMPLES = {
-    "orders.py": lqmanual.block("docs/python.md", "Take a lock"),
-    "orders.mjs": lqmanual.block("docs/node.md", "Take a lock", "// orders.mjs"),
-    "orders.go": lqmanual.block("docs/go.md", "Take a lock"),
-    "Orders.java": lqmanual.block("docs/java.md", "Take a lock"),
+    "orders.py": lqmanual.block("docs/programs/python.md", "Take a lock"),
+    "orders.mjs": lqmanual.block("docs/programs/node.md", "Take a lock", "// orders.mjs"),
+    "orders.go": lqmanual.block("docs/programs/go.md", "Take a lock"),
+    "Orders.java": lqmanual.block("docs/programs/java.md", "Take a lock"),
 }
 # Each of these replaces the line that creates the example's client.
 SETTINGS_IN_CODE = {
-    "orders.py": lqmanual.block("docs/python.md", HEADING, "client"),
-    "orders.mjs": lqmanual.block("docs/node.md", HEADING, "const client"),
-    "orders.go": lqmanual.block("docs/go.md", HEADING, "client"),
-    "Orders.java": lqmanual.block("docs/java.md", HEADING, "LoquetClient"),
+    "orders.py": lqmanual.block("docs/programs/python.md", HEADING, "client"),
+    "orders.mjs": lqmanual.block("docs/programs/node.md", HEADING, "const client"),
+    "orders.go": lqmanual.block("docs/programs/go.md", HEADING, "client"),
+    "Orders.java": lqmanual.block("docs/programs/java.md", HEADING, "LoquetClient"),
 }
 BUILD = (
     "mkdir node_modules && ln -s $client/node node_modules/loquet",

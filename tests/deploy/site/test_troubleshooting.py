@@ -1,4 +1,4 @@
-"""Provokes the symptoms in docs/troubleshooting.md, and runs the commands that the page gives for them."""
+"""Provokes the symptoms in docs/operate/troubleshooting.md, and runs the commands that the page gives for them."""
 
 import pathlib
 import re
@@ -8,7 +8,7 @@ from tests.deploy.site.shown_output import assert_shown
 from tests.support import lqmanual
 from tests.support.lqmanual import covers, span
 
-PAGE = "docs/troubleshooting.md"
+PAGE = "docs/operate/troubleshooting.md"
 BUSY, NO_CONNECTION, NO_LEADER = "An acquire waits or is busy", "A client cannot connect", "There is no leader, or a node is not ready"
 HOSTS = "127.0.0.1,127.0.0.2,127.0.0.3"
 NODE = """node_id = {0}; data_dir = "data{0}"; listen = "127.0.0.{0}:7311"; peer = "127.0.0.{0}:7312"; admin = "127.0.0.{0}:7313";

@@ -9,7 +9,7 @@ from tests.support import lqmanual
 from tests.support.lqmanual import covers
 from tests.support.lqprograms import BUILD
 
-PAGE = "docs/tutorial.md"
+PAGE = "docs/start/tutorial.md"
 HELD = 75
 # What differs between runs. A long lease is extended after its grant, which shows as a renewal unless both share a millisecond.
 VARIABLE = {

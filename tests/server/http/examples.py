@@ -1,11 +1,11 @@
-"""Runs the two clients that docs/http-api.md gives for clusters. Only their settings and their work are changed."""
+"""Runs the two clients that docs/programs/http.md gives for clusters. Only their settings and their work are changed."""
 import os
 import re
 import subprocess
 
 from tests.support import lqmanual
 
-PAGE = "docs/http-api.md"
+PAGE = "docs/programs/http.md"
 SHELL = lqmanual.block(PAGE, "Recover from a lost response").text
 PHP = lqmanual.block(PAGE, "A client in PHP").text
 ADDRESS = "127.0.0.1:7314"

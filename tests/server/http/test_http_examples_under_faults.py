@@ -1,4 +1,4 @@
-"""The shell script and the PHP client of docs/http-api.md, with a cluster whose nodes die, freeze or are slow."""
+"""The shell script and the PHP client of docs/programs/http.md, with a cluster whose nodes die, freeze or are slow."""
 import pathlib
 import threading
 import time
@@ -86,7 +86,7 @@ class SlowDisks(ExampleCase):
         self.addCleanup(lay(node).close)
 
     def work_through_each_node(self, example):
-        timeout = lqmanual.span("docs/http-api.md", "Recover from a lost response", "lq_timeout=").removeprefix("lq_timeout=")
+        timeout = lqmanual.span("docs/programs/http.md", "Recover from a lost response", "lq_timeout=").removeprefix("lq_timeout=")
         rules = [node.layer.stall("sync", ms=1000) for node in self.cluster.nodes.values()]
         for first in range(self.n_nodes):
             done = examples.run(example, self.nodes(first), "echo worked", timeout=timeout)

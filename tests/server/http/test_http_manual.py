@@ -1,4 +1,4 @@
-"""The examples of docs/http-api.md do their work only while they hold the lock."""
+"""The examples of docs/programs/http.md do their work only while they hold the lock."""
 import http.client
 import http.server
 import json
@@ -13,7 +13,7 @@ from tests.server.http import examples
 from tests.server.http.httpcase import HttpCase, http_address
 from tests.support import lqmanual
 
-PAGE = "docs/http-api.md"
+PAGE = "docs/programs/http.md"
 START = lqmanual.block(PAGE, "HTTP API").text
 LOCKS = lqmanual.block(PAGE, "Acquire, renew and release").text
 POOL = lqmanual.block(PAGE, "Take an item from a pool").text

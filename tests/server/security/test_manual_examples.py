@@ -1,4 +1,4 @@
-"""Tests the tasks in the help of deploy/certificates.sh, and the code blocks in docs/access.md and docs/tls.md, changing only
+"""Tests the tasks in the help of deploy/certificates.sh, and the code blocks in docs/operate/access.md and docs/tls.md, changing only
 addresses and directories. tests/deploy/site and tests/deploy/packages run the blocks that use loquet-setup."""
 import json
 import os
@@ -14,8 +14,8 @@ from tests.support.lqprocess import run
 from tests.support.lqprograms import ROOT
 from tests.support.lqwait import wait_until
 
-RIGHTS = lqmanual.block("docs/access.md", "Control access with an ACL").text
-IMPORT = lqmanual.block("docs/access.md", "Connect probes, Prometheus and browsers", "mkdir").text
+RIGHTS = lqmanual.block("docs/operate/access.md", "Control access with an ACL").text
+IMPORT = lqmanual.block("docs/operate/access.md", "Connect probes, Prometheus and browsers", "mkdir").text
 CONF = lqmanual.block("docs/tls.md", "Set up mTLS").text
 TASKS = re.findall(r"^#   \w.*?  +(--.*\n)", (ROOT / "deploy/certificates.sh").read_text(), re.M)
 MAKE, RENEW, REVOKE, *NEW_CA = ("deploy/certificates.sh " + arguments for arguments in TASKS)

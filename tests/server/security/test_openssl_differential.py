@@ -1,5 +1,5 @@
 """Compares the client certificates that a server accepts with those that `openssl verify` accepts. The deliberate differences
-are listed in docs/decisions/0036-certificate-lifecycle.md, and the random chains avoid them."""
+are listed in docs/internals/decisions/0036-certificate-lifecycle.md, and the random chains avoid them."""
 import base64
 import concurrent.futures
 import ctypes

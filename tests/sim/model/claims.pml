@@ -1,4 +1,4 @@
-/* A model of leases, origins and claims on one exclusive key (docs/protocol.md, "Claims").
+/* A model of leases, origins and claims on one exclusive key (docs/internals/protocol.md, "Claims").
  *
  * The log orders all commands, so the lock table is one state that changes atomically. A message
  * that was sent may take effect at any later time, repeatedly, or never. Each attempt passes

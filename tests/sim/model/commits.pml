@@ -1,4 +1,4 @@
-/* A model of Raft's commit rule with Loquet's early commits (docs/decisions/0053-early-commits.md),
+/* A model of Raft's commit rule with Loquet's early commits (docs/internals/decisions/0053-early-commits.md),
  * under power failures and changes of one voter at a time. Two properties must hold:
  *
  *   one_leader  no term has two leaders

@@ -1,4 +1,4 @@
-"""Workloads that use claims, by "Rules for claims" in docs/protocol.md.
+"""Workloads that use claims, by "Rules for claims" in docs/internals/protocol.md.
 
 They have one connection at a time, so they close a connection that is in doubt without racing it against another.
 """

@@ -24,7 +24,7 @@ from tests.support import lqtls, lqwire
 from tests.support.judge.history import NS, ONCE, OTHER_POOL, Recorder
 
 DRAIN_S = 12  # for what is open at the end
-# As docs/protocol.md wants it of a client: P after so much silence, and the end of the connection after so much more. TCP
+# As docs/internals/protocol.md wants it of a client: P after so much silence, and the end of the connection after so much more. TCP
 # alone is silent behind a cut network for as long again as that was cut.
 QUIET_S, PATIENCE_S, CONNECT_S = 2, 5, 3
 PROBE_2, PROBE_3 = int.from_bytes(b"loquet?2", "big"), int.from_bytes(b"loquet?3", "big")

@@ -1,4 +1,4 @@
-"""Clients of the HTTP API (docs/http-api.md). They contend for the keys of the binary clients.
+"""Clients of the HTTP API (docs/programs/http.md). They contend for the keys of the binary clients.
 
 Their requests and responses are recorded as the equivalent frames, so the same rules apply to both protocols.
 """

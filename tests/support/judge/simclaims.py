@@ -1,4 +1,4 @@
-"""Generated histories with claims: the server and clients of simhistory.py, extended as docs/protocol.md says."""
+"""Generated histories with claims: the server and clients of simhistory.py, extended as docs/internals/protocol.md says."""
 
 import itertools
 

@@ -1,7 +1,7 @@
 """Histories of a lock service that was never there: clients and a server in virtual time, all drawn from a seed. The
 server is right, unless it is told to lie in one way; a judge must pass the first and catch the second.
 
-It is written from docs/protocol.md for this purpose, and is no model of how any real server works.
+It is written from docs/internals/protocol.md for this purpose, and is no model of how any real server works.
 """
 
 import heapq

@@ -1,6 +1,6 @@
 """Who may pass whom, and who must be granted, on a key with counts, reservations or pools of several sizes.
 
-See docs/protocol.md, "Granting slots".
+See docs/internals/protocol.md, "Granting slots".
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 package main
 
-// The sequential model of one key, written from docs/protocol.md.
+// The sequential model of one key, written from docs/internals/protocol.md.
 //
 // It has no queue: an acquire takes effect when it is granted. It has a clock, because a lease may end only after its
 // time. Each step happens as early as it can: at its call, at the previous step, or when the holders in its way may have

@@ -1,4 +1,4 @@
-/* Tests the client core against "Client rules" of docs/protocol.md, without sockets.
+/* Tests the client core against "Client rules" of docs/internals/protocol.md, without sockets.
  * test_client_server_readiness.c covers the "prefer a ready server" rule. */
 #include "support/client_rig.h"
 

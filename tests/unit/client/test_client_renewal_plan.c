@@ -120,7 +120,8 @@ static struct lq_renewal_plan plan_for(uint32_t lease_ms)
 
 LQ_TEST(the_manual_draws_the_schedule)
 {
-    char *at = manual_from(LQ_SOURCE_DIR "/docs/how-locks-work.md", "## Losing a lock", "```text");
+    char *at =
+        manual_from(LQ_SOURCE_DIR "/docs/start/how-locks-work.md", "## Losing a lock", "```text");
     struct lq_renewal_plan plan = plan_for(30000);
 
     ck_assert_uint_eq(next_ms(&at), 0);
@@ -132,7 +133,7 @@ LQ_TEST(the_manual_draws_the_schedule)
 
 LQ_TEST(the_manual_draws_the_schedule_of_the_library)
 {
-    const char *page = LQ_SOURCE_DIR "/docs/how-locks-work.md";
+    const char *page = LQ_SOURCE_DIR "/docs/start/how-locks-work.md";
     char *at = manual_from(page, "## In a library", "```text");
     struct lq_renewal_plan plan = plan_for(30000);
 

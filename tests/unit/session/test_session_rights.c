@@ -44,7 +44,7 @@ static void send_as(enum client client, const char *script)
     lq_rig_run_until_idle(rig);
 }
 
-/* The rights are those of docs/protocol.md. */
+/* The rights are those of docs/internals/protocol.md. */
 static const struct {
     const char *request;
     enum client first_allowed;

@@ -1,5 +1,5 @@
 /* Models how servers execute claims, including attempts that arrive late or twice. Checks how the
- * client uses them (docs/protocol.md, "Rules for claims"). The servers never lose a record, so each
+ * client uses them (docs/internals/protocol.md, "Rules for claims"). The servers never lose a record, so each
  * call has at most one waiter or grant. */
 #include "client_invariants.h"
 #include "lq_check.h"

@@ -1,4 +1,4 @@
-/* Checks the responses in randomized session tests against the rules of docs/protocol.md. */
+/* Checks the responses in randomized session tests against the rules of docs/internals/protocol.md. */
 #include "session_checker.h"
 
 #include "lq_check.h"

@@ -1,5 +1,5 @@
 /* A protocol checker for randomized session tests. It compares each client's requests with its
- * responses and verifies the rules of docs/protocol.md, in particular:
+ * responses and verifies the rules of docs/internals/protocol.md, in particular:
  * - Each request gets exactly one valid response.
  * - TIMEOUT is never early, late or unjustified.
  * - Releases and renewals of one token get their responses in order.

@@ -115,7 +115,7 @@ static bool has_valid_pool(const struct lq_frame *frame)
              lq_pool_list_is_valid(frame->list, frame->list_len, frame->limit, frame->pool)));
 }
 
-/* Checks the field ranges that docs/protocol.md specifies. */
+/* Checks the field ranges that docs/internals/protocol.md specifies. */
 static bool is_out_of_range(const struct lq_frame *frame)
 {
     bool is_lease = frame->lease_ms >= 1000 && frame->lease_ms <= 86400000;

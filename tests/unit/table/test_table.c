@@ -1,4 +1,4 @@
-/* Tests of the lock table: each row of the acquire and release tables in docs/protocol.md, and
+/* Tests of the lock table: each row of the acquire and release tables in docs/internals/protocol.md, and
  * queues, renewals, cancellations and expiries. table_rig.h explains the script language. */
 #include "lq_heap.h"
 #include "lq_limits.h"

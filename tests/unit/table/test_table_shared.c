@@ -1,4 +1,4 @@
-/* Tests shared locks, that is, semaphores and read-write locks (docs/protocol.md). The tests check
+/* Tests shared locks, that is, semaphores and read-write locks (docs/internals/protocol.md). The tests check
  * which acquires are granted and which wait. They also check that the first waiter is admitted
  * whenever a slot becomes free. */
 #include "lq_heap.h"

@@ -1,4 +1,4 @@
-// The lock table of a FakeServer. It follows docs/protocol.md, and expires leases exactly, as a cluster does.
+// The lock table of a FakeServer. It follows docs/internals/protocol.md, and expires leases exactly, as a cluster does.
 'use strict';
 
 const { now } = require('../clock');

@@ -1,4 +1,4 @@
-"""The clock for leases and deadlines (docs/decisions/0021-lease-clock.md).
+"""The clock for leases and deadlines (docs/internals/decisions/0021-lease-clock.md).
 
 It avoids looking up `time.monotonic`, which freezegun and similar tools replace.
 """

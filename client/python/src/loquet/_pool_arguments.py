@@ -1,4 +1,4 @@
-"""Validates a pool, and computes the digest by which the server compares pools (docs/protocol.md, "Pools")."""
+"""Validates a pool, and computes the digest by which the server compares pools (docs/internals/protocol.md, "Pools")."""
 
 from __future__ import annotations
 

@@ -17,7 +17,7 @@ groups:
             No locks can be granted or renewed, unless only Prometheus has lost connectivity. `loquet status` shows
             which nodes respond and why they are not ready. Start the nodes that are down, or repair the network between
             them. The cluster recovers by itself once it has a quorum. Do not restart running nodes. If quorum is lost
-            permanently, see "Disaster recovery" in docs/disaster-recovery.md.
+            permanently, see "Disaster recovery" in docs/operate/disaster-recovery.md.
 
       - alert: LoquetNoCluster
         expr: min by (cluster) (loquet_role{role="waiting"}) == 1
@@ -28,7 +28,7 @@ groups:
           description: >-
             No locks can be granted. For a new installation, run `loquet cluster init`. If the cluster existed before,
             do not run it, because clients may still hold its locks. Check that the disks are mounted and start the
-            nodes that are down. If the disks are lost, see "Disaster recovery" in docs/disaster-recovery.md.
+            nodes that are down. If the disks are lost, see "Disaster recovery" in docs/operate/disaster-recovery.md.
 
       - alert: LoquetQuarantine
         expr: max by (cluster) (loquet_quarantine_seconds > 0 and loquet_has_leader == 1)
@@ -39,7 +39,7 @@ groups:
           description: >-
             No locks are granted or renewed until all leases of the previous cluster must have expired. The quarantine
             ends by itself, and restarts do not shorten it. Before ending it early with `loquet cluster end-quarantine`,
-            read "Quarantine" in docs/disaster-recovery.md.
+            read "Quarantine" in docs/operate/disaster-recovery.md.
 
       - alert: LoquetOtherInstance
         expr: max by (cluster) (loquet_other_instance) == 1
@@ -50,7 +50,7 @@ groups:
             A node of the old cluster is running again, or the backup was restored on several machines. The restored
             cluster stays in quarantine meanwhile, but the other cluster may grant locks. Stop the node at the address
             that `loquet status` shows. See "Split brain: if the old cluster comes back" in
-            docs/disaster-recovery.md.
+            docs/operate/disaster-recovery.md.
 
       - alert: LoquetInstancesDiffer
         expr: count by (cluster) (count by (cluster, instance_id) (loquet_instance_info)) > 1
@@ -74,7 +74,7 @@ groups:
           description: >-
             If you have restored or recovered it, silence this alert for an hour. Otherwise its data directory was empty
             or missing, so it has forgotten its locks, runs, reservations and revocations, and grants locks that are still
-            held. Stop it, check that its volume is mounted, and see "A single node" in docs/disaster-recovery.md.
+            held. Stop it, check that its volume is mounted, and see "A single node" in docs/operate/disaster-recovery.md.
 
       - alert: LoquetNotScraped
         # Kubernetes removes the target of a pod that has no address, so such a cluster has no series at all.
@@ -99,7 +99,7 @@ groups:
           description: >-
             A three-node cluster cannot tolerate another failure. Fix the cause at the end of the node's log, such as a
             file system that turned read-only, and start the node again. Only if its disk has failed, or its data is lost,
-            corrupt or an old copy, see "Replace a dead node" in docs/membership.md. If it is running, check the
+            corrupt or an old copy, see "Replace a dead node" in docs/operate/nodes.md. If it is running, check the
             target's error in Prometheus: 403 means that the node does not recognize the host name used to scrape it.
 
       - alert: LoquetNodeNotReady
@@ -215,7 +215,7 @@ groups:
           summary: 'Backups of {{ $labels.cluster }} are failing'
           description: >-
             The nodes log "a backup failed" with the address of the machine. There, `journalctl -u loquet-backup` or the
-            output of `loquet snapshot save` gives the cause, usually a full disk. See "Monitor backups" in docs/backup.md.
+            output of `loquet snapshot save` gives the cause, usually a full disk. See "Monitor backups" in docs/operate/backup.md.
 
       - alert: LoquetNoBackup
         # The nodes forget the time if they are all down at once, but Prometheus remembers it.
@@ -228,7 +228,7 @@ groups:
           summary: '{{ $labels.cluster }} has no backup from the last 26 hours'
           description: >-
             After a loss of all disks, all locks and revocations would be gone. Check that the backup job runs, reaches the
-            nodes and has a valid certificate. See "Schedule backups" in docs/backup.md.
+            nodes and has a valid certificate. See "Schedule backups" in docs/operate/backup.md.
 
   - name: loquet-machine
     rules:
@@ -484,7 +484,7 @@ groups:
           summary: 'A certificate ({{ $labels.which }}) at {{ $labels.instance }} {{ if lt $value 0.0 }}has expired{{ else }}expires soon{{ end }} and has no successor'
           description: >-
             Once it has expired, the connections that depend on it fail. The node's log names the certificate, and
-            `loquet status` names the clients. See "Expiry warnings" in docs/certificates.md.
+            `loquet status` names the clients. See "Expiry warnings" in docs/operate/certificates.md.
 
       - alert: LoquetReloadFailed
         expr: loquet_reload_failed == 1
@@ -530,7 +530,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} keeps refusing connections to its {{ $labels.port }} port'
           description: >-
-            The log shows the address and the reason. See "TLS or permission errors" in docs/troubleshooting.md.
+            The log shows the address and the reason. See "TLS or permission errors" in docs/operate/troubleshooting.md.
 
       - alert: LoquetLocksDenied
         # The second branch notices a job that runs at least every quarter of an hour.
@@ -545,7 +545,7 @@ groups:
           summary: 'A client of {{ $labels.cluster }} keeps failing to lock keys that the ACL denies it'
           description: >-
             Its work does not run. The log shows the client name and the key. Correct the key, or add a rule. See "Control
-            access with an ACL" in docs/access.md.
+            access with an ACL" in docs/operate/access.md.
 
       - alert: LoquetRightsLacking
         expr: rate(loquet_denied_requests_total[5m]) > 0

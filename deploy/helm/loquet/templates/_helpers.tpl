@@ -16,7 +16,7 @@ the schema does not require. */}}
 {{- define "loquet.keyKey" }}{{ eq .Values.tls.source "script" | ternary "key.pem" "tls.key" }}{{ end }}
 {{- define "loquet.caKey" }}{{ eq .Values.tls.source "script" | ternary "ca.pem" "ca.crt" }}{{ end }}
 
-{{/* The formula of docs/sizing.md ("Peak memory"), rounded up to 256 MiB. */}}
+{{/* The formula of docs/operate/sizing.md ("Peak memory"), rounded up to 256 MiB. */}}
 {{- define "loquet.memoryLimit" -}}
 {{- with .Values.limits }}
 {{- $kib := add (mul 1024 (add (mul 3 .stateMiB) (mul 6 .snapshotMiB) .unreadTotalMiB .historyMiB 512)) (mul 384 .connections) }}

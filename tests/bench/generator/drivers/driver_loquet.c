@@ -1,4 +1,4 @@
-/* A hand-written driver for Loquet's protocol (docs/protocol.md). It sends name (I), acquire (A or Q)
+/* A hand-written driver for Loquet's protocol (docs/internals/protocol.md). It sends name (I), acquire (A or Q)
  * and release (R) requests, and parses grant (A), timeout (T), busy (B), released (R), not held (N)
  * and error (E) responses. All keys of a run have the same length, so the first byte of a response
  * determines its length. Every response is checked in full against the expected frame. */

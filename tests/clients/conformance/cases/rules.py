@@ -1,4 +1,4 @@
-"""Cases for the basic client rules of docs/protocol.md and ../README.md. Each description starts with the name of its rule."""
+"""Cases for the basic client rules of docs/internals/protocol.md and ../README.md. Each description starts with the name of its rule."""
 
 import asyncio
 import math

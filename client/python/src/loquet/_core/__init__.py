@@ -1,4 +1,4 @@
-"""The sans-I/O core, which both clients share. It uses no socket, thread or clock (docs/decisions/0034-python-client.md).
+"""The sans-I/O core, which both clients share. It uses no socket, thread or clock (docs/internals/decisions/0034-python-client.md).
 
 A driver runs the core in iterations, one at a time:
 

@@ -1,4 +1,4 @@
-"""The validated pool of an acquire (docs/protocol.md, "Pools")."""
+"""The validated pool of an acquire (docs/internals/protocol.md, "Pools")."""
 
 from __future__ import annotations
 

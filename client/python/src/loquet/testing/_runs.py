@@ -1,4 +1,4 @@
-"""The fake server's records of scheduled jobs ("Runs" in docs/protocol.md). It has no limit on them, and compares no clocks."""
+"""The fake server's records of scheduled jobs ("Runs" in docs/internals/protocol.md). It has no limit on them, and compares no clocks."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The lock table of the fake server: the rules of docs/protocol.md, without any I/O."""
+"""The lock table of the fake server: the rules of docs/internals/protocol.md, without any I/O."""
 
 from __future__ import annotations
 

@@ -13,7 +13,7 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Builds the examples of docs/java.md and Features.java as a modular Maven project outside the source tree, with the installed jar. */
+/** Builds the examples of docs/programs/java.md and Features.java as a modular Maven project outside the source tree, with the installed jar. */
 class ManualIT {
     private static final String VERSION = System.getProperty("loquet.version");
     private static final String REPOSITORY = System.getProperty("loquet.repository");
@@ -47,7 +47,7 @@ class ManualIT {
 
     /** Returns the page's code blocks in a language. */
     private static List<String> blocks(String language) throws IOException {
-        String page = Files.readString(Support.ROOT.resolve("docs/java.md"));
+        String page = Files.readString(Support.ROOT.resolve("docs/programs/java.md"));
         return Pattern.compile("(?s)```" + language + "\n(.*?)```").matcher(page).results().map(match -> match.group(1)).toList();
     }
 

@@ -202,7 +202,7 @@ class ScopeTest {
 
     @Test
     void theReactorRecipeIsThatOfTheManualAndPassesTheContext() throws Exception {
-        String snippet = Files.readString(Support.ROOT.resolve("docs/java.md")).split("```java\n(?=Mono)")[1].split("\n```")[0];
+        String snippet = Files.readString(Support.ROOT.resolve("docs/programs/java.md")).split("```java\n(?=Mono)")[1].split("\n```")[0];
         assertContains("return " + snippet.replace("\n", "\n        ") + ";",
                 Files.readString(Support.ROOT.resolve("client/java/core/src/test/java/loquet/ScopeTest.java")));
         work.complete("done for ");

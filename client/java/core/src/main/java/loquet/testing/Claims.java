@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 
-/** Applies claims to the lock table, and keeps their records: the section "Claims" of docs/protocol.md. */
+/** Applies claims to the lock table, and keeps their records: the section "Claims" of docs/internals/protocol.md. */
 final class Claims {
     private static final double RECORD_SECONDS = 300;
     /** The limit for one identity, which all clients of the fake server share. */

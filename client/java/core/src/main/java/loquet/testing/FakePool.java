@@ -5,7 +5,7 @@ import loquet.internal.core.Pool;
 import loquet.internal.wire.Assignment;
 
 /**
- * What an acquire says about its pool: the section "Pools" of docs/protocol.md.
+ * What an acquire says about its pool: the section "Pools" of docs/internals/protocol.md.
  *
  * @param list each item followed by a line feed, or empty if the server does not know them
  */

@@ -6,7 +6,7 @@ import loquet.internal.wire.RunAnswer;
 import loquet.internal.wire.RunAnswer.Verdict;
 import loquet.internal.wire.RunStep;
 
-/** The run records of the fake server: the section "Runs" of docs/protocol.md, without the checks of the clock and without a limit. */
+/** The run records of the fake server: the section "Runs" of docs/internals/protocol.md, without the checks of the clock and without a limit. */
 final class Runs {
     /** The latest run of a key. */
     record Entry(long token, String name, long launched, int attempts, int status) {

@@ -10,7 +10,7 @@ import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** The lock table of the fake server: the rules of docs/protocol.md, without reservations and without any I/O. */
+/** The lock table of the fake server: the rules of docs/internals/protocol.md, without reservations and without any I/O. */
 final class Table {
     /** The holders and waiters of a key, oldest first. */
     record Entry(List<Attempt> holders, List<Attempt> waiters) {

@@ -12,7 +12,7 @@ import loquet.internal.wire.Protocol;
 import loquet.internal.wire.Text;
 
 /**
- * A validated pool of docs/protocol.md.
+ * A validated pool of docs/internals/protocol.md.
  *
  * @param items empty if the pool is only a size
  * @param digest what a server compares, which is never 0

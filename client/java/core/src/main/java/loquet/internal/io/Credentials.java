@@ -24,7 +24,7 @@ import javax.net.ssl.TrustManagerFactory;
 import loquet.InvalidRequestException;
 import loquet.internal.core.Endpoint;
 
-/** The client's TLS configuration, which follows "TLS defaults" in docs/protocol.md. It is thread-safe. */
+/** The client's TLS configuration, which follows "TLS defaults" in docs/internals/protocol.md. It is thread-safe. */
 public final class Credentials {
     /** Larger than any bundle of CAs, but keeps a wrong path from filling the memory. */
     private static final int FILE_MAX = 16 << 20;

@@ -1,6 +1,6 @@
 package loquet.internal.wire;
 
-/** The codes in an ERROR response that the client tells apart: the section "Errors" of docs/protocol.md. */
+/** The codes in an ERROR response that the client tells apart: the section "Errors" of docs/internals/protocol.md. */
 public final class ErrorCode {
     public static final int STOPPING = 6;
     public static final int NO_LEADER = 7;

@@ -1,6 +1,6 @@
 package loquet.internal.wire;
 
-/** The reasons in a FAILED response: the section "Failed requests" of docs/protocol.md. NONE is never sent. */
+/** The reasons in a FAILED response: the section "Failed requests" of docs/internals/protocol.md. NONE is never sent. */
 public final class Reason {
     public static final int NONE = 0;
     public static final int NO_RIGHT = 1;

@@ -2,7 +2,7 @@ package loquet.internal.wire;
 
 import java.nio.ByteBuffer;
 
-/** The step of a RUN request: the section "Runs" of docs/protocol.md. Times are Unix times in milliseconds. */
+/** The step of a RUN request: the section "Runs" of docs/internals/protocol.md. Times are Unix times in milliseconds. */
 public record RunStep(int kind, int status, long from, long to, long launched) {
     public static final int BEGIN = 1;
     public static final int TAKE_OVER = 2;
