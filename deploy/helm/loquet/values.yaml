@@ -105,7 +105,7 @@ quotas:
 settings: {}
 
 # Each node's volume. Kubernetes cannot change these after the installation. It must honor fsync, and share flock between pods,
-# which NFS with nolock and gVisor do not: see "Choose a volume" in docs/data-directory.md.
+# which NFS with nolock and gVisor do not: see "Choose a volume" in docs/install/servers.md.
 storage:
   size: 2Gi
   storageClass: ""
