@@ -24,85 +24,51 @@ plugins:
 markdown_extensions:
   - attr_list
   - toc: {permalink: true}
-# The table under "Documentation" in README.md has the same groups.
+# docs/README.md has the same groups.
 nav:
+  - Overview: index.md
+  - contents.md
   - Start:
-      - Overview: index.md
-      - tutorial.md
-      - how-locks-work.md
-      - leases.md
-      - fencing.md
-      - comparison.md
-      - benchmarks.md
+      - start/tutorial.md
+      - start/how-locks-work.md
+      - start/guarantees.md
+      - start/comparison.md
   - Lock a command:
-      - jobs.md
-      - kubernetes-jobs.md
-      - ci.md
-      - run.md
-      - pools.md
-      - More recipes:
-          - job-takeover.md
-          - job-alerts.md
-          - database-migrations.md
-          - rebooting-hosts.md
+      - jobs/run.md
+      - jobs/scheduled.md
+      - jobs/ci.md
+      - jobs/pools.md
   - Lock in a program:
-      - python.md
-      - node.md
-      - go.md
-      - java.md
-      - spring-boot.md
-      - client-library.md
-      - http-api.md
-      - clients.md
-      - Recipes:
-          - web-apps.md
-          - schedulers.md
-          - elections.md
-          - transactions.md
-          - migrating.md
+      - programs/libraries.md
+      - programs/python.md
+      - programs/node.md
+      - programs/go.md
+      - programs/java.md
+      - programs/c.md
+      - programs/http.md
+      - programs/protect-data.md
+      - programs/web-apps.md
   - Install:
-      - install.md
-      - containers.md
-      - helm.md
+      - install/packages.md
+      - install/servers.md
+      - install/kubernetes.md
+      - install/by-hand.md
       - source/deploy/kubernetes/index.md
-      - building.md
-      - operations.md
-      - growing.md
-      - dns-name.md
-      - sizing.md
   - Operate:
-      - source/deploy/prometheus/index.md
-      - health.md
-      - metrics.md
-      - maintenance.md
-      - backup.md
-      - membership.md
-      - moving.md
-      - client-files.md
-      - quotas.md
-      - data-directory.md
-  - Solve a problem:
-      - troubleshooting.md
-      - inspecting-locks.md
-      - disaster-recovery.md
-      - source/deploy/helm/index.md
-      - source/deploy/container/index.md
-  - Secure:
-      - security.md
-      - access.md
-      - revocation.md
-      - certificates.md
-      - tls.md
+      - operate/access.md
+      - operate/certificates.md
+      - operate/monitoring.md
+      - operate/nodes.md
+      - operate/backup.md
+      - operate/disaster-recovery.md
+      - operate/troubleshooting.md
+      - operate/sizing.md
   - Reference:
-      - guarantees.md
-      - audit.md
-      - command-line.md
       - reference/commands.md
       - reference/setup.md
       - reference/options.md
       - reference/metrics.md
       - reference/http-api.md
-      - locks-api.md
       - reference/admin-api.md
       - C headers:
           - api/loquet.md
@@ -110,14 +76,14 @@ nav:
           - api/loquet_election.md
           - api/loquet_set.md
           - api/loquet_testing.md
-      - protocol.md
-      - glossary.md
-      - compatibility.md
       - CHANGELOG.md
-  - Contribute:
+  - Internals:
       - CONTRIBUTING.md
-      - architecture.md
-      - testing.md
-      - decisions/index.md
+      - internals/architecture.md
+      - internals/protocol.md
+      - internals/audit.md
+      - internals/benchmarks.md
+      - internals/testing.md
+      - internals/decisions/index.md
       - source/deploy/setup/index.md
       - source/deploy/site/index.md

@@ -72,6 +72,8 @@ class Site:
         self.missing: list[str] = []
 
     def name_of(self, path: Path) -> str:
+        if path == self.root / "docs/README.md":
+            return "contents.md"  # index.md is the project's README
         name = re.sub(r"README\.md$", "index.md", path.relative_to(self.root).as_posix()) + ("/index.md" if path.is_dir() else "")
         if name.startswith("client/c/include/") and path.suffix == ".h":
             return f"api/{path.stem}.md"

@@ -76,7 +76,8 @@ def run_the_example(case, shell):
 
 
 class Readme(Case):
-    @covers(PAGE, "Quick start", "Example", "Build from source")
+    @covers(PAGE, "Quick start", "Example")
+    @covers(BUILDING, "Build from source")
     @covers(LIBRARY, "Compiling and linking")
     @isolated
     def test_from_the_source_to_a_cluster_and_a_program(self):
@@ -93,7 +94,7 @@ class Readme(Case):
         with own_cluster_configured(shell):
             run_the_example(self, shell)
         shell.type("PATH=$path")
-        for command in lqmanual.commands_under(PAGE, "Build from source"):
+        for command in lqmanual.commands_under(BUILDING, "Build from source"):
             shell.type(command, seconds=500)
         shell.type("loquetd &")
         shell.until("loquet ping")

@@ -38,10 +38,9 @@ def pages_of(menu):
     return [page for entry in (menu.values() if isinstance(menu, dict) else menu) for page in pages_of(entry)]
 
 
-def page_of(path):
-    """The menu's name for a file or folder in docs/ or deploy/."""
-    name = re.sub(r"/(README\.md)?$", "/index.md", path)
-    return name.removeprefix("docs/") if name.startswith("docs/") else f"source/{name}"
+def page_of(link):
+    """The menu's name for a link in docs/README.md."""
+    return link.replace("README.md", "index.md").replace("../", "source/")
 
 
 def copy_of_the_source():
@@ -96,16 +95,16 @@ class Site(Case):
         """Checks that the search covers the pages of the menu and no others. Of the decision records, the menu has only their list."""
         entries = json.loads((site / "search/search_index.json").read_text())["docs"]
         searched = {entry["location"].partition("#")[0].replace(".html", ".md") for entry in entries}
-        self.assertEqual(searched, set(pages_of(MENU)) - {"decisions/index.md"})
+        self.assertEqual(searched, set(pages_of(MENU)) - {"internals/decisions/index.md"})
 
     def browse(self):
         browser = start_browser(os.getcwd())
         self.addCleanup(browser.quit)
         browser.set_window_size(1400, 900)
-        browser.get(URL + "backup.html")
+        browser.get(URL + "operate/backup.html")
         menu = browser.find_element("class name", "md-nav--primary")
-        self.assertTrue(menu.find_element("css selector", "a[href='quotas.html']").is_displayed())
-        self.assertFalse(menu.find_element("css selector", "a[href='jobs.html']").is_displayed(), "the other groups must be folded")
+        self.assertTrue(menu.find_element("css selector", "a[href='sizing.html']").is_displayed())
+        self.assertFalse(menu.find_element("css selector", "a[href='../jobs/run.html']").is_displayed(), "the other groups must be folded")
         for words, wanted in (("loquet_keep", "api/loquet.html"), ("max_waiters_per_key", "options.html"), ("Redlock", "comparison")):
             browser.get(URL)
             field = browser.find_element("name", "query")
@@ -117,18 +116,18 @@ class Site(Case):
         self.assertFalse([url for url in loaded if not url.startswith(URL)])
         self.assertFalse(browser.get_log("browser"))
 
-    def test_the_readme_has_the_groups_of_the_menu(self):
-        """The README omits itself, and has one link for all C headers."""
-        rows = re.findall(r"(?m)^\| (.+?) \| (\[.*)", (ROOT / "README.md").read_text().partition("\n## Documentation\n")[2])
-        listed = [(group, [page_of(path) for path in re.findall(r"\(((?:docs|deploy)/\S*?)\)", links)]) for group, links in rows]
-        groups = [(group, pages_of(pages)) for entry in MENU for group, pages in entry.items()]
-        self.assertEqual(listed, [(group, [page for page in pages if not page.startswith(("index.", "api/"))]) for group, pages in groups])
+    def test_the_contents_have_the_groups_of_the_menu(self):
+        """The contents omit the README, themselves, and the C headers, which only the site has as pages."""
+        parts = (part.partition("\n") for part in (ROOT / "docs/README.md").read_text().split("\n## ")[1:])
+        listed = [(group, [page_of(link) for link in re.findall(r"\]\((\S*?)\)", links)]) for group, _, links in parts]
+        groups = [(group, pages_of(pages)) for entry in MENU[2:] for group, pages in entry.items()]
+        self.assertEqual(listed, [(group, [page for page in pages if not page.startswith("api/")]) for group, pages in groups])
 
     @isolated
     def test_faults_fail_the_build(self):
         copy = copy_of_the_source()
         build, page = copy / "deploy/site/build.py", copy / "docs/new.md"
-        page.write_text("# New\n\n[a](gone.md), [b](guarantees.md#sometimes), [c](../../bin)\n")
+        page.write_text("# New\n\n[a](gone.md), [b](start/guarantees.md#sometimes), [c](../../bin)\n")
         said = run(build, "out", status=1)
         for fault in ("link to gone.md", "has no heading #sometimes", "link to ../../bin", "docs/new.md: add it to"):
             self.assertIn(fault, said)

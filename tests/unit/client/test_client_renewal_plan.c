@@ -139,7 +139,8 @@ LQ_TEST(the_manual_draws_the_schedule_of_the_library)
 
     ck_assert_uint_eq(next_ms(&at), 0);
     ck_assert_uint_eq(next_ms(&at), plan.renew_ms);
-    at = manual_from(page, "\nThe C library", "With a lease of");
+    at = manual_from(LQ_SOURCE_DIR "/docs/internals/protocol.md", "\nThe C library",
+                     "With a lease of");
     ck_assert_uint_eq(next_ms(&at), 30000);
     ck_assert_uint_eq(next_ms(&at), lq_renewal_plan_kill_ms(30000, plan.ends_ms));
     ck_assert_uint_eq(next_ms(&at), plan.ends_ms);
@@ -147,7 +148,8 @@ LQ_TEST(the_manual_draws_the_schedule_of_the_library)
 
 LQ_TEST(the_manual_lists_the_schedule_in_whole_seconds)
 {
-    char *at = manual_from(LQ_SOURCE_DIR "/docs/leases.md", "## When renewals fail", "| --- |");
+    char *at = manual_from(LQ_SOURCE_DIR "/docs/start/how-locks-work.md", "## When renewals fail",
+                           "| --- |");
     uint32_t stop_ms;
 
     do {
