@@ -14,6 +14,9 @@
 /* A daily backup may run two hours late before it causes a warning. */
 #define BACKUP_AGE_MAX_MS (26 * HOUR_MS)
 
+#define BACKUP_FIRST                                                                               \
+    ". Stopping a container can erase the directory, so first save a backup outside it"
+
 struct list {
     char text[512];
     size_t n;
@@ -120,13 +123,13 @@ static void check_volume(json_t *warnings, const struct lq_volume *volume, const
     if (volume->is_in_memory) {
         warn(warnings, "data_in_memory",
              "the data directory of %s is in memory (tmpfs), so a reboot erases "
-             "it: " LQ_VOLUME_MEMORY_ADVICE,
+             "it: " LQ_VOLUME_MEMORY_ADVICE BACKUP_FIRST,
              who);
     }
     if (volume->is_on_overlay) {
         warn(warnings, "data_on_overlay",
              "the data directory of %s is on overlayfs, so replacing the container erases "
-             "it: " LQ_VOLUME_OVERLAY_ADVICE,
+             "it: " LQ_VOLUME_OVERLAY_ADVICE BACKUP_FIRST,
              who);
     }
     if (volume->is_nearly_full) {
@@ -167,11 +170,14 @@ static void check_voters(json_t *warnings, const struct lq_node_view *view)
     }
     if (view->is_alone) {
         warn(warnings, "no_spare_voter",
-             "no redundancy: this server runs alone, so locks are unavailable while it is down");
+             "no redundancy: this server runs alone, so locks are unavailable while it is down. If "
+             "that matters, grow it to three nodes");
     } else if (missing.n > 0) {
         warn(warnings, "no_spare_voter",
-             "no spare voter: node%s %s %s %s, and one more failure stops the cluster",
-             plural(missing.n), missing.text, missing.n == 1 ? "is" : "are", state);
+             "no spare voter: node%s %s %s %s, and one more failure stops the cluster. Repair or "
+             "replace %s, and stop no other node",
+             plural(missing.n), missing.text, missing.n == 1 ? "is" : "are", state,
+             missing.n == 1 ? "it" : "them");
     } else {
         warn(warnings, "no_spare_voter",
              "no spare voter: with %zu voter%s, any failure stops the cluster. Run three or more",

@@ -1,5 +1,5 @@
 /* The "warnings" of the status: conditions under which a server works, but that an experienced
- * operator would want to fix. docs/operate/troubleshooting.md lists them. This module does no I/O. */
+ * operator would want to fix. Each message gives its remedy. This module does no I/O. */
 #ifndef LQ_ADMIN_WARNINGS_H
 #define LQ_ADMIN_WARNINGS_H
 

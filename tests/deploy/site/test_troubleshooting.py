@@ -4,7 +4,7 @@ import pathlib
 import re
 
 from tests.deploy.site.lqshell import Case, Shell, isolated
-from tests.deploy.site.shown_output import assert_shown
+from tests.deploy.site.shown_output import assert_shown, assert_transcript, normalize
 from tests.support import lqmanual
 from tests.support.lqmanual import covers, span
 
@@ -47,7 +47,6 @@ class Symptoms(Case):
         said = self.shell.type("loquet run --lease 3s other -- sh -c \"kill -STOP $server; sleep 60\"", status=76)
         self.assertIn(span(PAGE, "A lock was lost", "no renewal was confirmed in time"), said)
 
-    @covers(PAGE, BUSY, "A lock is stuck")
     @isolated
     def test_a_held_lock(self):
         self.single("--lock-quota 1")
@@ -55,11 +54,11 @@ class Symptoms(Case):
         self.assertIn(span(PAGE, BUSY, "has reached its lock quota (lock_quota)"),
                       self.shell.type("loquet acquire --lease 30 other", status=75))
         self.assertIn("100% of its lock_quota", self.shell.type("loquet status"))
+        shown = self.shell.type(span(PAGE, BUSY, "loquet show").replace("KEY", "nightly"))
         for column in (span(PAGE, "A lock is stuck", "RENEWED"), span(PAGE, "A lock is stuck", "LEFT")):
-            self.assertIn(column, self.shell.section(BUSY))
-        show, release = lqmanual.commands_under(PAGE, "A lock is stuck")
-        assert_shown(PAGE, "A lock is stuck", self.shell.type(show))
-        self.shell.agree(release)
+            self.assertIn(column, shown)
+        self.assertIn("HOLDER TOKEN HELD FOR LEASE LEFT RENEWED NODE\nweb-N (N) N N N N N ago N\n", normalize(shown))
+        self.shell.agree(*lqmanual.block(PAGE, "A lock is stuck", "$ loquet force-release").commands)
         self.assertIn("web-3 hangs", self.shell.type("loquet why nightly"))
 
     @covers(PAGE, "Deadlocks")
@@ -81,7 +80,7 @@ class Symptoms(Case):
     def test_no_connection(self):
         self.single()
         (ping,) = lqmanual.commands_under(PAGE, NO_CONNECTION)
-        assert_shown(PAGE, NO_CONNECTION, self.shell.type(ping))
+        assert_transcript(lqmanual.block(PAGE, NO_CONNECTION), self.shell.type(ping))
         self.assertIn(span(PAGE, NO_CONNECTION, "Connection refused"), self.shell.type(f"LOQUET_ENDPOINTS=127.0.0.2 {ping}", status=69))
         said = self.shell.type(f"LOQUET_ENDPOINTS=127.0.0.1:7313 {ping}", status=69)
         self.assertIn(span(PAGE, NO_CONNECTION, "does not speak the protocol"), said)
@@ -133,3 +132,16 @@ class Symptoms(Case):
         self.shell.until("{ loquet status || true; } | grep 'not ready: .*loquet member replace'")
         self.assertIn(span(PAGE, NO_LEADER, "is contacting this node"), self.shell.type("loquet status", status=77))
         self.assertIn("loquet member replace", self.shell.type("loquet cluster init", status=78))
+
+    @isolated
+    def test_the_warnings_of_a_single_server_give_their_remedies(self):
+        self.single()  # Its directory is on tmpfs.
+        self.shell.until("loquet status | grep 'no redundancy: .*grow it to three nodes'")
+        self.shell.type("loquet status | grep 'is in memory .*move the directory .*first save a backup'")
+
+    @isolated
+    def test_the_warning_of_a_missing_voter_gives_its_remedy(self):
+        self.cluster()
+        self.create()
+        self.shell.type("kill -KILL $node3")
+        self.shell.until("{ loquet status || true; } | grep 'no spare voter: node 3 .*Repair or replace it'")
