@@ -156,7 +156,7 @@ report_dns_names() {
     if [ ${#given_dns_names[@]} -eq 0 ]; then return 0; fi
     echo "clients' loquet.conf files now have the endpoints $(client_endpoints)"
     if [ ${#dns_names[@]} -gt 0 ]; then
-        echo "before you hand them out, create the DNS record of ${dns_names[0]}, and install all bundles: see docs/dns-name.md"
+        echo "before you hand them out, create the DNS record of ${dns_names[0]}, and install all bundles: see docs/install/servers.md#use-one-dns-name"
     fi
     if [ ${#new_dns_names[@]} -gt 0 ]; then
         echo "do not run loquet-setup 0.11.0 or older on this directory, because it drops the DNS names"

@@ -29,7 +29,8 @@ umask 077
 
 # A bundle is a tar archive of these files and their SHA256SUMS. The manifest has one "NAME VALUE" per line. `setup`
 # identifies the operator's directory, and `cluster` is empty until loquet-setup has seen the cluster running.
-# `revisions` lists the states that the directory has gone through. Only format 2 has tls/tokens.
+# `revisions` lists the states that the directory has gone through. `next` is the command that finishes the node's change of
+# membership, and `new_cluster` is "yes" if the cluster may have yet to be created. Only format 2 has tls/tokens.
 readonly secrets=(tls/{cert.pem,key.pem,ca.pem,rights,revoked.pem,tokens} maintenance/{cert,key,ca}.pem)
 readonly begin='# BEGIN loquet-install-node, which overwrites this block. Add your own settings after it.'
 readonly end='# END loquet-install-node'
@@ -162,7 +163,9 @@ check_history() {
     lacking=$(comm -23 <(dns_names_in "$installed") <(dns_names_in "$new") | paste -sd,)
     differing+=${lacking:+Only the installed certificate has the DNS names $lacking. }
     refuse "another copy of the setup directory has installed changes that this bundle lacks, so it could undo revocations." \
-        "${differing}Use that copy, or repeat its changes and add loquet-setup --overwrite"
+        "${differing}Use that copy if you have it. Otherwise, on the operator's machine, find the missing changes with" \
+        "'loquet revocations' and 'ssh root@$host cat $installed/tls/rights | diff - loquet-cluster/certificates/rights'." \
+        "Repeat them in one run of loquet-setup, with --overwrite added. Then rotate the CA, beginning with 'loquet-setup --new-ca'"
 }
 
 # Refuses a single server that the operator has set up to keep. check_held_locks covers the default one, which every node
@@ -170,7 +173,7 @@ check_history() {
 check_durable() {
     [[ -z $(own_settings | names_among 'durable|data_dir|ca') || -n $(own_settings | value_of node_id)$(block_of "$etc/loquetd.conf") ]] ||
         refuse "$etc/loquetd.conf sets up a single server, and the bundle's cluster would not have its locks. To keep them, add" \
-            "certificates and nodes by hand: see docs/install/servers.md and docs/growing.md. To give them up, stop loquetd, move its" \
+            "certificates and nodes by hand: see docs/install/by-hand.md. To give them up, stop loquetd, move its" \
             "data away, empty that file, and give loquet cluster init a --quarantine of the longest lease or minimum hold" \
             "(--keep-at-least) plus 1%"
 }
@@ -314,19 +317,34 @@ listed_voter() {
             'select(.leader == .node).members[]? | select(.address == $peer and .role == "voter").node' || true
 }
 
+# Succeeds if the machine has backups, or data that loquet-reset-node has moved aside.
+had_node() {
+    local file
+    for file in "$data".old.*/identity "$data"-backups/*.snapshot; do
+        [ ! -e "$file" ] || return 0
+    done
+    return 1
+}
+
+# After a disaster, a plain loquet cluster init would grant locks that clients still hold, so any sign of a cluster rules it out.
 print_next_step() {
-    local next if_lost="if most nodes are lost for good, follow docs/operate/disaster-recovery.md instead"
-    next=$(field "$new" next)
-    if [[ -z $voter && -n $next && (-n $has_data || $next != *' update '*) ]]; then
+    local next member is_new_cluster manual=docs/operate/disaster-recovery.md
+    next=$(field "$new" next) is_new_cluster=$(field "$new" new_cluster) member=$voter
+    if [[ -z $has_data$voter && $next == *' update '* ]]; then read -r _ _ _ member _ <<<"$next"; fi
+    if [ -n "$member" ]; then
+        log "this node has no data. If it has lost its disk, run on the operator's machine: loquet member replace $member"
+    elif [ -n "$next" ]; then
         log "next, on the operator's machine: $next"
-    elif [[ -z $has_data && -n $(field "$new" cluster) ]] && list_settings <"$new/loquetd.conf" | lists_one_node; then
-        log "the only node has no data. If it has lost its disk, run here: loquet-reset-node --restore BACKUP"
-    elif [[ -z $has_data && -n $voter$(field "$new" cluster) ]]; then
-        log "this node has no data. If it has lost its disk, run on the operator's machine: loquet member replace ${voter:-$node}"
-        [ -n "$voter" ] || log "$if_lost"
-    elif [ -z "$has_data" ]; then
-        log "next, once all nodes are installed, on the operator's machine: loquet cluster init"
-        [ -z "$next" ] || log "$if_lost"
+    elif [ -n "$has_data" ]; then
+        return 0
+    elif [ -z "$is_new_cluster" ] && list_settings <"$new/loquetd.conf" | lists_one_node; then
+        log "the only node has no data. If it has lost its disk, run here: loquet-reset-node --restore BACKUP. See $manual"
+    elif [ -z "$is_new_cluster" ]; then
+        log "this node has no data: see loquet status on the operator's machine. If most nodes are lost or emptied, follow $manual"
+    elif had_node; then
+        log "this node has no data, and the machine was part of an earlier cluster: follow $manual" # setup.sh looks for this
+    else
+        log "if there was no cluster before, run on the operator's machine, once all nodes are installed: loquet cluster init"
     fi
 }
 
@@ -369,7 +387,7 @@ else
 fi
 [[ -n $prefix || $EUID -eq 0 ]] || die 1 "must run as root"
 for program in loquetd loquet openssl jq; do
-    command -v $program >/dev/null || die 1 "$program is not installed, or not in PATH: see docs/install/servers.md"
+    command -v $program >/dev/null || die 1 "$program is not installed, or not in PATH: see docs/install/packages.md"
 done
 [ -n "$prefix" ] || getent group loquet loquet-admin >/dev/null || die 1 "the groups loquet and loquet-admin must exist: install the packages, or run systemd-sysusers"
 

@@ -6,6 +6,7 @@
 #include "lq_datadir_impl.h"
 #include "lq_json.h"
 #include "lq_offline_commands.h"
+#include "lq_offline_commands_impl.h"
 #include "lq_random.h"
 
 #include <inttypes.h>
@@ -90,6 +91,16 @@ static void put_summary(struct inspection *inspection)
     put_number(inspection->object, "first_index", summary.first_index);
     put_number(inspection->object, "last_index", summary.last_index);
     put_number(inspection->object, "last_term", summary.last_term);
+}
+
+/* A damaged disk may have the newest data, so the operator must be able to compare it too. */
+static void put_salvage(struct inspection *inspection, const char *path)
+{
+    struct lq_recovery_summary summary;
+    if (lq_offline_salvage_summary(path, &summary)) {
+        put_number(inspection->object, "salvage_index", summary.last_index);
+        put_number(inspection->object, "salvage_term", summary.last_term);
+    }
 }
 
 static void put_members(struct inspection *inspection, const struct lq_members *members)
@@ -209,6 +220,9 @@ int lq_inspect(const char *path, json_t **ret_object)
             put_summary(&inspection);
             put_state(&inspection);
         }
+    }
+    if (json_object_get(inspection.object, "last_index") == NULL) {
+        put_salvage(&inspection, path);
     }
     lq_recovery_free(inspection.recovery);
     lq_datadir_files_done(&inspection.files);

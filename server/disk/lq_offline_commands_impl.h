@@ -17,6 +17,10 @@ lq_offline_cluster_options(const struct lq_offline_options *options);
  * caller frees the result. If the directory cannot be read, prints the reason and returns NULL. */
 struct lq_recovery *lq_offline_salvage(const char *path, FILE *out);
 
+/* Describes what lq_offline_salvage would keep. Returns false if that is nothing, or if the
+ * directory cannot be read or is in use. */
+bool lq_offline_salvage_summary(const char *path, struct lq_recovery_summary *ret_summary);
+
 /* Durably writes the files in `recovered` into a locked directory, and then its identity. On
  * failure, sets dir->text and returns false. */
 bool lq_offline_fill(struct lq_datadir *dir, const struct lq_disaster_recovery_options *options,

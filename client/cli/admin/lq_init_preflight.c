@@ -8,8 +8,8 @@
 #include <string.h>
 
 #define REPAIR                                                                                     \
-    "Replace a node that lost its disk with loquet member replace; after losing quorum, see "      \
-    "loquetd --recover"
+    "Replace a node that lost its disk with loquet member replace; if most nodes are lost for "    \
+    "good, follow docs/operate/disaster-recovery.md"
 #define START_OVER "stop all nodes and empty their data directories"
 
 __attribute__((format(printf, 3, 4))) static bool
@@ -57,8 +57,7 @@ static bool check_empty(const struct lq_health_node *node, struct lq_init_plan *
     if (existing != NULL) {
         return set_verdict(plan, LQ_INIT_REFUSE,
                            "a running node of cluster %s is contacting node %" PRIu32
-                           ". That cluster still has state. " REPAIR
-                           ". To start over, stop all its nodes",
+                           ". That cluster still has state. " REPAIR,
                            existing, status->node);
     }
     if (!is_initialized(node) && !lq_json_is_text(creation_of(node), "state", "awaits_init")) {

@@ -159,8 +159,8 @@ static enum step explain_no_leader(const struct lq_status_poll *poll, uint64_t w
     }
     lq_member_explain(
         outcome, LQ_MEMBER_NO_LEADER,
-        "none of the responding nodes is the leader. Check --admin or LOQUET_ADMIN; if a "
-        "quorum has lost its disks, see loquetd --recover");
+        "none of the responding nodes is the leader. Check --admin or LOQUET_ADMIN; if most "
+        "nodes are lost for good, follow docs/operate/disaster-recovery.md");
     return waited_ms < LEADER_WAIT_MS ? STEP_RETRY : STEP_FAILED;
 }
 
@@ -196,6 +196,15 @@ static bool needs_id(const struct lq_member_rejoin *rejoin, const struct lq_stat
            strcmp(lq_member_report_peer(node), rejoin->address) == 0;
 }
 
+/* Returns whether `node` already runs as the new node, as it does after loquet-setup --replace. */
+static bool is_configured(const struct lq_member_rejoin *rejoin,
+                          const struct lq_status_poll *survey, const struct lq_health_node *node)
+{
+    return node->json != NULL && node->status.node == rejoin->new_node &&
+           strcmp(node->status.cluster_id, survey->leader->status.cluster_id) == 0 &&
+           strcmp(lq_member_report_peer(node), rejoin->address) == 0;
+}
+
 bool lq_member_rejoin_offer(const struct lq_member_rejoin *rejoin)
 {
     static struct lq_status_poll survey;
@@ -203,8 +212,10 @@ bool lq_member_rejoin_offer(const struct lq_member_rejoin *rejoin)
     bool has_id = false;
     lq_status_poll_run(&survey, rejoin->admins);
     for (size_t i = 0; i < survey.n && survey.leader != NULL && !has_id; i++) {
-        has_id = needs_id(rejoin, &survey, &survey.nodes[i]) &&
-                 assign(rejoin, &survey, i, &outcome) == STEP_DONE;
+        const struct lq_health_node *node = &survey.nodes[i];
+        has_id =
+            is_configured(rejoin, &survey, node) ||
+            (needs_id(rejoin, &survey, node) && assign(rejoin, &survey, i, &outcome) == STEP_DONE);
     }
     lq_status_poll_done(&survey);
     return has_id;

@@ -17,8 +17,8 @@ struct lq_member_rejoin {
 bool lq_member_rejoin_find(struct lq_member_rejoin *rejoin, uint32_t wait_ms,
                            struct lq_member_outcome *ret_outcome);
 
-/* Assigns `new_node` to the empty node that runs at `address` under another ID. Returns false if
- * there is no such node, or if it did not accept the ID. */
+/* Assigns `new_node` to the empty node that runs at `address` under another ID. Returns whether
+ * a node at that address now has the ID, which it may have had before. */
 bool lq_member_rejoin_offer(const struct lq_member_rejoin *rejoin);
 
 /* Returns an ID above all that any node knows, or 0 if there is none. */

@@ -119,7 +119,7 @@ class Snapshot(CliCase):
         self.assertEqual(self.ask("snapshot", "inspect", self.file)["cluster_id"], other.ask("GET", "/v1/status")[1]["cluster_id"])
 
     def test_documented_commands(self):
-        for line in lqmanual.commands_under("docs/operate/backup.md", "Save a backup", "Verify a backup"):
+        for line in lqmanual.commands_under("docs/operate/backup.md", "Save and verify a backup"):
             done = self.shell("umask 022; " + line.replace("loquet", "$LOQUET", 1))
             self.assertEqual(done.returncode, 0, done)
         for name in ("backup.snapshot", "backup.snapshot.gz"):

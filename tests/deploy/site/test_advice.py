@@ -9,12 +9,15 @@ from tests.cluster.scenarios.test_peer_port import hello
 from tests.deploy.site import test_setup
 from tests.deploy.site.lqshell import PATIENCE_S, isolated, until
 from tests.deploy.site.test_setup import HOSTS, SETUP
+from tests.support import lqmanual
 
 HOST = HOSTS[1]
 LOOPBACK = ["127.0.0.1", "127.0.0.2", "127.0.0.3"]
 DATA = f"hosts/{HOST}/var/lib/loquet"
 INSTALL = f"ssh {HOST} loquet-install-node <loquet-cluster/bundles/{HOST}.tar"
 CORRUPT = "for file in segment-*; do echo damage 1<>$file; done"
+RECOVERY, REBUILD = "docs/operate/disaster-recovery.md", "Rebuild the cluster"
+CHANGE = "loquet (cluster|member) "
 REPLACE = r"(loquet member replace \d+)"
 
 
@@ -101,7 +104,7 @@ class Membership(AdviceCase):
             command = self.command(REPLACE, self.shell.type(f"rm -r hosts/{HOST} && {INSTALL}"))
             self.assertIn(command, self.shell.type(f"loquet-setup --replace {HOST}={HOST}", 64))
             self.assertIn("Start it on an empty data directory", self.shell.type(command + " --no-wait", 69))
-            self.assertIn("loquet member replace", self.shell.type(f"ssh {HOST} loquet-reset-node"))
+            self.assertIn("loquet status shows how", self.shell.type(f"ssh {HOST} loquet-reset-node"))
             self.start_empty()
             self.assertEqual(self.await_advice(REPLACE), command)
             self.assertIn(command, self.shell.type("loquet cluster join", 78))
@@ -166,6 +169,129 @@ class Membership(AdviceCase):
             self.follow("operator's machine: (.*)", said)
             self.shell.type(self.await_advice("end the quarantine now: (.*)"))
             self.assertWhole()
+
+
+class Disasters(AdviceCase):
+    """No run of loquet-setup has seen these clusters, as is usual if nothing was changed after the first one."""
+
+    NEW_HOSTS = ["10.0.0.4", "10.0.0.13"]
+    MOVE = "loquet-setup --move 10.0.0.2=10.0.0.4 --move 10.0.0.3=10.0.0.13 --ssh root"
+
+    def stop_all(self):
+        for host in list(self.servers):
+            self.stop(host)
+
+    def assertOnlyNamesTheManual(self, said):
+        self.assertIn(RECOVERY, said)
+        self.assertNotRegex(said, CHANGE)
+
+    def step(self, beginning):
+        return self.shell.type(" && ".join(lqmanual.block(RECOVERY, REBUILD, beginning).commands))
+
+    def rebuild(self, beginning):
+        """Follows the manual with the variant of step 5 that has this beginning."""
+        self.shell.filled = {"10.0.0.12": self.NEW_HOSTS[0]}
+        self.shell.type("loquet snapshot save backup.snapshot")
+        self.stop_all()
+        self.assertOnlyNamesTheManual(self.step("$ loquet-setup --move"))
+        self.assertOnlyNamesTheManual(self.step("ssh root@10.0.0.12"))
+        for host in self.NEW_HOSTS:
+            self.start(host)
+        create, *more = lqmanual.block(RECOVERY, REBUILD, beginning).commands
+        self.shell.type(create)
+        if more:
+            self.assertOnlyNamesTheManual(self.shell.type(more.pop(0)))
+        self.start(HOSTS[0])
+        for command in more:
+            self.shell.type(command)
+        if not more:
+            self.await_advice("(node 1 leads)")
+            self.assertEqual(set(re.findall(CHANGE + r"(\w+)", self.shell.type("loquet-setup --ssh root"))), {("cluster", "join")})
+        self.assertNotRegex(self.step("$ loquet cluster join"), CHANGE)
+        self.assertIn("in quarantine", self.shell.type("loquet status", 77))
+        self.assertEqual("kept" in self.step("loquet revocations"), not more)
+        self.shell.type(*lqmanual.commands_under(RECOVERY, "Quarantine"))
+        self.shell.until("loquet status")
+        self.assertIn("3 of 3 answered", self.step("$ loquet run"))
+
+    @isolated
+    def test_a_recovery(self):
+        self.create()
+        self.rebuild("$ ssh root@10.0.0.1 loquet-reset-node --recover")
+
+    @isolated
+    def test_a_restore_after_a_run_has_seen_the_cluster(self):
+        self.create()
+        self.shell.type("loquet-setup --ssh root")
+        self.rebuild("$ ssh root@10.0.0.1 loquet-reset-node --restore")
+
+    @isolated
+    def test_an_empty_cluster(self):
+        self.create()
+        self.rebuild("$ ssh root@10.0.0.1 loquet-reset-node\n")
+
+    @isolated
+    def test_a_new_setup_directory_for_emptied_nodes(self):
+        self.create()
+        self.stop_all()
+        self.shell.type("rm -r loquet-cluster" + "".join(f" && ssh {host} loquet-reset-node" for host in HOSTS))
+        self.assertOnlyNamesTheManual(self.shell.type(SETUP + " --ssh root"))
+
+    @isolated
+    def test_a_survivor_beside_empty_nodes(self):
+        self.create()
+        self.stop_all()
+        self.shell.type(self.MOVE)
+        for host in (HOSTS[0], *self.NEW_HOSTS):
+            self.start(host)
+        said = self.await_advice("(?s)(.*3 of 3 answered.*)")
+        self.assertOnlyNamesTheManual(said)
+
+    @isolated
+    def test_most_nodes_move_with_their_data(self):
+        self.create()
+        self.stop_all()
+        for old, new in zip(HOSTS[1:], self.NEW_HOSTS):
+            self.shell.type(f"mv hosts/{old} hosts/{new} && sed -i s,hosts/{old},hosts/{new}, hosts/{new}/etc/loquet/*.conf")
+        status = self.command("\n    (loquet status)", self.shell.type(self.MOVE))
+        for host in (HOSTS[0], *self.NEW_HOSTS):
+            self.start(host)
+        for node in (2, 3):
+            self.shell.until(self.await_advice(rf"(loquet member update {node} \S+)", status))
+        self.shell.until("loquet status && loquet who kept")
+
+    @isolated
+    def test_a_replacement_that_runs_needs_no_settings(self):
+        self.create()
+        self.stop(HOST)
+        said = self.shell.type(f"loquet-setup --replace {HOST}=10.0.0.4 --ssh root")
+        self.reload()
+        self.start("10.0.0.4")
+        self.await_advice("(3 of 3 answered)")
+        said = self.follow("\n    (loquet member replace .*)", said)
+        self.assertIn("its configuration needs no change", said)
+        self.assertNotIn("node_id", said)
+
+
+class Refusals(AdviceCase):
+    @isolated
+    def test_an_outdated_setup_directory(self):
+        self.prepare()
+        # Only loquet-install-node knows --prefix.
+        pathlib.Path("bin/ssh").write_text(test_setup.SSH.replace("exec", '[ "$2" != cat ] || exec "${@:2}"\nexec'))
+        self.shell.type(f"loquet-setup {HOST} && cp -r loquet-cluster old && loquet-setup --client 'billing=*' --ssh root")
+        said = self.shell.type("rm -r loquet-cluster && mv old loquet-cluster && loquet-setup --ssh root", 1)
+        self.assertIn("< lock billing *", self.shell.type(self.command("'(ssh .*?)'", said), 1))
+        self.shell.type("loquet-setup --client 'billing=*' --ssh root " + self.command("with (--\\w+) added", said))
+        self.follow("beginning with '(.*?)'", said)
+
+    @isolated
+    def test_the_setup_takes_as_many_quotas_as_the_server(self):
+        self.prepare()
+        for n, width, fits in ((256, 27, True), (257, 4, False), (128, 59, True), (128, 60, False)):
+            quotas = ",".join(["1000", *(f"{number:0{width}}=5" for number in range(n))])
+            self.shell.type(f"loquetd --check-config --in-memory --lock-quota {quotas}", 0 if fits else 64)
+            self.shell.type(f"loquet-setup {HOST} --ssh root --lock-quota {quotas} --connection-quota {quotas}", 0 if fits else 64)
 
 
 class Configuration(AdviceCase):

@@ -1,4 +1,4 @@
-"""Runs the general part of docs/operate/disaster-recovery.md. tests/deploy/containers and tests/deploy/packages run the platform-specific parts."""
+"""Runs the drill, and the general part of docs/operate/disaster-recovery.md. tests/deploy/packages runs the part that needs systemd."""
 
 import pathlib
 import re
@@ -10,6 +10,7 @@ from tests.support.faults import lqfaults
 from tests.support.lqmanual import covers
 
 PAGE = "docs/operate/disaster-recovery.md"
+BACKUP, DRILL = "docs/operate/backup.md", "Rehearse a restore"
 BY_HAND = "Without loquet-setup"
 ACQUIRE = "loquet acquire --endpoints 10.0.0.1 --lease 10m"
 
@@ -32,7 +33,7 @@ class Recovery(Case):
     @isolated
     def test_restore(self):
         self.lose_cluster()
-        restore, _, join, *_ = lqmanual.commands_under(PAGE, BY_HAND)
+        restore, _, join = lqmanual.commands_under(PAGE, BY_HAND)
         self.shell.type(restore)
         for node in (1, 2, 3):
             self.machines.start(node, node)
@@ -64,31 +65,32 @@ class Recovery(Case):
     @isolated
     def test_recover(self):
         self.lose_cluster()
-        restore, recover, join, end_quarantine, status = lqmanual.commands_under(PAGE, BY_HAND)
+        restore, recover, join = lqmanual.commands_under(PAGE, BY_HAND)
         self.shell.type(recover)
         self.assertIn("not an empty directory", self.shell.type(restore, status=1))
         self.machines.start(1, 1)
         self.wait_for_quarantine()
-        self.shell.type(end_quarantine)
+        self.shell.section("Quarantine")
         self.shell.type("loquet release --endpoints 10.0.0.1 kept $token")
         for node in (2, 3):
             self.machines.start(node, node)
         self.assertIn("all nodes are voters", self.shell.type(join))
-        self.shell.until(status)
+        self.shell.until("loquet status")
 
-    @covers(PAGE, "Choose among several disks", "Compare damaged disks")
+    @covers(PAGE, "Choose among several disks")
     @isolated
     def test_a_damaged_disk_can_be_compared(self):
         self.lose_cluster()
-        self.shell.filled = {"/var/lib/loquet": "survivor", "/var/tmp/": ""}
+        self.shell.filled = {"/var/lib/loquet": "survivor"}
         self.shell.transcript("Choose among several disks")
         intact = self.shell.type("loquetd --inspect survivor")
         term, index = (re.search(rf"last.{name}: (\d+)", intact)[1] for name in ("term", "index"))
         lqfaults.flip_bit(max(pathlib.Path("survivor").glob("segment-*")), 1_000_000, 2)
-        self.shell.type("loquetd --inspect survivor", status=2)
-        said = self.shell.section("Compare damaged disks")
+        position = f"salvage_index: {index}\nsalvage_term: {term}\n"
+        self.assertIn(position, self.shell.type("loquetd --inspect survivor", status=2))
+        self.assertIn(position, self.shell.type("echo damage >survivor/identity && loquetd --inspect survivor", status=1))
+        said = self.shell.type("loquetd --recover survivor --salvage --to salvaged --node-id 1 --peer 10.0.0.1:7312")
         self.assertIn(f"This node has term {term}, index {index};", said)
-        self.assertIn("#compare-damaged-disks", said)
 
     @isolated
     def test_a_reset_moves_a_file_with_an_unreadable_block_to_another_volume(self):
@@ -125,22 +127,21 @@ class Recovery(Case):
         self.lose_cluster()
         for node in (1, 2, 3):
             self.machines.start(node, node)
-        (init,) = [command for command in lqmanual.commands_under(PAGE, "Start over") if "cluster init" in command]
-        self.shell.type(init)
+        self.shell.type(lqmanual.span(PAGE, BY_HAND, "loquet cluster init"))
         self.shell.type(f"{ACQUIRE} --wait 1 kept", status=69)
         self.shell.section("Quarantine")
         self.shell.type(f"{ACQUIRE} --wait 60 kept")
 
-    @covers(PAGE, "Drills")
+    @covers(BACKUP, DRILL)
     @isolated
     def test_drill(self):
         self.machines, self.shell = Machines(), Shell(PAGE)
         self.shell.type("export LOQUET_ADMIN=10.0.0.1,10.0.0.2,10.0.0.3")
         self.shell.type(f"loquet transfer 1 && {ACQUIRE} --wait 60 kept && loquet snapshot save backup.snapshot")
         self.shell.type("echo 'tls = true;' >secure.conf && export LOQUET_CONFIG=secure.conf LOQUET_TLS=1 LOQUET_ENDPOINTS=10.0.0.1")
-        *prepare, look = lqmanual.commands_under(PAGE, "Drills")
+        *prepare, look = lqmanual.commands_under(BACKUP, DRILL)
         for command in prepare:
             self.shell.type(command)
         self.assertIn("kept", self.shell.type(look))
-        self.shell.type(lqmanual.span(PAGE, "Drills", "loquet cluster end-quarantine") + " && loquet acquire --wait 60 --lease 10m drill")
+        self.shell.type(lqmanual.span(BACKUP, DRILL, "loquet cluster end-quarantine") + " && loquet acquire --wait 60 --lease 10m drill")
         self.shell.type("loquet status --admin 10.0.0.1,10.0.0.2,10.0.0.3 && loquet run --endpoints 10.0.0.1 --wait 0 drill -- true")

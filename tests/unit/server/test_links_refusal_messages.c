@@ -32,7 +32,7 @@ LQ_TEST(different_clusters)
     refuse(LQ_LINK_WRONG_CLUSTER, true, false);
     assert_text("another cluster", "node 1 is new, and node 2 has the data of another cluster");
     assert_text("", "it needs cluster-id 00000000000000a2");
-    assert_text("", "start node 2 with an empty data directory");
+    assert_text("", "keep the data of node 2");
     refuse(LQ_LINK_WRONG_CLUSTER, false, true);
     assert_text("another cluster", "node 2 is new, and node 1 has the data of another cluster");
     assert_text("", "it needs cluster-id 00000000000000a1");

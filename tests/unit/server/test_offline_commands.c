@@ -190,6 +190,7 @@ LQ_LOOP_TEST(damage_exits_2, 0, 3)
     assert_contains(output, expected[_i]);
     /* last_index is omitted if the log is corrupt. */
     ck_assert_int_eq(strstr(output, "last_index") == NULL, _i == 0);
+    ck_assert_int_eq(strstr(output, "salvage_index") != NULL, _i == 0);
 }
 
 LQ_TEST(torn_journal_warns_that_a_node_may_be_running)
@@ -342,7 +343,7 @@ LQ_TEST(a_running_node_is_not_recovered)
 LQ_TEST(damage_is_not_recovered)
 {
     flip(segment_of(1), 2 * LQ_SECTOR + 9);
-    refuses(run_operation(lq_offline_recover, options_of(data_path)), "Use another surviving node");
+    refuses(run_operation(lq_offline_recover, options_of(data_path)), "add --salvage");
     write_snapshot("backup", 5);
     flip("backup", 100);
     refuses(run_operation(lq_offline_restore, options_of(backup_path)), "invalid snapshot");
