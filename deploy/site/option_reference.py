@@ -42,7 +42,7 @@ INTRODUCTION = """# Server options
 Each `loquetd` option can be set as a flag, an environment variable, or a key in the [`--config`](#--config) file. Flags override
 environment variables, which override the file. The file has [libconfig](https://hyperrealm.github.io/libconfig/)'s syntax, as
 in [loquetd.conf](../../deploy/loquetd.conf).
-The [CLI](../command-line.md#configuration-files) has its own settings.
+The [CLI](commands.md#loquet-help-configuration) has its own settings.
 
 BYTES may end in `K`, `M` or `G`. A TIME is in seconds, or ends in `s`, `m` or `h`. In the file, put a value with a unit in quotes.
 """
