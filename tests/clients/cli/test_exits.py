@@ -81,10 +81,10 @@ class Exits(CliCase):
 class Table(CliCase):
     serverless = True
 
-    def test_the_documentation_has_the_same(self):
-        """The documentation may say more."""
+    def test_the_manual_has_every_code_that_run_can_return(self):
         status, out, _ = self.loquet("help", "exit-codes")
         self.assertEqual(status, 0)
         ours = re.findall(r"^ +(\d+(?:\+n)?) +\S", out[out.lower().index("exit code") :], re.M)
-        self.assertEqual(ours, [code for code, _ in lqmanual.rows("docs/command-line.md", "Exit codes")])
+        listed = {code for codes, _, _ in lqmanual.rows("docs/jobs/run.md", "Exit codes") for code in codes.split(", ")}
+        self.assertEqual(set(ours) - {"0", "65", "73", "74", "77"}, listed - {"143"})
         self.assertGreater(len(ours), 10)

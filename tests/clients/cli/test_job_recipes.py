@@ -15,13 +15,14 @@ from tests.clients.cli.systemd_host import SERVICE, SystemdCase
 from tests.deploy.site.shown_output import normalize
 from tests.support import lqmanual, lqruns
 
-PAGE, CI, KUBERNETES, RUN, FENCING = "docs/jobs/scheduled.md", "docs/jobs/ci.md", "docs/kubernetes-jobs.md", "docs/jobs/run.md", "docs/programs/protect-data.md"
+PAGE, CI, RUN, POOLS = "docs/jobs/scheduled.md", "docs/jobs/ci.md", "docs/jobs/run.md", "docs/jobs/pools.md"
+KUBERNETES, FENCING = "docs/install/kubernetes.md", "docs/programs/protect-data.md"
 *CRON_SETTINGS, CRON_LINE = lqmanual.block(PAGE, "cron").text.splitlines()
-NO_OVERLAP = lqmanual.block(PAGE, "Keep jobs from overlapping").text
+NO_OVERLAP = lqmanual.block(RUN, "Run a command under a lock").text
 ONE_STEP = lqmanual.block(CI, "One step of a CI pipeline").text
 WORKFLOW = yaml.safe_load(lqmanual.block(CI, "Several steps of a CI pipeline").text)
 ACQUIRE, MIGRATE, DEPLOY, VERIFY, RELEASE = (step["run"] for step in WORKFLOW["jobs"]["deploy"]["steps"] if "run" in step)
-CRON_JOB = lqmanual.block(KUBERNETES, "Create the CronJob", "apiVersion").text
+CRON_JOB = lqmanual.block(KUBERNETES, "Lock a CronJob", "apiVersion").text
 SEMAPHORE, READ_WRITE = lqmanual.recipes(RUN, "Allow several jobs at once")
 MANIFESTS = lqmanual.ROOT / "deploy/kubernetes"
 INT = signal.SIGINT
@@ -98,18 +99,18 @@ class Scripts(ScriptCase):
         self.cancel_working("deploy/production", lambda: self.step(DEPLOY), lambda run: run.send_signal(INT))
 
     def test_stopping_a_candidate(self):
-        _, *words = lqmanual.block("docs/elections.md", "Run candidates").text.split()
+        _, *words = lqmanual.block("docs/programs/libraries.md", "Run candidates").text.split()
         self.cancel_both("scheduler", "scheduler", lambda: self.start(*words, cwd=self.folder), lambda run: run.terminate())
         self.assertFalse(self.is_held("scheduler"))
 
     def test_ctrl_c_in_a_fenced_write(self):
         self.environment["PATH"] = self.folder + ":" + self.environment["PATH"]
         self.script("write.sql", "")
-        for job, found in (("make-report", lqmanual.block(FENCING, "Files and commands")),
-                           ("psql", lqmanual.block(FENCING, "PostgreSQL", "loquet")),
-                           ("sqlite3", lqmanual.block(FENCING, "SQLite", "loquet"))):
+        for job, text in (("make-report", lqmanual.block(FENCING, "Files and commands").text),
+                          ("psql", lqmanual.block(FENCING, "PostgreSQL", "loquet").text),
+                          ("sqlite3", (lqmanual.ROOT / "deploy/examples/sqlite/write.sh").read_text())):
             self.script(job, SLOW_TO_STOP)
-            self.cancel_working("report", lambda line=found.text: self.step(line), lambda run: os.killpg(run.pid, INT))
+            self.cancel_working("report", lambda line=text: self.step(line), lambda run: os.killpg(run.pid, INT))
             self.assertFalse(self.is_held("report") or pathlib.Path(self.folder, "report.txt").exists())
 
     def test_a_job_that_must_not_overlap(self):
@@ -134,7 +135,7 @@ class Scripts(ScriptCase):
 
     def test_a_lease_that_outlasts_a_reboot(self):
         self.script("backup.sh", "loquet who nightly")
-        self.assertRegex(self.shell(lqmanual.block(PAGE, "When the only server reboots").text).end()[1], " (9|10) min")
+        self.assertRegex(self.shell(lqmanual.block(RUN, "When the only server reboots").text).end()[1], " (9|10) min")
 
     def test_a_scripts_program_cleans_up_after_a_loss(self):
         self.script("backup.sh", f"echo $LOQUET_TOKEN >token; {SERVICE} 0.7 notes; true")
@@ -156,7 +157,7 @@ class Scripts(ScriptCase):
         self.script("nightly", "echo ran")
         hosts = [self.cron(installed_in=folder) for folder in ("/usr/local/bin", "/usr/local/bin", "/usr/bin")]
         self.assertEqual(sorted(host.end(20) for host in hosts), [(0, "", ""), (0, "", ""), (0, "ran\n", "")])
-        self.assertEqual(self.shell(lqmanual.block(PAGE, "Run the job again", "loquet forget").text).end(), (0, "", ""))
+        self.assertEqual(self.shell(lqmanual.block(PAGE, "Test the job by hand").text).end(), (0, "", ""))
         self.assertEqual(self.cron().end(), (0, "ran\n", ""))
 
     def test_a_repeated_job_knows_its_day(self):
@@ -169,15 +170,15 @@ class Scripts(ScriptCase):
         job = pathlib.Path(self.folder, "nightly")
         job.write_text(lqmanual.block(PAGE, "Tell the job which run it is").text.replace("/srv/app", self.folder))
         job.chmod(0o755)
-        redo = lqmanual.block(PAGE, "Run the job again", "loquet run").text.replace("/srv/app", self.folder)
+        redo = lqmanual.block(PAGE, "Run the job again").text.replace("/srv/app", self.folder)
         status, out, err = self.shell(redo.replace("--redo ", "")).end()
         self.assertEqual((status != 0, out, "LOQUET_RUN_LAUNCHED" in err), (True, "", True))
         self.assertEqual(self.shell(redo).end(), (0, time.strftime("--day %F\n", time.gmtime(launched)), ""))
 
     def test_the_other_pages_lead_with_the_same_line(self):
-        self.assertEqual(lqmanual.block("README.md", "Loquet").text.strip(), CRON_LINE)
+        self.assertEqual(lqmanual.block("README.md", "Loquet", "0 2").text.strip(), CRON_LINE)
         command = " ".join(self.container()["command"]).removeprefix("/opt/loquet/bin/")
-        self.assertEqual(lqmanual.block(KUBERNETES, "Lock a Kubernetes CronJob").text.strip(), command)
+        self.assertEqual(lqmanual.block(KUBERNETES, "Lock a CronJob", "loquet").text.strip(), command)
 
     def test_check_which_host_ran_the_job(self):
         self.script("nightly", "true")
@@ -225,8 +226,8 @@ class Scripts(ScriptCase):
         self.assertEqual(self.noted(), list(steps))
 
     def test_several_ci_steps_with_a_pool(self):
-        option = lqmanual.span(CI, "Take one of several environments", "--pool")
-        self.script("deploy", lqmanual.span(CI, "Take one of several environments", "cut") + " >notes")
+        option = lqmanual.span(POOLS, "Use a pool in CI", "--pool")
+        self.script("deploy", lqmanual.span(POOLS, "Use a pool in CI", "cut") + " >notes")
         steps = (ACQUIRE.replace("acquire", f"acquire {option}"), DEPLOY, RELEASE)
         self.assertEqual(([self.step(text).end()[0] for text in steps], self.noted()), ([0, 0, 0], ["staging-1"]))
 
@@ -294,7 +295,7 @@ class Scripts(ScriptCase):
 class Units(SystemdCase):
     def setUp(self):
         super().setUp()
-        units = lqmanual.recipes(PAGE, "A systemd timer") + lqmanual.recipes(PAGE, "A systemd service")
+        units = lqmanual.recipes(PAGE, "A systemd timer") + lqmanual.recipes(RUN, "A systemd service")
         self.units = {text.split()[1]: text.replace("TZ=UTC", f"TZ={zone_at_noon()}") for text in units if text.startswith("#")}
         for name, text in self.units.items():
             self.host.add_unit(name, text)
@@ -329,7 +330,7 @@ class Units(SystemdCase):
 
     def test_a_unit_names_the_run_for_the_database(self):
         """tests/clients/jobs runs the transaction with the real psql."""
-        line = lqmanual.block("docs/job-takeover.md", "Name the run without cron", "ExecStart").text
+        line = lqmanual.block(FENCING, "Commit the work exactly once", "ExecStart").text
         self.host.write("/srv/app/psql", '#!/bin/sh\necho "$@" >/run/notes')
         self.host.add_unit("nightly.service", re.sub("ExecStart=.*", "Environment=PATH=/srv/app:/usr/local/bin:/usr/bin",
                                                      self.units["nightly.service"]) + line)
@@ -349,7 +350,7 @@ class Units(SystemdCase):
     def test_service(self):
         self.host.write("/srv/app/scheduler", "#!/bin/sh\nSERVICE_JOB=1 exec /srv/app/service 0.2")
         self.host.add_unit("other-host.service", self.units["scheduler.service"])
-        self.host.sh(lqmanual.block(PAGE, "A systemd service", "systemctl").text)
+        self.host.sh(lqmanual.block(RUN, "A systemd service", "systemctl").text)
         self.host.until("grep -q up /run/notes")
         self.host.sh("systemctl start other-host; systemctl reload scheduler")
         self.host.until("grep -q HUP /run/notes && /usr/local/bin/loquet who scheduler | grep '1 waits'")

@@ -1,4 +1,4 @@
-"""Provokes the outcomes in the manual's table for `loquet run --once-per`, and compares their codes, messages and results."""
+"""Provokes the outcomes of `loquet run --once-per`, and compares their codes, messages and results with the manual and the help."""
 
 import json
 import time
@@ -7,7 +7,17 @@ from tests.clients.cli.oncecase import OnceCase
 from tests.support import lqmanual, lqwire
 from tests.support.lqadmin import Single
 
-ROWS = [(int(code), result.strip("`"), words.strip("`")) for code, words, result, _ in lqmanual.rows("docs/jobs/run.md", "Once per period")]
+ROWS = [
+    (0, "done", "is already done for this period"),
+    (70, "unfinished", "is unfinished"),
+    (70, "too_late", "because the later run"),
+    (70, "forgotten", "restarted or restored during the wait"),
+    (69, "unsupported", "is below feature level"),
+    (78, "clock", "this host's clock showed"),
+    (78, "time_zone", "in TZ is unknown"),
+    (78, "time_zone", "in another time zone"),
+    (78, "full", "no room for the record"),
+]
 DAY_MS = 86400_000
 
 
@@ -17,6 +27,8 @@ class Outcomes(OnceCase):
         report = json.loads(err)
         self.assertEqual([row[:2] for row in ROWS if row[2] in report["message"]], [(status, result)])
         self.assertEqual(report["result"], result)
+        self.assertIn(str(status), [code for code, _ in lqmanual.rows("docs/jobs/scheduled.md", "Outcomes")])
+        self.assertRegex(self.output("help", "run"), rf"(?m)^  {status} +{result}  ")
 
     def test_troubleshooting_has_every_message(self):
         spans = lqmanual.section("docs/operate/troubleshooting.md", "A scheduled job did not run").spans

@@ -1,4 +1,4 @@
-"""Runs the recipes of docs/jobs/pools.md."""
+"""Runs the recipes of docs/jobs/pools.md, and the example files that it links to."""
 
 import contextlib
 import os
@@ -9,12 +9,16 @@ import signal
 import time
 
 from tests.clients.cli.clicase import ScriptCase, members
-from tests.support.lqmanual import block, recipes
+from tests.support.lqmanual import ROOT, block, recipes, span
 
 PAGE = "docs/jobs/pools.md"
-ONE_GPU, TWO_GPUS, WHO = recipes(PAGE, "GPUs on several machines")
-(DEVICE,) = recipes(PAGE, "Test devices beside a shared daemon")
-(GROW,) = recipes(PAGE, "Change the list")
+(ONE_GPU,) = recipes(PAGE, "GPUs on several machines")
+TWO_GPUS = ONE_GPU.replace("--pool", span(PAGE, "GPUs on several machines", "--count") + " --pool")
+WHO = span(PAGE, "GPUs on several machines", "loquet who")
+(STAGING,) = recipes(PAGE, "Use a pool in CI")
+DEVICE = (ROOT / "deploy/examples/test-on-device.sh").read_text()
+WORKERS = (ROOT / "deploy/examples/start-workers.sh").read_text()
+GROW = "printf '\\n%s\\n' emulator-5558 >>devices.txt\n"
 (DRAIN,) = recipes(PAGE, "Drain a pool for maintenance")
 UNTIL_DONE = "until [ -e done ]; do sleep 0.05; done"
 
@@ -85,21 +89,22 @@ class Recipes(ScriptCase):
 
     def test_canceling_a_ci_step(self):
         """GitHub Actions signals the shell, and GitLab its process group."""
-        for recipe, key in ((DEVICE, "devices/a"), (*recipes(PAGE, "Keep an item across several steps"), "staging")):
+        for recipe, key in ((DEVICE, "devices/a"), (STAGING, "staging")):
             self.cancel(recipe, key, os.kill, signal.SIGINT)
             self.cancel(recipe, key, os.killpg, signal.SIGTERM)
 
     def test_canceling_the_workers(self):
-        recipe = recipes(PAGE, "Assign worker IDs")[0].replace("sleep 2", ":")
+        recipe = WORKERS.replace("sleep 2", ":")
         self.cancel(recipe, "worker-ids", os.killpg, signal.SIGINT, n=4)
         self.cancel(recipe, "worker-ids", os.kill, signal.SIGTERM, n=4)
 
     def test_the_simplest_pool(self):
-        train, show_item = recipes(PAGE, "Give each job its own GPU")
+        (train,) = recipes(PAGE, "Give each job its own GPU")
+        show_item = "loquet run --pool 0,1,2,3 gpus -- printenv LOQUET_ITEM"
         self.script("train", 'echo "$LOQUET_ITEM" >>running; ' + UNTIL_DONE)
         jobs = [self.shell(train)]
         self.running(1)
-        self.assertEqual(self.shell(show_item).end(), (0, block(PAGE, "Give each job its own GPU", "1").text, ""))
+        self.assertEqual(self.shell(show_item).end(), (0, "1\n", ""))
         jobs += [self.shell(train) for _ in range(4)]
         self.assertEqual(self.running(4), list("0123"))
         self.assertEqual(self.shell(show_item).end()[0], 75)
@@ -138,7 +143,7 @@ class Recipes(ScriptCase):
         self.assertEqual(self.shell(reserve).end()[:2], (0, block(PAGE, "Take a broken device out of use", "reserved").text))
         self.assertEqual(self.shell(ONE_GPU).end(), (0, "1\n", ""))
         self.assertIn("fan failed", self.shell("loquet locks").end()[1])
-        self.assertEqual(self.shell(unreserve).end()[:2], (0, block(PAGE, "Take a broken device out of use", "unreserved").text))
+        self.assertEqual(self.shell(unreserve).end()[:2], (0, "unreserved item '0' of 'gpus/lab1'\n"))
         self.assertEqual(self.shell(ONE_GPU).end(), (0, "0\n", ""))
 
     def test_a_broken_device_in_a_file(self):
@@ -150,7 +155,7 @@ class Recipes(ScriptCase):
     def test_a_freeze(self):
         freeze, thaw = recipes(PAGE, "Freeze deployments")
         self.script("deploy", "echo deployed")
-        self.assertEqual(self.shell(freeze).end()[:2], (0, block(PAGE, "Freeze deployments", "reserved").text))
+        self.assertEqual(self.shell(freeze).end()[:2], (0, "reserved 'deploy/production'\n"))
         self.assertSays(self.loquet("run", "deploy/production", "true"), 75, "is reserved by", "until the audit ends")
         deployment = self.shell(recipes("docs/jobs/ci.md", "One step of a CI pipeline")[0])
         self.assertIn("until the audit ends", next(line for line in deployment.stderr if "reserved" in line))
@@ -170,11 +175,11 @@ class Recipes(ScriptCase):
         self.assertEqual(job.end(), (0, "new\n", ""))
 
     def test_replacing_a_reserved_device(self):
-        who, unreserve, reserve = recipes(PAGE, "Remove or replace an item in the middle")
+        unreserve, reserve = recipes(PAGE, "Remove or replace an item in the middle")
         for item in ("phone-a", "phone-b"):
             self.ask("reserve", "devices/a", "--item", item, "--pool", "phone-b,phone-a,phone-c", "--reason", "broken")
         self.file("devices.txt").write_text("phone-b\nnew\nphone-c\n")
-        self.assertEqual(self.shell(who).end()[1].count("is reserved"), 2)
+        self.assertEqual(self.shell("loquet who devices/a").end()[1].count("is reserved"), 2)
         self.assertEqual(self.shell(unreserve).end()[0], 0)
         job, client = self.shell(DEVICE), self.connect()
         self.until(lambda: client.look(b"devices/a").waiters == 1, "it waits")
@@ -193,7 +198,7 @@ class Recipes(ScriptCase):
 
     def test_worker_ids(self):
         self.script("worker", 'echo "$@" >>running; ' + UNTIL_DONE)
-        began, workers = time.monotonic(), self.shell(*recipes(PAGE, "Assign worker IDs"))
+        began, workers = time.monotonic(), self.shell(WORKERS)
         self.until(lambda: self.file("running").read_text(), "a worker has started")
         self.assertGreaterEqual(time.monotonic() - began, 2)
         self.assertEqual(self.running(4), ["--id %d" % n for n in range(4)])
@@ -201,11 +206,11 @@ class Recipes(ScriptCase):
 
     def test_a_killed_worker_fails_the_script(self):
         self.script("worker", "if mkdir first; then kill -KILL $$; fi; echo done")
-        self.assertEqual(self.step(recipes(PAGE, "Assign worker IDs")[0].replace("sleep 2", ":")).end()[:2], (1, "done\n" * 3))
+        self.assertEqual(self.step(WORKERS.replace("sleep 2", ":")).end()[:2], (1, "done\n" * 3))
 
     def test_several_steps(self):
         self.script("deploy", 'echo "$1"; exit 3')
-        self.assertEqual(self.shell(*recipes(PAGE, "Keep an item across several steps")).end(), (3, "staging-a\n", ""))
+        self.assertEqual(self.shell(STAGING).end(), (3, "staging-a\n", ""))
         self.assertFalse(self.is_held("staging"))
 
     def test_fencing(self):

@@ -4,7 +4,7 @@ from tests.deploy.site.lqshell import until
 from tests.support import lqmanual
 from tests.support.lqpostgres import Postgres
 
-PAGE = "docs/job-takeover.md"
+PAGE = "docs/programs/protect-data.md"
 TABLE = lqmanual.block(PAGE, "Commit the work exactly once", "CREATE").text
 TRANSACTION = lqmanual.block(PAGE, "Commit the work exactly once", "\\set").text
 SCHEMA = """CREATE TABLE accounts AS SELECT 0 AS balance, 1 AS daily_fee;

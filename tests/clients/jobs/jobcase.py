@@ -9,11 +9,11 @@ import signal
 import subprocess
 
 from tests.clients.cli.clicase import children, zone_at_noon
-from tests.clients.jobs.billing import PAGE, Billing
+from tests.clients.jobs.billing import Billing
 from tests.deploy.site.lqshell import Case, run, until
 from tests.support import lqcluster, lqmanual, lqprograms
 
-TAKEOVER = lqmanual.block(PAGE, "Take over with cron").text
+TAKEOVER = lqmanual.block("docs/jobs/scheduled.md", "Let another host take over").text
 SILENT = (0, "")
 # Notes its host, and exits with the status that the test gives it.
 WORK = """#!/bin/sh

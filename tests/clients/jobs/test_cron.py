@@ -6,8 +6,8 @@ from tests.support import lqmanual
 
 PAGE = "docs/jobs/scheduled.md"
 CRONTAB = lqmanual.block(PAGE, "cron").text
-FORGET = lqmanual.block(PAGE, "Run the job again", "loquet forget").text
-REDO = lqmanual.block(PAGE, "Run the job again", "loquet run").text
+FORGET = lqmanual.block(PAGE, "Test the job by hand").text
+REDO = lqmanual.block(PAGE, "Run the job again").text
 
 
 class Cron(JobCase):

@@ -1,4 +1,4 @@
-"""Runs the entrypoint of docs/database-migrations.md as the first process of several replicas."""
+"""Runs the entrypoint of docs/jobs/ci.md as the first process of several replicas."""
 
 import os
 
@@ -7,7 +7,7 @@ from tests.clients.jobs.jobcase import WORK, Host, JobCase, read, script
 from tests.deploy.site.lqshell import isolated, run, until
 from tests.support import lqmanual
 
-PAGE, HEADING = "docs/database-migrations.md", "Lock the migration in the entrypoint"
+PAGE, HEADING = "docs/jobs/ci.md", "Migrate a database when replicas start"
 KEY = "billing/migrate"
 
 

@@ -1,4 +1,4 @@
-"""Runs the rule of docs/job-alerts.md in a real Prometheus. Its port is free in the test's own network."""
+"""Runs the rule of docs/jobs/scheduled.md in a real Prometheus. Its port is free in the test's own network."""
 
 import json
 import os
@@ -12,9 +12,9 @@ import yaml
 from tests.deploy.site.lqshell import Case, isolated, run, until
 from tests.support import lqadmin, lqcluster, lqmanual, lqprograms, lqruns
 
-PAGE = "docs/job-alerts.md"
-(QUERY,) = lqmanual.recipes(PAGE, "Check the metric")
-(RULES,) = lqmanual.recipes(PAGE, "Add the alert")
+PAGE = "docs/jobs/scheduled.md"
+QUERY = lqmanual.span(PAGE, "Alert on a missing run", "loquet_run_")
+(RULES,) = lqmanual.recipes(PAGE, "Alert on a missing run")
 (RULE,) = yaml.safe_load(RULES)["groups"][0]["rules"]
 THRESHOLD_S, FOR_S = 40, 2
 ODD_KEY = 'a"b\\n\r\x1b\u2028'.ljust(1000, "\\")

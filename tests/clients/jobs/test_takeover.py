@@ -1,11 +1,11 @@
-"""Runs docs/job-takeover.md with cron and PostgreSQL. tests/deploy/containers has its CronJob."""
+"""Runs the manual's takeover with cron and PostgreSQL. tests/deploy/containers has its CronJob."""
 
 from tests.clients.jobs.billing import TRANSACTION
 from tests.clients.jobs.jobcase import SILENT, TAKEOVER, Host, JobCase, changed, script
 from tests.deploy.site.lqshell import isolated, run
 from tests.support import lqmanual
 
-PAGE = "docs/job-takeover.md"
+PAGE = "docs/programs/protect-data.md"
 EXACTLY_ONCE = lqmanual.block(PAGE, "Commit the work exactly once", "PATH").text
 
 

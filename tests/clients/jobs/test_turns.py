@@ -1,14 +1,15 @@
-"""Runs docs/rebooting-hosts.md. A script takes the place of the command that reboots."""
+"""Runs deploy/examples/reboot-in-turn.sh. A script takes the place of the command that reboots."""
 
+import re
 import time
 
 from tests.clients.jobs.jobcase import Host, JobCase, changed
 from tests.deploy.site.lqshell import isolated, run, until
-from tests.support import lqmanual
+from tests.support.lqprograms import ROOT
 
-PAGE = "docs/rebooting-hosts.md"
-LOCKING, _ = lqmanual.block(PAGE, "Reboot a few hosts at a time").text.split(" -- ")
-RESERVE, UNRESERVE = lqmanual.recipes(PAGE, "Stop the reboots if a host does not return")
+SCRIPT = (ROOT / "deploy/examples/reboot-in-turn.sh").read_text()
+(LOCKING,) = re.findall(r"(?m)^exec (.*) -- systemctl reboot$", SCRIPT)
+RESERVE, UNRESERVE = re.findall(r"(?m)^# +(loquet .*)", SCRIPT)
 KEY = "reboots/web"
 TURN_S = 20  # twice the lease
 

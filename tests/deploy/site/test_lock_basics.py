@@ -14,8 +14,7 @@ PAGE = "docs/start/how-locks-work.md"
 
 
 class LockBasics(Case):
-    @covers(PAGE, "Keys and holders", "Waiting for a lock", "Running a job once", "Fencing tokens")
-    @covers("docs/leases.md", "Set the lease")
+    @covers(PAGE, "Keys and holders", "Waiting for a lock", "Fencing tokens")
     @isolated
     def test_the_examples_print_what_the_pages_show(self):
         self.shell = Shell(PAGE)
@@ -24,7 +23,7 @@ class LockBasics(Case):
         self.take_turns()
         self.run_once()
         self.assertShown(lqmanual.block(PAGE, "Fencing tokens"))
-        self.assertShown(lqmanual.block("docs/leases.md", "Set the lease"))
+        self.set_the_lease()
         self.use_the_library()
 
     def assertShown(self, block, status=0):
@@ -41,12 +40,16 @@ class LockBasics(Case):
         self.assertShown(waiting)
 
     def run_once(self):
-        """--verbose prints the message that a reader gets on a terminal."""
-        block = lqmanual.block(PAGE, "Running a job once")
+        """--verbose prints the message that a user gets on a terminal."""
         self.shell.type(f"export TZ={zone_at_noon()}")
-        self.shell.filled["host-b --once-per"] = "host-b --verbose --once-per"
-        session = "".join(f"$ {command}\n{self.shell.type(command)}" for command in block.commands)
-        self.assertEqual(shown_output.normalize(session), shown_output.normalize(block.text))
+        first, second = (self.shell.type(f"loquet run {options} --once-per 1d report -- echo ran")
+                         for options in ("--name host-a", "--name host-b --verbose"))
+        done = "loquet: 'report' is already done for this period: the run of 2027-01-04 14:05:12 succeeded on host-a UTC+0100 (127.0.0.1)\n"
+        self.assertEqual((first, shown_output.normalize(second)), ("ran\n", shown_output.normalize(done)))
+
+    def set_the_lease(self):
+        shown = self.shell.type("loquet run --name host-a --lease 10m report -- loquet who report")
+        self.assertEqual(normalize(shown), "HOLDER ADDRESS HELD FOR LEASE LEFT\nhost-a 127.0.0.1 TIME TIME\n")
 
     def use_the_library(self):
         """The comment after each print is its output."""
