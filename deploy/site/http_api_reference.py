@@ -7,7 +7,7 @@ from openapi_reference import Renderer
 
 SOURCE = "server/http/openapi.json"
 INTRODUCTION = f"""This page lists the requests, fields and errors of the [OpenAPI description](../../{SOURCE}).
-[HTTP API](../http-api.md) explains how to use them safely."""
+[HTTP API](../programs/http.md) explains how to use them safely."""
 
 
 def page(root: Path) -> str:

@@ -7,22 +7,64 @@ openapi: 3.1.0
 info:
   title: Loquet admin API
   version: '1'
-  description: >-
-    Read the [conventions](../../docs/locks-api.md) first. A field of a response is always present unless its description begins
-    with "Only".
+  description: |-
+    This API is for operators. Applications take locks through the separate [HTTP API](../../docs/programs/http.md).
+
+    If the default admin port is in use, the server warns and runs without this API. If a configured address is in use, it does not start.
+
+    ## Access
+
+    With TLS, the API uses HTTPS and enforces the [ACL](../../docs/operate/access.md#control-access-with-an-acl). Without TLS,
+    `Host` must be an IP address, `localhost`, the server's `name`, its machine's name as `hostname` prints it, or the host of its admin
+    address or of a member's peer address. This prevents DNS rebinding. `/livez` and `/readyz` are exempt. So are requests with the
+    header `Sec-Loquet-Client: 1`, which `loquet` sends and no web page can.
+
+    A POST needs `Content-Type: application/json`, which prevents cross-site requests.
+
+    ## Consistency
+
+    A read returns the node's local state, even during a partition, so it is not linearizable. **A node that is not ready may return
+    stale data.** In a response about locks, `as_of` says which moment it reflects and whether the node was ready.
+
+    Send cluster changes to the leader, which other nodes name in a 409 response. Changes are idempotent, so repeat one while it
+    returns 202. A 200 means that the change is in the leader's log, but it
+    [may not be committed yet](../../docs/reference/admin-api.md#response-done). The leader logs the caller's address and the optional
+    `Loquet-By` header.
+
+    ## Encoding and paging
+
+    Percent-encode parameters; `+` is a space. Keys, names, identities and values are untrusted, so escape them for display. A key can
+    contain any character except line feed.
+
+    A field of a response is always present unless its description begins with "Only". Fields are stable, but new ones may be added.
+    `null` means unknown or never. Fencing tokens and `incarnation` are strings, because many JSON parsers round 64-bit integers. All
+    numbers are below 2^53.
+
+    To get a listing's next page, pass its `next` as `after`, until `next` is `null`. Other lists take an `offset`.
+
+    ## Errors and limits
+
+    An error has a stable code in `error`, and a `message`. After a 504 or a broken connection, a change may still take effect.
+
+    At most 48 requests about locks run at once, and further ones get 503. One client with a certificate may use at most three quarters
+    of the capacity that other clients leave free.
+
+    Be ready to reconnect: the server closes a connection that completes no request for 10 s, and evicts idle ones from a full port.
+    A client that half-closes its connection may get no response.
 servers: [{url: 'http://127.0.0.1:7313'}]
 tags:
   - name: Server
   - name: Locks
-    description: The [web UI and commands](../../docs/inspecting-locks.md) are built on these routes.
+    description: The [web UI and commands](../../docs/operate/troubleshooting.md#see-who-holds-a-lock) are built on these routes.
   - name: Revocations
-    description: These routes [revoke access](../../docs/revocation.md). A change needs a server with `ca`, and without `in_memory`.
+    description: >-
+      These routes [revoke access](../../docs/operate/access.md#revoke-access). A change needs a server with `ca`, and without `in_memory`.
   - name: Backups
     description: These routes need a cluster. See [Backup](../../docs/operate/backup.md).
   - name: Cluster
     description: >-
       These routes need a cluster. Send a change to the leader, except for `init`, `join` and `rejoin`, which go to the node
-      that they change. See [Membership](../../docs/operate/nodes.md).
+      that they change. See [Nodes](../../docs/operate/nodes.md).
 
 paths:
   /v1/status:
@@ -72,7 +114,7 @@ paths:
       x-permission: *see-any
       responses:
         '200':
-          description: "The [metrics](../../docs/metrics.md), in the Prometheus text format."
+          description: "The [metrics](../../docs/reference/metrics.md), in the Prometheus text format."
           content: {text/plain: {schema: {type: string}}}
         default: {$ref: '#/components/responses/Refused'}
   /:
@@ -81,7 +123,7 @@ paths:
       summary: Get the web UI
       x-permission: *see-any
       responses:
-        '200': {description: "The [web UI](../../docs/inspecting-locks.md).", content: {text/html: {schema: {type: string}}}}
+        '200': {description: "The [web UI](../../docs/operate/access.md#open-the-web-ui).", content: {text/html: {schema: {type: string}}}}
         default: {$ref: '#/components/responses/Refused'}
   /v1/ping:
     get:
@@ -634,7 +676,7 @@ paths:
     post:
       tags: [Cluster]
       summary: End the quarantine
-      description: Read [what the quarantine protects](../../docs/start/guarantees.md#quarantine) first.
+      description: Read [what the quarantine protects](../../docs/operate/disaster-recovery.md#quarantine) first.
       x-permission: *admin-all
       requestBody:
         required: true
@@ -716,7 +758,7 @@ components:
         level:
           type: object
           properties:
-            active: {type: integer, format: int64, description: "The [feature level](../../docs/compatibility.md) in use."}
+            active: {type: integer, format: int64, description: "The [feature level](../../docs/operate/nodes.md#raise-the-feature-level) in use."}
             highest: {type: integer, format: int64, description: The highest level of this release.}
             not_ready:
               type: array
@@ -745,7 +787,10 @@ components:
         config_error: {type: string, description: Only if the last reload found the configuration invalid.}
         warnings:
           type: array
-          description: "[Troubleshooting](../../docs/operate/troubleshooting.md) explains each warning."
+          description: >-
+            Each message gives its remedy. The codes are `no_tls`, `no_spare_voter`, `slow_disk`, `hung_disk`, `low_disk`,
+            `data_in_memory`, `data_on_overlay`, `acl_mismatch`, `settings_mismatch`, `pending_restart`, `pending_reload`,
+            `no_recent_backup`, `backup_failed`, `address_mismatch`, `no_member_address`, `clock_differs` and `bootstrap`.
           items: {type: object, properties: {code: {type: string}, message: {type: string}}}
         table:
           type: object
@@ -820,7 +865,14 @@ components:
           properties:
             instance_id: {type: [string, 'null'], description: "The ID that [clients compare](../../docs/internals/protocol.md#instance-id)."}
             serving: {type: boolean, description: Client requests are accepted into the log.}
-            health: {type: string, enum: [ok, slow_disk, behind, hung_disk, full_disk, unreachable]}
+            health:
+              type: string
+              enum: [ok, slow_disk, behind, hung_disk, full_disk, unreachable]
+              description: >-
+                `slow_disk`: the node is healthy, but each of its last three writes took 200 ms or more. `behind`: it lacks entries that
+                were committed four election timeouts ago, or its log has stalled. `hung_disk`: a write has been pending for 5 s, or for up
+                to 20 s on a slow disk. `full_disk`: it has no room for its log. `unreachable`: it is disconnected or frozen. A node that is
+                behind, hung or full is not ready.
             election_ms: {type: integer, format: int64, description: The time that an election is currently given.}
             boot: {type: integer, format: int64, description: A number that increases with every start.}
             incarnation: {type: string, description: Identifies this run of the node in the cluster.}
@@ -1102,7 +1154,7 @@ components:
       properties:
         name: &name
           type: [string, 'null']
-          description: The client's [identity](../../docs/start/guarantees.md#identity), then a space and its self-reported name.
+          description: The client's [identity](../../docs/operate/access.md), then a space and its self-reported name.
         remote_address: {type: string, description: &remote Only with mTLS. The client's address.}
         value: {type: string, description: Only if the request has a value that is UTF-8.}
         value_base64: {type: string, description: Only if it has a value that is not UTF-8.}
