@@ -1,6 +1,7 @@
-"""Runs the recipes of docs/programs/web-apps.md in their frameworks, under the faults of webcase.py. Only their ports are changed."""
+"""Runs the recipes of docs/programs/web-apps.md and deploy/examples/web under the faults of webcase.py. Only their ports are changed."""
 
 import os
+import re
 import shutil
 import signal
 import time
@@ -16,21 +17,27 @@ from tests.support.lqprocess import run
 PAGE = "docs/programs/web-apps.md"
 
 
+def example(name):
+    return (ROOT / "deploy/examples/web" / name).read_text()
+
+
 class ExpressCase(WebCase):
     routes = ""
 
     def command_for(self, port):
-        text = lqmanual.block(PAGE, "Express").text.replace("app.use(", self.routes + "app.use(")
+        text = example("app.mjs").replace("app.use(", self.routes + "app.use(")
         (self.folder / f"app{port}.mjs").write_text(text.replace("8000", str(port)))
         return "node", f"app{port}.mjs"
 
 
 class FastApiCase(WebCase):
-    routes = ""
+    module = "app"
 
     def command_for(self, port):
-        (self.folder / f"app{port}.py").write_text(lqmanual.block(PAGE, "FastAPI").text + self.routes)
-        return BIN / "uvicorn", f"app{port}:app", "--port", port
+        if port == self.ports[0]:
+            for name in ("app.py", "webhook.py"):
+                (self.folder / name).write_text(example(name))
+        return BIN / "uvicorn", f"{self.module}:app", "--port", port
 
 
 class DjangoCase(WebCase):
@@ -58,7 +65,7 @@ class GoCase(WebCase):
 
     def command_for(self, port):
         module = shutil.copytree(HERE / "go", self.folder / f"go{port}")
-        for name, text in {"main.go": lqmanual.block(PAGE, "Go").text.replace("8000", str(port)), **self.files}.items():
+        for name, text in {"main.go": example("main.go").replace("8000", str(port)), **self.files}.items():
             (module / name).write_text(text)
         self.assertEqual(run("gofmt", "-d", module), "")
         run("go", "mod", "edit", "-require=loquet@v0.0.0", f"-replace=loquet={ROOT}/client/go", cwd=module)
@@ -71,7 +78,7 @@ class Deposits:
         self.check_faults()
 
     def test_a_held_key_and_a_stale_token_change_nothing(self):
-        block = lqmanual.block(PAGE, "Check the handler")
+        block = lqmanual.block(PAGE, "Try a handler", "$ curl")
         environment = {**self.environment, "PATH": f"{Path(lqprograms.find('LOQUET')).parent}:{os.environ['PATH']}"}
         printed = [run("sh", "-c", command.replace("8000", str(self.ports[0])), env=environment) for command in block.commands]
         self.assertEqual(printed, block.text.splitlines(keepends=True)[1::2])
@@ -112,7 +119,7 @@ class DjangoWithoutThreads(DjangoCase):
 
 class TokenRefresh(GoCase):
     method, path, key, works_once = "GET", "/token/%d", b"oauth/%d", True
-    files = {"refresh.go": lqmanual.block(PAGE, "Refresh a single-use token").text, "oauth.go": (HERE / "programs/oauth.go").read_text()}
+    files = {"refresh.go": example("token_refresh.go"), "oauth.go": (HERE / "programs/oauth.go").read_text()}
     schema = "CREATE TABLE tokens AS SELECT id, 'old' AS access, id::text AS refresh, now() AS expires FROM account"
 
     def test_faults(self):
@@ -121,7 +128,7 @@ class TokenRefresh(GoCase):
 
 class CacheStampede(ExpressCase):
     method, path, key, works_once = "GET", "/reports/%d", b"reports/%d", True
-    routes = lqmanual.block(PAGE, "Prevent a cache stampede").text
+    routes = example("cache_stampede.mjs")
     schema = "CREATE TABLE cache (key text PRIMARY KEY, value text)"
 
     def test_faults(self):
@@ -133,8 +140,8 @@ class CacheStampede(ExpressCase):
 
 class Webhook(FastApiCase):
     path, key, works_once = "/webhook?number=%d", b"events/%d", True
-    routes = lqmanual.block(PAGE, "Handle a repeated webhook", "from").text
-    schema = lqmanual.block(PAGE, "Handle a repeated webhook", "CREATE").text
+    module = "webhook"
+    schema = re.search("CREATE TABLE .*", example("webhook.py"))[0]
 
     def test_faults(self):
         self.check_faults()

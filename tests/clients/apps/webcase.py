@@ -19,8 +19,9 @@ from tests.support.lqpostgres import Postgres
 from tests.support.lqprocess import run
 
 LEASE, WAIT, CALLERS = 10, 15, 100
+FENCE = lqmanual.block("docs/programs/protect-data.md", "PostgreSQL", "CREATE").text
 # Commits are slow, so that the next holder reads before any commit that follows its release.
-SCHEMA = lqmanual.block("docs/programs/protect-data.md", "PostgreSQL", "CREATE").text + lqmanual.block("docs/programs/web-apps.md", "Before you start").text + """
+SCHEMA = FENCE + lqmanual.block("docs/programs/web-apps.md", "Try a handler", "CREATE").text + """
 INSERT INTO account SELECT generate_series(10, 99), 0;
 CREATE TABLE gate (id int);
 CREATE FUNCTION pass_gate(number int) RETURNS void LANGUAGE plpgsql AS

@@ -1,4 +1,4 @@
-"""The manual's recipes, and the database on which Django and Spring run those of docs/transactions.md."""
+"""The manual's recipes, and the database on which Django and Spring run those of docs/programs/protect-data.md."""
 
 from tests.support import lqmanual
 

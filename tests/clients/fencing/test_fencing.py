@@ -1,4 +1,4 @@
-"""Runs the snippets from docs/programs/protect-data.md verbatim against loquetd, PostgreSQL and SQLite.
+"""Runs the snippets from docs/programs/protect-data.md and deploy/examples/sqlite verbatim against loquetd, PostgreSQL and SQLite.
 
     tests/clients/fencing/test_fencing.py [Class[.test]]
 
@@ -12,7 +12,7 @@ import subprocess
 
 from tests.clients.cli import clicase
 from tests.support import lqpostgres
-from tests.support.lqmanual import recipes
+from tests.support.lqmanual import ROOT, recipes
 from tests.support.lqwait import wait_until
 
 PAGE = "docs/programs/protect-data.md"
@@ -89,10 +89,10 @@ class Files(Case):
 
 
 class Database:
-    """Tests shared by both databases. `title` is the section of docs/programs/protect-data.md, and `console` is the SQL shell command."""
+    """Tests shared by both databases. `recipe` has the schema, a transaction and its command, and `console` is the SQL shell command."""
 
     def prepare(self):
-        once, self.write, self.line = recipes(PAGE, self.title)
+        once, self.write, self.line = self.recipe
         pathlib.Path(self.folder, "write.sql").write_text(self.write)
         self.sql(REPORT + once)
 
@@ -157,12 +157,13 @@ class Database:
         self.check_increments(self.transaction("SELECT runs FROM report"), self.transaction("UPDATE report SET runs = :runs RETURNING 1"))
 
     def test_a_single_row(self):
-        read, write = recipes(PAGE, "A single row")
+        read, write = recipes(PAGE, "Other databases")
         self.check_increments(read, write.replace(";", " RETURNING 1;"))
 
 
 class Sqlite(Database, Case):
-    title, console = "SQLite", "exec sqlite3 -bail app.db"
+    recipe = [(ROOT / "deploy/examples/sqlite" / name).read_text() for name in ("schema.sql", "write.sql", "write.sh")]
+    console = "exec sqlite3 -bail app.db"
 
     def setUp(self):
         super().setUp()
@@ -170,7 +171,7 @@ class Sqlite(Database, Case):
 
 
 class Postgres(Database, Case):
-    title, console = "PostgreSQL", "exec psql -qAt -v ON_ERROR_STOP=1"
+    recipe, console = recipes(PAGE, "PostgreSQL"), "exec psql -qAt -v ON_ERROR_STOP=1"
 
     @classmethod
     def setUpClass(cls):

@@ -37,7 +37,7 @@ def mount(image, source, target):
 
 class Engine(lqshell.Shell):
     def __init__(self):
-        super().__init__("docs/containers.md")
+        super().__init__("docs/install/packages.md")
         self.images, self.containers = {}, {}
         self.network = Network(lambda name: [found.host.address] if (found := self.containers.get(name)) else [])
 

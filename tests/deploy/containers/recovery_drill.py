@@ -1,30 +1,63 @@
-"""Runs one platform's commands for docs/operate/disaster-recovery.md, and checks the cluster after each procedure."""
+"""Runs one platform's commands for disaster recovery, and checks the cluster after each procedure."""
 
 import json
 import time
+from typing import NamedTuple
 
 from tests.deploy.site.lqshell import until
 from tests.deploy.site.shown_output import assert_transcript
 from tests.support import lqmanual
 
-COMPOSE, HELM = "deploy/container/README.md", "deploy/helm/README.md"
+PAGE = "docs/install/kubernetes.md"
 CREATE_DELAY_S = 2
-LAST = "End the quarantine and check the cluster"
-covers_compose = lqmanual.covers(COMPOSE, "Restore a backup", "Recover from a volume", "Add the other nodes", "Start over", LAST)
-covers_helm = lqmanual.covers(HELM, "Stop the old cluster", "Restore a backup", "Recover from a volume", "Add the other nodes",
-                              "Start over", LAST)
+
+
+class Steps(NamedTuple):
+    """The commands of each step, in the order of the manual. A recovery takes one of `recover`, `restore` and `start_over`."""
+
+    stop: list[str]
+    recover: list[str]
+    restore: list[str]
+    start_over: list[str]
+    join: list[str]
+    check: list[str]
+
+
+BLOCKS = lqmanual.section(PAGE, "Disaster recovery").blocks
+HELM = Steps(*(block.commands for block in BLOCKS))
+COMPOSE = Steps(
+    stop=[],  # each of the three ways begins by stopping the cluster
+    recover=[
+        "docker compose down",
+        "docker compose run --rm -v loquet-old:/tmp node1 sh -c 'mkdir /tmp/data && mv /var/lib/loquet/* /tmp/data'",
+        "docker compose run --rm -v loquet-old:/tmp node1 loquetd --recover /tmp/data --to /var/lib/loquet --node-id 1 --peer node1:7312",
+        "docker volume rm -f loquet_node2 loquet_node3",
+    ],
+    restore=[
+        "docker compose down --volumes",
+        "docker compose run --rm -T node1 loquetd --restore - --to /var/lib/loquet --node-id 1 --peer node1:7312 <backup.snapshot",
+    ],
+    start_over=[
+        "docker compose down --volumes",
+        "docker compose up --wait",
+        "docker compose exec node1 loquet cluster init --quarantine 3636s",
+    ],
+    join=["docker compose up --wait", "docker compose exec node1 loquet cluster join"],
+    check=['docker compose exec node1 loquet run --wait 60 recovery-test -- echo "locks work"', "docker compose exec node1 loquet status"],
+)
+covers_helm = lqmanual.covers(PAGE, "Disaster recovery")
 
 
 class Drill:
     """A disaster recovery drill. `loquet` is the command that runs the CLI on this platform."""
 
-    def __init__(self, case, shell, page, loquet):
-        self.case, self.shell, self.page, self.loquet = case, shell, page, loquet
+    def __init__(self, case, shell, steps, loquet):
+        self.case, self.shell, self.steps, self.loquet = case, shell, steps, loquet
         self.held, self.last_token = {}, 0
         self.instances = {self.nodes()[0]["instance_id"]}
 
-    def follow(self, step):
-        return "".join(map(self.shell.type, lqmanual.commands_under(self.page, step)))
+    def follow(self, *steps):
+        return "".join(self.shell.type(command) for step in steps for command in step)
 
     def nodes(self):
         """Returns the status of each node that responds."""
@@ -48,12 +81,11 @@ class Drill:
         self.case.assertEqual([node["creation"]["state"] for node in self.nodes()], 3 * ["awaits_init"])
 
     def rebuild(self, step):
-        self.follow(step)
-        self.follow("Add the other nodes")
+        self.follow(self.steps.stop, step, self.steps.join)
         self.check_new_cluster()
 
     def start_over(self):
-        self.follow("Start over")
+        self.follow(self.steps.stop, self.steps.start_over)
         self.held.clear()
         self.check_new_cluster()
         self.hold("saved")
@@ -67,11 +99,10 @@ class Drill:
         self.case.assertNotIn(instance, self.instances)
         self.instances.add(instance)
         self.case.assertGreater(nodes[0]["quarantine"]["left_ms"], 3000_000)
-        end, check = lqmanual.section(self.page, LAST).blocks
-        assert_transcript(end, self.shell.type(*end.commands))
+        self.case.assertIn("done: the cluster is not in quarantine", self.shell.type(f"{self.loquet} cluster end-quarantine"))
         self.shell.until(f"{self.loquet} status")
         # Retry, because a Kubernetes Service starts routing to a pod some time after it is ready.
         self.shell.until(f"{self.loquet} ping")
-        assert_transcript(check, "".join(map(self.shell.type, check.commands)))
+        assert_transcript(BLOCKS[-1], self.follow(self.steps.check))  # the output is the same on both platforms
         for key, token in self.held.items():
             self.shell.until(f"{self.loquet} renew --lease 1h {key} {token}")

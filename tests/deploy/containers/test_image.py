@@ -12,7 +12,7 @@ from tests.deploy.site.lqshell import LOQUET, LOQUETD, Case, isolated, run
 from tests.support import lqmanual, lqprograms
 from tests.support.lqmanual import covers
 
-PAGE = "docs/containers.md"
+PAGE = "docs/install/packages.md"
 ENDPOINTS = "--endpoints 127.0.0.1:7311,127.0.0.1:7321,127.0.0.1:7331"
 
 
@@ -137,7 +137,6 @@ class Compose(Case):
         engine.type("docker compose exec node1 loquet cluster init", status=78)
         engine.type(f"loquet release {ENDPOINTS} kept {token}")
 
-    @recovery_drill.covers_compose
     @isolated
     def test_disasters(self):
         engine = built(self)
@@ -148,9 +147,9 @@ class Compose(Case):
         engine.type("docker compose down --volumes")
         engine.type("docker compose up --wait")
         drill.check_that_empty_nodes_wait()
-        drill.rebuild("Restore a backup")
+        drill.rebuild(drill.steps.restore)
         drill.hold("later")
-        drill.rebuild("Recover from a volume")
+        drill.rebuild(drill.steps.recover)
         drill.start_over()
 
 

@@ -25,7 +25,7 @@ __attribute__((constructor)) static void announce(void) { fputs("the module is l
 
 class BaseImages(Case):
     def begin(self, *compiler):
-        self.image = Image().copied_by(lqmanual.block("docs/kubernetes-jobs.md", "Prepare the image and the certificate").text)
+        self.image = Image().copied_by(lqmanual.block("docs/install/kubernetes.md", "Lock a CronJob", "COPY").text)
         run(*compiler, "-o", self.image.root / "job", "-xc", "-", input=JOB)
         self.host = Host(Network(lambda name: [GATEWAY] * (name == "loquet.locks.test")))
         run("deploy/certificates.sh", "--node", "node=loquet", "--admin", "operator")

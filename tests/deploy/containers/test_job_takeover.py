@@ -1,4 +1,4 @@
-"""Runs the CronJob of docs/job-takeover.md against the default chart and PostgreSQL, and kills its pods."""
+"""Runs the manual's CronJob with take-over against the default chart and PostgreSQL, and kills its pods."""
 
 import os
 import re
@@ -12,11 +12,11 @@ from tests.deploy.site.lqshell import isolated, run, until
 from tests.support import lqmanual
 from tests.support.lqproxy import Proxy
 
-PAGE = "docs/job-takeover.md"
-OPTION = lqmanual.span(PAGE, "Take over in Kubernetes", "--take-over,")
-RETRIES = lqmanual.span(PAGE, "Take over in Kubernetes", "backoffLimit")
-COMMAND = lqmanual.span(PAGE, "Name the run without cron", "psql,")
-VARIABLE = lqmanual.block(PAGE, "Name the run without cron", "- {name").text
+PAGE, PROTECT_DATA = "docs/install/kubernetes.md", "docs/programs/protect-data.md"
+OPTION = lqmanual.span(PAGE, "Repeat a failed run", "--take-over,")
+RETRIES = lqmanual.span(PAGE, "Repeat a failed run", "backoffLimit")
+COMMAND = lqmanual.span(PROTECT_DATA, "Commit the work exactly once", "psql,")
+VARIABLE = lqmanual.block(PROTECT_DATA, "Commit the work exactly once", "- {name").text
 ENV = "              env:\n"
 RECIPE = changed(changed(MANIFEST, " run,", f" run, {OPTION}"), "backoffLimit: 0", RETRIES)
 RECIPE = changed(RECIPE, ENV, f"              envFrom: [{{secretRef: {{name: billing-database}}}}]\n{ENV}")

@@ -13,8 +13,7 @@ from tests.deploy.site.lqshell import isolated, run, until
 from tests.support import lqmanual
 from tests.support.lqmanual import covers
 
-JOBS = "docs/kubernetes-jobs.md"
-MANIFEST = lqmanual.block(JOBS, "Create the CronJob", "apiVersion").text
+MANIFEST = lqmanual.block(PAGE, "Lock a CronJob", "apiVersion").text
 # Works until it is stopped if the name of its Job begins with "long". Like many programs, it exits with 0 on TERM.
 WORK = r"""#include <signal.h>
 #include <stdio.h>
@@ -42,7 +41,7 @@ class CronJobCase(KubernetesCase):
         self.refresh_files()
         for number in range(3):
             self.shell.type(f"kubectl -n locks exec loquet-{number} -- loquetd --reload 1")
-        dockerfile = lqmanual.block(JOBS, "Prepare the image and the certificate").text
+        dockerfile = lqmanual.block(PAGE, "Lock a CronJob", "COPY").text
         image = self.kubelet.images["registry.example.org/billing"] = Image().copied_by(dockerfile)
         (image.root / "srv/app").mkdir(parents=True)
         run("gcc", "-static", "-o", image.root / "srv/app/nightly", "-xc", "-", input=WORK)
@@ -65,7 +64,7 @@ class CronJobCase(KubernetesCase):
         return [*until(f"the Job {job} has ended", ending), *self.work(job)]
 
     def forget(self):
-        self.follow(JOBS, "Run the job again")
+        self.follow(PAGE, "Repeat a failed run")
 
 
 class CronJob(CronJobCase):
@@ -84,14 +83,13 @@ class CronJob(CronJobCase):
     def evict(self, pod):
         self.api.do("POST", f"{pod.path}/eviction", {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod.name}})
 
-    @covers(PAGE, "Add a client to existing secrets")
-    @covers(JOBS, "Create the CronJob", "Run the job again")
+    @covers(PAGE, "Add a client to existing secrets", "Lock a CronJob", "Repeat a failed run")
     @isolated
     def test_jobs_report_what_was_done(self):
         self.install()
         self.assertNotRegex(self.shell.attempt(f"{LOQUET} status")[1], r"\.timer|systemctl|journalctl")
         pathlib.Path("nightly.yaml").write_text(MANIFEST)
-        self.assertIn(lqmanual.span(JOBS, "Create the CronJob", "job.batch/"), self.follow(JOBS, "Create the CronJob"))
+        self.assertIn(lqmanual.span(PAGE, "Lock a CronJob", "job.batch/"), self.follow(PAGE, "Lock a CronJob"))
         self.forget()
         self.apply(MANIFEST)
         self.interrupt("long-killed", lambda pod: os.kill(pod.container.pid, signal.SIGKILL))

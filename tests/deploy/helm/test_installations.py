@@ -4,6 +4,7 @@ import base64
 import concurrent.futures
 import json
 import pathlib
+import shutil
 import socket
 
 import yaml
@@ -49,8 +50,8 @@ class Installations(KubernetesCase):
         self.assertTrue([node for node in nodes if node["status"]["backup_ago_ms"] is not None])
 
     def lock_from_a_pod(self):
-        manifest, start, delete = lqmanual.section(PAGE, "Take a lock from a pod").blocks
-        pathlib.Path("lock-test.yaml").write_text(manifest.text)
+        start, delete = lqmanual.section(PAGE, "Take a lock from a pod").blocks
+        shutil.copy("deploy/examples/kubernetes/lock-test.yaml", ".")
         assert_transcript(start, "".join(map(self.shell.type, start.commands)))
         self.assertIn("one at a time", next(pathlib.Path().glob("lock-test*.log")).read_text())
         self.shell.type(*delete.commands)
@@ -88,8 +89,8 @@ class Installations(KubernetesCase):
         Shell(PAGE).section("Check the rollout guard")  # in a shell whose kubectl accepts warnings
         self.assertIn(".snapshot", self.shell.type("kubectl -n locks exec loquet-admin-0 -- ls /var/lib/loquet-backups"))
 
-        for step in ("Stop the old cluster", "Restore a backup", "Add the other nodes"):
-            self.follow(recovery_drill.HELM, step)
+        for command in recovery_drill.HELM.stop + recovery_drill.HELM.restore + recovery_drill.HELM.join:
+            self.shell.type(command, seconds=300)
         self.shell.type(f"{LOQUET} cluster end-quarantine")
         self.await_voters(5)
         self.shell.until(renew)

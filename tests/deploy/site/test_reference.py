@@ -11,11 +11,14 @@ from tests.deploy.site.shown_output import assert_transcript
 from tests.support import lqmanual
 from tests.support.lqmanual import covers
 
-PAGE = "docs/command-line.md"
-COMMANDS = "docs/reference/commands.md"
-ELECTIONS = "docs/elections.md"
-INSPECTING, HTTP = "docs/inspecting-locks.md", "docs/programs/http.md"
+PAGE = "docs/jobs/run.md"
+COMMANDS, ADMIN_API = "docs/reference/commands.md", "docs/reference/admin-api.md"
+ELECTIONS = "docs/programs/libraries.md"
+INSPECTING, HTTP = "docs/operate/troubleshooting.md", "docs/programs/http.md"
 TOKEN = "1798150000000042"
+# In the order in which the test runs them.
+NAMES = """run runs forget acquire renew release fence check leader watch who locks show why top force-release reserve unreserve
+           ping status cluster member transfer snapshot token revoke unrevoke revocations bench version""".split()
 LOCK_TABLE = "KEY HELD FOR LEASE LEFT WAITERS HOLDER"
 GRANT_TABLE = "TOKEN HELD FOR LEASE LEFT RENEWED NODE"
 
@@ -59,13 +62,12 @@ class CommandLine(Case):
         return self.shell.type(command + (" | head -n 1 || [ $? = 74 ]" if name == "watch" else ""), status)
 
     @isolated
-    def test_every_command_of_the_overview(self):
+    def test_every_command(self):
         self.begin()
-        names = [name for _, cell in lqmanual.rows(PAGE, "Commands") for name in lqmanual.spans_in(cell)] + ["version"]
         sections = [match[1] for each in lqmanual.all_sections(COMMANDS) if (match := re.fullmatch(r"loquet (?!help)(\S+)", each.heading))]
-        self.assertCountEqual([*names, "completion"], sections)
+        self.assertCountEqual([*NAMES, "completion"], sections)
         values = dict(COMMAND="true", PREFIX="key", NAME="worker", SUBJECT="worker", NODE=2)
-        for name in names:
+        for name in NAMES:
             line = actions_of(name)[0] if name in ("member", "cluster", "snapshot") else synopsis_of(name)
             if name not in ("acquire", "run", "forget"):
                 values["TOKEN"] = int(self.shell.type(f"loquet acquire --wait 60 --lease 10m key-{name}"))
@@ -125,7 +127,7 @@ class CommandLine(Case):
         self.assertIn(GRANT_TABLE, heads(shell.agree("loquet force-release nightly --reason 'web-3 hangs'")))
         shell.type("wait $!")
 
-    @covers(INSPECTING, "See who holds a lock", "Force a release")
+    @covers(INSPECTING, "See who holds a lock", "A lock is stuck")
     @isolated
     def test_a_stuck_key(self):
         self.begin()
@@ -136,17 +138,17 @@ class CommandLine(Case):
         shell.until("loquet show nightly >shown && grep web-1 shown && grep 'web-3.* ago' shown")  # the first renewal
         shell.transcript("See who holds a lock", "$ loquet locks")
         shell.transcript("See who holds a lock", "$ loquet show")
-        release = lqmanual.block(INSPECTING, "Force a release", "$ loquet force-release")
+        release = lqmanual.block(INSPECTING, "A lock is stuck", "$ loquet force-release")
         assert_transcript(release, shell.agree(*release.commands))
         shell.type("wait $! && wait $holder", status=76)
-        shell.transcript("Force a release", "$ loquet who")
+        shell.transcript("A lock is stuck", "$ loquet who")
 
-    @covers(INSPECTING, "Check a scheduled job")
+    @covers(INSPECTING, "A scheduled job did not run")
     @isolated
     def test_runs(self):
         shell = single_server(INSPECTING)
         shell.type("loquet run --once-per 1d --name web2 nightly -- sh -c 'exit 3'", status=3)
-        block = lqmanual.block(INSPECTING, "Check a scheduled job", "$ loquet runs")
+        block = lqmanual.block(INSPECTING, "A scheduled job did not run", "$ loquet runs")
         said = shell.type(*block.commands)
         self.assertEqual(said.splitlines()[0].split(), block.text.splitlines()[1].split())
         self.assertRegex(said, r"(?m)^nightly +failed +\d{4}-\d\d-\d\d [\d:]{8} +[\d.]+ m?s +3 +1 +web2 UTC[-+]\d{4} \(127\.0\.0\.1\)$")
@@ -169,7 +171,8 @@ class CommandLine(Case):
     @isolated
     def test_configuration_file(self):
         Machines()
-        pathlib.Path("loquet.conf").write_text(lqmanual.block(PAGE, "Configuration files").text + "json = true;\n")
+        endpoints = lqmanual.block(PAGE, "Connect to your servers", "endpoints").text.splitlines()[0]  # the rest is for certificates
+        pathlib.Path("loquet.conf").write_text(f'{endpoints}\nadmin = "10.0.0.1,10.0.0.2,10.0.0.3";\njson = true;\n')
         self.assertIn("token", json.loads(Shell().type("loquet acquire --config loquet.conf --lease 30 --wait 10m key")))
         Shell().until("loquet status --config loquet.conf")
 
@@ -210,11 +213,11 @@ class CommandLine(Case):
 
 
 class WithoutAClient(Case):
-    @covers("docs/locks-api.md", "Admin API")
+    @covers(ADMIN_API, "Admin API reference")
     @isolated
     def test_http(self):
-        shell = single_server("docs/locks-api.md")
-        self.assertIn(shell.type("loquet acquire --lease 10m nightly-report").strip(), shell.section("Admin API"))
+        shell = single_server(ADMIN_API)
+        self.assertIn(shell.type("loquet acquire --lease 10m nightly-report").strip(), shell.section("Admin API reference"))
 
     @covers(HTTP, "Try it")
     @isolated

@@ -1,13 +1,12 @@
-"""Runs the two clients that docs/programs/http.md gives for clusters. Only their settings and their work are changed."""
+"""Runs the two clients in deploy/examples/http. Only their settings and their work are changed."""
 import os
 import re
 import subprocess
 
-from tests.support import lqmanual
+from tests.support.lqmanual import ROOT
 
-PAGE = "docs/programs/http.md"
-SHELL = lqmanual.block(PAGE, "Recover from a lost response").text
-PHP = lqmanual.block(PAGE, "A client in PHP").text
+SHELL = (ROOT / "deploy/examples/http/lock.sh").read_text()
+PHP = (ROOT / "deploy/examples/http/lock.php").read_text()
 ADDRESS = "127.0.0.1:7314"
 ENVIRONMENT = {"PATH": os.environ["PATH"]}
 PHP_COMMAND = ["php", "-d", "error_reporting=-1", "-d", "display_errors=stderr", "-d", "log_errors=0"]

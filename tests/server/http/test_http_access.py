@@ -191,7 +191,7 @@ class Access(Clients, SecureCase):
     def test_the_commands_in_the_manual(self):
         _, use = lqmanual.commands_under("docs/operate/access.md", "Use bearer tokens over HTTP")
         use = use.replace("loquet-cluster/certificates/billing/", "")
-        [create] = lqmanual.commands_under("docs/operate/access.md", "Create a bearer token")
+        [create] = lqmanual.commands_under("docs/install/by-hand.md", "Create a bearer token")
         create += " >printed; head -1 printed >token; tail -1 printed >>tokens"
         self.write(**{"ca.pem": text_of(self.ca.path)}, rights="lock billing billing/*\n",
                    conf=f'http_tokens = "{self.folder}/tokens";')

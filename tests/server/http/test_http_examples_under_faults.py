@@ -1,4 +1,4 @@
-"""The shell script and the PHP client of docs/programs/http.md, with a cluster whose nodes die, freeze or are slow."""
+"""The shell script and the PHP client in deploy/examples/http, with a cluster whose nodes die, freeze or are slow."""
 import pathlib
 import threading
 import time

@@ -1,4 +1,4 @@
-"""The examples of docs/programs/http.md do their work only while they hold the lock."""
+"""The examples of docs/programs/http.md, and scripts for the requests that it lists, do their work only while they hold the lock."""
 import http.client
 import http.server
 import json
@@ -16,10 +16,29 @@ from tests.support import lqmanual
 PAGE = "docs/programs/http.md"
 START = lqmanual.block(PAGE, "HTTP API").text
 LOCKS = lqmanual.block(PAGE, "Acquire, renew and release").text
-POOL = lqmanual.block(PAGE, "Take an item from a pool").text
-CHECK = lqmanual.block(PAGE, "Check a token").text
+POOL = """\
+if grant=$(curl -sS --fail-with-body 127.0.0.1:7314/v1/acquire -d '{"key": "gpus", "pool": ["gpu0", "gpu1"], "lease_ms": 30000}') &&
+  [[ $grant == '{'*'"token"'* ]]; then
+  failed=
+  echo "working on $(jq -r .item <<<"$grant")" || failed=1
+  curl -sS --fail-with-body 127.0.0.1:7314/v1/release -d "$grant" && [[ ! $failed ]]
+else
+  echo "not acquired: $grant" >&2; false
+fi
+"""
+CHECK = """\
+if check=$(curl -sS --fail-with-body 127.0.0.1:7314/v1/check -d "$(jq -n --arg token "$token" '{key: "job", $token}')") &&
+  [[ $check == '{'*'"left_ms"'* ]]; then
+  echo "working for at most $(jq .left_ms <<<"$check") ms"
+else
+  echo "not confirmed: $check" >&2; false
+fi
+"""
 CLAIMS = examples.SHELL
-READS = lqmanual.block(PAGE, "Read and watch a key").text
+READS = """\
+curl -sS --fail-with-body '127.0.0.1:7314/v1/holders?key=job'
+curl -sSN --max-time 1 '127.0.0.1:7314/v1/watch?key=job' || true
+"""
 README = lqmanual.block("README.md", "Example", "grant=").text
 EXAMPLES = {"locks": LOCKS, "curl --json": LOCKS.replace(" -d ", " --json "), "claims": CLAIMS}
 SHELLS = (["bash", "-c"], ["bash", "-ec"], ["bash", "-euo", "pipefail", "-c"])

@@ -1,4 +1,4 @@
-// What the token refresh of docs/programs/web-apps.md leaves to the reader. A refresh token is the ID of an account, whose balance
+// What deploy/examples/web/token_refresh.go leaves to the reader. A refresh token is the ID of an account, whose balance
 // counts its uses.
 package main
 

@@ -1,4 +1,4 @@
-"""What the webhook of docs/programs/web-apps.md leaves to the reader. An account's balance counts how often its event was fulfilled."""
+"""What deploy/examples/web/webhook.py leaves to the reader. An account's balance counts how often its event was fulfilled."""
 
 import psycopg
 
