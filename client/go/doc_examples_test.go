@@ -23,7 +23,7 @@ func Example() {
 	client, _ := loquet.New(loquet.Config{})
 	client.Acquire(ctx, "deploy")
 	fmt.Println(cleanUp(ctx, client), errors.Is(deploy(ctx, client), loquet.ErrHeld), importBatches(ctx, client))
-	fmt.Println(schedule(ctx, client))
+	fmt.Println(lead(ctx, client))
 	fmt.Println(syncFiles(ctx, client))
 	// Output:
 	// cleaning up
@@ -36,6 +36,14 @@ func Example() {
 	// <nil>
 	// syncing
 	// <nil>
+}
+
+// The page describes this option without code.
+func syncFiles(ctx context.Context, client *loquet.Client) error {
+	return client.Do(ctx, "sync", func(ctx context.Context, token uint64) error {
+		fmt.Println("syncing")
+		return nil
+	}, loquet.MaxHold(10*time.Minute))
 }
 `
 
@@ -74,8 +82,8 @@ func TestDocumentationExamples(t *testing.T) {
 	u.run(t, `go mod init example; cp -r "$SOURCE"/client/go/examples/* .`, "")
 	var functions string
 	for _, block := range regexp.MustCompile("(?s)```(\\w*)\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
-		if block[1] == "bash" || strings.Contains(block[2], "/etc/shop/") {
-			continue // tests/clients/apps/test_install.py or tests/deploy/site/test_setup_libraries.py runs it
+		if block[1] == "bash" || strings.Contains(block[2], "gocron") {
+			continue // tests/clients/apps/test_install.py or test_schedulers_under_faults.py runs it
 		}
 		if strings.HasPrefix(block[2], "func ") {
 			functions += block[2]

@@ -116,7 +116,7 @@ func (l *lockState) checkGrant() *Error {
 
 // Adopt takes over a lock that was acquired elsewhere, given its token. It renews the lock to verify that the token
 // holds it, and returns [ErrLost] if not. Only the [Lease], [MaxHold] and [NoRenewal] options apply. The previous holder
-// must have stopped renewing.
+// must not renew the lock, so it acquires with [NoRenewal].
 func (c *Client) Adopt(ctx context.Context, key string, token uint64, options ...Option) (*Lock, error) {
 	began := c.eventTime()
 	var lock *Lock

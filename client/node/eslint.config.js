@@ -30,5 +30,8 @@ module.exports = [
       strict: 'error',
     },
   },
-  { files: ['tests/clients/apps/programs/*.mjs'], languageOptions: { ecmaVersion: 'latest' } }, // for `await using`
+  {
+    files: ['tests/clients/apps/programs/*.mjs', 'client/node/examples/block.mjs'],
+    languageOptions: { ecmaVersion: 'latest' }, // for `await using`
+  },
 ];

@@ -385,7 +385,7 @@ export class Client {
   election(key: string, options?: ElectionOptions): Election;
   /**
    * Takes over a lock that was acquired elsewhere, by renewing it. Rejects with a {@link LostError} if the token does
-   * not hold the key.
+   * not hold the key. Only one client may renew a lock, so the first holder must have awaited {@link Lock.detach}.
    */
   adopt(key: string, token: bigint | string, options?: AdoptOptions): Promise<Lock>;
   /** Releases a lock that was acquired elsewhere. Resolves to false if the token does not hold the key. */

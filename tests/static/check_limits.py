@@ -1,4 +1,4 @@
-"""Checks the constants of all five clients against client/limits.toml and the table "Timeouts and limits" in docs/programs/libraries.md."""
+"""Checks the constants of all five clients against client/limits.toml and the table "Timeouts and limits" in client/README.md."""
 
 import re
 import runpy
@@ -10,7 +10,7 @@ from fractions import Fraction
 from tests.static import tree
 from tests.support import junit, lqmanual
 
-PAGE = "docs/programs/libraries.md"
+PAGE = "client/README.md"
 DATA = "client/limits.toml"
 CLIENTS = ("C", "Python", "Node.js", "Go", "Java")
 # The form of a definition, and the files that have them. Python's file is simply run.
@@ -32,7 +32,7 @@ ROWS = {
     "Endpoints": "ENDPOINTS_MAX",
     "Addresses per host name (in C, for all names together)": "ADDRESSES_MAX",
     "Keys in one call": "KEYS_MAX",
-    "Locks for which the client [notices a forced release at once](../elections.md#replace-a-leader)": "EARLY_NOTICES_MAX",
+    "Locks for which the client notices a forced release at once": "EARLY_NOTICES_MAX",
     "Releases that are being retried in the background": "PENDING_RELEASES_MAX",
     "Locks that are being freed in the background after an unknown outcome": "ABANDONS_MAX",
     "Events queued for a slow hook": "EVENTS_MAX",

@@ -1,5 +1,5 @@
-// The async iterator that Election.observe() returns. It turns the events of a watch into states that never go
-// backward, and keeps only the latest state for a slow application (the "resume watches" rule in docs/internals/protocol.md).
+// The async iterator that Election.observe() returns. It turns the events of a watch into states that never go backward,
+// and keeps only the latest state for a slow application (the "resume watches" rule in docs/internals/protocol.md).
 'use strict';
 
 const { keepAlive, onAbort, pause } = require('./clock');

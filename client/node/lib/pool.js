@@ -1,4 +1,5 @@
-// Computes the digest by which the server compares pools, and the list that it may ask for (docs/internals/protocol.md, "Pools").
+// Computes the digest by which the server compares pools, and the list that it may ask for (docs/internals/protocol.md,
+// "Pools").
 'use strict';
 
 const { Buffer } = require('./builtins').builtins().buffer;

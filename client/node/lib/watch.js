@@ -1,5 +1,5 @@
-// Keeps a watch on a key running across outages and failovers (the "resume watches" rule in docs/internals/protocol.md). Nothing
-// in this file keeps the process alive.
+// Keeps a watch on a key running across outages and failovers (the "resume watches" rule in docs/internals/protocol.md).
+// Nothing in this file keeps the process alive.
 'use strict';
 
 const { Backoff, now, pause } = require('./clock');

@@ -12,10 +12,13 @@ const cwd = folder();
 const read = (path) => fs.readFileSync(path, 'utf8');
 const blocks = (page, kind) => read(`${ROOT}/${page}`).split(`\`\`\`${kind}\n`).slice(1)
   .map((rest) => rest.split('```')[0]);
-// tests/deploy/site/test_setup_libraries.py runs the example for a secure cluster.
-const programs = blocks('docs/programs/node.md', 'js').filter((text) => !text.includes('/etc/shop/'));
+// tests/clients/apps/test_schedulers_under_faults.py runs the example for node-cron.
+const programs = blocks('docs/programs/node.md', 'js').filter((text) => !text.includes('node-cron'));
 const examples = new Map(programs.map((text) => [/^\/\/ (\S+)/.exec(text)[1], text]));
 for (const name of fs.readdirSync(`${__dirname}/../examples`)) examples.set(name, read(`${__dirname}/../examples/${name}`));
+// The manual describes this option without code.
+examples.set('sync.mjs', `import { Client } from 'loquet';
+await new Client().using('sync', { maxHold: 600_000 }, async () => console.log('syncing'));`);
 const unrun = new Set(examples.keys());
 
 function run(t, name, endpoints) {

@@ -9,9 +9,8 @@ from tests.support import lqmanual  # noqa: E402
 
 PAGE = "docs/programs/python.md"
 DOCUMENTED = {"take_a_lock": lqmanual.block(PAGE, "Take a lock").text, "errors": lqmanual.block(PAGE, "Errors").text,
-              "asyncio": lqmanual.block(PAGE, "asyncio").text, "generator": lqmanual.block(PAGE, "Async generators").text,
+              "asyncio": lqmanual.block(PAGE, "asyncio").text,
               "try_lock": lqmanual.block(PAGE, "Try without waiting").text, "loss": lqmanual.block(PAGE, "Lock loss").text,
-              "max_hold": lqmanual.block(PAGE, "Limit how long a lock is held").text,
               "unit_test": lqmanual.block(PAGE, "Test your code").text}
 
 if __name__ == "__main__":

@@ -15,18 +15,49 @@ from tests.support.lqmanual import ROOT, all_blocks, block
 
 EXAMPLES = DOCUMENTED | {path.stem: path.read_text() for path in ROOT.glob("client/python/examples/*.py")}
 EXAMPLES["unit_test"] += "test_held_and_lost()"
-EXAMPLES["generator"] += """
+# The manual describes these features without code.
+EXAMPLES["max_hold"] = """
+import loquet
+
+client = loquet.Client()
+with client.lock("sync", max_hold=600):
+    print("syncing")
+"""
+EXAMPLES["check_and_adopt"] = """
+import loquet
+
+client = loquet.Client()
+with client.lock("printer") as lock:
+    print(bool(client.check("printer", lock.token)))
+print(bool(client.check("printer", lock.token)))
+with client.adopt("handover", client.lock("handover", renew=False).token) as lock:
+    print(lock.held)
+"""
+EXAMPLES["pool"] = """
+import loquet
+
+with loquet.Client().lock("devices", pool=["gpu0", "gpu1", "gpu2", "gpu3"], count=2, wait=60) as lock:
+    print(*lock.items, *lock.slots)
+"""
+EXAMPLES["generator"] = """
 import asyncio
+import loquet
+async def batches(client):
+    async with client.lock("import") as lock:
+        for batch in range(3):
+            lock.check()
+            yield batch
 async def main():
     async with loquet.AsyncClient() as client:
         print(*[batch async for batch in batches(client)])
 asyncio.run(main())
 """
-SECURE = block("docs/programs/python.md", "Connect to a secure cluster", "client").text  # tests/deploy/site/test_setup_libraries.py runs it
+# tests/clients/apps/test_schedulers*.py run these.
+SCHEDULERS = [block("docs/programs/python.md", "APScheduler").text, block("docs/programs/python.md", "Celery").text]
 OUTPUTS = {"take_a_lock": r"working with token \d+", "exports": r"exporting orders with token \d+",
            "errors": r"'deploy' is held by .*", "asyncio": r"worked with token \d+\ncleaned up",
            "gpus": "training on gpu0,gpu1\nstill held", "try_lock": "cleaning up", "loss": r"(importing batch \d\n){3}",
-           "max_hold": "syncing", "generator": "0 1 2", "unit_test": "",
+           "max_hold": "syncing", "generator": "0 1 2", "unit_test": "", "check_and_adopt": "True\nFalse\nTrue", "pool": "gpu0 gpu1 0 1",
            "fake_server": "held: False", "several_keys": r"tokens: \{'accounts/a': \d+, 'accounts/b': \d+\}"}
 
 
@@ -53,7 +84,7 @@ class Page(Case):
 
     def test_short_examples(self):
         self.assertEqual(set(EXAMPLES), {*OUTPUTS, "worker", "leader", "follower", "test_exports"})
-        self.assertCountEqual(python_in("docs/programs/python.md"), [*DOCUMENTED.values(), SECURE])
+        self.assertCountEqual(python_in("docs/programs/python.md"), [*DOCUMENTED.values(), *SCHEDULERS])
         self.assertEqual(python_in("client/python/README.md"), [EXAMPLES["take_a_lock"]])
         for title, output in OUTPUTS.items():
             with self.subTest(title):

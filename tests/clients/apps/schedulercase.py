@@ -1,6 +1,6 @@
-"""Builds and runs the examples of docs/schedulers.md. The work that they call is in scheduled/.
+"""Builds and runs the manual's examples of `scheduled`. The work that they call is in scheduled/.
 
-An example gets other times, a key of its own, and perhaps the option for take-over from the same page. Nothing else is changed.
+An example gets other times, a key of its own, and perhaps the option for take-over from the manual. Nothing else is changed.
 """
 
 import os
@@ -15,7 +15,7 @@ from tests.clients.apps.appcase import HERE, INSTALLED, PYTHON, ROOT, AppCase
 from tests.support import lqmanual, lqprograms
 from tests.support.lqprocess import run
 
-PAGE = "docs/schedulers.md"
+PAGE = "docs/programs/libraries.md"
 TAKE_OVER = {language: lqmanual.spans_in(option)[0] for language, option, _ in lqmanual.rows(PAGE, "Take over a failed run")}
 # How the four schedulers, or the examples, log a call's error.
 ERROR = re.compile(r"raised an exception|\[NODE-CRON\].*ERROR|the nightly job failed|Unexpected error occurred in scheduled task")
@@ -58,22 +58,23 @@ def changed(text, changes):
 
 
 def apscheduler(folder, job):
-    (folder / f"{job.key}.main.py").write_text(changed(lqmanual.block(PAGE, "APScheduler").text, {
+    (folder / f"{job.key}.main.py").write_text(changed(lqmanual.block("docs/programs/python.md", "APScheduler").text, {
         '"nightly"': f'"{job.key}"', "hour=2": f'second="{job.seconds}"', "=3600": f"={job.period // 4 or 1}",
         "timedelta(days=1)": job.options("Python", f"timedelta(seconds={job.period})", f"lease={job.lease}")}))
     return [PYTHON, f"{job.key}.main.py"]
 
 
 def node_cron(folder, job):
-    (folder / f"{job.key}.mjs").write_text(changed(lqmanual.block(PAGE, "node-cron").text, {
+    (folder / f"{job.key}.mjs").write_text(changed(lqmanual.block("docs/programs/node.md", "Schedule a job with node-cron").text, {
         "'nightly'": f"'{job.key}'", "0 2 * * *": f"{job.seconds} * * * * *",
         "86_400_000": job.options("Node.js", f"{job.period}_000", f"lease: {job.lease}_000")}))
     return ["node", f"{job.key}.mjs"]
 
 
 def gocron(folder, job):
+    example = lqmanual.block("docs/programs/go.md", "Schedule a job with gocron").text
     module = shutil.copytree(HERE / "go", folder / f"{job.key}.build")
-    (module / "main.go").write_text((folder / "main.go.in").read_text() + changed(lqmanual.block(PAGE, "gocron").text, {
+    (module / "main.go").write_text((folder / "main.go.in").read_text() + changed(example, {
         '"nightly"': f'"{job.key}"', '"0 2 * * *", false': f'"{job.seconds} * * * * *", true', "24*time.Hour": f"{job.period}*time.Second",
         "sendReport": job.options("Go", "sendReport", f"loquet.Lease({job.lease}*time.Second)")}))
     run("go", "mod", "edit", "-require=loquet@v0.0.0", f"-replace=loquet={ROOT}/client/go", cwd=module)
@@ -89,9 +90,10 @@ def spring(folder, job):
     classes = folder / f"{job.key}.build"
     path = os.pathsep.join(map(str, [classes, *jars, INSTALLED / "spring/jars/*"]))
     options = f"{TAKE_OVER['Java'] if job.takes_over else 'ScheduleOptions.defaults()'}.withLease(Duration.ofSeconds({job.lease}))"
+    example = lqmanual.block("docs/programs/java.md", "Schedule a job", "@").text
     classes.mkdir()
-    (classes / "application.yml").write_text(lqmanual.block(PAGE, "Spring", "spring.").text)
-    (classes / "Replica.java").write_text((folder / "Replica.java.in").read_text() + changed(lqmanual.block(PAGE, "Spring", "@").text, {
+    (classes / "application.yml").write_text(lqmanual.block("docs/programs/java.md", "Schedule a job", "spring.").text)
+    (classes / "Replica.java").write_text((folder / "Replica.java.in").read_text() + changed(example, {
         '"nightly"': f'"{job.key}"', "0 0 2 * * *": f"{job.seconds} * * * * *", "ofDays(1)": f"ofSeconds({job.period}), {options}"}))
     small = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData"]
     run("javac", *(f"-J{each}" for each in small), "-proc:none", "-cp", path, "-d", classes, classes / "Replica.java", timeout=None)

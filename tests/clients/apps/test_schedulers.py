@@ -1,4 +1,4 @@
-"""The Celery example of docs/schedulers.md with a real broker, and the alert of docs/job-alerts.md in a real Prometheus."""
+"""The Celery example of docs/programs/python.md with a real broker, and the alert of docs/jobs/scheduled.md in a real Prometheus."""
 
 import json
 import shutil
@@ -10,18 +10,19 @@ import urllib.request
 import yaml
 
 from tests.clients.apps.appcase import BIN
-from tests.clients.apps.schedulercase import PAGE, Job, SchedulerCase, Service, apscheduler, changed
+from tests.clients.apps.schedulercase import Job, SchedulerCase, Service, apscheduler, changed
 from tests.support import lqadmin, lqmanual, lqprograms
 from tests.support.lqports import free_port
 
-(RULE,) = yaml.safe_load(lqmanual.block("docs/job-alerts.md", "Add the alert").text)["groups"][0]["rules"]
+(RULE,) = yaml.safe_load(lqmanual.block("docs/jobs/scheduled.md", "Alert on a missing run").text)["groups"][0]["rules"]
 PERIOD, THRESHOLD, FOR = 2, 10, 2  # seconds
 
 
 class Celery(SchedulerCase):
     def test_duplicates_are_skipped(self):
         """The beat sends the daily task every second."""
-        (self.folder / "tasks.py").write_text(changed(lqmanual.block(PAGE, "Celery").text, {"crontab(hour=2, minute=0)": "1"}))
+        example = lqmanual.block("docs/programs/python.md", "Celery").text
+        (self.folder / "tasks.py").write_text(changed(example, {"crontab(hour=2, minute=0)": "1"}))
         broker = self.folder / "redis"
         self.start(shutil.which("redis-server"), "--port", 0, "--unixsocket", broker, "--save", "")
         self.until("the broker listens", broker.exists)

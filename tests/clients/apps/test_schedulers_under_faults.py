@@ -1,4 +1,4 @@
-"""Three replicas of each scheduler in docs/schedulers.md, with and without take-over, against one cluster.
+"""Three replicas of each scheduler in the manual, with and without take-over, against one cluster.
 
 Every period has one fault, which hits all eight services at once. The period is 30 s, so that the default waits outlast an outage of
 10 s, an election and a lease.

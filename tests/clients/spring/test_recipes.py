@@ -1,4 +1,4 @@
-"""Counts deposits and runs with the examples of docs/transactions.md, migrating.md and spring-boot.md, which build.sh compiles."""
+"""Counts deposits and runs with the examples of docs/programs/java.md and protect-data.md, and BothLocks.java, which build.sh compiles."""
 
 import re
 import time

@@ -1,4 +1,4 @@
-"""The work of the examples in docs/schedulers.md. The other files in this folder do the same in their languages.
+"""The work of the manual's examples of `scheduled`. The other files in this folder do the same in their languages.
 
 It appends "ready", "start" and "finish" to the ledger. It lasts while the file `busy` exists, and stops if its lock is lost.
 This one also fails while a file has the name of its job.

@@ -13,7 +13,7 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Builds the examples of docs/programs/java.md and Features.java as a modular Maven project outside the source tree, with the installed jar. */
+/** Builds the examples of docs/programs/java.md and Features.java as a separate modular Maven project, with the installed jar. */
 class ManualIT {
     private static final String VERSION = System.getProperty("loquet.version");
     private static final String REPOSITORY = System.getProperty("loquet.repository");
@@ -22,7 +22,7 @@ class ManualIT {
             "reporting with token \\d+", "exported with token \\d+", "training on gpu0", "still held: true",
             "leading with token \\d+", "the leader is at db-1.example:5432", "acquired: false", "held: false",
             "working with token \\d+", "cleaning up", "another deployment is running", "importing batch 0", "importing batch 1",
-            "importing batch 2", "syncing", "leading with token \\d+");
+            "importing batch 2", "leading with token \\d+", "syncing");
     private static final String POM = """
             <project>
               <modelVersion>4.0.0</modelVersion>
@@ -41,13 +41,20 @@ class ManualIT {
                 try (LoquetClient client = LoquetClient.create(); LoquetLock held = client.lock("deploy")) { %s }
             } }
             """;
+    /** The page describes this option without code. */
+    private static final String MAX_HOLD = """
+            try (LoquetLock lock = client.lock("sync", LockOptions.defaults().withMaxHold(Duration.ofMinutes(10)))) {
+                lock.check();
+                System.out.println("syncing");
+            }
+            """;
 
     @TempDir
     private Path project;
 
-    /** Returns the page's code blocks in a language. */
+    /** Returns the page's code blocks in a language, without those for Spring Boot, which have their own tests. */
     private static List<String> blocks(String language) throws IOException {
-        String page = Files.readString(Support.ROOT.resolve("docs/programs/java.md"));
+        String page = Files.readString(Support.ROOT.resolve("docs/programs/java.md")).split("\n## Spring Boot\n")[0];
         return Pattern.compile("(?s)```" + language + "\n(.*?)```").matcher(page).results().map(match -> match.group(1)).toList();
     }
 
@@ -60,10 +67,8 @@ class ManualIT {
         Files.writeString(sources.resolve("Orders.java"), "package example;\n" + program);
         Files.writeString(sources.resolve("Features.java"),
                 "package example;\n" + Files.readString(Support.ROOT.resolve("client/java/examples/Features.java")));
-        // ScopeTest runs the example for Reactor, and tests/deploy/site/test_setup_libraries.py the one for a secure cluster.
-        List<String> statements = blocks("java").stream()
-                .filter(text -> !text.equals(program) && !text.startsWith("Mono") && !text.contains("/etc/shop/")).toList();
-        Files.writeString(sources.resolve("Snippets.java"), SNIPPETS.formatted(String.join("", statements)));
+        List<String> statements = blocks("java").stream().filter(text -> !text.equals(program)).toList();
+        Files.writeString(sources.resolve("Snippets.java"), SNIPPETS.formatted(String.join("", statements) + MAX_HOLD));
         Support.run(project, Map.of("MAVEN_OPTS", "-XX:TieredStopAtLevel=1"),
                 "mvn", "--batch-mode", "--offline", "--quiet", "-Dmaven.repo.local=" + REPOSITORY, "compiler:compile");
         try (RealServer server = new RealServer()) {

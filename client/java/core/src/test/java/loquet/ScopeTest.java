@@ -201,8 +201,9 @@ class ScopeTest {
     }
 
     @Test
-    void theReactorRecipeIsThatOfTheManualAndPassesTheContext() throws Exception {
-        String snippet = Files.readString(Support.ROOT.resolve("docs/programs/java.md")).split("```java\n(?=Mono)")[1].split("\n```")[0];
+    void theReactorRecipeIsThatOfTheJavadocAndPassesTheContext() throws Exception {
+        String comments = Files.readString(Support.ROOT.resolve("client/java/core/src/main/java/loquet/LoquetClient.java"));
+        String snippet = comments.replace("\n     * ", "\n").split("@code\n(?=Mono)")[1].split("\n}</pre>")[0];
         assertContains("return " + snippet.replace("\n", "\n        ") + ";",
                 Files.readString(Support.ROOT.resolve("client/java/core/src/test/java/loquet/ScopeTest.java")));
         work.complete("done for ");

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Builds a Spring Boot application outside the source tree, from the installed jars and the examples of docs/spring-boot.md. Three
+ * Builds a Spring Boot application outside the source tree, from the installed jars and the examples of docs/programs/java.md. Three
  * instances run its jobs while the Raft leader is killed. The first run downloads Spring Boot.
  */
 class BootIT {
@@ -47,8 +47,9 @@ class BootIT {
 
     /** Returns the application's class path. The examples call {@code printer.println}. */
     private String build(String printer) throws Exception {
+        String adapters = Files.readString(Support.ROOT.resolve("docs/programs/java.md")).split("\n### ShedLock\n")[1];
         String source = Files.readString(APPLICATION.resolve("Application.java.in"))
-                + String.join("", matches("(?s)```java\n(.*?)```", Files.readString(Support.ROOT.resolve("docs/spring-boot.md"))))
+                + String.join("", matches("(?s)```java\n(.*?)```", adapters))
                         .replace("System.out", printer).replace("0 */10 * * * *", "* * * * * *");
         Path sources = Files.createDirectories(project.resolve("src/main/java/example"));
         Files.writeString(sources.resolve("Application.java"),

@@ -8,7 +8,20 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
 import org.springframework.boot.convert.DurationUnit;
 
 /**
- * The settings under {@code loquet}. An unknown one is an error, so that a typo cannot select the default server or disable TLS.
+ * The settings under {@code loquet}. An unknown one is an error, so that a typo cannot select the default server or disable TLS. A
+ * duration without a unit is in seconds.
+ *
+ * <p>With Actuator, the health indicator {@code loquet} is UP if the cluster answers a read.
+ * {@code management.health.loquet.enabled=false} removes it, and a bean named {@code loquetHealthIndicator} replaces it.
+ *
+ * <p>With Micrometer, the client has these meters under {@code loquet.client}. A {@link LoquetEventListener} gets the events themselves.
+ *
+ * <ul>
+ * <li>The timers {@code acquires}, {@code renewals} and {@code holds} have the tag {@code outcome}: ok, held, busy, unavailable, unknown,
+ *     lost, denied or other.
+ * <li>The counters {@code losses} and {@code disconnects} count lost locks, and servers that became unusable.
+ * <li>The gauges {@code locks} and {@code servers} count held locks and usable servers.
+ * </ul>
  *
  * @param enabled Whether to configure Loquet's beans.
  * @param endpoints Servers, as HOST[:PORT]. At most 16. If unset, those in the file that LOQUET_CONFIG names come first.
@@ -40,7 +53,8 @@ public record LoquetProperties(
      * The settings under {@code loquet.ssl}.
      *
      * @param enabled Whether to use TLS. By default, it is on if a bundle, a LOQUET_TLS variable or LOQUET_CONFIG's file says so.
-     * @param bundle Name of the SSL bundle with the CAs to trust and, for mTLS, the client's certificate.
+     * @param bundle Name of the SSL bundle with the CAs to trust and, for mTLS, the client's certificate. New connections use a reloaded
+     *     bundle, and held locks are unaffected.
      */
     public record Ssl(Boolean enabled, String bundle) {
     }
@@ -75,7 +89,7 @@ public record LoquetProperties(
      * The settings under {@code loquet.health}.
      *
      * @param key Key that the health indicator reads. It is never locked. If a server refuses it for lack of the "see" permission, the
-     *     indicator is UP with a warning.
+     *     indicator is UP with a warning. It then tries the key once an hour, which counts as a denied request.
      * @param timeout How long the health indicator waits for a server.
      */
     public record Health(
