@@ -1,4 +1,4 @@
-"""Runs docs/containers.md from top to bottom on Docker and Compose, on a machine without `loquet`."""
+"""Runs "Docker" in docs/install/packages.md from top to bottom on Docker and Compose, on a machine without `loquet`."""
 
 import json
 import re
@@ -9,7 +9,7 @@ from tests.deploy.containers.runtime import HAS_TOOLS, TOOLS
 from tests.deploy.guest.guest import GuestCase
 from tests.support import lqmanual
 
-PAGE = "docs/containers.md"
+SECTIONS = lqmanual.sections("docs/install/packages.md", "Docker", "The image", "Keep locks in a volume", "Compose")
 # Under emulation, a health check can take seconds, and frequent ones would starve the servers.
 SLOW_NODE = {"healthcheck": {"interval": "20s", "timeout": "120s", "start_period": "600s"},
              "environment": {"LOQUETD_ELECTION_MS": "5000", "LOQUETD_HEARTBEAT_MS": "500", "LOQUETD_ORIGIN_TIMEOUT_MS": "30000"}}
@@ -39,7 +39,7 @@ class ContainerGuide(GuestCase):
         # What to check after the block that begins with these words.
         checks = {"docker build": self.check_first_server, "export COMPOSE_FILE": self.check_cluster,
                   "deploy/certificates.sh": self.check_cluster_with_tls}
-        for block in lqmanual.all_blocks(PAGE):
+        for block in (block for section in SECTIONS for block in section.blocks):
             said = ""
             for command in block.commands:
                 if command.endswith("loquet status"):  # It fails while a slow node catches up.

@@ -19,7 +19,7 @@ class Reboot(GuestCase):
     def test_a_durable_server_and_its_jobs_return(self):
         guest = self.guest
         (guest.source / "scheduler").write_text(SCHEDULER)
-        (guest.source / "scheduler.service").write_text(lqmanual.block("docs/jobs/scheduled.md", "A systemd service", "# scheduler").text)
+        (guest.source / "scheduler.service").write_text(lqmanual.block("docs/jobs/run.md", "A systemd service", "# scheduler").text)
         guest.boot()
         guest.install()
         guest.type("systemd-sysusers $PWD/deploy/debian/*.sysusers && install -D -m 644 -t /etc/loquet deploy/debian/loquetd.conf")

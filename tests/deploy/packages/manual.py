@@ -2,30 +2,24 @@
 
 import re
 
-from tests.support.lqmanual import section, sections
+from tests.support.lqmanual import sections
 
 SECTIONS = [
-    *sections("docs/install/servers.md", "Build the packages", "Run a server", "Keep the single server", "Secure the single server",
-              "Set up one secure node", "Create a three-node cluster", "Install the client libraries",
-              "Run several servers on one machine", "Finish an interrupted installation", "Remove"),
-    *sections("docs/growing.md", "From a node of loquet-setup", "From a single server"),
-    *sections("docs/operate/monitoring.md", "Scrape the nodes", "Send alerts to someone", "Test the delivery"),
-    *sections("docs/operate/nodes.md", "If the node has lost its data", "If the machine is lost", "Replace a running node", "Move a node",
-              "Grow from three to five", "Shrink from five to three"),
-    *sections("docs/moving.md", "Move to new addresses", "Keep the host names"),
-    *sections("docs/client-files.md", "Update a client", "Update Prometheus"),
-    *sections("docs/operate/access.md", "Add a client", "Use bearer tokens over HTTP"),
-    *sections("docs/operate/disaster-recovery.md", "Recover from a surviving disk", "Restore a backup", "Restore from a node's own backups",
-              "Start over", "A single node"),
+    *sections("docs/install/packages.md", "Build the packages", "Run a server", "Install the client libraries", "Remove"),
+    *sections("docs/install/servers.md", "Create a three-node cluster", "Set up one secure node", "Keep the single server"),
+    *sections("docs/install/by-hand.md", "Secure the single server", "Grow a single server"),
+    *sections("docs/operate/nodes.md", "Check the nodes", "Rolling upgrade", "Roll back an upgrade", "Raise the feature level",
+              "If a node was not restarted", "Add nodes", "Remove nodes", "Move to new machines", "Keep the host names",
+              "If the node has lost its data", "If the machine is lost", "Change a node's address"),
+    *sections("docs/operate/monitoring.md", "Scrape the nodes", "Update Prometheus", "Send alerts to someone"),
+    *sections("docs/operate/access.md", "Add a client", "Use bearer tokens over HTTP", "Offboard a client"),
+    *sections("docs/operate/certificates.md", "Renew certificates", "Hand out new files", "Rotate the CA", "Back up the setup directory",
+              "Restore the setup directory", "If the setup directory has no backup"),
+    *sections("docs/operate/backup.md", "Schedule backups", "Manage a node's backups"),
+    *sections("docs/operate/disaster-recovery.md", "Rebuild the cluster", "Quarantine", "A single server"),
     *sections("docs/CHANGELOG.md", "Remove bootstrap", "Roll back to 0.12.0"),
-    *sections("docs/maintenance.md", "Rolling upgrade", "Roll back an upgrade", "Raise the feature level", "If a node was not restarted"),
-    section("docs/revocation.md", "Offboard a client"),
-    *sections("docs/operate/certificates.md", "Renew certificates", "If the certificates have expired", "Rotate the CA",
-              "Back up the setup directory", "Restore the setup directory", "If the backup is outdated",
-              "If the setup directory has no backup", "Use one-hour certificates"),
-    *sections("docs/operate/backup.md", "Schedule backups", "Copy backups off the nodes", "Save a node's backup now",
-              "Change how many backups a node keeps"),
 ]
+assert len({each.heading for each in SECTIONS}) == len(SECTIONS), "the tests name a section by its heading alone"
 
 taken = set()
 

@@ -54,6 +54,10 @@ class Procedure:
 
         return eventually(attempt) if script.startswith(("loquet status", "promtool")) else attempt()
 
+    def take(self):
+        """Returns the commands of the next block, for a test that must act between them."""
+        return self.fill(manual.commands(self.heading, self.left.pop(0))).splitlines()
+
     def run_to(self, beginning):
         """Runs the blocks before the next one whose first command has this beginning."""
         while not manual.blocks()[self.heading, self.left[0]].commands[0].startswith(beginning):
@@ -65,6 +69,41 @@ class Procedure:
 
     def finish(self):
         return "\n".join(self.step() for _ in self.left.copy())
+
+
+class Rebuild(Procedure):
+    """The procedure of disaster recovery, with one of its three ways to create the new cluster."""
+
+    WAYS = RECOVER, RESTORE, START_OVER = ["ssh root@10.0.0.1 loquet-reset-node" + options
+                                           for options in (" --recover", " --restore - <backup.snapshot", "")]
+
+    def __init__(self, machine, way, filled=()):
+        super().__init__(machine, "Rebuild the cluster", filled)
+        first = {number: manual.blocks()[self.heading, number].commands[0] for number in self.left}
+        assert set(self.WAYS) <= set(first.values()), first
+        self.left = [number for number in self.left if first[number] == way or first[number] not in self.WAYS]
+
+
+def end_quarantine(machine):
+    Procedure(machine, "Quarantine").finish()
+
+
+def check_nodes(machine):
+    """Waits until all nodes are ready, as the manual asks after each procedure."""
+    return Procedure(machine, "Check the nodes").finish()
+
+
+def add_nodes(machine, *hosts):
+    said = Procedure(machine, "Add nodes", {"--add 10.0.0.4 --add 10.0.0.5": " ".join("--add " + host for host in hosts)}).finish()
+    check_nodes(machine)
+    return said
+
+
+def start_second_server(machine):
+    machine.sh("""echo 'listen = "127.0.0.1:7321"; admin = "127.0.0.1:7323";' >/etc/loquet/loquetd@staging.conf
+                  echo 'data_dir = "/var/lib/loquet@staging";' >>/etc/loquet/loquetd@staging.conf
+                  systemctl enable --now loquetd@staging
+                  loquet ping --endpoints 127.0.0.1:7321""")
 
 
 def at_once(action, items):

@@ -7,12 +7,12 @@ import os
 import subprocess
 
 from tests.deploy.packages.machines import HERE, Machine, Network
-from tests.deploy.packages.packagecase import PackageCase, Procedure, at_once, disk_with_libraries, disks, follow
+from tests.deploy.packages.packagecase import PackageCase, Rebuild, at_once, disk_with_libraries, disks, follow
+from tests.support import lqmanual
 
 AS_REPORTS = "export LOQUET_CONFIG=/root/loquet-cluster/certificates/reports/loquet.conf\n"
-# Adapts the disaster recovery procedures to machines that have all survived, so that no certificate needs to be revoked.
-SAME_MACHINES = {**{"10.0.0.1%d" % number: "10.0.0.%d" % number for number in (1, 2, 3)},
-                 "the cluster has stored the revocations, so they also bind nodes that are down": "..."}
+# Adapts the disaster recovery procedure to machines that have all survived, so that no certificate needs to be revoked.
+SAME_MACHINES = {"10.0.0.12": "10.0.0.2", "10.0.0.13": "10.0.0.3"}
 
 
 @functools.cache
@@ -31,13 +31,12 @@ def disk_with_ssh():
 
 def restore_in_place(desk):
     """Restores the first node's newest backup on the same machines, up to the end of the quarantine."""
-    steps = Procedure(desk, "Restore a backup", SAME_MACHINES)
+    directory = lqmanual.span("docs/operate/disaster-recovery.md", "Rebuild the cluster", "/var/lib/loquet-backups")
+    steps = Rebuild(desk, Rebuild.RESTORE, SAME_MACHINES | {"- <backup.snapshot": directory, "from -:": "from ...:"})
     steps.skip_to("ssh root@10.0.0.12 loquet-reset-node")
-    steps.step()
-    follow(desk, "Restore from a node's own backups")
-    steps.skip_to("loquet cluster join")
+    steps.run_to("loquet cluster join")
     said = steps.step()
-    steps.run_to("loquet cluster end-quarantine")
+    steps.run_to("loquet run")
     return said
 
 
@@ -64,6 +63,9 @@ class ClusterCase(PackageCase):
 
     def status(self, node):
         return json.loads(self.desk.until("loquet status --json --admin %s || [ $? = 77 ]" % node.host))["nodes"][0]["status"]
+
+    def await_leader(self):
+        self.desk.until("(loquet status --json || true) | jq -e '[.nodes[].status.role] | index(\"leader\")'")
 
     def assertVoters(self, numbers):
         members = self.status(self.first)["members"]

@@ -6,7 +6,7 @@ import shlex
 
 from tests.deploy.packages import manual
 from tests.deploy.packages.machines import Machine, eventually
-from tests.deploy.packages.packagecase import PackageCase, Procedure, at_once, follow
+from tests.deploy.packages.packagecase import PackageCase, Procedure, at_once, check_nodes, follow
 from tests.deploy.packages.packageclustercase import disk_with_ssh
 
 FILES = "/etc/reports/loquet"
@@ -56,22 +56,22 @@ class ProcedureCase(PackageCase):
         self.assertScraped(3)
 
     def assertScraped(self, count):
-        query = manual.commands("Update Prometheus", 2)
+        query = manual.commands("Scrape the nodes", 2)
         eventually(lambda: self.assertIn("=> %d @" % count, self.monitor.sh(query)))
         self.monitor.until(query.replace("sum(", "count(").strip() + " | grep '=> %d @'" % count)
 
     def copy_files(self):
-        follow(self.desk, "Update a client")
+        follow(self.desk, "Hand out new files")
 
     def check_files(self):
-        self.assertEqual(self.client.sh("cd / && runuser -u reports -- " + manual.commands("Update a client", 1)), "the files work")
+        self.assertEqual(self.client.sh("cd / && runuser -u reports -- " + manual.commands("Hand out new files", 1)), "the files work")
 
     def hand_out(self):
         self.copy_files()
         self.check_files()
         if self.monitor:
-            follow(self.desk, "Update Prometheus")
-            follow(self.monitor, "Update Prometheus", 1)
+            follow(self.desk, "Scrape the nodes")
+            follow(self.monitor, "Update Prometheus")
 
     # ---- Jobs
 
@@ -128,7 +128,7 @@ class ProcedureCase(PackageCase):
     # ---- The cluster
 
     def assertVoters(self, machines):
-        self.desk.until("loquet status")
+        check_nodes(self.desk)
         members = json.loads(self.desk.sh("loquet member list --json"))["members"]
         self.assertCountEqual([(member["address"], member["role"]) for member in members], [(host + ":7312", "voter") for host in machines])
 

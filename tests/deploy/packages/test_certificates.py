@@ -4,7 +4,7 @@ import re
 
 from tests.deploy.packages import manual
 from tests.deploy.packages.machines import eventually
-from tests.deploy.packages.packagecase import Procedure, follow
+from tests.deploy.packages.packagecase import Procedure, check_nodes, follow
 from tests.deploy.packages.procedurecase import FILES, ProcedureCase
 
 HOSTS = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
@@ -53,7 +53,7 @@ class Certificates(ProcedureCase):
         self.desk.sh("rm -r lost && loquet-setup --client 'billing=billing/*' --ssh root && " + LOSE_DIRECTORY)
         follow(self.desk, "Restore the setup directory")
         self.assertIn("another copy of the setup directory has installed changes", follow(self.desk, "Restore the setup directory", 1, 1))
-        Procedure(self.desk, "If the backup is outdated").finish()
+        self.repeat_missing_changes()
         self.ping("lost/certificates/billing", HOSTS[0], 0)
         self.rotate()
         eventually(lambda: self.assertRefused(["old/operator", "old/reports", "lost/certificates/billing"], HOSTS, OTHER_CA))
@@ -61,8 +61,14 @@ class Certificates(ProcedureCase):
         self.assertNoLockWasLost()
         self.assertScraped(3)
 
+    def repeat_missing_changes(self):
+        """Does what the nodes advise when they refuse an outdated setup directory."""
+        compare = "ssh root@10.0.0.1 cat /etc/loquet/bundle/tls/rights | diff - loquet-cluster/certificates/rights | grep '^[<>] [a-z]'"
+        self.assertIn("< lock billing billing/*", self.desk.sh(compare + "\nloquet revocations"))
+        self.desk.sh("loquet-setup --client 'billing=billing/*' --overwrite --ssh root")
+
     def check_that_prometheus_sees_only_whole_files(self):
-        self.monitor.sh("strace -f -o calls -e trace=%%file,%%desc -y bash -e <<'END'\n%sEND" % manual.commands("Update Prometheus", 1))
+        self.monitor.sh("strace -f -o calls -e trace=%%file,%%desc -y bash -e <<'END'\n%sEND" % manual.commands("Update Prometheus"))
         calls = re.findall(r"^\d+ +(\w+)\(.*/etc/prometheus/loquet[/>].*targets\.json", self.monitor.sh("cat calls"), re.M)
         self.assertEqual({call[:6] for call in calls if "stat" not in call and "access" not in call}, {"rename"})
 
@@ -77,7 +83,8 @@ class Certificates(ProcedureCase):
         self.assertEqual(self.exit_status("holder"), 76)
         self.assertIn("it has expired", self.desk.sh("loquet status", 79))
         pids = [node.show("MainPID") for node in self.nodes]
-        Procedure(self.desk, "If the certificates have expired").finish()
+        self.assertIn("renewed for 365d: ", follow(self.desk, "Renew certificates"))
+        check_nodes(self.desk)
         self.hand_out()
         self.assertEqual([node.show("MainPID") for node in self.nodes], pids)
 

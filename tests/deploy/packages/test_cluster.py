@@ -3,7 +3,7 @@ monitoring, backups and each disaster recovery procedure."""
 
 from tests.deploy.packages import manual
 from tests.deploy.packages.machines import call, eventually
-from tests.deploy.packages.packagecase import Procedure, follow
+from tests.deploy.packages.packagecase import Rebuild, check_nodes, end_quarantine, follow
 from tests.deploy.packages.packageclustercase import AS_REPORTS, SAME_MACHINES, ClusterCase, restore_in_place
 
 INSTALL = "ssh root@{0} loquet-install-node <loquet-cluster/bundles/{0}.tar"
@@ -94,6 +94,7 @@ class Cluster(ClusterCase):
         self.nodes[1].renumber("10.0.0.200")
         self.spare.renumber("10.0.0.2")
         self.nodes[1], self.spare.number = self.spare, 2
+        self.await_leader()  # The installer names the member only if a leader lists it.
         self.assertIn("loquet member replace 2", self.desk.until(INSTALL.format("10.0.0.2")))
         self.desk.sh("loquet member replace 2")
         self.assertVoters([1, 3, 4])
@@ -107,7 +108,7 @@ class Cluster(ClusterCase):
         watcher = self.run_beside(self.desk, "watch_ports.py")
         follow(self.desk, "Scrape the nodes", 1)
         follow(self.desk, "Send alerts to someone")
-        self.desk.until(manual.commands("Test the delivery"))
+        self.desk.until(manual.commands("Send alerts to someone", 1))
         self.until_mail_has("LoquetTest")
         self.desk.until("promtool query instant http://127.0.0.1:9090 'count(loquet_build_info) == 3' | grep '=>'")
         self.assertEqual(watcher.communicate(timeout=120)[0], "")
@@ -117,8 +118,8 @@ class Cluster(ClusterCase):
 
     def back_up(self):
         self.assertEqual([node.show("ActiveState", "loquet-backup.timer") for node in self.nodes], 3 * ["active"])
-        follow(self.first, "Save a node's backup now")
-        follow(self.first, "Change how many backups a node keeps", KEEP=3)
+        follow(self.first, "Manage a node's backups", 1)
+        follow(self.first, "Manage a node's backups", 2, KEEP=3)
         oldest = self.backups()[0]
         self.first.sh("""printf '[Unit]\\nStartLimitIntervalSec=0\\n' >/etc/systemd/system/loquet-backup.service.d/often.conf
                          mkdir /run/systemd/system/loquet-backup.timer.d && cd $_
@@ -128,7 +129,7 @@ class Cluster(ClusterCase):
         self.first.sh("systemctl stop loquet-backup.timer")
         self.first.until("systemctl start loquet-backup")
         self.assertEqual(len(self.backups()), 3)
-        follow(self.desk, "Copy backups off the nodes")
+        follow(self.desk, "Manage a node's backups")
         self.assertEqual(self.desk.sh("ls node-backups").split(), self.backups())
 
     def stop_old_cluster(self):
@@ -143,7 +144,7 @@ class Cluster(ClusterCase):
         self.assertWatchdogIsFed()
         self.assertIn("in quarantine", self.desk.sh("loquet acquire --lease 30 other", 69))
         self.assertIn("is in quarantine, and cannot grant", self.first.sh("loquet-restart", 1))
-        self.desk.sh("loquet cluster end-quarantine")
+        end_quarantine(self.desk)
         self.assertGreater(self.token(self.desk), self.last_token)
         for node in self.nodes:
             self.assertEqual(node.show("UnitFileState"), "enabled")
@@ -160,17 +161,23 @@ class Cluster(ClusterCase):
 
     def recover(self):
         self.stop_old_cluster()
-        steps = Procedure(self.desk, "Recover from a surviving disk", SAME_MACHINES)
+        steps = Rebuild(self.desk, Rebuild.RECOVER, SAME_MACHINES)
         steps.skip_to("ssh root@10.0.0.12 loquet-reset-node")
-        steps.run_to("loquet cluster end-quarantine")
+        steps.run_to("loquet run")
         self.check_new_cluster()
 
     def start_over(self):
         self.stop_old_cluster()
-        steps = Procedure(self.desk, "Start over")
-        steps.run_to("loquet cluster init")
+        steps = Rebuild(self.desk, Rebuild.START_OVER, SAME_MACHINES)
+        steps.skip_to("ssh root@10.0.0.12 loquet-reset-node")
+        steps.step()
+        *prepare, init = steps.take()
+        self.desk.sh("\n".join(prepare))
         self.desk.sh("loquet acquire --lease 30 --wait 3 held", 69)
         self.until_mail_has("LoquetNoCluster")
-        steps.step()
+        self.assertRegex(self.desk.sh(init), r"done: created cluster \w+ with 3 nodes")
+        steps.run_to("loquet run")
         self.check_new_cluster()
+        end_quarantine(self.desk)  # which is harmless once it has ended
+        check_nodes(self.desk)
         steps.finish()

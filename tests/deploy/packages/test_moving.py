@@ -1,10 +1,18 @@
 """Follows the manual to move a cluster and to change its members. No job may lose its lock."""
 
-from tests.deploy.packages.packagecase import Procedure
+from tests.deploy.packages.packagecase import Procedure, add_nodes, check_nodes
 from tests.deploy.packages.procedurecase import ProcedureCase
 
 NEW_HOSTS = ["10.0.0.11", "10.0.0.12", "10.0.0.13"]
 NAMES = ["n1.example.org", "n2.example.org", "n3.example.org"]
+
+
+def remove_nodes(machine, hosts):
+    """`hosts` maps the members' IDs to their hosts."""
+    Procedure(machine, "Remove nodes", {
+        "in 4 5": "in " + " ".join(map(str, hosts)),
+        "done: node 4 is not a member\ndone: node 5 is not a member": "\n".join(f"done: node {node} is not a member" for node in hosts),
+        "--remove 10.0.0.4 --remove 10.0.0.5": " ".join("--remove " + host for host in hosts.values())}).finish()
 
 
 class Moving(ProcedureCase):
@@ -16,18 +24,17 @@ class Moving(ProcedureCase):
         self.start_program()
         old = self.keep_certificates(self.nodes)
         self.servers(11, 12, 13)
-        steps = Procedure(self.desk, "Move to new addresses")
-        steps.run_to("loquet locks")
+        self.assertIn("node 4 on 10.0.0.11 started", add_nodes(self.desk, *NEW_HOSTS))
         self.hand_out()
         self.assertScraped(6)
         self.assertFinishes("program")
         self.endpoints = ",".join(NEW_HOSTS)
         self.start_jobs()
+        steps = Procedure(self.desk, "Move to new machines")
         self.assertIn("nightly-earlier", steps.step())
         self.assertFinishes("earlier")
-        steps.run_to("ssh root@10.0.0.11")
+        remove_nodes(self.desk, {node.number: node.host for node in self.nodes})
         self.hand_out()
-        steps.step()
         for node in self.nodes:
             node.lose_power()
         steps.finish()
@@ -55,6 +62,7 @@ class Moving(ProcedureCase):
             steps.run_to("loquet-setup --revoke")
             self.point(name, host)
             steps.run_to("loquet-setup --ssh")
+            check_nodes(self.desk)
             node.lose_power()
             self.assertProgress()
         steps.finish()
@@ -69,9 +77,9 @@ class Members(ProcedureCase):
         self.create()
         self.start_jobs()
         self.servers(4, 5)
-        Procedure(self.desk, "Grow from three to five").finish()
+        Procedure(self.desk, "Add nodes").finish()
         self.assertVoters(["10.0.0.%d" % number for number in range(1, 6)])
-        Procedure(self.desk, "Shrink from five to three").finish()
+        Procedure(self.desk, "Remove nodes").finish()
         hosts = [node.host for node in self.nodes]
         self.assertVoters(hosts)
 
@@ -81,7 +89,8 @@ class Members(ProcedureCase):
 
         old = self.keep_certificates(self.nodes[1:2])
         self.servers(6)
-        Procedure(self.desk, "Replace a running node", {"10.0.0.4": "10.0.0.6", "member remove 2": "member remove 6"}).finish()
+        self.assertIn(" on 10.0.0.6 started", add_nodes(self.desk, "10.0.0.6"))
+        remove_nodes(self.desk, {6: "10.0.0.2"})
         hosts[1] = "10.0.0.6"
         self.assertVoters(hosts)
         self.assertRefused(old, hosts)

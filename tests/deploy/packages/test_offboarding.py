@@ -48,7 +48,7 @@ class Offboarding(ClusterCase):
         down = self.nodes[2]
         down.sh("sync")
         down.lose_power()
-        self.desk.until("(loquet status --json || true) | jq -e '[.nodes[].status.role] | index(\"leader\")'")
+        self.await_leader()
         self.assertIn("the installation failed on 10.0.0.3:", follow(self.desk, "Offboard a client", status=1))
         down.boot()
         self.assertLockedOut()

@@ -4,7 +4,7 @@ import shlex
 
 from tests.deploy.packages import manual
 from tests.deploy.packages.machines import Machine
-from tests.deploy.packages.packagecase import PackageCase, Procedure, at_once, follow
+from tests.deploy.packages.packagecase import PackageCase, Procedure, add_nodes, at_once, check_nodes, end_quarantine, follow
 from tests.deploy.packages.packageclustercase import disk_with_ssh
 
 
@@ -20,15 +20,16 @@ class OneNode(PackageCase):
         follow(self.first, "Keep the single server")
         self.operate()
         for node in self.nodes:
-            settings = manual.commands("From a single server").replace("1", str(node.number), 1).replace("10.0.0.1", node.host, 1)
+            settings = manual.commands("Grow a single server").replace("1", str(node.number), 1).replace("10.0.0.1", node.host, 1)
             node.sh("echo %s >>/etc/loquet/loquetd.conf" % shlex.quote(settings + '\nca = "";'))
         self.assertIn("Set data_dir to /var/lib/loquet-default", self.first.sh("loquet-restart", 1))
-        follow(self.first, "From a single server", 1)
+        follow(self.first, "Grow a single server", 1)
         for node in self.nodes:
-            follow(node, "From a single server", 2)
-        steps = Procedure(self.first, "From a single server")
+            follow(node, "Grow a single server", 2)
+        steps = Procedure(self.first, "Grow a single server")
         steps.skip_to("loquet member update")
         steps.finish()
+        check_nodes(self.first)
         self.lose_the_first()
 
     def test_secured(self):
@@ -47,7 +48,7 @@ class OneNode(PackageCase):
         self.first.sh("export LOQUET_CONFIG=/dev/null; loquet unreserve early && loquet release held " + token)
         follow(self.first, "Set up one secure node")
         self.operate()
-        self.assertIn("node 1 on 10.0.0.1 restarted", Procedure(self.first, "From a node of loquet-setup").finish())
+        self.assertIn("node 1 on 10.0.0.1 restarted", add_nodes(self.first, "10.0.0.2", "10.0.0.3"))
         self.lose_the_first()
 
     def operate(self):
@@ -55,12 +56,13 @@ class OneNode(PackageCase):
         self.held = first.sh("loquet acquire --wait 60 --lease 1h held 2>/dev/null")
         self.assertEqual(first.show("ActiveState", "loquet-backup.timer"), "active")
         first.sh("systemctl start loquet-backup && systemctl stop loquetd")
-        steps = Procedure(first, "A single node")
+        steps = Procedure(first, "A single server")
         steps.step()
         first.sh("systemctl stop loquetd")
         steps.step()
         first.sh("loquet-restart")
-        steps.finish()
+        end_quarantine(first)
+        check_nodes(first)
         first.sh("loquet reserve frozen --reason audit")
         token = self.token(first)
         first.lose_power()

@@ -31,7 +31,10 @@ class Power(PackageCase):
         machine.boot()
 
     def repair(self, machine):
-        follow(machine, "Finish an interrupted installation")
+        """Does what the unit loquetd-unfinished advises."""
+        machine.sh("""dpkg --configure -a || true
+                      apt install --reinstall ./loquetd_*.deb ./loquet_*.deb
+                      systemctl restart loquetd-unfinished""")
         self.assertEqual(machine.sh("dpkg --audit; dpkg --verify loquetd loquet | sed '/ c /d'"), "")
         self.assertEqual(machine.sh("systemctl list-units --no-legend --failed 'loquet*'"), "")
         self.assertEqual(machine.show("UnitFileState"), "enabled")

@@ -4,7 +4,7 @@ import re
 import shlex
 
 from tests.deploy.packages.machines import TOP, Machine
-from tests.deploy.packages.packagecase import PackageCase, disk_with_libraries, follow
+from tests.deploy.packages.packagecase import PackageCase, disk_with_libraries, follow, start_second_server
 
 
 class Single(PackageCase):
@@ -14,7 +14,7 @@ class Single(PackageCase):
         self.check_units(machine)
         self.reload(machine)
         self.trip_watchdog(machine)
-        follow(machine, "Run several servers on one machine")
+        start_second_server(machine)
         self.install_again(machine)
         self.remove(machine)
 

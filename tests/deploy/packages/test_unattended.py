@@ -7,7 +7,7 @@ import time
 
 from tests.deploy.packages import manual
 from tests.deploy.packages.machines import eventually
-from tests.deploy.packages.packagecase import Procedure, at_once, follow
+from tests.deploy.packages.packagecase import Procedure, at_once, check_nodes, follow
 from tests.deploy.packages.packageclustercase import AS_REPORTS, ClusterCase
 
 LIFETIME_S = 90
@@ -46,10 +46,10 @@ class Unattended(ClusterCase):
         self.assertIn("one at a time", follow(self.desk, "Add a client", 1))
 
     def start_job(self):
-        """Switches to short-lived certificates. The manual's cron job then runs in a loop, whenever /run/due exists."""
-        self.desk.sh("mkdir -p /etc/cron.d\n" + manual.commands("Use one-hour certificates").replace("1h", "%ds" % LIFETIME_S))
+        """Switches to short-lived certificates. A loop stands in for the cron job that renews them, whenever /run/due exists."""
+        self.desk.sh("loquet-setup --lifetime %ds --ssh root" % LIFETIME_S)
         self.first_expiry = time.monotonic() + LIFETIME_S
-        command = self.desk.sh("cat /etc/cron.d/loquet").split(maxsplit=6)[6]
+        command = "PATH=/usr/local/bin:/usr/bin:/bin loquet-setup --dir /root/loquet-cluster --renew --ssh root >/dev/null"
         loop = "for _ in $(seq 100); do %s; rm -f /run/due; for _ in $(seq 150); do [ -e /run/due ] || sleep 0.1; done; done" % command
         self.start_renewals = "systemd-run --uid=root --unit renewal sh -ec " + shlex.quote(loop).replace("$", "$$")
         self.desk.sh(AS_REPORTS + "systemd-run --unit job --remain-after-exit --setenv=LOQUET_CONFIG loquet run --wait 60 nightly-job -- "
@@ -87,11 +87,12 @@ class Unattended(ClusterCase):
         steps = Procedure(self.desk, heading)
         self.assertIn(manual.commands(heading, 1).strip(), steps.step())
         steps.finish()
+        check_nodes(self.desk)
 
     def move(self):
         def renumber():
             self.nodes[2].renumber("10.0.0.13")
-            self.change("Move a node")
+            self.change("Change a node's address")
 
         self.without_renewals(renumber)
         self.assertIn("10.0.0.13:7312", [member["address"] for member in self.status(self.first)["members"]])

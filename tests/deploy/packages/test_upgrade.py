@@ -1,7 +1,7 @@
 """Tests upgrading the packages from the last release to the current version on three machines at once, while a client holds a lock."""
 
 from tests.cluster.upgrade.upgradecase import RELEASE
-from tests.deploy.packages.packagecase import PackageCase, Procedure, at_once, field, follow
+from tests.deploy.packages.packagecase import PackageCase, Procedure, at_once, field, follow, start_second_server
 
 CONFIGURE = """cat >>/etc/loquet/loquetd.conf <<EOF
 bootstrap = true; ca = "";
@@ -76,7 +76,7 @@ class Upgrade(PackageCase):
         node.sh("cp mine /etc/loquet/loquetd.conf")
         self.assertIn("cannot reach it", node.sh("LOQUET_CONFIG=/dev/null loquet-restart", 1))
         self.assertIn("must name all members", node.sh("LOQUET_ADMIN=10.0.0.1,10.0.0.2 loquet-restart", 1))
-        follow(node, "Run several servers on one machine")
+        start_second_server(node)
         self.assertIn("is not one of the servers responding", node.sh("LOQUET_ENDPOINTS=127.0.0.1:7321 loquet-restart loquetd", 1))
         self.nodes[2].sh("echo ExecStartPre=false >>/run/systemd/system/loquetd.service.d/slow.conf && systemctl daemon-reload")
         self.assertIn("the cluster has not fully recovered", self.nodes[2].sh("loquet-restart", 1))

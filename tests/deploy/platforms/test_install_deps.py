@@ -172,7 +172,7 @@ class Machine(unittest.TestCase):
         shutil.copy(ROOT / "tests/run.sh", self.top / "tests")
         for name in ("quickstart.sh", "install-deps.sh", "../tests/run.sh"):
             advice = [line.strip() for line in self.script(name, status=1).splitlines() if line.startswith("    ")]
-            self.assertEqual(advice, lqmanual.commands_under("docs/install/servers.md", "macOS and Windows"))
+            self.assertEqual(advice, lqmanual.commands_under("docs/install/packages.md", "macOS and Windows"))
         for command in advice:  # It needs only Docker on the host, and means the same in PowerShell.
             self.assertRegex(command, r'^docker [\w ./:="-]+$')
 

@@ -67,7 +67,7 @@ class Tarball(unittest.TestCase):
             self.check_in(ROOTS / release, script, expected)
 
     def test_the_commands_of_the_manual(self):
-        build, use = lqmanual.recipes("docs/install/servers.md", "Tarball")
+        build, use = lqmanual.recipes("docs/install/packages.md", "Tarball")
         self.assertEqual(build.strip(), "./deploy/tarball.sh")
         self.check(use, "one at a time")
 
@@ -93,10 +93,10 @@ class Tarball(unittest.TestCase):
             def set_up(self):
                 self.sh("tar -xf /mnt/loquet-*.tar.gz")
 
-        copy, _, start = lqmanual.recipes("docs/install/servers.md", "Install without the packages")
+        copy, _, start = lqmanual.recipes("docs/install/packages.md", "Install without the packages")
         prepare.bootstrap()
         machine = Machine(self.enterContext(machines.Network()), 1)
-        machine.sh("umask 077; cd loquet-*/\n" + copy + lqmanual.span("docs/install/servers.md", "Install without the packages", "ln -s"))
+        machine.sh("umask 077; cd loquet-*/\n" + copy + lqmanual.span("docs/install/packages.md", "Install without the packages", "ln -s"))
         self.assertIn("leader: ready", machine.sh("umask 077\n" + start))
         machine.sh(lqmanual.block("docs/install/servers.md", "Keep the single server").text + "sync --file-system /")
         token = machine.sh("loquet acquire --wait 60 --lease 1h held 2>/dev/null")

@@ -1,4 +1,7 @@
-"""Follows docs/dns-name.md with the command and all five libraries. /etc/hosts stands in for the DNS, and HAProxy is real."""
+"""Adds, balances, moves, changes and removes a DNS name, with the command and all five libraries.
+
+/etc/hosts stands in for the DNS, and HAProxy is real.
+"""
 
 import os
 import pathlib
@@ -6,14 +9,13 @@ import re
 import subprocess
 
 from tests.deploy.site import test_setup_libraries
-from tests.deploy.site.hosts import script
 from tests.deploy.site.lqshell import PATIENCE_S, isolated, run
-from tests.deploy.site.shown_output import normalize
+from tests.deploy.site.shown_output import assert_transcript
 from tests.deploy.site.test_setup import HOSTS, SETUP, SetupCase
 from tests.support import lqmanual, lqprograms
 from tests.support.lqmanual import ROOT, covers
 
-PAGE = "docs/dns-name.md"
+PAGE, NODES = "docs/install/servers.md", "docs/operate/nodes.md"
 NAME, NEW_NAME = "locks.example.org", "loquet.example.org"
 NEW_HOSTS, BALANCER = ["10.0.0.11", "10.0.0.12", "10.0.0.13"], "10.0.0.9"
 LEASE_S = 30  # of the examples, and also the time for which Java caches an address
@@ -34,27 +36,27 @@ WORKER = os.path.join(lqprograms.path_of("LQ_EXAMPLES"), "worker")
 class DnsName(SetupCase):
     seconds = 900
 
-    @covers(PAGE, "Add the name", "Put HAProxy in front of the nodes", "Move the whole cluster", "Change the name", "Remove the name")
+    @covers(PAGE, "Use one DNS name")
+    @covers(NODES, "Add nodes", "Remove nodes")
     @isolated
     def test_the_page(self):
         self.create()
         self.add_the_name()
         self.add_the_balancer()
-        both_names, *rest_of_change = lqmanual.section(PAGE, "Change the name").blocks
-        self.follow(both_names)
-        self.reload()
+        self.set_names(f"{NEW_NAME},{NAME}", f"now have the endpoints {NEW_NAME}:7311\n")
         self.resolve({NAME: HOSTS, NEW_NAME: [BALANCER]})
         self.move()
-        self.drop(NAME, *rest_of_change)
-        self.shell.type(f"""sed -i '/^endpoints/c{lqmanual.span(PAGE, "Remove the name", "endpoints")}' reports/loquet.conf""")
-        self.drop(NEW_NAME, *lqmanual.section(PAGE, "Remove the name").blocks)
+        self.drop(NAME, NEW_NAME, f"with the new bundles, clients that still use {NAME} cannot connect")
+        self.shell.type(f"""sed -i '/^endpoints/cendpoints = "{",".join(NEW_HOSTS)}";' reports/loquet.conf""")
+        self.drop(NEW_NAME, "none", "now have the endpoints 10.0.0.11:7311,10.0.0.12:7311,10.0.0.13:7311\n")
 
     def create(self):
         self.prepare()
         for host in (*NEW_HOSTS[:2], BALANCER):
             run("ip", "address", "add", host + "/24", "dev", "eth0")
-        self.resolve({NAME: HOSTS})
+        pathlib.Path("names").touch()
         run("mount", "--bind", "names", "/etc/hosts")
+        self.resolve({NAME: HOSTS})
         test_setup_libraries.build(self.shell, {
             name: re.sub(r"(?m)^(\s*).*with token.*", lambda line: f"{line[0]}\n{line[1]}{PAUSES[name]}",
                          re.sub("[\"']orders[\"']", f'"{name}"', block.text))
@@ -64,24 +66,29 @@ class DnsName(SetupCase):
             self.start(host)
         self.shell.type("loquet cluster init --wait 60")
         self.shell.until("loquet status")
-        self.shell.filled |= {"/etc/reports/loquet": "reports", "/etc/haproxy/": ""}
         self.hand_out()
 
     def resolve(self, records):
         lines = (f"{address} {name}\n" for name, addresses in {"localhost": ["127.0.0.1"], **records}.items() for address in addresses)
         pathlib.Path("names").write_text("".join(lines))
+        for name, addresses in records.items():
+            self.assertEqual(sorted(set(self.shell.type(f"getent ahostsv4 {name} | cut -d' ' -f1").split())), addresses)
 
     def hand_out(self):
         self.shell.type("cp -r loquet-cluster/certificates/reports .")
 
     def follow(self, block):
-        """Runs a block's commands, and compares each one's output with the page."""
-        for command, shown in zip(block.commands, re.split(r"(?m)^\$ .*\n", block.text)[1:], strict=True):
-            said = re.sub(r"(?m) +$", "", self.shell.type(command))
-            if command.startswith("getent"):  # The order of the addresses decides which line has the name.
-                self.assertEqual(sorted(said.split()), sorted(shown.split()))
-            else:
-                self.assertRegex(normalize(said), "(?s)" + ".*".join(map(re.escape, normalize(shown).split("...\n"))), command)
+        """Runs a block's commands, and compares their output with the page."""
+        said = "".join(map(self.shell.type, block.commands))
+        assert_transcript(block, said)
+        return said
+
+    def take_a_lock(self, folder):
+        self.assertEqual(self.shell.type(f"loquet run --config {folder}/loquet.conf --wait 10 nightly-test -- echo works"), "works\n")
+
+    def set_names(self, names, expected):
+        self.assertIn(expected, self.shell.type(f"loquet-setup --dns-name {names} --ssh root"))
+        self.reload()
 
     def as_client(self, command, endpoints=NAME):
         return f"export LOQUET_ENDPOINTS={endpoints} LOQUET_TLS_CA=reports/ca.pem LOQUET_TLS_CERT=reports/cert.pem " \
@@ -96,30 +103,27 @@ class DnsName(SetupCase):
         self.assertRegex(self.shell.type(f"({self.as_client(f'{WORKER} {NAME} worker 1')})"), r"^done \d+\n")
 
     def add_the_name(self):
-        records, setup, check, check_on_client = lqmanual.section(PAGE, "Add the name").blocks
+        setup, check = lqmanual.section(PAGE, "Use one DNS name").blocks
         self.assertRefused(NAME)
-        self.follow(records)
         self.follow(setup)
         self.reload()
         self.follow(check)
         self.hand_out()
-        self.follow(check_on_client)
+        self.take_a_lock("reports")
         self.check_clients()
 
-    def configure_balancer(self, hosts):
+    def load_balancer(self, hosts):
         # The nodes share this machine, so the balancer cannot have port 7311 on every address.
         site = (ROOT / "deploy/proxies/haproxy-tcp.cfg").read_text().replace("bind :", f"bind {BALANCER}:")
         for old, new in zip(HOSTS, hosts, strict=True):
             site = site.replace(old + ":", new + ":")
         pathlib.Path("haproxy.cfg").write_text("global\n    maxconn 200\n    nbthread 1\n" + site)
+        self.shell.type("haproxy -c -f haproxy.cfg && haproxy -D -f haproxy.cfg -p haproxy.pid -sf $(cat haproxy.pid 2>/dev/null)")
 
     def add_the_balancer(self):
-        load, check = lqmanual.section(PAGE, "Put HAProxy in front of the nodes").blocks
-        script("bin/systemctl", "exec haproxy -D -f haproxy.cfg -p haproxy.pid -sf $(cat haproxy.pid 2>/dev/null)")
-        self.configure_balancer(HOSTS)
-        self.shell.type(*load.commands)
+        self.load_balancer(HOSTS)
         self.resolve({NAME: [BALANCER]})
-        self.follow(check)
+        self.take_a_lock("loquet-cluster/certificates/reports")
         self.check_clients()
 
     def launch(self, command, endpoints=NAME, **files):
@@ -132,7 +136,9 @@ class DnsName(SetupCase):
 
     def move(self):
         """One job goes through the balancer, and the other clients through a name that has the nodes' addresses."""
-        add, records, remove, forget, check = lqmanual.section(PAGE, "Move the whole cluster").blocks
+        add, (remove, forget) = lqmanual.block(NODES, "Add nodes"), lqmanual.section(NODES, "Remove nodes").blocks
+        self.shell.filled |= {"--add 10.0.0.4 --add 10.0.0.5": " ".join("--add " + host for host in NEW_HOSTS), "in 4 5": "in 1 2 3",
+                              "--remove 10.0.0.4 --remove 10.0.0.5": " ".join("--remove " + host for host in HOSTS)}
         holders = {key: self.launch(command, stdin=subprocess.PIPE) for key, command in HOLDERS.items()}
         holders["balanced"] = self.launch("loquet run --wait 60 balanced -- cat", NEW_NAME, stdin=subprocess.PIPE)
         with open("turns", "w") as turns:
@@ -147,18 +153,16 @@ class DnsName(SetupCase):
             self.start(host)
         self.assertIn(add.text.splitlines()[-1], self.shell.type(join))
         self.resolve({NAME: NEW_HOSTS, NEW_NAME: [BALANCER]})
-        self.configure_balancer(NEW_HOSTS)
-        self.shell.type(lqmanual.span(PAGE, "Move the whole cluster", "systemctl reload"))
+        self.load_balancer(NEW_HOSTS)
         self.outlast_a_lease(holders)
-        self.follow(records)
-        self.follow(remove)
+        self.assertEqual(re.findall(r"done: node (\d) is not a member", self.follow(remove)), ["1", "2", "3"])
         self.follow(forget)
         for host in HOSTS:
             self.stop(host)
         self.reload()
         n_turns = pathlib.Path("turns").read_text().count("\n")
         self.outlast_a_lease(holders)
-        self.follow(check)
+        self.assertIn("3 of 3 answered", self.follow(lqmanual.block(NODES, "Check the nodes")))
 
         for key, holder in holders.items():
             self.shell.type("loquet who " + key)
@@ -173,8 +177,7 @@ class DnsName(SetupCase):
         self.shell.type("loquet run --config reports/loquet.conf --wait 60 late -- true")  # with the files from before the move
         self.hand_out()
 
-    def drop(self, name, setup, check):
-        self.follow(setup)
-        self.reload()
-        self.follow(check)
+    def drop(self, name, rest, expected):
+        self.set_names(rest, expected)
+        self.take_a_lock("reports")
         self.assertRefused(name)

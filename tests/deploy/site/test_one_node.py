@@ -6,11 +6,12 @@ import subprocess
 from tests.deploy.site import lqshell, test_advice
 from tests.deploy.site.lqshell import PATIENCE_S, isolated, until
 from tests.deploy.site.shown_output import assert_shown
-from tests.deploy.site.test_setup import HOSTS, PAGE
+from tests.deploy.site.test_setup import HOSTS
 from tests.support import lqmanual
 from tests.support.lqmanual import covers
 
-GROWING = "docs/growing.md"
+PAGE, BY_HAND, NODES = "docs/install/servers.md", "docs/install/by-hand.md", "docs/operate/nodes.md"
+(STATUS,) = lqmanual.commands_under(NODES, "Check the nodes")
 FIRST = HOSTS[0]
 ALL = "--endpoints " + ",".join(HOSTS)
 RESET = f"ssh {FIRST} loquet-reset-node "
@@ -25,7 +26,7 @@ def tokens():
 
 
 def cluster_settings(number, host):
-    return lqmanual.block(GROWING, "From a single server", "node_id").text.replace("1", str(number), 1).replace(FIRST, host, 1)
+    return lqmanual.block(BY_HAND, "Grow a single server", "node_id").text.replace("1", str(number), 1).replace(FIRST, host, 1)
 
 
 class OneNode(test_advice.AdviceCase):
@@ -92,11 +93,11 @@ class OneNode(test_advice.AdviceCase):
         self.await_progress()
 
     def join(self):
-        move, *commands, status = lqmanual.commands_under(GROWING, "From a single server")
+        move, *commands = lqmanual.commands_under(BY_HAND, "Grow a single server")
         lqshell.typed[move] += 1  # These servers have a data_dir. tests/deploy/packages runs that command.
         for command in commands:
             self.shell.type(command)
-        self.shell.until(status)
+        self.shell.until(STATUS)
 
     def lose_the_first(self):
         self.assertNotIn("redundancy", self.shell.type("loquet status"))
@@ -108,19 +109,20 @@ class OneNode(test_advice.AdviceCase):
         self.assertEqual([member["role"] for member in self.members().values()], ["voter"] * 3)
         self.end_load()
 
-    @covers(GROWING, "From a node of loquet-setup")
+    @covers(NODES, "Add nodes")
     @isolated
     def test_a_secure_node_grows(self):
         self.create_secure()
         self.start_load()
-        setup, join, status = lqmanual.commands_under(GROWING, "From a node of loquet-setup")
+        self.shell.filled |= {"--add 10.0.0.4 --add 10.0.0.5": "--add 10.0.0.2 --add 10.0.0.3"}
+        setup, join = lqmanual.commands_under(NODES, "Add nodes")
         self.assertTrue(self.shell.type(setup).endswith(f":\n    {join}\n"))
         self.restart(*HOSTS)
         self.shell.type(join)
-        self.shell.until(status)
+        self.shell.until(STATUS)
         self.lose_the_first()
 
-    @covers(GROWING, "From a single server")
+    @covers(BY_HAND, "Grow a single server")
     @isolated
     def test_a_durable_server_grows(self):
         """The new machines run single servers at first, as they do once the package is installed."""
@@ -137,14 +139,14 @@ class OneNode(test_advice.AdviceCase):
         self.restart(FIRST)  # The job looks for another server, and must not ask the single ones.
         self.restart(*HOSTS[1:])
         self.shell.type("unset LOQUET_ENDPOINTS LOQUET_ADMIN")
-        self.shell.type(lqmanual.span(GROWING, "From a single server", "mkdir"))
+        self.shell.type("mkdir -p ~/.config/loquet")
         self.shell.filled = {"/etc/": ".config/", "systemctl": ":"}
         self.join()
         self.end_load()
         self.start_load()
         self.lose_the_first()
 
-    @covers(PAGE, "With only one machine", "Check the node")
+    @covers(PAGE, "With only one machine", "Check the cluster")
     @isolated
     def test_a_node_is_installed_without_ssh(self):
         self.prepare()
@@ -154,22 +156,22 @@ class OneNode(test_advice.AdviceCase):
         self.shell.type(install)
         self.start(FIRST)
         self.assertIn("done: created cluster", self.shell.type(init))
-        assert_shown(PAGE, "Check the node", self.shell.section("Check the node"))
+        said = self.shell.section("Check the cluster")
+        assert_shown(PAGE, "Check the cluster", said)
+        self.assertIn("warning: no redundancy: this server runs alone, so locks are unavailable while it is down", said)
+        self.assertIn(lqmanual.span(PAGE, "Set up one secure node", "1 of 1 answered"), said)
 
-    @covers(PAGE, "Check that locks survive")
     @isolated
     def test_a_durable_server_restarts_with_its_locks(self):
         self.create_durable()
-        self.shell.filled = {"systemctl restart loquetd": "loquet ping"}  # systemctl returns once the ports are open
-        acquire, restart, who = lqmanual.commands_under(PAGE, "Check that locks survive")
-        self.shell.type(acquire)
+        self.shell.type("loquet acquire --wait 60 --lease 1m --name tester restart-test")
         self.stop(FIRST)
         self.start_durable()
-        self.shell.until(restart)
-        self.assertIn("tester", self.shell.type(who))
+        self.shell.until("loquet ping")
+        self.assertIn("tester", self.shell.type("loquet who restart-test"))
 
-    @covers(PAGE, "Secure the single server", "Check a client's access")
-    @covers(GROWING, "Certificates for the new nodes")
+    @covers(BY_HAND, "Secure the single server", "Check a client's access")
+    @covers(BY_HAND, "Certificates for the new nodes")
     @isolated
     def test_a_durable_server_is_secured_with_its_locks(self):
         self.create_durable()
@@ -178,6 +180,7 @@ class OneNode(test_advice.AdviceCase):
         self.shell.type(f"sed -i 's/ listen.*//' {etc}/loquet/loquetd.conf; unset LOQUET_ENDPOINTS LOQUET_ADMIN")
         self.shell.filled = {"loquet-certificates": "deploy/certificates.sh", "-g loquet-admin": "", "-g loquet": "", "/etc/": f"{etc}/",
                              "systemctl": ":"}
+        self.shell.page = BY_HAND
         self.shell.section("Secure the single server")
         self.shell.filled = {}
         self.start_durable()
@@ -190,7 +193,7 @@ class OneNode(test_advice.AdviceCase):
     def grow_with_certificates(self, etc):
         """The reader deletes each line that has a replaced setting, which must leave the ACL."""
         kept = self.shell.type(f"grep -vE '(data_dir|listen|admin) =' {etc}/loquet/loquetd.conf").replace(str(etc), "/etc")
-        issue, install = lqmanual.commands_under(GROWING, "Certificates for the new nodes")
+        issue, install = lqmanual.commands_under(BY_HAND, "Certificates for the new nodes")
         self.shell.type("loquet-certificates() { deploy/certificates.sh \"$@\"; }")
         self.shell.type(issue)
         self.stop(FIRST)
@@ -247,8 +250,7 @@ class OneNode(test_advice.AdviceCase):
         self.assertIn("the last node", self.shell.type(f"loquet-setup --remove {FIRST}", 64))
         self.stop(FIRST)
         self.assertIn("use --move", self.shell.type(f"loquet-setup --replace {FIRST}=10.0.0.2", 1))
-        move = lqmanual.span("docs/operate/disaster-recovery.md", "A single node", "loquet-setup --move")
-        self.assertIn("loquet-reset-node --restore", self.shell.type(move.replace("OLD=NEW", f"{FIRST}=10.0.0.2")))
+        self.assertIn("loquet-reset-node --restore", self.shell.type(f"loquet-setup --move {FIRST}=10.0.0.2 --ssh root"))
         self.assertNotIn("cluster join", self.shell.type("ssh 10.0.0.2 loquet-reset-node --restore - <backup"))
         self.start("10.0.0.2")
         self.end_quarantine()

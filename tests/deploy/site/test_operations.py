@@ -8,12 +8,12 @@ from tests.deploy.site.lqshell import Case, Shell, isolated, until
 from tests.support import lqmanual
 from tests.support.lqmanual import covers
 
-HEALTH, MAINTENANCE, MEMBERSHIP = "docs/health.md", "docs/maintenance.md", "docs/operate/nodes.md"
+HEALTH, NODES = "docs/operate/monitoring.md", "docs/operate/nodes.md"
 
 
 class Operations(Case):
     def begin(self):
-        self.machines, self.shell = Machines(), Shell(MAINTENANCE)
+        self.machines, self.shell = Machines(), Shell(NODES)
         self.shell.type(lqmanual.block(PAGE, "Start a cluster", "export LOQUET_ADMIN").commands[0])
 
     def voters(self):
@@ -21,21 +21,23 @@ class Operations(Case):
         return sorted(member["node"] for member in members if member["role"] == "voter")
 
     @covers(PAGE, "Start a cluster")
-    @covers(MAINTENANCE, "Planned maintenance")
+    @covers(NODES, "Check the nodes", "Raise the feature level")
     @isolated
     def test_start_and_maintenance(self):
         self.begin()
         self.assertIn("reported", self.shell.type("loquet run --endpoints 10.0.0.1,10.0.0.2,10.0.0.3 nightly-report -- echo reported"))
-        self.shell.transcript("Raise the feature level", "$ loquet cluster raise")
-        self.shell.transcript("Planned maintenance", "$ loquet status")
-        self.shell.transcript("Planned maintenance", "$ loquet member transfer")
+        self.shell.transcript("Raise the feature level")
+        self.shell.transcript("Check the nodes")
+        transfer = lqmanual.span(NODES, "Planned maintenance", "loquet member transfer")
+        self.assertRegex(self.shell.type(transfer), r"done: node \d leads")
+        self.assertIn("done: node 3 leads", self.shell.type(transfer + " 3"))
         self.shell.until("loquet status | grep 'node 3 leads'")
 
     def replace(self, machine):
         self.begin()
         self.machines.kill(2)
         told = pathlib.Path("told")
-        (replace,) = lqmanual.commands_under(MEMBERSHIP, "Replace a node by hand")
+        (replace,) = lqmanual.commands_under(PAGE, "Replace a node by hand")
         self.shell.filled = {replace: replace.replace("10.0.0.4", f"10.0.0.{machine}") + " >told 2>&1 &"}
         self.shell.type(replace)
         until("the configuration", lambda: told.exists() and told.read_text().count(" = ") >= 3)
@@ -43,7 +45,7 @@ class Operations(Case):
         self.shell.type("wait $! || ! cat told")
         self.assertEqual(self.voters(), [1, 3, 4])
 
-    @covers(MEMBERSHIP, "Replace a node by hand")
+    @covers(PAGE, "Replace a node by hand")
     @isolated
     def test_replace_a_machine(self):
         self.replace(4)
@@ -52,21 +54,21 @@ class Operations(Case):
     def test_replace_a_disk(self):
         self.replace(2)
 
-    @covers(MEMBERSHIP, "Move a node by hand")
+    @covers(PAGE, "Move a node by hand")
     @isolated
     def test_move_and_rejoin(self):
         self.begin()
-        self.shell.type(*lqmanual.commands_under(MEMBERSHIP, "Move a node by hand"))
+        self.shell.type(*lqmanual.commands_under(PAGE, "Move a node by hand"))
         self.machines.kill(3)
         self.machines.start(3, 13, 'node_id = 3; peer = "10.0.0.13:7312";')
         self.machines.wait(1, 2, 13)
         self.machines.kill(2)
         self.shell.type("rm -r node2/data; LOQUET_ADMIN=10.0.0.1,10.0.0.2,10.0.0.13")
         self.machines.start(2, 2)
-        self.shell.type(lqmanual.span(MEMBERSHIP, "Replace a node by hand", "loquet member replace 2"))
+        self.shell.type(lqmanual.span(PAGE, "Replace a node by hand", "loquet member replace 2"))
         self.assertEqual(self.voters(), [1, 3, 4])
 
-    @covers(MEMBERSHIP, "Add or remove nodes by hand")
+    @covers(PAGE, "Add or remove nodes by hand")
     @isolated
     def test_grow_and_shrink(self):
         self.begin()
@@ -74,9 +76,9 @@ class Operations(Case):
         for node in (4, 5):
             self.machines.start(node, node, f'node_id = {node}; peer = "10.0.0.{node}:7312"; initial_cluster = "{members}";')
         self.shell.type("LOQUET_ADMIN+=,10.0.0.4,10.0.0.5")
-        self.shell.type(*lqmanual.commands_under(MEMBERSHIP, "Add or remove nodes by hand"))
+        self.shell.type(*lqmanual.commands_under(PAGE, "Add or remove nodes by hand"))
         self.assertEqual(self.voters(), [1, 2, 3, 4, 5])
-        self.shell.type(lqmanual.span(MEMBERSHIP, "Replace a node by hand", "loquet member remove"))
+        self.shell.type(lqmanual.span(PAGE, "Replace a node by hand", "loquet member remove"))
         self.assertEqual(self.voters(), [1, 2, 3, 5])
 
     @isolated

@@ -9,7 +9,7 @@ from tests.support import lqmanual
 from tests.support.lqprocess import run
 
 VERSION = re.search(r"project\(loquet VERSION ([\d.]+)", (lqmanual.ROOT / "CMakeLists.txt").read_text())[1]
-EARLIER = re.search("earlier=(.*)", lqmanual.block("docs/maintenance.md", "Roll back an upgrade", "earlier=").text)[1]
+EARLIER = re.search("earlier=(.*)", lqmanual.block("docs/operate/nodes.md", "Roll back an upgrade", "earlier=").text)[1]
 OTHER_VERSIONS = ("0.1.0", "0.9.0", EARLIER, "99.0.0")  # as text, they sort on both sides of ours
 PACKAGES = ("loquetd", "loquet", "libloquet0", "libloquet-dev", "python3-loquet")
 SYSTEM_PACKAGES = ("gcc", "libc6-dev", "pkgconf")
