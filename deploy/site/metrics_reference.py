@@ -10,7 +10,7 @@ from tests.support import lqadmin, lqcluster, lqpki, lqruns
 SOURCE = "the HELP and TYPE lines of /metrics"
 INTRODUCTION = """# Metrics reference
 
-[Metrics](../metrics.md) explains how to scrape and aggregate these."""
+[Monitoring](../operate/monitoring.md#write-your-own-queries) explains how to scrape and aggregate these."""
 # The values of these labels depend on the deployment, or are listed elsewhere.
 OPEN_LABELS = {"version", "cluster_id", "node", "instance_id", "peer", "which", "status", "code", "key"}
 
@@ -22,7 +22,7 @@ def scrapes() -> Iterator[tuple[str, str, str]]:
         host.run("nightly")
         yield "Every server", "", server.ask("GET", "/metrics", timeout=lqadmin.PATIENCE)[1]
     with lqadmin.Single(http) as server:
-        yield ("HTTP API", "These exist only with the [HTTP API](../http-api.md). Its connections and requests also count above.",
+        yield ("HTTP API", "These exist only with the [HTTP API](../programs/http.md). Its connections and requests also count above.",
                server.ask("GET", "/metrics", timeout=lqadmin.PATIENCE)[1])
     with tempfile.TemporaryDirectory() as folder:
         ca, tokens, rights = lqpki.Authority(folder), Path(folder, "tokens"), Path(folder, "rights")
@@ -30,7 +30,8 @@ def scrapes() -> Iterator[tuple[str, str, str]]:
         rights.write_text("see worker *\n")
         with lqadmin.Single(http, f"--http-tokens={tokens}", f"--rights={rights}", *ca.node().flags()) as server:
             server.tls = ca.client("worker").context()
-            yield "TLS", "These exist only with [TLS](../security.md).", server.ask("GET", "/metrics", timeout=lqadmin.PATIENCE)[1]
+            yield ("TLS", "These exist only with [TLS](../operate/access.md).",
+                   server.ask("GET", "/metrics", timeout=lqadmin.PATIENCE)[1])
     with lqcluster.Cluster(options=["--election-ms=1500"]) as cluster:
         yield ("Raft cluster", "An in-memory server omits these.",
                cluster.wait_for_leader().ask("GET", "/metrics", timeout=lqadmin.PATIENCE)[1])

@@ -78,7 +78,7 @@ def main() -> int:
     report.add(AUDIT, page_faults(AUDIT, sources) + token_writer_faults(sources))
     programs = (text for path, text in sources.items() if path.startswith(("server/", "consensus/", "client/c/", "client/cli/")))
     source = re.sub(r'"[\s\\]+"', "", "".join(programs))
-    for page in "docs/operate/troubleshooting.md", "docs/inspecting-locks.md":
+    for page in "docs/operate/troubleshooting.md", "docs/operate/monitoring.md":
         report.add(page, message_faults(page, source))
     for layer in "consensus/replica", "consensus/table", "client/c/core":
         report.add(layer, [] if any(path.startswith(layer) for path in invariants) else ["states no invariant"])

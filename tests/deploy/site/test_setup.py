@@ -107,7 +107,7 @@ class Cluster(SetupCase):
             self.assertFalse([path for path, text in contents(folder).items() if ca_key in text])
 
     def rotate(self):
-        self.shell.type(lqmanual.commands_under("docs/operate/certificates.md", "Use one-hour certificates")[0])
+        self.shell.type("loquet-setup --lifetime 1h --ssh root")
         for host in HOSTS:
             self.shell.until(f"loquet status --json --admin {host} | jq -e '.nodes[0].status.security.certificate_days == 0'; "
                              "[ ${PIPESTATUS[1]} = 0 ]")
@@ -123,7 +123,7 @@ class Cluster(SetupCase):
         self.stop("10.0.0.3")
         self.shell.type("cp -rL hosts/10.0.0.3/etc/loquet/bundle before-move")
         self.shell.type("mv hosts/10.0.0.3 hosts/10.0.0.13 && sed -i s,hosts/10.0.0.3,hosts/10.0.0.13, hosts/10.0.0.13/etc/loquet/*.conf")
-        self.change("Move a node", "10.0.0.13")
+        self.change("Change a node's address", "10.0.0.13")
         for folder in ("before-move/tls", "before-move/maintenance"):
             ping = f"loquet ping --endpoints 10.0.0.1 --cert {folder}/cert.pem --key {folder}/key.pem"
             self.assertIn("revoked", self.shell.type(ping, 79))
@@ -147,7 +147,7 @@ class Cluster(SetupCase):
         for host in HOSTS:
             self.start(host)
         self.shell.type("loquet cluster init --wait 60")
-        setup, join = lqmanual.block(MEMBERSHIP, "Grow from three to five", "$ loquet-setup").commands
+        setup, join = lqmanual.block(MEMBERSHIP, "Add nodes", "$ loquet-setup").commands
         self.assertIn(join, self.shell.type(setup))
         self.reload()
         for host in ("10.0.0.4", "10.0.0.5"):
@@ -183,18 +183,18 @@ class Cluster(SetupCase):
         sink = self.beside("mail_sink.py", "mail")
         self.shell.type("cp -r loquet-cluster/prometheus loquet && sed s/15s/500ms/g loquet/prometheus.yml >prometheus.yml")
         self.shell.type("sed -i '/^ *for:/d' loquet/alerts.yml")
-        configure = lqmanual.block(GUIDE, "Send alerts to someone").text.rpartition("systemctl")[0]
+        configure = lqmanual.block(GUIDE, "Send alerts to someone", "TO=").text.rpartition("systemctl")[0]
         self.shell.type(configure.replace("/etc/prometheus/", "").replace("10s", "0s"))
         commands = "\n".join(lqmanual.commands_under(GUIDE, "Scrape the nodes", "Send alerts to someone"))
         for program, more in (("prometheus-alertmanager", "--config.file=alertmanager.yml --storage.path=alerts"),
                               ("prometheus", "--config.file=prometheus.yml --storage.tsdb.path=series --rules.alert.resend-delay=1s")):
             documented = re.search(rf'ARGS="(.*)"\' >/etc/default/{program}$', commands, re.M)[1]
             self.shell.type(f"{program} {documented} {more} >{program}.log 2>&1 &")
-        self.shell.until(lqmanual.block(GUIDE, "Test the delivery").text)
+        self.shell.until(lqmanual.block(GUIDE, "Send alerts to someone", "amtool").text)
         for alert in ("LoquetTest", "LoquetNoCluster"):
             self.shell.until(f"grep '^Subject: .*FIRING.*{alert}' mail")
         self.shell.type("grep 'RCPT TO:<ops@example.org>' mail")
-        for query in lqmanual.recipes("docs/metrics.md", "Metrics"):
+        for query in lqmanual.recipes(GUIDE, "Write your own queries"):
             self.shell.until(f"promtool query instant http://127.0.0.1:9090 {shlex.quote(query)} | grep '=>'")
         sink.communicate(timeout=120)
 

@@ -13,7 +13,7 @@ from tests.deploy.site.lqshell import isolated, run, until
 from tests.deploy.site.test_setup import ACCESS, HOSTS, SETUP, contents
 from tests.support import lqmanual
 
-REVOCATION = "docs/revocation.md"
+BY_HAND = "docs/install/by-hand.md"
 PKI = "loquet-cluster/certificates"
 INSTALL = f"ssh {HOSTS[0]} loquet-install-node <loquet-cluster/bundles/{HOSTS[0]}.tar"
 CURL = ("curl -s -o /dev/null -w '%{{http_code}}' --cacert {0}/ca.pem -H \"Authorization: Bearer $(cat {0}/token)\" "
@@ -40,12 +40,13 @@ class Access(RunningCase):
         """Runs a block of one command and one line of output."""
         self.assertEqual(self.shell.type(*block.commands, status).splitlines(), block.text.splitlines()[-1:])
 
+    @lqmanual.covers(BY_HAND, "Revoke by hand")
     @lqmanual.covers(ACCESS, "Change the permissions of a client")
-    @lqmanual.covers(REVOCATION, "Revoke by hand", "Offboard a client", "Free the locks of a revoked client", "Reinstate a client")
+    @lqmanual.covers(ACCESS, "Offboard a client", "Free the locks of a revoked client", "Reinstate a client")
     @isolated
     def test_the_tasks_in_the_manual(self):
         self.create("--client 'reports=*' --client 'billing=billing/*'", HOSTS[:1])
-        browser = lqmanual.block(ACCESS, "Connect probes, Prometheus and browsers", "loquet-setup")
+        browser = lqmanual.block(ACCESS, "Open the web UI", "loquet-setup")
         self.assertIn("desk/browser.p12", self.shell.type(*browser.commands))
         install, denied = lqmanual.section(ACCESS, "Change the permissions of a client").blocks
         self.shell.type(f"sed -i 's/^lock reports [*]$/lock reports nightly-*/' {PKI}/rights")
@@ -53,20 +54,20 @@ class Access(RunningCase):
         self.reload()
         self.assertPrints(denied, 79)
 
-        revoke, listing, unrevoke = lqmanual.section(REVOCATION, "Revoke by hand").blocks
+        revoke, listing, unrevoke = lqmanual.section(BY_HAND, "Revoke by hand").blocks
         self.assertPrints(revoke)
         self.assertIn("billing", self.shell.type(*listing.commands))
         self.assertPrints(unrevoke)
 
         self.shell.type(f"loquet acquire --config {PKI}/billing/loquet.conf --wait 30 --lease 10m billing/a")
-        offboard, check = lqmanual.commands_under(REVOCATION, "Offboard a client")
+        offboard, check = lqmanual.commands_under(ACCESS, "Offboard a client")
         self.shell.type(offboard)
         self.assertIn("billing", self.shell.type(check))
-        locks, release = lqmanual.commands_under(REVOCATION, "Free the locks of a revoked client")
+        locks, release = lqmanual.commands_under(ACCESS, "Free the locks of a revoked client")
         self.assertIn("billing/a", self.shell.type(locks))
         self.shell.agree(release)
-        self.assertIn(lqmanual.span(REVOCATION, "Free the locks of a revoked client", "no lock"), self.shell.type(locks))
-        self.assertIn("reinstated billing", self.shell.type(*lqmanual.commands_under(REVOCATION, "Reinstate a client")))
+        self.assertIn(lqmanual.span(ACCESS, "Free the locks of a revoked client", "no lock"), self.shell.type(locks))
+        self.assertIn("reinstated billing", self.shell.type(*lqmanual.commands_under(ACCESS, "Reinstate a client")))
 
     @isolated
     def test_offboarding_binds_a_node_with_old_files_and_a_restored_cluster(self):
@@ -112,22 +113,22 @@ class Access(RunningCase):
         self.assertIn(self.shell.type(CURL.format("billing", HOSTS[0])), ("401", "403"))
         self.assertEqual(self.shell.type(CURL.format(PKI + "/billing", HOSTS[0])), "200")
 
-    @lqmanual.covers(REVOCATION, "Replace a stolen credential")
+    @lqmanual.covers(ACCESS, "Replace a stolen credential")
     @isolated
     def test_revoking_a_client_ends_its_certificate_and_its_token(self):
         self.create("--token 'billing=billing/*'", HOSTS[:1])
         said = self.shell.type("loquet-setup --revoke-token billing --token billing --ssh root")
         self.assertIn("--revoke billing --client billing", said)
         self.reload()
-        copy, replace, old_certificate, old_token = lqmanual.section(REVOCATION, "Replace a stolen credential").blocks
+        copy, replace, old_certificate = lqmanual.section(ACCESS, "Replace a stolen credential").blocks
         self.shell.type(*copy.commands)
         said = self.shell.type(*replace.commands)
-        self.assertIn(lqmanual.span(REVOCATION, "Replace a stolen credential", "the cluster"), said)
+        self.assertIn(lqmanual.span(ACCESS, "Replace a stolen credential", "the cluster"), said)
         self.assertIn("give billing that new token", said)
         self.assertNotRegex(said, "keeps its|may match nothing")
         self.reload()
         self.assertPrints(old_certificate, 79)
-        self.assertPrints(old_token, 22)
+        self.assertEqual(self.shell.type(CURL.format("old-billing", HOSTS[0])), "401")
         self.assertLockedOut("old-billing", HOSTS[:1])
         self.assertEqual(self.shell.type(CURL.format(PKI + "/billing", HOSTS[0])), "200")
 
@@ -270,9 +271,9 @@ class Access(RunningCase):
         self.shell.type(f"ls hosts/{HOSTS[0]}/var/lib/loquet/identity")
         self.shell.type(f"""echo 'cluster_id = "0123456789abcdef";' >>hosts/{HOSTS[1]}/etc/loquet/loquetd.conf""")
         page = "docs/operate/disaster-recovery.md"
-        for command in lqmanual.block(page, "Restore a backup", "ssh root@10.0.0.12").commands:
+        for command in lqmanual.block(page, "Rebuild the cluster", "ssh root@10.0.0.12").commands:
             self.shell.type(command.replace("@10.0.0.1", "@10.0.0."))
-        self.shell.type(lqmanual.block(page, "Restore from a node's own backups").text.replace("/var/lib/loquet-backups", "backups"))
+        self.shell.type(f"ssh root@{HOSTS[0]} loquet-reset-node --restore backups")
         self.shell.type(f"ls hosts/{HOSTS[0]}/var/lib/loquet.old.*/identity")
         for host in HOSTS:
             self.start(host)
@@ -348,7 +349,8 @@ class Advice(RunningCase):
                 self.assertNotRegex(said, "delete|start again")
                 self.assertEqual("has not been created" in said, folder == "unaware")
             said = self.shell.type(f"loquet-setup --dir {folder} --move 10.0.0.2=10.0.0.4")
-            self.assertRegex(said, rf"(?s)skip the commands below.*{self.RECOVERY}.*loquet member update")
+            self.assertIn(self.RECOVERY, said)
+            self.assertNotRegex(said, "loquet (member|cluster)")
             self.assertIn(self.RECOVERY, self.shell.type(f"loquet-install-node --prefix new-{folder} {folder}/bundles/10.0.0.4.tar"))
         self.assertIn("another setup directory", self.shell.type(f"mv loquet-cluster lost && {SETUP} && {INSTALL}", 1))
 

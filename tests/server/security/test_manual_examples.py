@@ -1,5 +1,5 @@
-"""Tests the tasks in the help of deploy/certificates.sh, and the code blocks in docs/operate/access.md and docs/tls.md, changing only
-addresses and directories. tests/deploy/site and tests/deploy/packages run the blocks that use loquet-setup."""
+"""Tests the tasks in the help of deploy/certificates.sh, and the code blocks in docs/operate/access.md and docs/install/by-hand.md,
+changing only addresses and directories. tests/deploy/site and tests/deploy/packages run the blocks that use loquet-setup."""
 import json
 import os
 import re
@@ -15,8 +15,8 @@ from tests.support.lqprograms import ROOT
 from tests.support.lqwait import wait_until
 
 RIGHTS = lqmanual.block("docs/operate/access.md", "Control access with an ACL").text
-IMPORT = lqmanual.block("docs/operate/access.md", "Connect probes, Prometheus and browsers", "mkdir").text
-CONF = lqmanual.block("docs/tls.md", "Set up mTLS").text
+IMPORT = lqmanual.block("docs/operate/access.md", "Open the web UI", "mkdir").text
+CONF = lqmanual.block("docs/install/by-hand.md", "Set up mTLS").text
 TASKS = re.findall(r"^#   \w.*?  +(--.*\n)", (ROOT / "deploy/certificates.sh").read_text(), re.M)
 MAKE, RENEW, REVOKE, *NEW_CA = ("deploy/certificates.sh " + arguments for arguments in TASKS)
 PROXY = (ROOT / "deploy/proxies/nginx-web-ui.conf").read_text()
