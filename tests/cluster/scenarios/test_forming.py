@@ -63,8 +63,8 @@ class Forming(lqcase.LoquetCase):
             node.start()
         for node, msg in ((cluster[1], "refused a node"), (cluster[2], "refused by a node")):
             advice = self.wait_for_line(node, msg)["advice"]
-            self.assertIn("node 1 still has the old data", advice)
-            self.assertIn("--recover", advice)
+            self.assertIn("keep the data of node 1", advice)
+            self.assertIn("disaster-recovery.md", advice)
         self.wait_for_status(cluster[2], lambda s: s["creation"]["state"] == "forbidden")
 
     def test_data_of_an_earlier_cluster(self):
@@ -79,7 +79,7 @@ class Forming(lqcase.LoquetCase):
         for node in (cluster[1], cluster[2]):
             line = self.wait_for_line(node, "refused a node", node="2" if node.id == 1 else "1")
             self.assertIn("node 2 is new, and node 1 has the data of another cluster", line["advice"])
-            self.assertIn("start node 1 with an empty data directory", line["advice"])
+            self.assertIn("keep the data of node 1", line["advice"])
 
     def test_address_of_another_member(self):
         cluster = self.found()

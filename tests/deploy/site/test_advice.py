@@ -261,6 +261,19 @@ class Disasters(AdviceCase):
         self.shell.until("loquet status && loquet who kept")
 
     @isolated
+    def test_the_only_node_moves_with_its_data(self):
+        self.prepare()
+        self.shell.type(f"loquet-setup {HOST} --ssh root")
+        self.start(HOST)
+        self.shell.type("loquet cluster init --wait 60")
+        self.stop(HOST)
+        self.shell.type(f"mv hosts/{HOST} hosts/10.0.0.4 && sed -i s,hosts/{HOST},hosts/10.0.0.4, hosts/10.0.0.4/etc/loquet/*.conf")
+        self.assertOnlyNamesTheManual(self.shell.type(f"loquet-setup --move {HOST}=10.0.0.4 --ssh root"))
+        self.start("10.0.0.4")
+        self.shell.type(self.await_advice(r"(loquet member update 1 \S+)"))
+        self.assertEqual(list(self.members()), ["10.0.0.4"])
+
+    @isolated
     def test_a_replacement_that_runs_needs_no_settings(self):
         self.create()
         self.stop(HOST)

@@ -57,7 +57,7 @@ LQ_TEST(lost_and_rolled_back_disks_are_explained)
 {
     refuse(LQ_LINK_LOST_DISK, false, true);
     assert_text("came back with an empty data directory", "loquet member replace 2,");
-    assert_text("", "node 1 still has the old data");
+    assert_text("", "keep the data of node 1");
     refuse(LQ_LINK_ROLLED_BACK, false, false);
     assert_text("old copy", "repair node 2. " LQ_ADVICE_REPAIR);
 }
