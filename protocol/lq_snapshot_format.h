@@ -9,8 +9,10 @@
 
 #include "lq_cursor.h"
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 /* ---- File header and trailer. */
 
@@ -38,6 +40,14 @@ struct lq_snapfile_trailer {
     uint64_t state_len; /* size of the table state after decompression */
     uint64_t checksum;  /* covers every byte of the file before this field */
 };
+
+/* Returns true if these first bytes show that a file is no snapshot. A reader should then stop,
+ * because the file may be a whole disk image. */
+static inline bool lq_snapfile_is_foreign(const void *start, size_t len)
+{
+    return len >= LQ_SNAPFILE_MAGIC_LEN &&
+           memcmp(start, LQ_SNAPFILE_MAGIC_BYTES, LQ_SNAPFILE_MAGIC_LEN) != 0;
+}
 
 static inline struct lq_snapfile_raw_header lq_snapfile_decode_header(struct lq_reader *reader)
 {

@@ -1,9 +1,8 @@
-/* Verifies, names and prunes the snapshot files in a backup directory. */
+/* Names and prunes the snapshot files in a backup directory. */
 #include "lq_snapshot_retention.h"
 
 #include "lq_atomic_file.h"
 #include "lq_check.h"
-#include "lq_snapshot_format.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -14,7 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -26,46 +24,6 @@
 /* A temporary file counts as abandoned after this many seconds without a change. This is longer
  * than the maximum value of --wait. */
 #define ABANDONED_S ((time_t)25 * 3600)
-
-#ifndef MADV_POPULATE_READ
-#define MADV_POPULATE_READ 22
-#endif
-
-/* Reads in the start of a mapped file. Touching a page that cannot be read would raise SIGBUS,
- * which this call reports as EFAULT. Its other errors, as before Linux 5.14, say nothing about the
- * file. */
-static bool can_read(void *bytes, size_t len)
-{
-    return madvise(bytes, len, MADV_POPULATE_READ) == 0 || errno != EFAULT;
-}
-
-int lq_retention_check(int fd, struct lq_backup *ret_backup, const char **ret_problem)
-{
-    struct stat info;
-    bool is_readable;
-    void *bytes;
-
-    if (fstat(fd, &info) != 0) {
-        return errno;
-    }
-    if (info.st_size == 0) {
-        *ret_problem = lq_backup_read(NULL, 0, ret_backup);
-        return 0;
-    }
-    bytes = mmap(NULL, (size_t)info.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
-    if (bytes == MAP_FAILED) {
-        return errno;
-    }
-    /* A file of another kind may be huge, and is rejected by its first bytes. */
-    is_readable = can_read(bytes, LQ_SNAPFILE_MAGIC_LEN) &&
-                  (memcmp(bytes, LQ_SNAPFILE_MAGIC_BYTES, LQ_SNAPFILE_MAGIC_LEN) != 0 ||
-                   can_read(bytes, (size_t)info.st_size));
-    if (is_readable) {
-        *ret_problem = lq_backup_read(bytes, (size_t)info.st_size, ret_backup);
-    }
-    (void)munmap(bytes, (size_t)info.st_size);
-    return is_readable ? 0 : EIO;
-}
 
 int lq_retention_name(const char *folder, char ret_path[PATH_MAX])
 {

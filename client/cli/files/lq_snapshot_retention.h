@@ -1,15 +1,10 @@
-/* Verifies snapshot files on disk, and maintains a directory of the newest snapshots. Functions
- * return 0 or an errno value. */
+/* Maintains a directory of the newest snapshots. Functions return 0 or an errno value. */
 #ifndef LQ_SNAPSHOT_RETENTION_H
 #define LQ_SNAPSHOT_RETENTION_H
 
 #include "lq_backup_verify.h"
 
 #include <limits.h>
-
-/* Verifies the snapshot in the regular file `fd`. Sets `*ret_problem` to a description of what is
- * wrong with the snapshot, or to NULL if it is valid (see lq_backup_read). */
-int lq_retention_check(int fd, struct lq_backup *ret_backup, const char **ret_problem);
 
 /* Creates `folder` if it is missing, and writes a timestamped path inside it to `ret_path`. */
 int lq_retention_name(const char *folder, char ret_path[PATH_MAX]);

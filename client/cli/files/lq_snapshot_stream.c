@@ -1,7 +1,8 @@
-/* Copies snapshots between pipes and memory. */
+/* Copies snapshots between files or pipes and memory. */
 #include "lq_snapshot_stream.h"
 
 #include "lq_snapshot_download.h"
+#include "lq_snapshot_format.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -43,19 +44,13 @@ static int write_all(int fd, const char *bytes, size_t len)
 static int copy(int from, int to)
 {
     static char chunk[CHUNK_LEN];
-    uint64_t total = 0;
     int error = 0;
     while (error == 0) {
         ssize_t n = read(from, chunk, sizeof chunk);
         if (n == 0) {
             break;
         }
-        if (n < 0) {
-            error = await_retry(from, POLLIN);
-        } else {
-            total += (uint64_t)n;
-            error = total > LQ_SNAPSHOT_FILE_MAX ? EFBIG : write_all(to, chunk, (size_t)n);
-        }
+        error = n < 0 ? await_retry(from, POLLIN) : write_all(to, chunk, (size_t)n);
     }
     return error;
 }
@@ -92,19 +87,51 @@ int lq_snapshot_stream_buffer(int *ret_fd)
     return 0;
 }
 
-int lq_snapshot_stream_read(int from, int *ret_fd)
+/* Not an lq_buffer, because a file that does not fit in memory must give a message, not an abort. */
+struct contents {
+    uint8_t *bytes;
+    size_t len, cap;
+};
+
+static int grow(struct contents *contents)
 {
-    int fd = -1, error = lq_snapshot_stream_buffer(&fd);
-    if (error != 0) {
-        return error;
+    size_t cap = contents->cap + contents->cap / 4 + CHUNK_LEN;
+    uint8_t *bytes;
+
+    if (contents->len > LQ_SNAPSHOT_FILE_MAX) {
+        return EFBIG;
     }
-    error = copy(from, fd);
-    if (error != 0) {
-        (void)close(fd);
-        return error;
+    bytes = realloc(contents->bytes, cap);
+    if (bytes == NULL) {
+        return ENOMEM;
     }
-    *ret_fd = fd;
+    *contents = (struct contents){bytes, contents->len, cap};
     return 0;
+}
+
+/* Reads instead of mapping, because a read error in a mapping raises SIGBUS. */
+int lq_snapshot_stream_verify(int fd, struct lq_backup *ret_backup, const char **ret_problem)
+{
+    struct contents file = {0};
+    int error = grow(&file);
+
+    while (error == 0 && !lq_snapfile_is_foreign(file.bytes, file.len)) {
+        ssize_t n = read(fd, file.bytes + file.len, file.cap - file.len);
+        if (n == 0) {
+            break;
+        }
+        if (n < 0) {
+            error = await_retry(fd, POLLIN);
+        } else {
+            file.len += (size_t)n;
+            error = file.len == file.cap ? grow(&file) : 0;
+        }
+    }
+    if (error == 0) {
+        *ret_problem = lq_backup_read(file.bytes, file.len, ret_backup);
+    }
+    free(file.bytes);
+    return error;
 }
 
 int lq_snapshot_stream_write(int buffer, int to)

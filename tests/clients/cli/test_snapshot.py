@@ -184,6 +184,14 @@ class Snapshot(CliCase):
         self.assertEqual(self.shell("head -c -1 backup | $LOQUETD --restore - --to new --node-id 1 --peer 127.0.0.1:1").returncode, 1)
         self.assertEqual(os.listdir(self.folder), ["backup"])
 
+    def test_a_huge_file_of_another_kind_is_not_read(self):
+        self.shell("truncate -s 100G image")  # above the limit, so that reading it whole would give another message
+        for command, code in (("$LOQUET snapshot inspect", 65), ("$LOQUETD --to new --node-id 1 --peer 127.0.0.1:1 --restore", 1)):
+            for source in ("image", "- </dev/zero", "<(cat /dev/zero)"):
+                done = self.shell(f"{{ {command} {source}; }} 2>&1")
+                self.assertEqual(done.returncode, code, done)
+                self.assertRegex(done.stdout, b"not a Loquet snapshot|invalid snapshot")
+
     def test_a_terminal_is_refused(self):
         master, terminal = os.openpty()
         self.addCleanup(os.close, master)
@@ -241,11 +249,11 @@ class Snapshot(CliCase):
         # On a full tmpfs, touching a hole in a mapped file raises SIGBUS, as a read error does.
         script = 'mount -t tmpfs -o size=4k none /mnt && head -c 4k "$0" >/mnt/backup && truncate -s 1M /mnt/backup && exec "$@"'
         full_disk = ["unshare", "--map-root-user", "--mount", "sh", "-c", script, self.file]
-        self.assertSays(self.loquet("snapshot", "inspect", "/mnt/backup", prefix=full_disk), 73, "cannot read", "Input/output error")
-        self.assertSays(failing("madvise:error=EFAULT", "save", self.file), 73, "nothing was saved", "Input/output error")
+        self.assertSays(self.loquet("snapshot", "inspect", "/mnt/backup", prefix=full_disk), 65, "damaged")
+        self.assertSays(failing("read:error=EIO", "inspect", self.file, only=["-P", self.file]), 73, "cannot read", "Input/output error")
+        self.assertSays(failing("lseek:error=EIO", "save", self.file), 73, "nothing was saved", "Input/output error")
         self.assertAsBefore()
         self.assertIsNotNone(self.node.status()["backup_failed_ago_ms"])
-        self.assertEqual(failing("madvise:error=EINVAL", "inspect", self.file)[0], 0)  # before Linux 5.14
         old = self.file.rename(pathlib.Path(self.folder, "loquet-20000101T000000.000Z.snapshot"))
         self.assertEqual(failing("pread64:error=EIO", "save", "--keep", 1, self.folder, only=["-P", old])[0], 0)
         self.assertTrue(old.exists(), "a backup that may be another cluster's was removed")
