@@ -6,7 +6,11 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unictype.h>
+#include <unistr.h>
 #include <xxhash.h>
+
+#define LOW_DOUBLE_QUOTE 0x201e /* opens a quotation in German, among others */
 
 struct span {
     const uint8_t *bytes;
@@ -133,25 +137,78 @@ static bool has_comment(struct span key)
     return false;
 }
 
-/* Returns an error message if the rule is invalid, and NULL otherwise. Globs, quotes and trailing
- * comments are invalid. If they were accepted, they would be read as part of the key, and the rule
- * would silently match nothing that clients use. */
+/* Joiners are invisible too, but some scripts and emoji need them. */
+static bool is_hidden(ucs4_t character)
+{
+    return character != ' ' && character != '\t' && !uc_is_property_join_control(character) &&
+           uc_is_general_category_withtable(character, UC_CATEGORY_MASK_Z | UC_CATEGORY_MASK_Cc |
+                                                           UC_CATEGORY_MASK_Cf);
+}
+
+/* Returns an error message if the line may not be what it looks like, and NULL otherwise. */
+static const char *text_error(struct span line)
+{
+    if (memchr(line.bytes, '\0', line.len) != NULL) {
+        return "unexpected NUL byte: save the file as UTF-8, not UTF-16";
+    }
+    for (size_t at = 0; at < line.len;) {
+        ucs4_t character;
+        int len = u8_mbtoucr(&character, line.bytes + at, line.len - at);
+        if (len < 0) {
+            return "the rule is not valid UTF-8: save the file in that encoding";
+        }
+        if (is_hidden(character)) {
+            return "the rule has a no-break space or another invisible character, as pasted text "
+                   "often does: type it again, with ordinary spaces";
+        }
+        at += (size_t)len;
+    }
+    return NULL;
+}
+
+static bool is_quoted(struct span text)
+{
+    ucs4_t first = 0;
+    if (text.len > 0) {
+        (void)u8_mbtouc(&first, text.bytes, text.len);
+    }
+    return first == '"' || first == '\'' || first == '`' || first == LOW_DOUBLE_QUOTE ||
+           uc_is_general_category_withtable(first, UC_CATEGORY_MASK_Pi | UC_CATEGORY_MASK_Pf);
+}
+
+/* A common name such as "Doe,%20Jane" is one name. */
+static bool is_list(struct span name)
+{
+    const struct span separator = {(const uint8_t *)",%20", 4};
+    for (size_t i = 0; i < name.len; i++) {
+        if (name.bytes[i] == ',' &&
+            !begins_with((struct span){name.bytes + i, name.len - i}, separator)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns an error message if the rule is invalid, and NULL otherwise. Globs, quotes, lists of names
+ * and trailing comments are invalid. If they were accepted, they would be read as part of the name
+ * or key, and the rule would silently match nothing that clients use. */
 static const char *rule_error(const struct rule *rule)
 {
     struct span name = rule->name.text, key = rule->key.text;
     if (has_comment(key)) {
         return "a comment must be on its own line, because the key extends to the end of the line";
     }
-    bool is_quoted = name.bytes[0] == '"' || name.bytes[0] == '\'' || key.bytes[0] == '"' ||
-                     key.bytes[0] == '\'';
-    if (is_quoted) {
+    if (is_quoted(name) || is_quoted(key)) {
         return "names and keys must not be in quotes; write a space in a name as %20";
+    }
+    if (is_list(name)) {
+        return "a rule has one name, not a list with commas: write one rule for each name";
     }
     if (memchr(name.bytes, '*', name.len) != NULL || memchr(key.bytes, '*', key.len) != NULL) {
         return "the wildcard * is only allowed at the end of a name or key";
     }
     if (key.len > 0 && !lq_key_is_valid(key.bytes, key.len)) {
-        return "invalid key: must be valid UTF-8 and at most 1024 bytes";
+        return "invalid key: must be at most 1024 bytes";
     }
     if (rule->is_backup && key.len > 0) {
         return "the key of a backup rule must be *, because a backup contains all keys";
@@ -163,8 +220,9 @@ static const char *add_rule(struct lq_acl *acl, struct span line)
 {
     struct span right, name;
     struct rule rule = {.right = LQ_RIGHT_SEE};
-    if (memchr(line.bytes, '\0', line.len) != NULL) {
-        return "unexpected NUL byte: save the file as UTF-8, not UTF-16";
+    const char *why = text_error(line);
+    if (why != NULL) {
+        return why;
     }
     right = take_word(&line);
     name = take_word(&line);

@@ -33,6 +33,9 @@ static const struct {
     {"lock b k\nadmin a other", "a b c", "k", LQ_NEED_KEY, 2},
     {"lock a two  words#1", "a", "two  words#1", LQ_NEED_KEY, 2},
     {"\xef\xbb\xbf\tLock \t a\t k \r\n\r\n # admin a k\r\n", "a", "k", LQ_NEED_KEY, 2},
+    {"# a\u00a0note\nlock Doe,%20J a,b", "Doe,%20J", "a,b", LQ_NEED_KEY, 2},
+    {"lock a l\u2019\u00e9t\u00e9\u2764\ufe0f", "a", "l\u2019\u00e9t\u00e9\u2764\ufe0f",
+     LQ_NEED_KEY, 2},
     {"Backup a *", "a", "", LQ_NEED_PREFIX, 1},
     {"backup a *", "a", "", LQ_NEED_BACKUP, 3},
     {"backup a *\nlock b *", "b", "", LQ_NEED_BACKUP, 0},
@@ -56,11 +59,16 @@ static const struct {
     const char *text, *why;
     size_t line;
 } faults[] = {
-    {"deny a k", "see, lock or admin", 1}, {"locks a k", "see, lock or admin", 1},
-    {"loc a k", "see, lock or admin", 1},  {"see a k\r\n\r\nlock a \r\n", "RIGHT NAME KEY", 3},
-    {"lock a k* # why", "comment", 1},     {"lock a \"k\"", "quotes", 1},
-    {"lock *.example k", "at the end", 1}, {"lock a k/*/x", "at the end", 1},
-    {"\nlock a caf\xe9", "UTF-8", 2},      {"backup a k*", "must be *", 1},
+    {"deny a k", "see, lock or admin", 1},  {"locks a k", "see, lock or admin", 1},
+    {"loc a k", "see, lock or admin", 1},   {"see a k\r\n\r\nlock a \r\n", "RIGHT NAME KEY", 3},
+    {"lock a k* # why", "comment", 1},      {"lock a \"k\"", "quotes", 1},
+    {"lock *.example k", "at the end", 1},  {"lock a k/*/x", "at the end", 1},
+    {"\nlock a caf\xe9", "UTF-8", 2},       {"backup a k*", "must be *", 1},
+    {"lock a \u00a0 k", "no-break", 1},     {"lock\u00a0a k", "no-break", 1},
+    {"lock a k\u3000", "no-break", 1},      {"lock a k\u200b*", "invisible", 1},
+    {"lock a\xa0k l", "UTF-8", 1},          {"lock a \u201ck\u201d", "quotes", 1},
+    {"lock \u2018a\u2019 k", "quotes", 1},  {"lock a `k`", "quotes", 1},
+    {"lock a,b k", "one rule for each", 1}, {"lock a, b k", "one rule for each", 1},
 };
 
 LQ_TABLE_TEST(errors_report_line_and_cause, faults)
