@@ -5,6 +5,7 @@
 #include "lq_list.h"
 #include "lq_log.h"
 #include "lq_revocation_record.h"
+#include "lq_tls_advice.h"
 
 #include <errno.h>
 #include <string.h>
@@ -31,8 +32,10 @@ static void log_refusal(struct lq_security *security, enum lq_port_kind port, co
 {
     const char *msg = lq_log_rate_limit_admit(security->notices, LQ_NOTICE_REFUSED);
     if (msg != NULL) {
+        const char *advice = lq_tls_advice(why);
         lq_log(LQ_LOG_WARN, msg, LQ_TEXT("port", lq_port_name(port)), LQ_TEXT("address", address),
-               LQ_TEXT("why", why), LQ_TEXT(names[0] == '\0' ? NULL : "claims", names));
+               LQ_TEXT("why", why), LQ_TEXT("advice", advice == NULL ? "" : advice),
+               LQ_TEXT(names[0] == '\0' ? NULL : "claims", names));
     }
 }
 

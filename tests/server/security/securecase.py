@@ -85,6 +85,8 @@ class SecureCase(lqcase.LoquetCase):
         wanted = {"msg": msg, **fields}.items()
         line = server.wait_for_log(lambda pairs: wanted <= pairs.items() and why in pairs.get("why", ""), lqadmin.PATIENCE)
         self.assertIsNotNone(line, f"{msg}: {why}, {fields}" + server.story())
+        if msg == REFUSED:
+            self.assertTrue(line["advice"], line)
 
     def assertDenied(self, connection):
         connection.send(lqwire.acquire_frame(b"denied", 1))
