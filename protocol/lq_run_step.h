@@ -59,7 +59,7 @@ struct lq_run_summary {
 
 struct lq_run_answer {
     uint8_t verdict;           /* enum lq_run_verdict */
-    uint64_t wall_ms;          /* Unix time on the node that received the request */
+    uint64_t wall_ms;          /* the servers' Unix time when the request arrived */
     struct lq_run_summary run; /* after the step */
 };
 

@@ -28,6 +28,11 @@ static inline uint64_t lq_later(uint64_t a_ms, uint64_t b_ms)
     return a_ms > b_ms ? a_ms : b_ms;
 }
 
+static inline uint64_t lq_distance(uint64_t a_ms, uint64_t b_ms)
+{
+    return lq_later(a_ms, b_ms) - lq_earlier(a_ms, b_ms);
+}
+
 struct lq_heap_entry;
 
 struct lq_heap {

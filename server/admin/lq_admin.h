@@ -92,6 +92,7 @@ struct lq_node_view {
     const struct lq_members *members;
     struct lq_node_peer peers[LQ_MEMBERS_MAX + LQ_MEMBERS_MAX];
     size_t n_peers;
+    struct lq_wall_clocks clocks;
     struct lq_node_initial_member
         initial_members[LQ_MEMBERS_MAX]; /* filled only while the cluster is being created */
     size_t n_initial_members;

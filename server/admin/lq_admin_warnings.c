@@ -14,8 +14,9 @@
 /* A daily backup may run two hours late before it causes a warning. */
 #define BACKUP_AGE_MAX_MS (26 * HOUR_MS)
 
-#define BACKUP_FIRST                                                                               \
-    ". Stopping a container can erase the directory, so first save a backup outside it"
+/* Far above the delay of a clock's report, and well below the error at which runs are refused. The
+ * alert LoquetClockDiffers has the same threshold. */
+#define CLOCK_SKEW_MAX_MS 60000
 
 struct list {
     char text[512];
@@ -123,13 +124,13 @@ static void check_volume(json_t *warnings, const struct lq_volume *volume, const
     if (volume->is_in_memory) {
         warn(warnings, "data_in_memory",
              "the data directory of %s is in memory (tmpfs), so a reboot erases "
-             "it: " LQ_VOLUME_MEMORY_ADVICE BACKUP_FIRST,
+             "it: " LQ_VOLUME_MEMORY_ADVICE,
              who);
     }
     if (volume->is_on_overlay) {
         warn(warnings, "data_on_overlay",
              "the data directory of %s is on overlayfs, so replacing the container erases "
-             "it: " LQ_VOLUME_OVERLAY_ADVICE BACKUP_FIRST,
+             "it: " LQ_VOLUME_OVERLAY_ADVICE,
              who);
     }
     if (volume->is_nearly_full) {
@@ -206,6 +207,31 @@ static void check_setting(json_t *warnings, const struct lq_node_view *view, siz
     }
 }
 
+/* Compares with the lowest node that agrees with the median, and in whole minutes, so that all nodes
+ * give the same message. */
+static void check_clocks(json_t *warnings, const struct lq_wall_clocks *clocks)
+{
+    const struct lq_wall_clock *usual = NULL, *end = clocks->items + clocks->n;
+    for (const struct lq_wall_clock *at = clocks->items; at < end; at++) {
+        if (lq_distance(at->wall_ms, clocks->median_ms) <= CLOCK_SKEW_MAX_MS &&
+            (usual == NULL || at->node < usual->node)) {
+            usual = at;
+        }
+    }
+    for (const struct lq_wall_clock *at = clocks->items; usual != NULL && at < end; at++) {
+        uint64_t minutes = lq_later(1, (lq_distance(at->wall_ms, usual->wall_ms) + 30000) / 60000);
+        if (lq_distance(at->wall_ms, clocks->median_ms) > CLOCK_SKEW_MAX_MS) {
+            warn(warnings, "clock_differs",
+                 "the clock of node %" PRIu32 " is about %" PRIu64
+                 " minute%s %s that of node %" PRIu32
+                 ". Synchronize the clocks, for example with NTP: scheduled jobs can be refused if "
+                 "most nodes' clocks are wrong",
+                 at->node, minutes, plural(minutes),
+                 at->wall_ms < usual->wall_ms ? "behind" : "ahead of", usual->node);
+        }
+    }
+}
+
 static void check_backup(json_t *warnings, const struct lq_node_view *view)
 {
     const char *advice =
@@ -258,6 +284,7 @@ json_t *lq_admin_warnings(const struct lq_node_view *view)
         return warnings; /* a node that is not ready knows too little about the cluster */
     }
     check_voters(warnings, view);
+    check_clocks(warnings, &view->clocks);
     for (size_t setting = 0; setting < LQ_SHARED_SETTINGS; setting++) {
         check_setting(warnings, view, setting);
     }

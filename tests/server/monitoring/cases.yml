@@ -355,6 +355,15 @@ LoquetCertificateEnds:
     2 loquet_certificate_end_time_seconds{which="client_connection"}: 86399x40
     2 loquet_certificate_warning_time_seconds{which="client_connection"}: 0+0x40
 
+LoquetClockDiffers:
+  fires_at: 11
+  fires:
+    1 loquet_clock_skew_seconds: 0 61x39
+  silent:
+    # A machine that boots with an old time, and one that is just within the limit.
+    1 loquet_clock_skew_seconds: 600x9 0x30
+    2 loquet_clock_skew_seconds: 60x40
+
 LoquetSettingsDiffer:
   fires_at: 31
   fires:
