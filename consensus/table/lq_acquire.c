@@ -127,31 +127,34 @@ static struct lq_grantee grantee_of(const struct lq_apply *apply, uint16_t *slot
                                .claim = command->claim};
 }
 
-/* Queues the acquire. `arrival` is the number that it inherits, or 0. */
+/* Queues the acquire. `position` is what it inherits. */
 static void enqueue(struct lq_apply *apply, struct lq_lock *lock, struct lq_origin *origin,
-                    const struct lq_grantee *grantee, uint64_t arrival)
+                    const struct lq_grantee *grantee, struct lq_position position)
 {
     struct lq_table *table = apply->table;
     struct lq_waiter *waiter = lq_malloc(sizeof *waiter);
     bool has_times = table->level >= LQ_LEVEL_MILLISECONDS;
+    uint64_t queued_ms = has_times ? apply->stamp->time_ms : LQ_NEVER;
     /* Only a forged snapshot can give a record the number of a waiter. */
-    bool needs_arrival =
-        table->level >= LQ_LEVEL_CLAIMS && (arrival == 0 || lq_queue_has_arrival(lock, arrival));
+    bool needs_arrival = table->level >= LQ_LEVEL_CLAIMS &&
+                         (position.arrival == 0 || lq_queue_has_arrival(lock, position.arrival));
     if (needs_arrival) {
-        arrival = ++table->last_arrival;
+        position = (struct lq_position){++table->last_arrival, queued_ms};
     }
-    *waiter = (struct lq_waiter){.lock = lock,
-                                 .origin = origin,
-                                 .seq = grantee->seq,
-                                 .owner = grantee->owner,
-                                 .arrival = arrival,
-                                 .queued_ms = has_times ? apply->stamp->time_ms : LQ_NEVER,
-                                 .wait_ms = has_times ? apply->command->wait_ms : 0,
-                                 .name = grantee->name,
-                                 .length = grantee->length,
-                                 .limit = grantee->demand.limit,
-                                 .claim = grantee->claim,
-                                 .count = grantee->demand.count};
+    *waiter =
+        (struct lq_waiter){.lock = lock,
+                           .origin = origin,
+                           .seq = grantee->seq,
+                           .owner = grantee->owner,
+                           .arrival = position.arrival,
+                           .queued_ms = queued_ms,
+                           .arrived_ms = position.arrival == 0 ? queued_ms : position.arrived_ms,
+                           .wait_ms = has_times ? apply->command->wait_ms : 0,
+                           .name = grantee->name,
+                           .length = grantee->length,
+                           .limit = grantee->demand.limit,
+                           .claim = grantee->claim,
+                           .count = grantee->demand.count};
     lq_queue_add(table, waiter, grantee->demand.pool);
     if (waiter->in_queue.next != &lock->queue->waiters) {
         lq_queue_reindex(table, lock); /* a waiter behind it may have been eligible */
@@ -185,12 +188,12 @@ static void emit_busy(struct lq_apply *apply, enum lq_wire_reason cause)
 
 /* Grants, queues or refuses the acquire. `lock` is NULL if the key has no holder or waiter. */
 static void decide(struct lq_apply *apply, struct lq_lock *lock, struct lq_origin *origin,
-                   uint64_t arrival)
+                   struct lq_position position)
 {
     uint16_t slots[LQ_POOL_COUNT_MAX];
     struct lq_grantee grantee = grantee_of(apply, slots);
     const struct lq_pool_state *pool = lq_apply_pool(apply);
-    bool must_wait = !is_admitted(apply->table, lock, pool, arrival, &grantee.demand);
+    bool must_wait = !is_admitted(apply->table, lock, pool, position.arrival, &grantee.demand);
     enum lq_wire_reason limit;
     if (apply->command->pool != 0 && !lq_pool_agrees(apply->table, pool, apply->command)) {
         emit_busy(apply, LQ_REASON_OTHER_POOL);
@@ -204,8 +207,8 @@ static void decide(struct lq_apply *apply, struct lq_lock *lock, struct lq_origi
         must_wait ? limit_on_waiter(apply, lock, &grantee) : limit_on_holder(apply, lock, &grantee);
     if (limit != LQ_REASON_NONE) {
         emit_busy(apply, limit);
-        if (arrival != 0) {
-            lq_claims_record_attempt(apply, arrival); /* a later attempt may find room */
+        if (position.arrival != 0) {
+            lq_claims_record_attempt(apply, position); /* a later attempt may find room */
         }
         return;
     }
@@ -214,7 +217,7 @@ static void decide(struct lq_apply *apply, struct lq_lock *lock, struct lq_origi
     }
     if (must_wait) {
         enqueue(apply, lock != NULL ? lock : lq_lock_create_vacant(apply), origin, &grantee,
-                arrival);
+                position);
     } else if (lock == NULL) {
         lq_lock_create_and_grant(apply, &grantee);
     } else {
@@ -235,7 +238,7 @@ static void take_over(struct lq_apply *apply, struct lq_lock *lock, struct lq_or
         return;
     }
     lq_lock_end_grant(apply, lock, unseen);
-    decide(apply, lq_apply_lock(apply), origin, 0);
+    decide(apply, lq_apply_lock(apply), origin, LQ_NO_POSITION);
 }
 
 static bool needs_list(const struct lq_apply *apply)
@@ -273,6 +276,6 @@ void lq_acquire(struct lq_apply *apply, struct lq_origin *origin)
         take_over(apply, lock, origin, unseen);
     } else {
         lock = earlier.waiter == NULL ? lock : lq_lock_settle(apply->table, lock);
-        decide(apply, lock, origin, earlier.arrival);
+        decide(apply, lock, origin, earlier.position);
     }
 }

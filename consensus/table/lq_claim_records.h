@@ -25,7 +25,8 @@ struct lq_claim_record {
     struct lq_claim claim; /* with the latest attempt */
     uint64_t key_digest;
     uint64_t identity_digest;
-    uint64_t arrival; /* the arrival number that the next attempt inherits, or 0 */
+    uint64_t arrival;    /* the arrival number that the next attempt inherits, or 0 */
+    uint64_t arrived_ms; /* goes with `arrival`; not replicated, as in struct lq_waiter */
     uint64_t made_ms;
 };
 

@@ -145,11 +145,11 @@ struct lq_claim_state lq_claims_find(const struct lq_apply *apply, struct lq_loc
         state.attempt = state.grant->claim.attempt;
     } else if (state.waiter != NULL) {
         state.attempt = state.waiter->claim.attempt;
-        state.arrival = state.waiter->arrival;
+        state.position = (struct lq_position){state.waiter->arrival, state.waiter->arrived_ms};
     }
     if (record != NULL && record->claim.attempt > state.attempt) {
         state.attempt = record->claim.attempt;
-        state.arrival = record->arrival;
+        state.position = (struct lq_position){record->arrival, record->arrived_ms};
     }
     return state;
 }
@@ -161,7 +161,7 @@ static uint64_t digest_identity(const uint8_t *name, size_t len)
     return len == 0 ? 0 : lq_digest_bytes(name, lq_name_known_len(name, len));
 }
 
-void lq_claims_record_attempt(const struct lq_apply *apply, uint64_t arrival)
+void lq_claims_record_attempt(const struct lq_apply *apply, struct lq_position position)
 {
     const struct lq_command *command = apply->command;
     lq_claim_records_put(&apply->table->records,
@@ -169,7 +169,8 @@ void lq_claims_record_attempt(const struct lq_apply *apply, uint64_t arrival)
                              .claim = command->claim,
                              .key_digest = lq_digest_bytes(command->key, command->key_len),
                              .identity_digest = digest_identity(command->name, command->name_len),
-                             .arrival = arrival,
+                             .arrival = position.arrival,
+                             .arrived_ms = position.arrived_ms,
                              .made_ms = apply->table->time_ms});
 }
 
@@ -187,6 +188,7 @@ void lq_claims_keep_position(struct lq_table *table, const struct lq_waiter *wai
                                       lq_digest_bytes(waiter->lock->key, waiter->lock->key_len),
                                   .identity_digest = digest_identity(name.text, name.len),
                                   .arrival = waiter->arrival,
+                                  .arrived_ms = waiter->arrived_ms,
                                   .made_ms = table->time_ms});
 }
 
@@ -230,7 +232,7 @@ static void remove_waiter(struct lq_apply *apply, struct lq_waiter *waiter)
 struct lq_grant *lq_claims_supersede(struct lq_apply *apply, struct lq_lock *lock,
                                      const struct lq_claim_state *state)
 {
-    lq_claims_record_attempt(apply, 0);
+    lq_claims_record_attempt(apply, LQ_NO_POSITION);
     if (state->waiter != NULL) {
         remove_waiter(apply, state->waiter);
     } else if (state->grant != NULL && !may_end(state->grant)) {
@@ -248,7 +250,7 @@ void lq_claims_abandon(struct lq_apply *apply)
     if (apply->command->claim.attempt < state.attempt) {
         return;
     }
-    lq_claims_record_attempt(apply, 0);
+    lq_claims_record_attempt(apply, LQ_NO_POSITION);
     if (state.waiter != NULL) {
         remove_waiter(apply, state.waiter);
         lq_lock_admit(apply, lock, LQ_ADMIT_INLINE);

@@ -21,12 +21,20 @@
 
 #include "lq_table_impl.h"
 
+/* A position in a queue, which one attempt inherits from another. */
+struct lq_position {
+    uint64_t arrival;    /* the arrival number, or 0 for no position */
+    uint64_t arrived_ms; /* as in struct lq_waiter */
+};
+
+#define LQ_NO_POSITION ((struct lq_position){0})
+
 /* What the table knows of one claim. The pointers are valid until the table next changes. */
 struct lq_claim_state {
     struct lq_grant *grant;
     struct lq_waiter *waiter;
-    uint32_t attempt; /* the latest attempt; 0 if the claim is unknown */
-    uint64_t arrival; /* the arrival number that the next attempt inherits, or 0 */
+    uint32_t attempt;            /* the latest attempt; 0 if the claim is unknown */
+    struct lq_position position; /* what the next attempt inherits */
 };
 
 void lq_claims_init(struct lq_table *table);
@@ -47,8 +55,8 @@ struct lq_grant *lq_claims_supersede(struct lq_apply *apply, struct lq_lock *loc
 /* Applies an ABANDON command. */
 void lq_claims_abandon(struct lq_apply *apply);
 
-/* Records the attempt of the current command, with the position `arrival` or 0 for none. */
-void lq_claims_record_attempt(const struct lq_apply *apply, uint64_t arrival);
+/* Records the attempt of the current command. */
+void lq_claims_record_attempt(const struct lq_apply *apply, struct lq_position position);
 
 /* Records the position of a waiter that is about to leave its queue, if it has a claim. */
 void lq_claims_keep_position(struct lq_table *table, const struct lq_waiter *waiter);

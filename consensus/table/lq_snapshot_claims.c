@@ -42,7 +42,7 @@ bool lq_snapshot_read_records(struct lq_table *table, struct lq_reader *reader)
         record.key_digest = lq_read_u64(reader);
         record.identity_digest = lq_read_u64(reader);
         record.arrival = lq_read_u64(reader);
-        record.made_ms = lq_read_u64(reader);
+        record.made_ms = record.arrived_ms = lq_read_u64(reader);
         if (reader->failed || !lq_claim_is_valid(&record.claim) ||
             record.arrival > table->last_arrival || record.made_ms < previous_ms ||
             record.made_ms > table->time_ms) {

@@ -107,6 +107,7 @@ static struct lq_waiting waiting_of(const struct lq_table *table, const struct l
 {
     struct lq_name_parts name = lq_name_parts_of(table, waiter->name);
     return (struct lq_waiting){.queued_ms = waiter->queued_ms,
+                               .arrived_ms = waiter->arrived_ms,
                                .wait_ms = waiter->wait_ms,
                                .lease_ms = lq_deadline_ms(waiter->length),
                                .node = waiter->origin->id.node,

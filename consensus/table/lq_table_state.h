@@ -145,8 +145,11 @@ struct lq_waiter {
     /* Orders the waiters of all keys by the arrival of their claim's first attempt. 0 if queued
      * below feature level 4. */
     uint64_t arrival;
-    /* cluster time when the wait began; LQ_NEVER if queued at feature level 1 */
+    /* cluster time when this attempt was queued; LQ_NEVER if queued at feature level 1 */
     uint64_t queued_ms;
+    /* When it got its arrival number, perhaps in an earlier attempt. This is only for display, and
+     * not replicated: a snapshot resets it to `queued_ms`. */
+    uint64_t arrived_ms;
     uint32_t wait_ms; /* requested wait timeout; 0 if queued at feature level 1 */
     uint32_t name;
     uint16_t length;

@@ -197,7 +197,7 @@ static void record_leaving(const struct lq_table *table, const struct lq_waiter 
     }
     event = (struct lq_event){.fields = {.index = table->monitor->index,
                                          .time_ms = table->time_ms,
-                                         .since_ms = waiter->queued_ms,
+                                         .since_ms = waiter->arrived_ms,
                                          .lease_ms = lq_deadline_ms(waiter->length),
                                          .node = waiter->origin->id.node,
                                          .key_len = lock->key_len,

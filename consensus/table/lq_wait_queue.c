@@ -323,7 +323,7 @@ struct lq_grantee lq_queue_take(struct lq_table *table, struct lq_waiter *waiter
                                  .seq = waiter->seq,
                                  .owner = waiter->owner,
                                  .demand = demand_of(waiter, slots),
-                                 .queued_ms = waiter->queued_ms,
+                                 .queued_ms = waiter->arrived_ms,
                                  .name = waiter->name,
                                  .length = waiter->length,
                                  .has_waited = true,
