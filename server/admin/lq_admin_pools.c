@@ -31,7 +31,7 @@ void lq_admin_set_slots(json_t *object, const struct lq_admin_slots *slots)
 
 /* ---- Reservations. */
 
-static json_t *reservation_of(const struct lq_reservation *reservation, uint64_t now_ms)
+json_t *lq_admin_reservation(const struct lq_reservation *reservation, uint64_t now_ms)
 {
     json_t *object = json_object();
     lq_admin_set_bytes(object, "item", reservation->item, reservation->item_len);
@@ -52,8 +52,9 @@ void lq_admin_set_reservations(json_t *object, const struct lq_admin_job *job,
     json_t *array = json_array();
     for (size_t i = 0; i < n && i < LQ_PAGE_MAX; i++) {
         (void)json_array_append_new(
-            array, reservation_of(lq_table_reservation(view->locks, job->key, job->key_len, i),
-                                  lq_admin_now(view).time_ms));
+            array,
+            lq_admin_reservation(lq_table_reservation(view->locks, job->key, job->key_len, i),
+                                 lq_admin_now(view).time_ms));
     }
     lq_json_set_number(object, "reserved", n);
     lq_json_set(object, "reservations", array);
@@ -92,7 +93,7 @@ static struct lq_admin_response list_reservations(struct lq_admin_job *job,
     for (; (at = next_under(view->locks, job->key, job->key_len, at)) != NULL; total++) {
         if (total >= job->range.offset && json_array_size(rows) < job->range.max &&
             bytes < LQ_PAGE_BYTES) {
-            json_t *row = reservation_of(at, now.time_ms);
+            json_t *row = lq_admin_reservation(at, now.time_ms);
             struct lq_holder first;
             (void)lq_table_holder(view->locks, at->key, at->key_len, 0, &first);
             lq_admin_set_lock(row, at->key, at->key_len, &first);
@@ -160,7 +161,7 @@ static void add_reservations(json_t *rows, const struct lq_admin_job *job,
          i++) {
         if (at->slot >= job->range.offset && at->slot < job->range.offset + json_array_size(rows)) {
             lq_json_set(json_array_get(rows, at->slot - job->range.offset), "reservation",
-                        reservation_of(at, lq_admin_now(view).time_ms));
+                        lq_admin_reservation(at, lq_admin_now(view).time_ms));
         }
     }
 }

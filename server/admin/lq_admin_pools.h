@@ -22,6 +22,9 @@ void lq_admin_set_slots(json_t *object, const struct lq_admin_slots *slots);
 void lq_admin_set_pool(json_t *object, const struct lq_admin_job *job,
                        const struct lq_node_view *view);
 
+/* Describes a reservation. `now_ms` is cluster time. */
+json_t *lq_admin_reservation(const struct lq_reservation *reservation, uint64_t now_ms);
+
 /* Sets "reserved" and "reservations" for the job's key. */
 void lq_admin_set_reservations(json_t *object, const struct lq_admin_job *job,
                                const struct lq_node_view *view);

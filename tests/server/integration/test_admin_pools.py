@@ -165,6 +165,8 @@ class Reservations(PoolsCase):
                 ("k", {"item": "a", "pool": ["a", "a"]}, 400, "invalid", "pool[1]"),
                 ("k", {"token": "1"}, 400, "invalid", "token: unknown field"),
                 ("k", {"item": "a", "pool": ["%0255d" % n for n in range(4100)]}, 413, "too_large", "1048576"),
+                ("k", {"expected": None}, 400, "invalid", "expected:"),
+                ("k", {"expected": {"reason": "old"}}, 409, "changed", "not the expected one"),
                 ("new", {"item": "a"}, 409, "no_list", "pool"),
                 ("k", {"item": "gpu9"}, 409, "no_item", "no such item"),
                 ("k", {"item": "gpu9", "pool": GPUS}, 409, "no_item", "no such item"),

@@ -297,6 +297,7 @@ static const struct {
     {"GET /v1/runs?limit=251", 400, NULL},
     {"GET /v1/runs?after=%ff", 400, NULL},
     {"GET /v1/runs?offset=1", 400, NULL},
+    {"GET /v1/runs?sort=attention&after=k", 400, NULL},
     {"POST /v1/runs", 405, "GET, HEAD"},
     {"GET /livez/", 404, NULL},
     {"GET /livezz", 404, NULL},
