@@ -2,6 +2,7 @@
 
 import { byId, el, render, set } from "./dom.js";
 import { foreign } from "./text.js";
+import { fragmentOf } from "./widgets.js";
 
 /** @type {Caller | undefined} undefined without a certificate, when everything is allowed */
 let caller;
@@ -42,7 +43,7 @@ export function scopeOf(prefix) {
 function scopeLinks() {
   const keys = new Set(caller ? caller.permissions.flatMap(({ key }) => key === undefined || mayList(key) ? [] : [key]) : []);
   /** @param {string} label @param {Record<string, string>} place */
-  const link = (label, place) => [" ", set(el("a", el("code", foreign(label))), { href: `#${new URLSearchParams(place)}` })];
+  const link = (label, place) => [" ", set(el("a", el("code", foreign(label))), { href: fragmentOf(place) })];
   return [...prefixes().flatMap(prefix => link(`${prefix}*`, { prefix })), ...[...keys].sort().flatMap(key => link(key, { key }))];
 }
 

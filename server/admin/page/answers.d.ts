@@ -48,9 +48,9 @@ interface Run {
   state: "running" | "succeeded" | "failed" | "lost" | "started"; name: string | null; remote_address?: string;
   launched_ms: number; attempts: number; success_ms: number | null; exit?: number; duration_ms?: number;
 }
-interface Runs { total: number; next: string | null; runs: (Run & { key: string })[] }
+interface Runs { total: number; attention: number; runs: (Run & { key: string })[] }
 
-interface Reservation { item: string | null; slot: number | null; by: string | null; reason: string; ago_ms: number }
+interface Reservation { item: string | null; slot: number | null; by: string | null; reason: string; at_ms: number; ago_ms: number }
 interface Reservations { total: number; reservations: (Reservation & Counts)[] }
 interface Slot {
   slot: number; item: string | null; reservation: Reservation | null;

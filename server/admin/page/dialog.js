@@ -7,7 +7,7 @@ import { complaint } from "./api.js";
 import { announce, byId, el, field, replace, set } from "./dom.js";
 
 /** @typedef {import("./api.js").Answer} Answer */
-/** @typedef {{text: string, tone: string}} Outcome */
+/** @typedef {{text: string, tone: string, instead?: Action}} Outcome `instead` is what to ask now that the facts have changed */
 /**
  * @typedef {object} Action
  * @property {string} id equal for repetitions of one request
@@ -21,6 +21,11 @@ import { announce, byId, el, field, replace, set } from "./dom.js";
  * @property {string} nothing says that a request had no effect
  * @property {string} perhaps says that it may have had one
  */
+
+// The server keeps 200 bytes of each, and the name shares them with the caller's address or identity.
+const MAX_BYTES = { reason: 200, by: 100 };
+// What the server drops, or replaces with a character of three bytes.
+const INVISIBLE = /[\p{Cc}\p{Default_Ignorable_Code_Point}]/gu;
 
 const dialog = /** @type {HTMLDialogElement} */ (byId("action"));
 let attempt = { id: "", pending: false, inDoubt: false };
@@ -59,10 +64,14 @@ function offer(cancel, confirm) {
 }
 
 /** @param {ReturnType<typeof outcomeOf>} outcome */
-function conclude({ state, text, tone }) {
+function conclude({ state, text, tone, instead }) {
   attempt.pending = false;
   attempt.inDoubt = attempt.inDoubt || state === "unknown";
-  offer("Close", state === "settled" ? "" : "Try again");
+  if (instead) {
+    present(instead);
+  } else {
+    offer("Close", state === "settled" ? "" : "Try again");
+  }
   // A browser closes the dialog at the second Escape, whatever the page says.
   if (!dialog.open) {
     dialog.showModal();
@@ -83,27 +92,47 @@ async function send(action) {
   conclude(outcomeOf(action, await action.send(texts)));
 }
 
+/** Objects to a text that the server would not record whole. Returns true if there is none. */
+function checkTexts() {
+  return Object.entries(MAX_BYTES).every(([id, max]) => {
+    const { value } = field(id);
+    const size = new Blob([value.normalize().replace(INVISIBLE, "\ufffd")]).size;
+    const isBlank = id === "reason" && !/[^\s\x85]/.test(value.replace(INVISIBLE, ""));
+    const excess = size > max ? `This text takes ${size} bytes, and only ${max} can be recorded. Shorten it.` : "";
+    field(id).setCustomValidity(isBlank ? "Enter a reason." : excess);
+    return field(id).reportValidity();
+  });
+}
+
+/** @param {Action} action */
+function present(action) {
+  replace("action-title", action.title);
+  replace("grant", Object.entries(action.facts).flatMap(([title, fact]) => fact ? [el("dt", title), el("dd", fact)] : []));
+  replace("warning", action.warning);
+  field("reason").disabled = byId("reason-label").hidden = !action.hasReason;
+  byId("action-form").onsubmit = event => {
+    event.preventDefault();
+    if (!attempt.pending && checkTexts()) {
+      send(action);
+    }
+  };
+  offer("Cancel", action.verb);
+}
+
 /** @param {Action} action */
 export function ask(action) {
   if (attempt.pending) {
     return;
   }
   attempt = { id: action.id, pending: false, inDoubt: attempt.inDoubt && attempt.id === action.id };
-  replace("action-title", action.title);
-  replace("grant", Object.entries(action.facts).flatMap(([title, fact]) => fact ? [el("dt", title), el("dd", fact)] : []));
-  replace("warning", action.warning);
-  Object.assign(field("reason"), { value: "", disabled: !action.hasReason });
-  byId("reason-label").hidden = !action.hasReason;
-  byId("action-form").onsubmit = event => {
-    event.preventDefault();
-    if (!attempt.pending) {
-      send(action);
-    }
-  };
+  field("reason").value = "";
+  present(action);
   announce("outcome", "", "");
-  offer("Cancel", action.verb);
   dialog.showModal();
 }
 
+// The second half of a double click must not confirm a question that the first half has brought up.
+byId("confirm").addEventListener("click", event => event.detail > 1 && event.preventDefault());
+dialog.addEventListener("input", () => Object.keys(MAX_BYTES).forEach(id => field(id).setCustomValidity("")));
 byId("cancel").addEventListener("click", () => attempt.pending || dialog.close());
 dialog.addEventListener("cancel", event => attempt.pending && event.preventDefault());

@@ -111,6 +111,14 @@ export function render(id, ...content) {
   }
 }
 
+/** Drops the selection, which would keep what the reader has just asked for from being shown. */
+export function thaw() {
+  const selection = getSelection();
+  if (selection && !selection.isCollapsed) {
+    selection.removeAllRanges();
+  }
+}
+
 /**
  * For when the reader has asked for something else.
  * @param {string} id @param {Content[]} content

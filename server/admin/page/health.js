@@ -1,6 +1,7 @@
 // The head of the page: who answers, and whether to believe what is shown.
 
 import { announce, byId, el, render, set } from "./dom.js";
+import { linkTrouble } from "./nodes.js";
 import { clock, foreign } from "./text.js";
 
 let answeredAt = 0;
@@ -13,13 +14,44 @@ function tell(state, tone, trouble) {
   document.title = `${state} · Loquet at ${location.host}`;
 }
 
-/** @param {Status} status of a server that is not ready @returns {string[]} its state, and advice */
-function describeNotReady(status) {
-  if (status.quarantine && status.quarantine.active) {
-    return ["In quarantine", ` Only releases succeed${status.alone ? "" : ", on every node"}.`];
+/** @param {Status} status @param {Member} member */
+const isMissing = (status, member) => member.node !== status.node && !!linkTrouble(status, member);
+
+/** @param {Status} status @returns {string} what to say if this node reaches no majority of the voters, or else "" */
+function describeMinority(status) {
+  const voters = (status.members || []).filter(({ role }) => role === "voter");
+  const missing = voters.filter(member => isMissing(status, member)).map(({ node, address }) => `node ${node} (${address})`);
+  const needed = Math.floor(voters.length / 2) + 1;
+  const reached = voters.length - missing.length;
+  if (missing.length === 0 || reached >= needed) {
+    return "";
   }
+  return `No quorum: this node reaches ${reached} of ${voters.length} voters and needs ${needed}, so no lock can be granted through it. ` +
+    `Missing: ${missing.join(", ")}. Start those nodes. If they are running, check the network, and try their web UI. `;
+}
+
+/** @param {Status} status @returns {string} which members the cluster cannot count on, or "" */
+function describeWeakMembers(status) {
+  const weak = (status.members || []).filter(member => {
+    const { health } = (status.peers || []).find(({ node }) => node === member.node) || status;
+    return isMissing(status, member) || (health !== "ok" && health !== "slow_disk");
+  });
+  const state = weak.every(member => isMissing(status, member)) ? "unreachable" : "not keeping up";
+  const names = weak.map(({ node }) => node).join(", ");
+  return names && (weak.length > 1 ? `Nodes ${names} are ${state}` : `Node ${names} is ${state}`);
+}
+
+/** @param {Status} status of a server that is not ready @returns {string[]} its state, advice, and perhaps an alarm */
+function describeNotReady(status) {
   if (status.creation && status.creation.state === "awaits_init") {
     return ["No cluster", " If a cluster existed before, its locks may still be held: see “Disaster recovery” in the documentation."];
+  }
+  const minority = describeMinority(status);
+  if (minority) {
+    return ["No quorum", " The data shown may be outdated.", minority];
+  }
+  if (status.quarantine && status.quarantine.active) {
+    return ["In quarantine", ` Only releases succeed${status.alone ? "" : ", on every node"}.`];
   }
   return ["Not ready", status.role === "single" || status.alone ? "" : " The data shown may be outdated. Try another node."];
 }
@@ -45,11 +77,12 @@ export function showHealth(status) {
   if (status.ready && warnings.some(({ code }) => code === "no_spare_voter")) {
     tell("No spare voter", "warn", "");
   } else if (status.ready) {
-    tell("Ready", "good", "");
+    const weakness = describeWeakMembers(status);
+    tell(weakness || "Ready", weakness ? "warn" : "good", "");
   } else {
     const why = status.stopping ? "it is stopping" : status.not_ready;
-    const [state, advice] = describeNotReady(status);
-    tell(state, "warn", `This server is not ready: ${why}.${advice}`);
+    const [state, advice, alarm = ""] = describeNotReady(status);
+    tell(state, alarm ? "bad" : "warn", `${alarm}This server is not ready: ${why}.${advice}`);
   }
 }
 

@@ -5,9 +5,9 @@ import { Feed } from "./api.js";
 import { announce, byId, el, field, render, replace, set } from "./dom.js";
 import { releaseButton } from "./release.js";
 import { RESERVATION_COLUMNS, reservationCells } from "./reservations.js";
-import { pollRuns, resetRuns } from "./runs.js";
+import { pollAttention, pollRuns, resetRuns } from "./runs.js";
 import { count, duration, foreign, number } from "./text.js";
-import { asOf, client, failure, keyLink, leaseLeft, pager, slotsPhrase, table, valueOf } from "./widgets.js";
+import { asOf, client, failure, fragmentOf, keyLink, leaseLeft, pager, slotsPhrase, table, valueOf } from "./widgets.js";
 
 const QUEUES = 5;
 const PAGE = 20;
@@ -159,7 +159,7 @@ function readForm() {
     announced = false;
     replace("locks-pages");
   }
-  const href = `#${new URLSearchParams(Object.entries(search).filter(([, value]) => value))}`;
+  const href = fragmentOf(Object.entries(search).filter(([, value]) => value));
   set(byId("back"), { href });
   return href;
 }
@@ -190,6 +190,7 @@ export const overview = {
     readForm();
   },
   poll() {
+    pollAttention(scopeOf(search.prefix));
     pollQueues();
     pollLocks();
   },

@@ -6,7 +6,7 @@
 import { showAccess } from "./access.js";
 import { showActivity } from "./activity.js";
 import { Feed, complaint, get } from "./api.js";
-import { byId, render, replace } from "./dom.js";
+import { byId, render, replace, thaw } from "./dom.js";
 import { showDenial, showHealth, showPause, showSilence } from "./health.js";
 import { showLimits } from "./limits.js";
 import { overview } from "./listing.js";
@@ -14,7 +14,7 @@ import { lockView } from "./lock.js";
 import { showLeaders, showNodes } from "./nodes.js";
 import { noteRuns } from "./runs.js";
 import { showUpkeep } from "./upkeep.js";
-import { failure } from "./widgets.js";
+import { failure, placeOf } from "./widgets.js";
 
 /**
  * @typedef {object} View
@@ -71,7 +71,7 @@ async function round() {
 }
 
 function openView() {
-  const place = new URLSearchParams(location.hash.slice(1));
+  const place = placeOf(location.hash);
   view.reset();
   byId(view.id).hidden = true;
   view = place.get("key") ? lockView : overview;
@@ -80,12 +80,15 @@ function openView() {
 }
 
 addEventListener("hashchange", () => {
+  thaw();
   openView();
   if (hasStatus) {
     view.poll();
   }
   focusTitle();
 });
+addEventListener("input", thaw);
+addEventListener("click", ({ target }) => target instanceof Element && target.closest("main button") && thaw(), true);
 byId("pause").addEventListener("click", () => {
   paused = !paused;
   replace("pause", paused ? "Resume" : "Pause");

@@ -3,8 +3,9 @@
 
 usage: make_page.py OUT.c
 
-Of JavaScript's modules it knows `import { a, b } from "./name.js";` and `export` before a declaration. Lines lose their
-indentation, so no string may span lines. Nor may a string contain ` => `, ` === ` or ` !== `.
+Of JavaScript's modules it knows `import { a, b } from "./name.js";` and `export` before a declaration. All exports become
+variables of one scope, so their names must differ, and an exported function exists only from its definition on. Lines lose their
+indentation, so no string may span lines. A regular expression must follow `(`, `!`, `= ` or `, `, and escape each of its slashes.
 """
 
 import base64
@@ -14,36 +15,47 @@ import re
 import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
-IMPORT = re.compile(r'^import (\{[\w\s,]+\}) from "\./(\w+)\.js";$', re.M)
-EXPORT = re.compile(r"^export ((?:async function|function|class|const) (\w+))", re.M)
+IMPORT = re.compile(r'^import \{[\w\s,]+\} from "\./(\w+)\.js";\n', re.M)
+EXPORT = re.compile(r"^export (async function|function|class) (\w+)(.*?^\})", re.M | re.S)
 COMMENT = re.compile(r"^ *(?://[^\n]*|/\*.*?\*/)", re.M | re.S)
-# The page has to stay below 64 KiB, so it loses the blanks in imports, around punctuation and around some operators, and
-# needless line ends in scripts.
-OPERATOR_BLANKS = re.compile(r" (=>|===|!==) ")
-# Group 1 is left alone: a simple string, or else all from a quote or slash to the line's last one, which covers any template.
-SCRIPT_BLANKS = re.compile(r"""("[^"\\\n]*"|["'`/](?:.*["'`/])?)| *([=,:?&|(){}]) *""")
+# The page has to stay below 64 KiB, so its script keeps blanks only in literals, between words, and between two pluses or
+# minuses. It also loses the punctuation in front of a closing brace. ESLint ensures the semicolons and the double quotes.
+STRING = r'"(?:[^"\\\n]|\\.)*"'
+TEMPLATE = r"`(?:\$\{(?:[^`}]|`[^`]*`)*\}|[^`])*`"
+PATTERN = r"(?:(?<=[(!])|(?<=[=,] ))/(?![/*])(?:[^/\\\n]|\\.)+/"
+KEPT_BLANK = r"(?<=[\w$])\s(?=[\w$])|(?<=\+) (?=\+)|(?<=-) (?=-)"
+SCRIPT_BLANKS = re.compile(rf"({STRING}|{TEMPLATE}|{PATTERN}|{KEPT_BLANK})|//.*|[;,](?=\s*\}})|\s")
 CSS_BLANKS = re.compile(r"\s*([{};,>])\s*|(:) ")
-LINE_END = re.compile(r"^((?:(?!//).)*[{}\[(,;])\n", re.M)
 BYTES_PER_LINE = 16
 
 
 def read(name: str) -> str:
+    return (HERE / name).read_text(encoding="utf-8")
+
+
+def trim(source: str) -> str:
     """A source without indentation, empty lines, and comments that begin a line."""
-    lines = COMMENT.sub("", (HERE / name).read_text(encoding="utf-8")).split("\n")
-    return "".join(line.strip() + "\n" for line in lines if line.strip())
+    return "".join(line.strip() + "\n" for line in COMMENT.sub("", source).split("\n") if line.strip())
 
 
 def modules(name: str) -> dict[str, str]:
-    """A module behind all that it needs, each in a scope of its own."""
+    """A module behind all that it needs, each in a block of its own."""
     text = read(f"{name}.js")
     found: dict[str, str] = {}
-    for _, needed in IMPORT.findall(text):
+    for needed in IMPORT.findall(text):
         found |= modules(needed)
-    exports = ",".join(export for _, export in EXPORT.findall(text))
-    body = EXPORT.sub(r"\1", IMPORT.sub(lambda each: f"const{''.join(each[1].split())}=${each[2]};", text))
+    body = trim(EXPORT.sub(r"var \2 = \1\3;", IMPORT.sub("", text)).replace("\nexport const ", "\nvar "))
     if wrong := re.search(r"^(import|export)\b.*|</script|<!--", body, re.M | re.I):
         sys.exit(f"{name}.js: this cannot go into the page: {wrong.group()}")
-    return found | {name: f"const ${name} = (() => {{\n{body}return {{ {exports} }};\n}})();\n"}
+    return found | {name: f"{{\n{body}}}\n"}
+
+
+def bundle() -> str:
+    script = "".join(modules("main").values())
+    names = re.findall(r"^var (\w+)", script, re.M)
+    if repeated := {name for name in names if names.count(name) > 1}:
+        sys.exit(f"two modules export the same name, so rename one: {', '.join(sorted(repeated))}")
+    return script
 
 
 def inline(html: str, reference: str, element: str) -> str:
@@ -64,10 +76,9 @@ def constant(name: str, text: str) -> str:
 
 
 def main(out: pathlib.Path) -> None:
-    style = CSS_BLANKS.sub(r"\1\2", read("page.css"))
-    script = SCRIPT_BLANKS.sub(r"\1\2", "".join(modules("main").values()))
-    script = OPERATOR_BLANKS.sub(r"\1", LINE_END.sub(r"\1", script))
-    html = inline(read("page.html"), '<link rel="stylesheet" href="page.css">', f"<style>{style}</style>")
+    style = CSS_BLANKS.sub(r"\1\2", trim(read("page.css")))
+    script = SCRIPT_BLANKS.sub(r"\1", bundle())
+    html = inline(trim(read("page.html")), '<link rel="stylesheet" href="page.css">', f"<style>{style}</style>")
     html = inline(html, '<script type="module" src="main.js">', f'<script type="module">{script}')
     policy = (
         f"default-src 'none'; script-src {digest(script)}; style-src {digest(style)}; img-src data:; "

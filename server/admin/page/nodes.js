@@ -11,7 +11,7 @@ const THINNEST_PERCENT = 1;
 const NO_ADDRESS = "0.0.0.0:0";
 
 /** @param {Status} status @param {Member} member @returns {import("./dom.js").Content[] | false} what is wrong with another node */
-function linkTrouble(status, member) {
+export function linkTrouble(status, member) {
   const peer = (status.peers || []).find(({ node }) => node === member.node);
   if (!peer) {
     return ["Not connected"];

@@ -27,7 +27,7 @@ function cellsOf(pool, { slot, item, holder, reservation }) {
     [holder !== null && el("span.state", "Held"), " ", state],
     [holder !== null && el("p", client({ ...holder, node: null }), el("small", `held for ${duration(holder.held_ms)}`)),
       reservation !== null && el("p", reasonOf(reservation))],
-    reservation ? unreserveButton(key, reservation) : name !== null && reserveButton({ key, item: name }, numberedSize),
+    reservation ? unreserveButton(key, reservation) : name !== null && reserveButton({ key, item: name, pool: numberedSize }),
   ];
 }
 

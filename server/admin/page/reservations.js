@@ -7,13 +7,18 @@ import { el, set } from "./dom.js";
 import { count, duration, foreign } from "./text.js";
 import { button } from "./widgets.js";
 
-/** @typedef {{key: string, item: string | null}} Target `item` is null for the whole key */
+/**
+ * @typedef {object} Target
+ * @property {string} key
+ * @property {string | null} item null for the whole key
+ * @property {number} [pool] the size of a pool without names, which the server forgets once it is unused
+ */
 
 /** @param {Reservation} reservation */
 export const reasonOf = ({ reason, by, ago_ms: agoMs }) =>
   [el("q", foreign(reason)), el("small", "reserved", by !== null && [" by ", foreign(by)], `, ${duration(agoMs)} ago`)];
 
-/** @type {import("./dialog.js").Action["decision"]} */
+/** @param {any} body */
 function reserved({ result, holders, standalone }) {
   const sentences = [
     "Reserved.",
@@ -23,49 +28,62 @@ function reserved({ result, holders, standalone }) {
   return result === "reserved" && { tone: "good", text: sentences.filter(Boolean).join(" ") };
 }
 
-/** @type {import("./dialog.js").Action["decision"]} */
+/** @param {any} body */
 function unreserved({ result, changed, reserved: left }) {
   const others = left > 0 ? ` The key still has ${count(left, "other reservation")}.` : "";
   return result === "unreserved" && { tone: "good", text: `The reservation ${changed ? "is" : "was already"} lifted.${others}` };
 }
 
 /**
- * @param {"Reserve" | "Unreserve"} verb @param {Target} target
- * @param {Pick<import("./dialog.js").Action, "facts" | "warning" | "decision">} details
- * @param {object} fields further ones for the request's body
+ * The server refuses the request unless the reservation still is as `seen`. The dialog then asks again about the new one.
+ * @param {"Reserve" | "Unreserve"} verb @param {Target} target @param {Reservation | null} seen
+ * @returns {import("./dialog.js").Action}
  */
-function buttonFor(verb, { key, item }, details, fields) {
-  const what = foreign(item === null ? `key ${key}` : `${item} of ${key}`).textContent;
-  const action = () => ask({
-    ...details,
-    id: JSON.stringify([verb, key, item]), title: verb, verb, hasReason: verb === "Reserve",
-    facts: { Key: el("code", foreign(key)), Item: item !== null && el("code", foreign(item)), ...details.facts },
-    send: texts => post(`lock/${verb.toLowerCase()}`, { key }, { item: item === null ? undefined : item, ...fields, ...texts }),
+function actionFor(verb, target, seen) {
+  const { key, item, pool } = target;
+  const isReserve = verb === "Reserve";
+  const expected = seen ? { reason: seen.reason, by: seen.by, at_ms: seen.at_ms } : {};
+  const effect = seen ? "Your reason replaces the one above." : "A current holder keeps it, and may renew it.";
+  return {
+    id: JSON.stringify([verb, key, item]), title: verb, verb: isReserve && seen ? "Replace reason" : verb, hasReason: isReserve,
+    facts: { Key: el("code", foreign(key)), Item: item !== null && el("code", foreign(item)), Reason: !!seen && reasonOf(seen) },
+    warning: isReserve
+      ? `No client gets this ${item === null ? "key" : "item"} until someone lifts the reservation. ${effect}`
+      : "A waiting client may get it at once.",
+    send: texts => post(`lock/${verb.toLowerCase()}`, { key }, { item: item === null ? undefined : item, pool, expected, ...texts }),
+    decision(body, inDoubt) {
+      if (body.error !== "changed") {
+        return isReserve ? reserved(body) : unreserved(body);
+      }
+      if (!body.reservation && !isReserve) {
+        return { tone: "good", text: "The reservation was already lifted." };
+      }
+      const change = body.reservation ? "reserved meanwhile, for the reason above" : "unreserved meanwhile";
+      const rest = inDoubt ? "Your earlier request may have taken effect, but this one" : "Your request";
+      const text = `It was ${change}. ${rest} changed nothing. Confirm again, or cancel.`;
+      return { tone: "warn", text, instead: actionFor(verb, target, body.reservation) };
+    },
     nothing: "Nothing was changed",
     perhaps: "It may have taken effect, or may still do so.",
-  });
-  return mayAdminister(key) && set(button(`${verb}${item === null ? " key" : ""}…`, action), { "aria-label": `${verb} ${what}` });
+  };
 }
 
 /**
- * Nothing if the caller may not reserve that key.
- * @param {Target} target
- * @param {number} [size] of a pool without names, which the server forgets once it is unused
+ * Nothing if the caller may not administer that key.
+ * @param {"Reserve" | "Unreserve"} verb @param {Target} target @param {Reservation | null} seen
  */
-export function reserveButton(target, size) {
-  const warning = `No client gets this ${target.item === null ? "key" : "item"} until someone lifts the reservation. ` +
-    "A current holder keeps it, and may renew it.";
-  return buttonFor("Reserve", target, { facts: {}, warning, decision: reserved }, { pool: size });
+function buttonFor(verb, target, seen) {
+  const { key, item } = target;
+  const what = foreign(item === null ? `key ${key}` : `${item} of ${key}`).textContent;
+  const made = button(`${verb}${item === null ? " key" : ""}…`, () => ask(actionFor(verb, target, seen)));
+  return mayAdminister(key) && set(made, { "aria-label": `${verb} ${what}` });
 }
 
-/**
- * Nothing if the caller may not lift it.
- * @param {string} key @param {Reservation} reservation
- */
-export function unreserveButton(key, reservation) {
-  const details = { facts: { Reason: reasonOf(reservation) }, warning: "A waiting client may get it at once.", decision: unreserved };
-  return buttonFor("Unreserve", { key, item: reservation.item }, details, {});
-}
+/** @param {Target} target */
+export const reserveButton = target => buttonFor("Reserve", target, null);
+
+/** @param {string} key @param {Reservation} reservation */
+export const unreserveButton = (key, reservation) => buttonFor("Unreserve", { key, item: reservation.item }, reservation);
 
 export const RESERVATION_COLUMNS = { Reserved: "", Reason: "", Action: "action" };
 

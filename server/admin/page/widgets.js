@@ -5,8 +5,20 @@ import { clock, duration, foreign, number } from "./text.js";
 
 /** @typedef {import("./dom.js").Content} Content */
 
+/**
+ * People type these addresses and paste keys into them, so unlike in a query, a plus is no blank.
+ * @param {Record<string, string> | string[][]} place
+ */
+export const fragmentOf = place => `#${new URLSearchParams(place)}`.replace(/\+/g, "%20");
+
+/**
+ * An ampersand also stands for itself, except in front of a search's fields.
+ * @param {string} fragment
+ */
+export const placeOf = fragment => new URLSearchParams(fragment.slice(1).replace(/\+|&(?!(prefix|show)=)/g, encodeURIComponent));
+
 /** @param {string} key */
-export const keyLink = key => set(el("a", el("code", foreign(key))), { href: `#${new URLSearchParams({ key })}` });
+export const keyLink = key => set(el("a", el("code", foreign(key))), { href: fragmentOf({ key }) });
 
 /**
  * What a client calls itself, and under it where it is.

@@ -1,12 +1,14 @@
 """The page with client certificates: who is signed in, what it offers them, and what needs maintenance."""
 
+import json
 import pathlib
 import ssl
+import subprocess
 import tempfile
 import urllib.error
 import urllib.request
 
-from tests.server.page.pagecase import Keys, PageCase
+from tests.server.page.pagecase import Keys, PageCase, program, start_browser
 from tests.server.page.reverse_proxy import Proxy
 from tests.support import lqpki, lqruns, lqwire
 
@@ -36,6 +38,24 @@ class Access(PageCase):
         proxy = self.enterContext(Proxy(self.node, self.ca.client(name, **options).context()))
         self.browser.get(proxy.url)
         return proxy
+
+    def install_certificate(self, name, site):
+        """Continues in a browser that has the certificate itself, and presents it to `site` without asking."""
+        home, files = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())), self.ca.client(name)
+        for folder in (".pki/nssdb", "profile/Default"):
+            (home / folder).mkdir(parents=True)
+        store = ("-d", "sql:.pki/nssdb")
+        for tool, *arguments in (
+            ("openssl", "pkcs12", "-export", "-in", files.cert, "-inkey", files.key, "-out", "own.p12", "-passout", "pass:test"),
+            ("certutil", *store, "-N", "--empty-password"),
+            ("certutil", *store, "-A", "-n", "Loquet", "-t", "C,,", "-i", files.ca),
+            ("pk12util", *store, "-i", "own.p12", "-W", "test"),
+        ):
+            subprocess.run([program(tool), *arguments], cwd=home, check=True, stdin=subprocess.DEVNULL)
+        chosen = {"auto_select_certificate": {f"{site},*": {"setting": {"filters": [{}]}}}}
+        (home / "profile/Default/Preferences").write_text(json.dumps({"profile": {"content_settings": {"exceptions": chosen}}}))
+        self.browser = start_browser(str(home))
+        self.addCleanup(self.browser.quit)
 
     def assertNothingDenied(self):
         self.assertNotIn("Failed to load", self.texts("body")[0])
@@ -69,6 +89,27 @@ class Access(PageCase):
         self.browser.get(proxy.url + "#key=secret")
         self.see("#summary", "You lack the permission to see this key")
         self.assertEqual(self.texts("#lock section"), [])
+        self.assertNothingDenied()
+
+    def test_a_browser_with_its_own_certificate_is_limited_by_the_acl(self):
+        host = self.enterContext(lqruns.Host(self.node.client))
+        for key in ("jobs/nightly", "mail/nightly", "secret/nightly"):
+            host.run(key, 1)
+        site = "https://%s:%d" % self.node.admin
+        self.install_certificate("viewer", site)
+        self.browser.get(site)
+        self.see("#caller", "Signed in as viewer")
+        self.see_all("#queues td a", ["jobs/a"])
+        self.see("#attention", "1 run needs attention under jobs/: jobs/nightly (failed)")
+        self.assertEqual(self.texts("#queues button"), [])
+        self.click("#scopes a:nth-of-type(2)")
+        self.see("#attention", "1 run needs attention under mail/: mail/nightly (failed)")
+        self.click("#queues button")
+        self.confirm()
+        self.see("#outcome", "Released")
+        self.browser.get(f"{site}/#key=mail/a")
+        self.see("#history tr", "Force-released", "By viewer")
+        self.assertNotIn("secret", self.browser.page_source)
         self.assertNothingDenied()
 
     def test_a_viewer_of_single_keys(self):

@@ -2,8 +2,9 @@
 
 import re
 
-from tests.server.page.pagecase import PageCase
+from tests.server.page.pagecase import LONG_MS, PageCase
 from tests.server.page.reverse_proxy import Proxy
+from tests.support import lqwire
 from tests.support.lqcluster import ON_DISK, Cluster
 
 
@@ -34,6 +35,21 @@ class NewCluster(PageCase):
         node.configure().start()
         self.see("#nodes", "no peer address yet")
         self.see("#warnings", "no spare voter", "no backup")
+
+
+class FiveNodes(PageCase):
+    def test_the_header_names_a_dead_node_although_a_voter_is_spare(self):
+        cluster = self.enterContext(Cluster(5, options=["--election-ms=1500"]))
+        leader, dead = cluster.wait_for_leader(), cluster.followers()[0]
+        proxy = self.enterContext(Proxy(leader))
+        self.browser.get(proxy.url)
+        self.see("#health.good", "Ready")
+        dead.kill()
+        self.see("#health.warn", f"Node {dead.id} is unreachable")
+        dead.start()
+        self.see("#health.good", "Ready")
+        proxy.edit_status = lambda status: {**status, "health": "full_disk"}
+        self.see("#health.warn", f"Node {leader.id} is not keeping up")
 
 
 class Nodes(PageCase):
@@ -80,6 +96,32 @@ class Nodes(PageCase):
         self.leader.start()
         self.see_node(self.leader, "connected")
 
+    def test_a_waiter_that_moves_to_another_node_keeps_its_time(self):
+        def attempt(number, node):
+            self.client(node, f"attempt-{number}").send(lqwire.claim_frame(b"nightly", owner, b"c" * 16, number, wait_ms=LONG_MS))
+            self.see("#queue", f"attempt-{number}", f"via node {node.id}")
+
+        def waited_s():
+            number, unit = self.texts("#queue td[data-title=Waited]")[0].split()[:2]
+            return float(number) * {"ms": 0.001, "s": 1, "min": 60}[unit]
+
+        owner = self.owner()
+        self.open(self.node, "#key=nightly")
+        attempt(1, self.other)
+        self.until("it has waited", lambda: waited_s() >= 3)
+        attempt(2, self.leader)  # in place of the waiter
+        self.assertGreaterEqual(waited_s(), 3)
+        self.leader.kill()
+        self.see("#queue", "No waiters")
+        attempt(3, self.node)  # from the record of its position
+        self.assertGreaterEqual(waited_s(), 3)
+        waiter = self.node.ask("GET", "/v1/lock?key=nightly")[1]["queue"][0]
+        self.assertGreater(waiter["waited_ms"] + waiter["wait_left_ms"], LONG_MS + 2900)
+        self.click("#holders button")
+        self.confirm()
+        self.see("#holders", "attempt-3")
+        self.assertGreater(self.node.ask("GET", "/v1/history?key=nightly")[1]["events"][0]["waited_ms"], 2900)
+
     def test_the_header_warns_while_a_voter_is_down(self):
         self.open(self.node, "")
         self.see("#health.good", "Ready")
@@ -114,6 +156,16 @@ class Nodes(PageCase):
         self.browser.get(proxy.url)
         self.see_node(self.other, "unreachable")
 
+    def test_every_screen_says_that_the_quorum_is_lost(self):
+        self.leader.kill()
+        self.other.freeze()
+        missing = [f"node {node.id} ({node.peer_text})" for node in (self.leader, self.other)]
+        for fragment in ("", "#key=nightly"):
+            self.open(self.node, fragment)
+            self.see("[role=alert].bad", "reaches 1 of 3 voters", "no lock can be granted through it", *missing)
+            self.see("#health.bad", "No quorum")
+            self.assert_readable()
+
     def test_without_a_majority_nothing_is_done(self):
         self.open(self.node, "#key=nightly")
         self.see("#holders", "web-3")
@@ -139,7 +191,7 @@ class Nodes(PageCase):
             node.kill()
         self.see("#outcome", "unknown")
         self.node.start()
-        self.see("#health", "Not ready")
+        self.see("#health", "No quorum")
         self.click("#confirm")
         self.see("#outcome", "still unknown", "refused")
         self.other.start()

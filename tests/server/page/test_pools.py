@@ -66,6 +66,60 @@ class Pools(PageCase):
         self.see("#pool", "unknown", "does not know this pool's items")
         self.assertEqual(self.texts("#pool button"), [])
 
+    def reasons(self, key):
+        return [each["reason"] for each in self.node.ask("GET", f"/v1/lock?key={key}")[1]["reservations"]]
+
+    def test_a_newer_reservation_is_not_lifted_unseen(self):
+        self.node.reserve("gpus", item="gpu0", pool=["gpu0"], reason="update")
+        self.take([b"gpu0"], wait_ms=LONG_MS)
+        self.open(self.node, "#key=gpus")
+        self.see("#pool button", "Unreserve")
+        self.click("#pool button")
+        self.node.reserve("gpus", item="gpu0", reason="it burns")
+        self.click("#confirm")
+        self.see("#outcome", "reserved meanwhile", "changed nothing")
+        self.see("#grant", "it burns")
+        self.assertEqual((self.reasons("gpus"), self.focused().text), (["it burns"], "Cancel"))
+        self.assert_readable()
+        self.click("#confirm")
+        self.see("#outcome", "is lifted")
+        self.see("#holders", "gpu0")
+
+    def test_a_newer_reason_is_not_replaced_unseen(self):
+        self.open(self.node, "#key=deploy")
+        self.click("#reserve-key button")
+        self.node.reserve("deploy", reason="incident")
+        self.confirm("freeze")
+        self.see("#grant", "incident")
+        self.assertEqual((self.reasons("deploy"), self.texts("#confirm")), (["incident"], ["Replace reason"]))
+        self.node.unreserve("deploy")
+        self.click("#confirm")
+        self.see("#outcome", "unreserved meanwhile")
+        self.assertEqual(self.reasons("deploy"), [])
+        self.click("#confirm")
+        self.see("#outcome", "Reserved.")
+        self.assertEqual(self.reasons("deploy"), ["freeze"])
+
+    def test_a_reservation_that_is_gone_needs_no_second_question(self):
+        self.node.reserve("deploy", reason="freeze")
+        self.open(self.node)
+        self.click("#reservations button")
+        self.node.unreserve("deploy")
+        self.click("#confirm")
+        self.see("#outcome", "already lifted")
+        self.assertEqual(self.texts("#confirm"), [])
+
+    def test_a_text_is_recorded_whole_or_refused(self):
+        self.open(self.node, "#key=deploy")
+        self.click("#reserve-key button")
+        self.confirm("я" * 150)
+        self.assertIn("300 bytes, and only 200", self.find("#reason").get_property("validationMessage"))
+        self.confirm(Keys.BACKSPACE * 50 + Keys.TAB + "ю" * 51)
+        self.assertIn("102 bytes, and only 100", self.find("#by").get_property("validationMessage"))
+        self.assertEqual(self.reasons("deploy"), [])
+        self.confirm(Keys.BACKSPACE)
+        self.see("#reserved", "я" * 100, "ю" * 50)
+
     def test_a_whole_key(self):
         self.open(self.node, "#key=deploy")
         self.click("#reserve-key button")

@@ -25,23 +25,44 @@ class Runs(PageCase):
         self.host.run("crashed", None)
         self.host.begin("working")
         self.host.run(HOSTILE)
-        self.see_all("#runs td a", [HOSTILE.replace("\u202e", "U+202E"), "crashed", "failing", "working"])
-        self.see_all("#runs .state", ["Succeeded", "Lost", "Failed", "Running"])
+        self.see_all("#runs td a", ["crashed", "failing", HOSTILE.replace("\u202e", "U+202E"), "working"])
+        self.see_all("#runs .state", ["Lost", "Failed", "Succeeded", "Running"])
         self.assertEqual(self.texts("#runs img, #runs b"), [])
         self.see("#limits li", "Run records", "4 of 4,096")
         self.assert_readable()
-        self.click("#runs tr:nth-child(3) a")
+        self.click("#runs tr:nth-child(2) a")
         self.see("#run tbody tr", "Failed", "exit code 3", "after", "<b>web1", "2026-01-05\n21:00:01", "2026-01-04\n21:00:01")
         self.assert_readable()
         self.open(self.node, "#key=other")
         self.see("#summary", "This key is free")
         self.assertEqual(self.texts("#run-section"), [])
 
+    def test_failures_are_counted_and_come_first_among_thousands(self):
+        healthy, failed = [f"job/{n:04}" for n in range(3000)], [f"sync/{n:02}" for n in range(24)]
+        for key in healthy:
+            self.host.run(key)
+        for key in failed:
+            self.host.run(key, 1)
+        self.host.run("report", None)
+        self.open(self.node, "#prefix=job/")
+        self.see("#attention .bad", "25 runs need attention: report (lost), sync/00 (failed), sync/01 (failed), and 22 more")
+        self.see_all("#runs td a", healthy[:20])
+        self.click("#attention button")
+        self.see_all("#runs td a", ["report", *failed[:19]])
+        self.see("#runs", "“Lost” means", "no exit code")
+        self.click("#runs button:last-child")
+        self.see_all("#runs td a", failed[19:] + healthy[:15])
+        self.assert_readable()
+        self.host.launched_ms += 1000
+        for key in ("report", *failed):
+            self.host.run(key)
+        self.see_all("#attention p", [])
+
     def test_a_run_of_shedlock_does_not_look_like_a_failure(self):
         self.enterContext(lqruns.Host(self.node.client, "web1 (ShedLock)")).run("job", None)
         self.open(self.node)
         self.see("#runs tbody tr", "Started", "not reported")
-        self.assertEqual(self.texts("#runs .bad, #runs .warn"), [])
+        self.assertEqual(self.texts("#runs .bad, #runs .warn, #attention p"), [])
 
     def test_the_list_has_pages_and_follows_the_search(self):
         keys = [f"job/{n:02}" for n in range(25)]

@@ -75,7 +75,9 @@ class Locks(SingleCase):
     def test_nothing_is_released_without_a_reason(self):
         self.open(self.node)
         self.click("#queues button")
-        self.confirm("")
+        for blank in ("", " ", "\u00a0\u200b"):
+            self.confirm(blank)
+            self.assertEqual(self.find("#reason").get_property("validationMessage"), "Enter a reason.")
         self.click("#cancel")
         self.see_all("dialog", [])
         self.assertEqual(self.holder.renew(b"nightly", self.token).op, "K")
@@ -167,6 +169,18 @@ class Locks(SingleCase):
         self.see("#summary", "is free")
         self.assertEqual(self.texts("img, i"), [])
 
+    def test_a_key_can_be_pasted_into_the_address(self):
+        for key in ("a+b", "a b", "r&d=1"):
+            self.hold(self.client(self.node, f"holder of {key}"), key)
+            self.open(self.node, f"#key={key}")
+            self.see("#holders", f"holder of {key}")
+        self.open(self.node, "#prefix=a+&show=")
+        self.see_all("#locks a", ["a+b"])
+        self.find("#prefix").send_keys(Keys.BACKSPACE, " ", Keys.ENTER)
+        self.browser.refresh()
+        self.click("#locks a")
+        self.see("#holders", "holder of a b")
+
     def test_values_stay_text(self):
         hostile, shown = "<img src=x>\0\x1b\u202e", "<img src=x>U+0000U+001BU+202E"
         for value in ((hostile + "v" * 1000).encode(), b"\xff<i>", b""):
@@ -209,6 +223,39 @@ class Manners(SingleCase):
         self.assertEqual(self.script("return String(getSelection())"), str(self.token))
         self.script("getSelection().empty()")
         self.see("#holders", "web-4")
+
+    def test_a_selection_does_not_hold_back_what_the_reader_asks_for(self):
+        def select(selector):
+            self.script("getSelection().selectAllChildren(arguments[0])", self.find(selector))
+
+        keys = [f"job/{n:02}" for n in range(25)]
+        for key in keys:
+            self.hold(self.holder, key)
+        self.open(self.node, "#prefix=job/")
+        select("#locks code")
+        self.click(f"#locks-pages {NEXT}")
+        self.see_all("#locks a", keys[20:])
+        select("#locks code")
+        self.open(self.node, "#prefix=n")
+        self.see_all("#locks a", ["nightly"])
+        self.click("#locks a")
+        select("#history code")
+        self.click("#lost")
+        self.see("#history", "No events")
+
+    def test_a_proxy_may_serve_it_under_a_path(self):
+        proxy = self.enterContext(Proxy(self.node))
+        self.browser.get(proxy.url)
+        self.click("#locks a")
+        self.browser.refresh()
+        self.see("#history", "Granted")
+        self.click("#reserve-key button")
+        self.confirm("freeze")
+        self.see("#outcome", "Reserved.")
+        self.click("#cancel")
+        self.click(".brand")
+        self.see("#reservations", "freeze")
+        self.assertEqual([path for _, path in proxy.requests if not path.startswith(PATH)], [])
 
     def assert_falls_silent(self, proxy):
         self.until("it asks no more", lambda: time.monotonic() - proxy.requests[-1][0] > 2)
