@@ -352,9 +352,17 @@ paths:
         - {name: prefix, in: query, schema: {type: string}, description: *prefix}
         - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 250, default: 50}, description: *limit}
         - {name: after, in: query, schema: {type: string}, description: *after}
+        - name: sort
+          in: query
+          schema: {type: string, enum: [key, attention], default: key}
+          description: "`attention` lists the failed and lost runs first. It takes `offset` instead of `after`, and `next` is always null."
+        - name: offset
+          in: query
+          schema: {type: integer, format: int64, minimum: 0, maximum: 20000, default: 0}
+          description: With `sort=attention`, the number of runs to skip.
       responses:
         '200':
-          description: A page of runs, in the bytewise order of their keys.
+          description: A page of runs, by default in the bytewise order of their keys.
           content: {application/json: {schema: {$ref: '#/components/schemas/Runs'}}}
         '503': {$ref: '#/components/responses/Busy'}
         default: {$ref: '#/components/responses/Refused'}
@@ -380,6 +388,7 @@ paths:
                   description: The item, or in a pool that is only a size, the slot in decimal. Omit it for the whole key.
                 reason: {type: string, description: *reason}
                 by: *by
+                expected: {$ref: '#/components/schemas/ExpectedReservation'}
                 pool:
                   anyOf: [{type: array, items: {type: string}}, {type: integer, format: int64}]
                   description: The items or the size of the pool. An `item` needs it if the server does not know the pool.
@@ -391,7 +400,7 @@ paths:
           description: >-
             `no_list`: the server does not know the key's pool, so send `pool`. `no_item`: the pool has no such item.
             `pool_mismatch`: `pool` does not agree with the key's, and `message` says where. `too_many`: there are 1,000
-            reservations already.
+            reservations already. `changed`: the reservation is not the `expected` one.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/Unknown'}
@@ -405,9 +414,17 @@ paths:
       parameters: [{name: key, in: query, required: true, schema: {type: string, minLength: 1}}]
       requestBody:
         required: true
-        content: {application/json: {schema: {type: object, required: [], properties: {item: *item, by: *by}}}}
+        content:
+          application/json:
+            schema:
+              type: object
+              required: []
+              properties: {item: *item, by: *by, expected: {$ref: '#/components/schemas/ExpectedReservation'}}
       responses:
         '200': *reserved
+        '409':
+          description: "`changed`: the reservation is not the `expected` one."
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/Unknown'}
         default: {$ref: '#/components/responses/Refused'}
@@ -1325,6 +1342,13 @@ components:
         reason: {type: string}
         at_ms: &at {type: integer, format: int64, description: Unix time.}
         ago_ms: {type: integer, format: int64}
+    ExpectedReservation:
+      type: object
+      description: >-
+        The reservation as you last saw it, or `{}` for none. If the node has another, it changes nothing. It cannot notice a change
+        that is still being committed.
+      required: []
+      properties: {reason: {type: string}, by: {type: string}, at_ms: *at}
     Reservations:
       type: object
       properties:
@@ -1367,6 +1391,7 @@ components:
       properties:
         as_of: {$ref: '#/components/schemas/AsOf'}
         total: {type: integer, format: int64, description: The number of runs on all pages.}
+        attention: {type: integer, format: int64, description: Only with `sort=attention`. How many of them have failed or are lost.}
         next: {type: [string, 'null'], description: *next}
         runs: {type: array, items: {$ref: '#/components/schemas/ListedRun'}}
     ListedRun:
@@ -1390,3 +1415,6 @@ components:
         leader: {type: [integer, 'null'], format: int64, description: "Only if a change has not started. The leader's ID, if it is known."}
         node: {type: integer, format: int64, description: Only with `not_leader`. The responding node.}
         done: {type: boolean, description: Only with `not_leader`. This node has applied the removal or replacement already.}
+        reservation:
+          anyOf: [{$ref: '#/components/schemas/Reservation'}, {type: 'null'}]
+          description: Only with `changed`. The current reservation, or null.
