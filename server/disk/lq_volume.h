@@ -6,9 +6,13 @@
 #include <stdint.h>
 #include <sys/vfs.h>
 
-#define LQ_VOLUME_MEMORY_ADVICE  "stop the server, and move the directory to a disk"
-#define LQ_VOLUME_OVERLAY_ADVICE "stop the server, and move the directory to a volume"
-#define LQ_VOLUME_FULL_ADVICE    "free some space, but delete nothing in the data directory"
+#define LQ_VOLUME_BACKUP_FIRST                                                                     \
+    ". Stopping a container can erase the directory, so first save a backup outside it"
+#define LQ_VOLUME_MEMORY_ADVICE                                                                    \
+    "stop the server, and move the directory to a disk" LQ_VOLUME_BACKUP_FIRST
+#define LQ_VOLUME_OVERLAY_ADVICE                                                                   \
+    "stop the server, and move the directory to a volume" LQ_VOLUME_BACKUP_FIRST
+#define LQ_VOLUME_FULL_ADVICE "free some space, but delete nothing in the data directory"
 
 struct lq_volume {
     bool is_in_memory;  /* tmpfs or ramfs */
