@@ -58,7 +58,7 @@ top=$(cd "$(dirname "$0")/.." && pwd)
 out=$(realpath -m "${1:-$top/build/packages}")
 if ! command -v dpkg-checkbuilddeps >/dev/null || ! dpkg-checkbuilddeps "$top/deploy/debian/control"; then
     die "tools or libraries are missing: on Debian 12 or 13, run deploy/install-deps.sh build packages." \
-        "On another system, use the tarball (docs/install/servers.md#tarball)"
+        "On another system, use the tarball (docs/install/packages.md#tarball)"
 fi
 mkdir -p "$out"
 work=$(mktemp -d)

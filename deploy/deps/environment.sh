@@ -4,7 +4,7 @@
 
 if [ "$(uname -s)" != Linux ]; then
     cat >&2 <<'TEXT'
-Loquet builds only on Linux. On macOS and Windows, run it in a container (docs/containers.md), from the top of the source tree:
+Loquet builds only on Linux. On macOS and Windows, run it in a container (docs/install/packages.md), from the top of the source tree:
 
     docker build -f deploy/container/Dockerfile -t loquet:local .
     docker run -d --name loquet -p 127.0.0.1:7311:7311 -p 127.0.0.1:7313:7313 -v loquet-data:/var/lib/loquet -e LOQUETD_INSECURE=true loquet:local

@@ -10,7 +10,7 @@ SOURCE = "the help of the scripts in deploy/"
 INTRODUCTION = """# Setup commands
 
 This page has the help of `loquet-setup` and the commands that go with it. `COMMAND --help` and `man COMMAND` print the same text.
-[Install](../install.md) is the introduction.
+[Set up servers](../install/servers.md) is the introduction.
 
 | Command | Where you run it | What it does |
 | --- | --- | --- |

@@ -1,6 +1,6 @@
 /* The admin API: HTTP/1.1 with JSON on a separate port, for operators, scripts, monitoring and
  * `loquet`. It runs on the server's event loop, so responses are small and long searches run
- * incrementally. openapi.yaml defines its routes and fields, and docs/locks-api.md its
+ * incrementally. openapi.yaml defines its routes and fields, and docs/reference/admin-api.md its
  * conventions. */
 #ifndef LQ_ADMIN_H
 #define LQ_ADMIN_H

@@ -112,7 +112,7 @@ struct lq_admin_response lq_admin_check_access(const struct lq_admin_request *re
                             "the client presented no certificate");
         return lq_admin_error(LQ_STATUS_FORBIDDEN, "certificate",
                               "a client certificate is required, but none was presented; for "
-                              "browsers see docs/security.md");
+                              "browsers see docs/operate/access.md");
     }
     /* The connection closes only in the server's next iteration. */
     why = lq_revoked_subjects_check(request->view->revocations, LQ_PORT_ADMIN, request->identity);

@@ -281,7 +281,7 @@ static struct lq_admin_response explain_transfer(const struct lq_node_view *view
 static struct lq_admin_response refuse_durable(const struct lq_node_view *view)
 {
     return LQ_ADMIN_INVALID("a durable server runs alone. To grow it, make it node %" PRIu32
-                            " of a cluster, as docs/growing.md describes",
+                            " of a cluster, as docs/operate/nodes.md describes",
                             view->node);
 }
 

@@ -124,7 +124,7 @@ static struct lq_admin_response change(const struct lq_admin_request *request,
     }
     if (security == NULL || security->trust->clients.n == 0) {
         return LQ_ADMIN_INVALID("this server has no ca, so it does not know who its clients are: "
-                                "see docs/security.md");
+                                "see docs/operate/access.md");
     }
     is_token = lq_subject_is_token(security->trust, request->view->revocations, subject, digest);
     if (action == LQ_REVOCATION_ADD && is_token) {

@@ -121,10 +121,11 @@ static struct lq_admin_response refuse_method(const struct lq_admin_request *req
 
 static struct lq_admin_response refuse_path(const struct lq_admin_request *request)
 {
-    return lq_admin_error(LQ_STATUS_NOT_FOUND, "not_found",
-                          "there is no '%s' endpoint. Valid paths include / (the web UI), /livez, "
-                          "/readyz, /metrics, /v1/status and /v1/locks; see docs/locks-api.md",
-                          request->path);
+    return lq_admin_error(
+        LQ_STATUS_NOT_FOUND, "not_found",
+        "there is no '%s' endpoint. Valid paths include / (the web UI), /livez, "
+        "/readyz, /metrics, /v1/status and /v1/locks; see docs/reference/admin-api.md",
+        request->path);
 }
 
 static struct lq_admin_response call(const struct route *route,

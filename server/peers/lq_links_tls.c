@@ -1,7 +1,7 @@
 /* TLS for peer links: the dialer's handshake, and changes of certificates. Incoming connections have
  * already completed their TLS handshake (lq_peer_listener.c).
  *
- * An operator enables TLS in stages (docs/tls.md, "Enable TLS without downtime"). While a node
+ * An operator enables TLS in stages (docs/install/by-hand.md, "Enable TLS without downtime"). While a node
  * still accepts plain connections, it also dials without TLS, because other nodes may not have a
  * certificate yet. Once it stops accepting them, it dials with TLS. Two nodes can connect if they
  * are at most one stage apart: both nodes dial, and only one of the attempts needs to succeed. */

@@ -5,7 +5,7 @@
  * one peer that never saw the erased boot. Finally the node reconnects to the cluster, and must not
  * take part in Raft.
  *
- * The scenario stays within the limits in docs/data-directory.md: all nodes run the current
+ * The scenario stays within the limits in docs/install/servers.md: all nodes run the current
  * release, and the rolled-back node cannot form a quorum with peers that are unable to detect the
  * rollback. */
 #include "lq_feature_level.h"

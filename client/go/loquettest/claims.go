@@ -1,5 +1,5 @@
-// Claims in the lock table of the fake server; see "Claims" in docs/internals/protocol.md. Its clients run in the same process and
-// are never silent, and the number of records is not limited.
+// Claims in the lock table of the fake server; see "Claims" in docs/internals/protocol.md. Its clients run in the same
+// process and are never silent, and the number of records is not limited.
 
 package loquettest
 

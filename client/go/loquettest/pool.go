@@ -1,5 +1,5 @@
-// Pools in the lock table of the fake server; see "Pools" in docs/internals/protocol.md. It has no reservations, never forgets a
-// list, and searches the whole queue for a waiter that may pass.
+// Pools in the lock table of the fake server; see "Pools" in docs/internals/protocol.md. It has no reservations, never
+// forgets a list, and searches the whole queue for a waiter that may pass.
 
 package loquettest
 

@@ -1,4 +1,5 @@
-// The records of scheduled jobs ("Runs" in docs/internals/protocol.md). The fake server compares no clocks, and has room for every key.
+// The records of scheduled jobs ("Runs" in docs/internals/protocol.md). The fake server compares no clocks, and has room
+// for every key.
 
 package loquettest
 

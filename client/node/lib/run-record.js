@@ -1,5 +1,5 @@
-// The steps that read or change the record of a scheduled job, and their answers ("Runs" in docs/internals/protocol.md). Performs
-// no I/O. Times are Unix times in milliseconds.
+// The steps that read or change the record of a scheduled job, and their answers ("Runs" in docs/internals/protocol.md).
+// Performs no I/O. Times are Unix times in milliseconds.
 'use strict';
 
 const { Buffer } = require('./builtins').builtins().buffer;

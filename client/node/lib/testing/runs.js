@@ -1,4 +1,5 @@
-// The run records of a FakeServer ("Runs" in docs/internals/protocol.md). It compares no clocks, and has room for every key.
+// The run records of a FakeServer ("Runs" in docs/internals/protocol.md). It compares no clocks, and has room for every
+// key.
 'use strict';
 
 const { Kind, Status, Verdict, isWithin } = require('../run-record');

@@ -49,7 +49,7 @@ groups:
           description: >-
             A node of the old cluster is running again, or the backup was restored on several machines. The restored
             cluster stays in quarantine meanwhile, but the other cluster may grant locks. Stop the node at the address
-            that `loquet status` shows. See "Split brain: if the old cluster comes back" in
+            that `loquet status` shows. See "If the old cluster comes back" in
             docs/operate/disaster-recovery.md.
 
       - alert: LoquetInstancesDiffer
@@ -74,7 +74,7 @@ groups:
           description: >-
             If you have restored or recovered it, silence this alert for an hour. Otherwise its data directory was empty
             or missing, so it has forgotten its locks, runs, reservations and revocations, and grants locks that are still
-            held. Stop it, check that its volume is mounted, and see "A single node" in docs/operate/disaster-recovery.md.
+            held. Stop it, check that its volume is mounted, and see "A single server" in docs/operate/disaster-recovery.md.
 
       - alert: LoquetNotScraped
         # Kubernetes removes the target of a pod that has no address, so such a cluster has no series at all.
@@ -201,8 +201,8 @@ groups:
           summary: '{{ $labels.setting }} differs between the nodes of {{ $labels.cluster }}'
           description: >-
             Limits or access depend on which node leads or which one a client reaches. `loquet status` names the node that
-            differs. Usually it was down during a change, or was added later. See "Keep settings the same" in
-            docs/health.md.
+            differs. Usually it was down during a change, or was added later. See "Warnings" in
+            docs/operate/troubleshooting.md.
 
       - alert: LoquetBackupFailed
         # The second part notices one failing job among several that succeed.
@@ -360,7 +360,7 @@ groups:
           description: >-
             At the quota, its acquires fail with "busy". `loquet status` names the identity, and `loquet locks --holder`
             lists its locks. If it leaks them, stop it and run `loquet force-release --holder`. Otherwise raise its
-            `lock_quota` on every node. See "Set quotas" in docs/quotas.md.
+            `lock_quota` on every node. See "Set quotas" in docs/operate/sizing.md.
 
       - alert: LoquetConnectionQuotaNearlyFull
         expr: loquet_connection_quota_used_ratio > 0.8
@@ -371,7 +371,7 @@ groups:
           description: >-
             At the quota, its new connections are closed, so its clients may be unable to renew their locks. `loquet status`
             names the identity. If it leaks connections, fix it: a process needs only one client for all its locks.
-            Otherwise raise its `connection_quota` on every node. See "Set quotas" in docs/quotas.md.
+            Otherwise raise its `connection_quota` on every node. See "Set quotas" in docs/operate/sizing.md.
 
       - alert: LoquetManyReservations
         expr: loquet_reservations / loquet_reservations_limit > 0.8
@@ -403,7 +403,7 @@ groups:
           description: >-
             At the limit, which is fixed, `loquet run --once-per` refuses to start a job with a new key, unless it can replace
             a record that is over 40 days old. `loquet runs` lists the records. Usually a job has a date or an ID in its key.
-            Give it one fixed key, and delete obsolete records with `loquet forget`. See "Too many records" in docs/job-alerts.md.
+            Give it one fixed key, and delete obsolete records with `loquet forget`. See "Too many records" in docs/jobs/scheduled.md.
 
   - name: loquet-clients
     rules:
@@ -428,7 +428,7 @@ groups:
           summary: '{{ $labels.instance }} keeps closing connections that exceed a quota'
           description: >-
             The node's log names the identity. Its clients may be unable to renew their locks. Fix the client if it leaks
-            connections, or raise its `connection_quota`. See "Set quotas" in docs/quotas.md.
+            connections, or raise its `connection_quota`. See "Set quotas" in docs/operate/sizing.md.
 
       - alert: LoquetUnknownOutcomes
         expr: rate(loquet_unknown_outcomes_total[2m]) > 0
@@ -439,7 +439,7 @@ groups:
           description: >-
             The clients cannot tell whether their requests took effect. A few cases are normal when a leader fails. If
             the reason is `overdue`, check the commit latency and this node's link to the leader. If it is `lost`, check
-            whether the node is lagging and whether leases are too short for its link: see docs/leases.md.
+            whether the node is lagging and whether leases are too short for its link: see docs/start/how-locks-work.md.
 
       - alert: LoquetLocksLost
         # Late renewals also follow forced releases and restarts.
@@ -469,7 +469,7 @@ groups:
           summary: 'Clients of {{ $labels.cluster }} have lost locks in five of the last six hours'
           description: >-
             Usually a scheduled job has outgrown its lease, and works without its lock in every run. The log names the key
-            and the client under `a lock was lost`, and `loquet why KEY` explains the loss. See docs/leases.md.
+            and the client under `a lock was lost`, and `loquet why KEY` explains the loss. See docs/start/how-locks-work.md.
 
       - alert: LoquetBadFrames
         expr: rate(loquet_bad_frames_total[5m]) > 0
@@ -495,7 +495,7 @@ groups:
           summary: 'A certificate ({{ $labels.which }}) at {{ $labels.instance }} {{ if lt $value 0.0 }}has expired{{ else }}expires soon{{ end }} and has no successor'
           description: >-
             Once it has expired, the connections that depend on it fail. The node's log names the certificate, and
-            `loquet status` names the clients. See "Expiry warnings" in docs/operate/certificates.md.
+            `loquet status` names the clients. See "Renew certificates" in docs/operate/certificates.md.
 
       - alert: LoquetReloadFailed
         expr: loquet_reload_failed == 1
@@ -532,7 +532,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has a certificate but still accepts unauthenticated plaintext connections'
           description: >-
-            Finish the steps of "Enable TLS without downtime" in docs/tls.md.
+            Finish the steps of "Enable TLS without downtime" in docs/install/by-hand.md.
 
       - alert: LoquetConnectionsRefused
         expr: rate(loquet_refused_connections_total[5m]) > 0

@@ -6,7 +6,7 @@ import loquet.internal.wire.RunAnswer;
 import loquet.internal.wire.RunAnswer.Verdict;
 import loquet.internal.wire.RunStep;
 
-/** The run records of the fake server: the section "Runs" of docs/internals/protocol.md, without the checks of the clock and without a limit. */
+/** The fake server's run records ("Runs" in docs/internals/protocol.md), without the checks of the clock or a limit. */
 final class Runs {
     /** The latest run of a key. */
     record Entry(long token, String name, long launched, int attempts, int status) {
