@@ -223,10 +223,10 @@ static void expose_cluster(struct lq_prometheus_text *out, const struct lq_node_
     lq_expose_fraction(out, 1000 * view->quarantine.left_ms);
     lq_expose_gauge(out, "loquet_other_instance", view->quarantine.other_address != NULL,
                     "1 if another cluster responds at the address of a former member.");
-    lq_expose(out, "gauge", "loquet_clock_skew_seconds",
-              "How far this node's wall clock is behind or ahead of the median of the members'.");
-    lq_expose_fraction(out,
-                       1000 * lq_distance(view->clocks.items[0].wall_ms, view->clocks.median_ms));
+    lq_expose(
+        out, "gauge", "loquet_clock_skew_seconds",
+        "How far this node's wall clock is from those of a majority of the members that respond.");
+    lq_expose_fraction(out, 1000 * lq_wall_clocks_skew_ms(&view->clocks, 0));
     lq_expose_gauge(out, "loquet_term", view->replica.term, "Current Raft term.");
     lq_expose(out, "gauge", "loquet_election_timeout_seconds",
               "Time that an election is currently given.");

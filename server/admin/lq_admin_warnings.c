@@ -207,27 +207,39 @@ static void check_setting(json_t *warnings, const struct lq_node_view *view, siz
     }
 }
 
-/* Compares with the lowest node that agrees with the median, and in whole minutes, so that all nodes
- * give the same message. */
-static void check_clocks(json_t *warnings, const struct lq_wall_clocks *clocks)
+static bool is_skewed(const struct lq_wall_clocks *clocks, size_t at)
 {
-    const struct lq_wall_clock *usual = NULL, *end = clocks->items + clocks->n;
-    for (const struct lq_wall_clock *at = clocks->items; at < end; at++) {
-        if (lq_distance(at->wall_ms, clocks->median_ms) <= CLOCK_SKEW_MAX_MS &&
-            (usual == NULL || at->node < usual->node)) {
-            usual = at;
+    return lq_wall_clocks_skew_ms(clocks, at) > CLOCK_SKEW_MAX_MS;
+}
+
+/* Returns the lowest node that agrees with a majority, or else the lowest node. */
+static const struct lq_wall_clock *reference_clock(const struct lq_wall_clocks *clocks)
+{
+    size_t best = 0;
+    for (size_t i = 1; i < clocks->n; i++) {
+        bool is_lower = clocks->items[i].node < clocks->items[best].node;
+        if (is_skewed(clocks, i) == is_skewed(clocks, best) ? is_lower : is_skewed(clocks, best)) {
+            best = i;
         }
     }
-    for (const struct lq_wall_clock *at = clocks->items; usual != NULL && at < end; at++) {
-        uint64_t minutes = lq_later(1, (lq_distance(at->wall_ms, usual->wall_ms) + 30000) / 60000);
-        if (lq_distance(at->wall_ms, clocks->median_ms) > CLOCK_SKEW_MAX_MS) {
+    return &clocks->items[best];
+}
+
+/* Compares with one node, and in whole minutes, so that all nodes give the same message. */
+static void check_clocks(json_t *warnings, const struct lq_wall_clocks *clocks)
+{
+    const struct lq_wall_clock *reference = reference_clock(clocks);
+    for (size_t i = 0; i < clocks->n; i++) {
+        const struct lq_wall_clock *at = &clocks->items[i];
+        uint64_t minutes = (lq_distance(at->wall_ms, reference->wall_ms) + 30000) / 60000;
+        if (minutes > 0 && is_skewed(clocks, i)) {
             warn(warnings, "clock_differs",
                  "the clock of node %" PRIu32 " is about %" PRIu64
                  " minute%s %s that of node %" PRIu32
-                 ". Synchronize the clocks, for example with NTP: scheduled jobs can be refused if "
-                 "most nodes' clocks are wrong",
+                 ". Compare both with the true time, and synchronize them, for example with NTP: "
+                 "scheduled jobs can be refused unless most nodes' clocks are right",
                  at->node, minutes, plural(minutes),
-                 at->wall_ms < usual->wall_ms ? "behind" : "ahead of", usual->node);
+                 at->wall_ms < reference->wall_ms ? "behind" : "ahead of", reference->node);
         }
     }
 }

@@ -3,12 +3,12 @@
  * (docs/internals/decisions/0054-run-records.md). */
 #include "lq_replica_impl.h"
 
-static void insert(uint64_t *ascending_ms, size_t n, uint64_t wall_ms)
+static void insert(uint64_t *ascending_ms, size_t n, uint64_t ms)
 {
-    for (; n > 0 && ascending_ms[n - 1] > wall_ms; n--) {
+    for (; n > 0 && ascending_ms[n - 1] > ms; n--) {
         ascending_ms[n] = ascending_ms[n - 1];
     }
-    ascending_ms[n] = wall_ms;
+    ascending_ms[n] = ms;
 }
 
 struct lq_wall_clocks lq_replica_wall_clocks(struct lq_replica *replica, uint64_t own_ms)
@@ -34,7 +34,16 @@ struct lq_wall_clocks lq_replica_wall_clocks(struct lq_replica *replica, uint64_
         }
         insert(all_ms, n_all++, wall_ms);
     }
-    /* Of two middle clocks, the later one does less harm: it refuses no correct host. */
-    clocks.median_ms = all_ms[n_all / 2];
+    /* A tie must not let one wrong clock outvote this node's own. */
+    clocks.median_ms = lq_earlier(lq_later(own_ms, all_ms[(n_all - 1) / 2]), all_ms[n_all / 2]);
     return clocks;
+}
+
+uint64_t lq_wall_clocks_skew_ms(const struct lq_wall_clocks *clocks, size_t at)
+{
+    uint64_t distances_ms[LQ_MEMBERS_MAX + 1] = {0};
+    for (size_t i = 0; i < clocks->n; i++) {
+        insert(distances_ms, i, lq_distance(clocks->items[i].wall_ms, clocks->items[at].wall_ms));
+    }
+    return distances_ms[clocks->n / 2];
 }

@@ -52,15 +52,22 @@ class WrongClock(OperatorCase):
                     self.call(node, keys[-1])
         self.assertEqual(self.starts(), keys)
 
-    def test_a_node_that_starts_behind_beside_only_one_other(self):
+    def test_a_correct_node_that_knows_only_a_wrong_one_trusts_its_own_clock(self):
         self.cluster[2].kill()
-        self.cluster[3].kill()
-        self.clock.jump(-ERROR_S)
-        self.cluster[3].start()
+        self.cluster[1].kill()
+        self.cluster[1].start()
         self.cluster.wait_ready()
-        for node in self.cluster.running():
-            self.call(node, f"job{node.id}")
-        self.assertEqual(self.starts(), ["job1", "job3"])
+        nodes = self.cluster.running()
+        for error_s, how in ((-ERROR_S, "behind"), (ERROR_S, "ahead of")):
+            self.clock.jump(error_s)
+            for node in nodes:
+                wait_until("both nodes report it", lambda node=node, how=how: [
+                    each["message"].partition(". ")[0] for each in node.status()["warnings"] if each["code"] == "clock_differs"
+                ] == [f"the clock of node 3 is about 10 minutes {how} that of node 1"])
+                self.assertEqual(round(float(metrics.samples(metrics.scrape(node))["loquet_clock_skew_seconds"]) / 60), 10)
+            self.call(self.cluster[1], f"job{error_s}", is_host_ahead=True, code=78)
+            self.call(self.cluster[1], f"job{error_s}")
+        self.assertEqual(self.starts(), ["job-600", "job600"])
 
     def warnings(self, nodes):
         """`loquet` asserts that the exit code is 0."""
