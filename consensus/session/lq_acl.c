@@ -10,8 +10,6 @@
 #include <unistr.h>
 #include <xxhash.h>
 
-#define LOW_DOUBLE_QUOTE 0x201e /* opens a quotation in German, among others */
-
 struct span {
     const uint8_t *bytes;
     size_t len;
@@ -172,8 +170,7 @@ static bool is_quoted(struct span text)
     if (text.len > 0) {
         (void)u8_mbtouc(&first, text.bytes, text.len);
     }
-    return first == '"' || first == '\'' || first == '`' || first == LOW_DOUBLE_QUOTE ||
-           uc_is_general_category_withtable(first, UC_CATEGORY_MASK_Pi | UC_CATEGORY_MASK_Pf);
+    return first == '`' || uc_is_property_quotation_mark(first);
 }
 
 /* A common name such as "Doe,%20Jane" is one name. */
@@ -181,7 +178,7 @@ static bool is_list(struct span name)
 {
     const struct span separator = {(const uint8_t *)",%20", 4};
     for (size_t i = 0; i < name.len; i++) {
-        if (name.bytes[i] == ',' &&
+        if ((name.bytes[i] == ',' || name.bytes[i] == ';') &&
             !begins_with((struct span){name.bytes + i, name.len - i}, separator)) {
             return true;
         }
@@ -202,7 +199,8 @@ static const char *rule_error(const struct rule *rule)
         return "names and keys must not be in quotes; write a space in a name as %20";
     }
     if (is_list(name)) {
-        return "a rule has one name, not a list with commas: write one rule for each name";
+        return "a rule has one name, not a list with commas or semicolons: write one rule for each "
+               "name";
     }
     if (memchr(name.bytes, '*', name.len) != NULL || memchr(key.bytes, '*', key.len) != NULL) {
         return "the wildcard * is only allowed at the end of a name or key";

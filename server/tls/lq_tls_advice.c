@@ -55,12 +55,13 @@ static const struct {
      "if loquet member list shows that node, add it to initial_cluster on this server; otherwise "
      "add it to the cluster, or stop it"},
     {{"is revoked"},
-     "if the credential was replaced, give the other side the new one; to admit a revoked client "
-     "again, use loquet-setup --reinstate NAME, or issue a new credential and run loquet unrevoke"},
+     "if the credential was replaced, give the other side the new one. If not, find out why it was "
+     "revoked before you admit that client again: see docs/operate/access.md#reinstate-a-client"},
     {{"bearer token is unknown"},
      "check the client's token; create one with loquet-setup --token NAME=KEY, or add its line to "
      "http_tokens on every server and reload"},
-    {{"--tls-min"}, "upgrade the other side's TLS library, or allow TLS 1.2 with tls_min = 1.2"},
+    {{"--tls-min"},
+     "upgrade the other side's TLS library, or allow TLS 1.2 with tls_min = \"1.2\";"},
     {{"handshake timed out"},
      "look for a stalled client at this address, or for a flood of new connections"},
     {{"TLS failed", "received TLS alert"},

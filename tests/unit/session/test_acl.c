@@ -68,6 +68,7 @@ static const struct {
     {"lock a k\u3000", "no-break", 1},      {"lock a k\u200b*", "invisible", 1},
     {"lock a\xa0k l", "UTF-8", 1},          {"lock a \u201ck\u201d", "quotes", 1},
     {"lock \u2018a\u2019 k", "quotes", 1},  {"lock a `k`", "quotes", 1},
+    {"lock a \u201ak\u2018", "quotes", 1},  {"lock a;b k", "one rule for each", 1},
     {"lock a,b k", "one rule for each", 1}, {"lock a, b k", "one rule for each", 1},
 };
 
