@@ -313,8 +313,8 @@ test('after a stall, a renewal is sent early if another such stall would make it
 // steps may run in each turn. Those three steps must fit, with a margin, into the time that the client has to complete a
 // renewal, which is about half of the lease.
 test('the advised lease outlasts synchronous steps, wherever in the renewal cycle they begin', async (t) => {
-  const page = fs.readFileSync(`${__dirname}/../../../docs/programs/node.md`, 'utf8').replace(/\s+/g, ' ');
-  const factor = Number(/(\d+) times your longest synchronous step/.exec(page)[1]);
+  const page = fs.readFileSync(`${__dirname}/../../../docs/start/how-locks-work.md`, 'utf8').replace(/\s+/g, ' ');
+  const factor = Number(/(\d+) times the longest step/.exec(page)[1]);
   for (const lease of [3000, 30_000]) {
     for (const phase of [0, 0.25, 0.5, 0.75, 0.99, 1.01]) {
       const world = await hold(t, [SILENCE], { lease });

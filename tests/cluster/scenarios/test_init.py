@@ -69,7 +69,8 @@ class Init(Case):
             status = node.status()
             self.assertEqual((status["ready"], status["cluster_id"], status["instance_id"]), (True, created, created))
         self.assertIn('loquet_instance_info{instance_id="%s"} 1' % created, self.first[0].ask("GET", "/metrics")[1])
-        only = 'warning: no backup since the cluster was started: run loquet snapshot save, or see "Schedule backups" in docs/operate/backup.md'
+        only = ("warning: no backup since the cluster was started: run loquet snapshot save, "
+                'or see "Schedule backups" in docs/operate/backup.md')
         wait_until("the missing backup is the only note",  # the tests may run in a container
                    lambda: [note for note in self.loquet(self.first, "status")["notes"] if "overlayfs" not in note] == [only])
         self.assertIn("belongs to cluster " + created, self.init(self.first, code=78)["message"])

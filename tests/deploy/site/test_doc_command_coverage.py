@@ -25,7 +25,8 @@ ELSEWHERE = {
 # The tests in these folders of tests/deploy mark their sections with @covers. Any other test runs the sections that it looks up.
 MARKING = ("site", "containers", "helm")
 # The commands on these pages take hours, and some of them run this test.
-NOT_RUN = ("docs/internals/benchmarks.md", "tests/bench/RESULTS.md", "docs/internals/testing.md", "tests/support/judge/README.md", "tests/sim/README.md")
+NOT_RUN = ("docs/internals/benchmarks.md", "tests/bench/RESULTS.md", "docs/internals/testing.md",
+           "tests/support/judge/README.md", "tests/sim/README.md")
 OPTION = re.compile(r"(?<![\w-])--[a-z][\w-]*")
 
 
