@@ -224,7 +224,8 @@ class Chart(unittest.TestCase):
                 pathlib.Path(folder, option).write_text(f"#\n{text}")
             run(*check, *(f"--{option}={folder}/{option}" for option in ("rights", "revoked", "http-tokens")), status=status)
 
-        rules = ["lock a/* monthly  invoices", " see\t* * ", "admin a #1", "lock é a#b\u2028\x01: 'c'", "backup a *", f"see a {512 * 'é'}*"]
+        rules = ["lock a/* monthly  invoices", " see\t* * ", "admin a #1", "lock é,%20f a#b\u200d: 'c'", "backup a *",
+                 f"see a {512 * 'é'}*"]
         tokens, key = [TOKEN, f"{75 * 'é'} sha256:{64 * 'b'}"], pathlib.Path(authority.client().key).read_text()
         revoked = f"subject=a\n{certificate}{key}{certificate}".replace("\n", "\r\n")
         server(rules, revoked, tokens)
@@ -235,7 +236,8 @@ class Chart(unittest.TestCase):
 
         invalid = [("rights", [rule]) for rule in (
             "lock billing", "fly a b", "lock a b # why", "lock a b\t#", "lock 'a' b", 'lock a "b c"', "lock a*b c", "lock a b*c",
-            "lock a **", "backup a b/*", "lock a b\nc", "lock a b\0", f"see a {512 * 'é'}a",
+            "lock a **", "backup a b/*", "lock a b\nc", "lock a b\0", f"see a {512 * 'é'}a", "lock a \xa0 b", "lock a b\u2028",
+            "lock a b\x01", "lock a “b”", "lock `a` b", "lock a,b c", "lock a;b c",
         )] + [("tokens", tokens) for tokens in (
             [TOKEN, "other" + TOKEN], [76 * "é" + TOKEN[7:]], ["\x7f" + TOKEN], [f"a sha256:{hashlib.sha256().hexdigest()}"], [TOKEN[:-1]],
         )] + [("revoked", "".join(each)) for each in (lines[:-1], lines[1:], lines + lines[:3], lines[:2] + lines[3:], ["none"])]

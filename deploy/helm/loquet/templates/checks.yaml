@@ -24,16 +24,21 @@ messages quote no value, because it may be a secret that was given by mistake. *
 {{- end }}
 
 {{- /* These follow consensus/session/lq_acl.c and server/http/lq_bearer_tokens.c. */}}
+{{- $quotes := `\x60"'«»‘-‟‹›⹂「-』〝-〟﹁-﹄＂＇｢｣` }}
 {{- range $index, $rule := .Values.tls.rights }}
 {{- $words := regexSplit `[ \t]+` (trimAll " \t" $rule) 3 }}
 {{- if regexMatch `[\x00\r\n]` $rule }}
 {{- fail (printf "tls.rights[%d] must be a single line" $index) }}
 {{- else if contains "<no value>" $rule }}{{/* Helm removes this from its output. */}}
 {{- fail (printf "tls.rights[%d] comes from a template with an undefined variable" $index) }}
+{{- else if regexMatch `[\p{Z}\p{Cc}\p{Cf}]` (regexReplaceAll `[ \t\x{200c}\x{200d}]` $rule "") }}
+{{- fail (printf "tls.rights[%d] has a no-break space or another invisible character: type it again, with ordinary spaces" $index) }}
 {{- else if regexMatch `[ \t]#` (last $words) }}
 {{- fail (printf "tls.rights[%d] ends with a comment, which would be part of its key: move it out of the string" $index) }}
-{{- else if not (regexMatch `^(see|lock|admin|backup) ([^ "'*][^ *]*\*?|\*) ([^"'*][^*]*\*?|\*)$` (join " " $words)) }}
+{{- else if not (regexMatch (printf `^(see|lock|admin|backup) ([^ *%s][^ *]*\*?|\*) ([^*%s][^*]*\*?|\*)$` $quotes $quotes) (join " " $words)) }}
 {{- fail (printf "tls.rights[%d] must be see, lock, admin or backup, a name and a key, without quotes, and with * only at the end of a name or key" $index) }}
+{{- else if regexMatch "[,;]" (index $words 1 | replace ",%20" "") }}
+{{- fail (printf "tls.rights[%d] has a list of names: write one rule for each name" $index) }}
 {{- else if gt (last $words | trimSuffix "*" | len) 1024 }}
 {{- fail (printf "tls.rights[%d] has a key of more than 1024 bytes" $index) }}
 {{- else if and (eq (first $words) "backup") (ne (last $words) "*") }}
