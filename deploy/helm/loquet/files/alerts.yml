@@ -292,7 +292,7 @@ groups:
         annotations:
           summary: 'The clock of {{ $labels.instance }} differs from those of other nodes by {{ $value | humanizeDuration }}'
           description: >-
-            The other nodes outvote one wrong clock, but scheduled jobs can be refused if most clocks are wrong. A wrong clock
+            While all nodes are up, they outvote one wrong clock. Otherwise scheduled jobs can be refused. A wrong clock
             can also make the node reject valid certificates. `loquet status` says which clock is behind or ahead. Compare
             them with the true time, and repair the time synchronization, such as NTP. The node needs no restart.
 
