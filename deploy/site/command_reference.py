@@ -18,8 +18,8 @@ only on a terminal or with `--verbose`, so that cron sends no needless mail. For
 [one object on one line](#loquet-help-json).
 
 All commands share their [exit codes](#loquet-help-exit-codes). The code 70 means that the request may or may not have taken effect.
-**If `acquire` exits with 70, do not start the work.** If `release` or `renew` exits with 70, retry it, unless the message says that the token
-no longer holds the key.
+**If `acquire` exits with 70, do not start the work.** If `release` or `renew` exits with 70, retry it, unless the message says that the
+token no longer holds the key.
 """
 TITLE = re.compile(r"(\S.*):\n")
 # The text of a row may be missing, or begin or continue on lines that are indented further. A long option has only one space after it.
