@@ -35,7 +35,7 @@ class Measure(unittest.TestCase):
 
     def test_every_section_of_the_page(self):
         root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        for folder in ("docs", "data", "tests/bench"):
+        for folder in ("docs/internals", "docs/operate", "data", "tests/bench"):
             (root / folder).mkdir(parents=True)
         pages, readme, out = set(measure.PAGES.values()), root / "README.md", root / "out"
         for page in pages:

@@ -174,7 +174,7 @@ class Rounds(unittest.TestCase):
 class FailingSections(unittest.TestCase):
     def test_the_other_sections_are_written_and_one_can_be_repeated(self):
         root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        (root / "docs").mkdir()
+        (root / "docs/internals").mkdir(parents=True)
         page, names = root / "docs/internals/benchmarks.md", ("latency", "connections", "failover")
         old = "".join("<!-- measured: %s -->\n\nold\n\n<!-- end -->\n" % name for name in names)
         self.enterContext(mock.patch.dict(measure.PAGES, dict.fromkeys(names, "docs/internals/benchmarks.md")))
@@ -244,7 +244,7 @@ class Docs(unittest.TestCase):
 
     def test_the_summary_combines_only_sections_of_one_origin(self):
         root, readme = self.page.parent, self.page.with_name("README.md")
-        (root / "docs").mkdir()
+        (root / "docs/internals").mkdir(parents=True)
         for page in (readme, root / measure.BENCHMARKS):
             page.write_text("".join("<!-- measured: %s --><!-- end -->" % name for name in ("summary", *measure.SUMMARIZED)))
         keys = {"throughput": "loquet/64 connections", "delay": measure.SECTIONS["delay"].key("loquet", 2, "64 connections", "leader")}
