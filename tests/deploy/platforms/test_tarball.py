@@ -97,7 +97,8 @@ class Tarball(unittest.TestCase):
         prepare.bootstrap()
         machine = Machine(self.enterContext(machines.Network()), 1)
         machine.sh("umask 077; cd loquet-*/\n" + copy + lqmanual.span("docs/install/packages.md", "Install without the packages", "ln -s"))
-        self.assertIn("leader: ready", machine.sh("umask 077\n" + start))
+        machine.sh("umask 077\n" + start)
+        machine.until("systemctl status loquetd | grep 'leader: ready'")  # the unit is started before its first commit
         machine.sh(lqmanual.block("docs/install/servers.md", "Keep the single server").text + "sync --file-system /")
         token = machine.sh("loquet acquire --wait 60 --lease 1h held 2>/dev/null")
         machine.lose_power()
