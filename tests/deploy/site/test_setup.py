@@ -314,7 +314,8 @@ class Input(SetupCase):
         check = "loquetd --check-config --cert certificates/n/cert.pem --key certificates/n/key.pem --ca certificates/ca.pem --rights "
         keys = [b"a/*", b"*", b"a/*/b", b"**", b"a #b", b"a#b", b"#", b'"a"', b"'a", b"a b ", b"caf\xc3\xa9", b"caf\xe9", b"\xed\xa0\x80",
                 b"\xf4\x90\x80\x80", b"k" * 1024 + b"*", b"k" * 1025]
-        keys += [text.encode() for text in ("\u00a0k", "k\u200b*", "\u201ck\u201d", "`k`", "\u201ak", "\u300ck", "l\u2019a", "a\u200db", "a,b")]
+        keys += [text.encode() for text in ("\u00a0k", "k\u200b*", "\u201ck\u201d", "`k`", "\u201ak", "\u300ck")]
+        keys += [text.encode() for text in ("l\u2019a", "a\u200db", "a,b")]
         for rule in [b"lock x " + key for key in keys] + [b"\xef\xbb\xbf LOCK\tx k*\r\n", b"# c\rlock x", b"deny x k", b"lock *x k",
                                                           b'lock "x" k', b"backup x *", b"backup x k*", b"lock x \0", b"",
                                                           b"lock x,y k", b"lock x;y k",

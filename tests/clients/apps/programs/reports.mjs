@@ -1,4 +1,5 @@
-// What deploy/examples/web/cache_stampede.mjs leaves to the reader. An account's balance counts how often its report was built.
+// What deploy/examples/web/cache_stampede.mjs leaves to the reader.
+// An account's balance counts how often its report was built.
 import pg from 'pg';
 
 const pool = new pg.Pool();
