@@ -33,11 +33,11 @@ from tests.support.lqprocess import allow_all_files
 # maps "SYSTEM" or "SYSTEM/CASE" to a series (see reports.py). A section with KEEPS_ROWS is one table, whose rows on the page stay
 # unless they were measured again.
 BENCHMARKS, SIZING, RESULTS = "docs/internals/benchmarks.md", "docs/operate/sizing.md", "tests/bench/RESULTS.md"
-# The default sections, in the order in which they run, and their pages.
+# The default sections, in the order in which they run, and their pages. The comparison with the previous release is only printed.
 PAGES = {
     "machine": BENCHMARKS, "throughput": BENCHMARKS, "latency": BENCHMARKS, "connections": RESULTS, "failover": BENCHMARKS,
     "delay": BENCHMARKS, "progress": BENCHMARKS, "holding": RESULTS, "disks": BENCHMARKS, "fleet": RESULTS, "isolation": RESULTS,
-    "release": RESULTS, "standalone": RESULTS, "durable": RESULTS, "tls": RESULTS, "http": RESULTS, "waiters": RESULTS,
+    "release": None, "standalone": RESULTS, "durable": RESULTS, "tls": RESULTS, "http": RESULTS, "waiters": RESULTS,
     "watchers": RESULTS, "notice": RESULTS, "calls": BENCHMARKS, "capacity": SIZING, "values": SIZING,
 }  # fmt: skip
 SECTIONS = {name: importlib.import_module("tests.bench.sections." + name) for name in (*PAGES, "background")}

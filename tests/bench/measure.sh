@@ -15,7 +15,7 @@ case " $* " in
     "$root/tests/bench/build_rivals.sh" "$root/build/rivals" || echo "measure: continuing without etcd or NATS" >&2
     if [[ " $* " != *" --baseline"* && " $* " != *[\ =]"baseline "* ]]; then
         "$root/tests/cluster/upgrade/build_last_release.sh" --optimised "$root/build/baseline" ||
-            echo "measure: cannot build the last release; four sections need it, or --without baseline" >&2
+            echo "measure: cannot build the last release; three sections need it, or --without baseline" >&2
     fi
     ;;
 esac

@@ -37,7 +37,7 @@ class Measure(unittest.TestCase):
         root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         for folder in ("docs/internals", "docs/operate", "data", "tests/bench"):
             (root / folder).mkdir(parents=True)
-        pages, readme, out = set(measure.PAGES.values()), root / "README.md", root / "out"
+        pages, readme, out = set(measure.PAGES.values()) - {None}, root / "README.md", root / "out"
         for page in pages:
             names = (name for name in measure.PAGES if measure.PAGES[name] == page)
             (root / page).write_text("".join("<!-- measured: %s -->\nold\n<!-- end -->\n" % name for name in names))
@@ -55,27 +55,26 @@ class Measure(unittest.TestCase):
         self.assertRegex(text, r"\| 1 client, follower (\| [\d.]+ / failed ){3}\|\n")
         self.assertRegex(text, r"\| Python \| [\d,.]+ / [\d,.]+ \|  \| [\d,.]+ / [\d,.]+ \| \d+ \| 1 / 1 \|")
         self.assertRegex(readme.read_text(), r"\nMeasured with .*Loquet \d+\.\d+\.\d+ on \d+ cores of \w")
-        self.assertRegex(text, r"(\| [\d.]+, (64 connections|pipelined)[, \w]* \| \d+\.\d\d \| too few rounds \| \d+\.\d\d \|\n){4}")
+        self.assertRegex(done.stdout, r"(\| [\d.]+, (64 connections|pipelined)[, \w]* \| \d+\.\d\d \| too few rounds \| \d+\.\d\d \|\n){4}")
         self.assertRegex(text, r"\| Python \| \d+ / \d+ \| [\d.]+ / [\d.]+ \| [\d.]+ / [\d.]+ \|\n")
-        self.assertRegex(text, r"\| Loquet (\| [\d,.]+ / [\d,.]+ ){2}\|\n\| Loquet [\d.]+ (\| [\d,.]+ / [\d,.]+ ){2}\|\n")
+        self.assertRegex(text, r"\| Loquet (\| [\d,.]+ / [\d,.]+ ){2}\|\n\| etcd \| failed \| failed \|\n")
         self.assertRegex(text, r"\| 2 s, Loquet (\| [\d,.]+ ){3}\| \d+ \+ \d+ \|\n")
 
         before = {path.name: path.read_text() for path in out.iterdir()}
         self.assertEqual(run(*options, "--only", "standalone").stderr, "")
         self.assertEqual([name for name, text in before.items() if (out / name).read_text() != text], ["standalone.json"])
 
-        published = (root / measure.RESULTS).read_text()
         self.assertEqual(run(*options, "--only", "release", "--without", "baseline").returncode, 0)
-        self.assertEqual((root / measure.RESULTS).read_text(), published)
 
     def test_calls_in_every_language(self):
         root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         done = run("--only", "calls", "--rounds", 1, "--time-factor", 0.01, "--baseline", own_baseline(root), "--out", root / "out")
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         compared = r"\| [\d,.]+: \*\*[\d.]+×\*\* \([\d.–]+\) "
-        for sides, ending, rows in ((3, r"\| [Rr]ed", 20), (2, r"\| [Rr]ed", 10), (1, r"(?:\|  ){3}\|", 4), (0, r"(?:\|  ){3}\|", 2)):
+        for sides, ending, rows in ((2, r"\| [Rr]ed", 30), (0, r"(?:\|  ){3}\|", 6)):
             found = re.findall(r"\| (?:1|64) \| [\d,.]+ (?:%s){%d}%s" % (compared, sides, ending), done.stdout)
             self.assertEqual(len(found), rows, done.stdout)
+        self.assertEqual(len(re.findall(r"at once: (?:plain locks|sets) over \d", done.stdout)), 24, done.stdout)
 
     def test_a_lock_without_a_value_meets_its_memory_goal(self):
         """This runs at full scale, because memory does not depend on the machine's load."""

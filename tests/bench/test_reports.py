@@ -238,6 +238,8 @@ class Docs(unittest.TestCase):
 
     def test_the_manual_has_every_mark(self):
         for name, path in {**measure.PAGES, "summary": "README.md"}.items():
+            if not path:
+                continue
             self.page.write_text(pathlib.Path(lqbench.ROOT, path).read_text())
             docs_writer.replace_block(self.page, name, "REPLACED", "A")
             self.assertEqual(self.page.read_text().count("REPLACED"), 1)

@@ -1,6 +1,6 @@
-"""What users call, in each library and the command, beside the previous release and the language's usual Redis library.
+"""What users call, in each library and the command, beside the language's usual Redis library.
 
-A series is "SIDE/CLIENT/CALL/CALLERS". The previous release's library talks to this build's server; the section "release" compares servers.
+A series is "SIDE/CLIENT/CALL/CALLERS". The previous release's library runs too, against this build's server, and appears only in the goals.
 """
 
 import contextlib
@@ -20,6 +20,7 @@ CLIENTS = {**{name: title for name, title in libraries.NAMES.items() if name != 
 CALLS = {"lock": "A plain lock", "scheduled": "A scheduled job", "set": "A set of 8 keys"}
 CALLERS = (1, 64)
 SIDES = ("redis", "redis-durable", "loquet", "baseline")  # in the order of a round, so that like runs next to like
+REDIS = {"redis-durable": "Durable Redis", "redis": "Volatile Redis"}
 ROUNDS, SECONDS = 7, 1
 WARMUP_S = {"java": 8, "node": 2}  # for each call, because of the JIT compilers
 DEFAULT_WARMUP_S = 0.5
@@ -37,7 +38,6 @@ The callers are threads, tasks or goroutines that share one client, and each rep
 process, and the sides alternate in %d rounds of %g s. The figures are median calls per second. A ratio divides Loquet's median by the other
 side's, so **Loquet loses where it is below 1**. Parentheses have the lowest and highest ratio within a round.
 
-- The previous release's library or command uses the same servers as this one.
 - redlock takes a set in one script, and Redisson with its `MultiLock`. With redis-py and redsync, the caller takes the keys in turn.
   redis-py has hiredis, redlock has ioredis, and redsync has go-redis with 64 connections.
 - Every scheduled call runs an empty job, and records it. A round uses each of the server's 4,096 records at most once, and ends early
@@ -125,7 +125,7 @@ def cases(data: dict, call: str) -> Iterator[tuple[str, int, str]]:
     return ((client, n, key) for client in CLIENTS for n in CALLERS if (key := "loquet/%s/%s/%d" % (client, call, n)) in data)
 
 
-def render_call(data: dict, call: str, others: dict[str, str]) -> str:
+def render_call(data: dict, call: str) -> str:
     def compared(ours: list[dict], theirs: list[dict]) -> str:
         if not ours:
             return figure(theirs, rate)
@@ -133,9 +133,9 @@ def render_call(data: dict, call: str, others: dict[str, str]) -> str:
         return "%s: **%.2f×** (%.2f–%.2f)" % (figure(theirs, rate), times(ours, theirs), min(each), max(each))
 
     their_call = "lock" if call == "scheduled" else call
-    return table([CALLS[call], "Callers", "Loquet", *others.values(), "Redis library"], [
+    return table([CALLS[call], "Callers", "Loquet", *REDIS.values(), "Redis library"], [
         [CLIENTS[client], str(n), cell(data, key, lambda runs: figure(runs, rate)),
-         *(cell(data, "%s/%s/%s/%d" % (side, client, their_call, n), functools.partial(compared, runs_of(data, key))) for side in others),
+         *(cell(data, "%s/%s/%s/%d" % (side, client, their_call, n), functools.partial(compared, runs_of(data, key))) for side in REDIS),
          data[key]["rival"]]
         for client, n, key in cases(data, call)
     ])  # fmt: skip
@@ -144,17 +144,17 @@ def render_call(data: dict, call: str, others: dict[str, str]) -> str:
 def render(data: dict) -> str:
     if not data:
         return ""
-    setup, redis = next(iter(data.values())), {"redis-durable": "Durable Redis", "redis": "Volatile Redis"}
-    old = {"baseline": "Loquet " + setup["baseline"]} if setup["baseline"] else {}
-    tables = (render_call(data, call, redis if call == "scheduled" else old | redis) for call in ("lock", "set", "scheduled"))
+    setup = next(iter(data.values()))
+    tables = (render_call(data, call) for call in ("lock", "set", "scheduled"))
     return "\n\n".join((METHOD % (LOQUET[setup["nodes"]], setup["rounds"], setup["seconds"]), *tables))
 
 
 def judge(data: dict, goals: Goals) -> None:
     """Sets no requirements, because one process serves all rounds of a side, so they are not independent."""
-    for client, callers, key in cases(data, "lock"):
-        ours, what = runs_of(data, key), "%s, %d at once: plain locks over " % (CLIENTS[client], callers)
-        if ours and (theirs := runs_of(data, key.replace("loquet", "baseline", 1))):
-            goals.at_least(what + data[key]["baseline"], times(ours, theirs), LEAST_RATIO, "%.3f")
-        if ours and callers > 1 and (theirs := runs_of(data, key.replace("loquet", "redis-durable", 1))):
-            goals.at_least(what + "durable Redis", times(ours, theirs), GOAL_TIMES, "%.2f")
+    for call, title in (("lock", "plain locks"), ("set", "sets")):
+        for client, callers, key in cases(data, call):
+            ours, what = runs_of(data, key), "%s, %d at once: %s over " % (CLIENTS[client], callers, title)
+            if ours and (theirs := runs_of(data, key.replace("loquet", "baseline", 1))):
+                goals.at_least(what + data[key]["baseline"], times(ours, theirs), LEAST_RATIO, "%.3f")
+            if ours and call == "lock" and callers > 1 and (theirs := runs_of(data, key.replace("loquet", "redis-durable", 1))):
+                goals.at_least(what + "durable Redis", times(ours, theirs), GOAL_TIMES, "%.2f")

@@ -8,9 +8,8 @@ import time
 from tests.bench import failover_probe
 from tests.bench.harness import RIVALS, TROUBLE, Harness, Shape, load, settle
 from tests.bench.reports import NAMES, spread_cell, table
-from tests.bench.sections.machine import version_of
 
-SYSTEMS = ("loquet", "baseline", *RIVALS)
+SYSTEMS = ("loquet", *RIVALS)
 
 # For each fault: its title, signal and number of rounds. ZooKeeper needs ten seconds to notice a frozen leader.
 FAULTS = {"kill": ("Leader killed (SIGKILL)", signal.SIGKILL, 15), "freeze": ("Leader frozen (SIGSTOP)", signal.SIGSTOP, 7)}
@@ -41,7 +40,6 @@ def lose_leader(harness: Harness, system: str, signal_number: int) -> dict:
 def measure(harness: Harness) -> dict:
     harness.stop("loquet", "floor", "etcd")  # etcd still has the leases of earlier sections, which would slow its new leader
     systems = harness.selected(*SYSTEMS)
-    versions = {"baseline": version_of(harness.options.baseline)} if "baseline" in systems else {}
     data = {}
     for fault, (_, signal_number, rounds) in FAULTS.items():
         plan = {
@@ -49,11 +47,9 @@ def measure(harness: Harness) -> dict:
             for system in systems
         }
         data.update(harness.alternate(plan, rounds))
-    return {key: {**series, "version": versions.get(key.partition("/")[0])} for key, series in data.items()}
+    return data
 
 
 def render(data: dict) -> str:
-    names = NAMES | ({"baseline": "Loquet " + data["baseline/kill"]["version"]} if "baseline/kill" in data else {})
-    rows = [[names[system], *(spread_cell(data, "%s/%s" % (system, fault), "ms") for fault in FAULTS)]
-            for system in SYSTEMS if system in names]
+    rows = [[NAMES[system], *(spread_cell(data, "%s/%s" % (system, fault), "ms") for fault in FAULTS)] for system in SYSTEMS]
     return table(["Median / maximum in ms", *(title for title, *_ in FAULTS.values())], rows)
