@@ -29,6 +29,9 @@ class SetupDirectory:
         self.facts = fixture.unpack(self.version, "setup", SETUP_HOME)
         shift = "%+d" % (self.facts["written_at"] + DAY_S - time.time())
         variables |= {"LD_PRELOAD": FAKETIME, "FAKETIME": shift, "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+        # libfaketime does not shift the clock of a bash that has just started, so scripts take their time from date.
+        variables["BASH_ENV"] = str(SETUP_HOME / "clock.sh")
+        (SETUP_HOME / "clock.sh").write_text("unset EPOCHSECONDS; EPOCHSECONDS=$(date +%s)\n")
         (SETUP_HOME / "bin").mkdir()
         os.symlink(TODAY.loquet, SETUP_HOME / "bin/loquet")
         os.symlink(TODAY.loquetd, SETUP_HOME / "bin/loquetd")
