@@ -4,13 +4,17 @@ three nodes each, and the single servers Loquet, etcd and Redis.
 Each is a context manager with `pids` and with the client `addresses`, the leader's first. It writes only below `folder/<name>`.
 """
 
+import contextlib
 import json
 import os
 import pathlib
 import re
 import signal
 import socket
+import struct
 import subprocess
+import threading
+import time
 import urllib.request
 
 from tests.bench import lqbench, slow_link
@@ -226,6 +230,19 @@ class ZooKeeper(Cluster):
                 "-Dzookeeper.jmx.log4j.disable=true", "org.apache.zookeeper.server.quorum.QuorumPeerMain", str(data / "zoo.cfg"),
             ])  # fmt: skip
         self.wait_ready()
+        for client in self.clients:
+            threading.Thread(target=self.keep_awake, args=(client,), daemon=True).start()
+
+    @staticmethod
+    def keep_awake(client):
+        """Pings a node every second until it ends. ZooKeeper 3.8.0 can overlook a commit until the next request arrives
+        (ZOOKEEPER-4537). The pings of its own clients end such a stall, but lq_bench sends none."""
+        host, port = client.split(":")
+        with contextlib.suppress(OSError), socket.create_connection((host, int(port))) as connection:
+            connection.sendall(struct.pack(">iiqiqi17x", 45, 0, 0, 30_000, 0, 16))  # a new session; see zookeeper_wire.c
+            while connection.recv(4096):
+                time.sleep(1)
+                connection.sendall(struct.pack(">iii", 8, -2, 11))
 
     def wait_ready(self):
         def modes():
