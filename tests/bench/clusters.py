@@ -233,16 +233,17 @@ class ZooKeeper(Cluster):
         for client in self.clients:
             threading.Thread(target=self.keep_awake, args=(client,), daemon=True).start()
 
-    @staticmethod
-    def keep_awake(client):
-        """Pings a node every second until it ends. ZooKeeper 3.8.0 can overlook a commit until the next request arrives
+    def keep_awake(self, client):
+        """Pings a node every second until the cluster stops. ZooKeeper 3.8.0 can overlook a commit until the next request arrives
         (ZOOKEEPER-4537). The pings of its own clients end such a stall, but lq_bench sends none."""
         host, port = client.split(":")
-        with contextlib.suppress(OSError), socket.create_connection((host, int(port))) as connection:
-            connection.sendall(struct.pack(">iiqiqi17x", 45, 0, 0, 30_000, 0, 16))  # a new session; see zookeeper_wire.c
-            while connection.recv(4096):
-                time.sleep(1)
-                connection.sendall(struct.pack(">iii", 8, -2, 11))
+        while self.processes:  # an election closes every connection
+            with contextlib.suppress(OSError), socket.create_connection((host, int(port))) as connection:
+                connection.sendall(struct.pack(">iiqiqi17x", 45, 0, 0, 30_000, 0, 16))  # a new session; see zookeeper_wire.c
+                while connection.recv(4096):
+                    time.sleep(1)
+                    connection.sendall(struct.pack(">iii", 8, -2, 11))
+            time.sleep(1)
 
     def wait_ready(self):
         def modes():
