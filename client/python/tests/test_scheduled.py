@@ -2,15 +2,21 @@
 
 import asyncio
 import inspect
+import os
 import pickle
+import shlex
 import signal
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
-from datetime import timedelta, timezone
+from datetime import datetime, timedelta, timezone
+from decimal import Decimal
 from unittest import mock
+from uuid import UUID
 
 import loquet
+from doc_examples import ROOT
+from loquet._periods import Periods
 from loquet.testing import FakeServer
 from support import TIMEOUT, Case, until
 
@@ -29,7 +35,44 @@ class WithFake(unittest.TestCase):
         self.assertEqual((caught.exception.key, self.server.holders("k")), ("k", []))
 
 
+class DueTimes(unittest.TestCase):
+    def test_the_shared_table(self):
+        lines = (ROOT / "tests/clients/due_times.txt").read_text("utf-8").splitlines()
+        rows = [shlex.split(line) for line in lines if line.startswith('"')]
+        self.assertGreater(len(rows), 50)
+        for at, period, *rest in rows:
+            with self.subTest(at=at, rest=rest):
+                if not rest:
+                    self.assertRaises(loquet.Invalid, Periods, at, int(period))
+                    continue
+                call, due, following = (1000 * int(datetime.strptime(each, "%Y-%m-%dT%H:%M:%S%z").timestamp()) for each in rest[:3])
+                lead = 1000 * int(rest[3])
+                self.assertEqual(Periods(at, int(period)).around(call), (due, range(due - lead, following - lead)))
+
+
 class Blocking(WithFake):
+    def test_a_catch_up_leaves_the_next_night_its_run(self):
+        job = self.client.scheduled("k", once_per=DAY, at="02:00 UTC")(lambda: loquet.current_run().launched)
+        for day, hour in (4, 9), (5, 2):
+            with mock.patch("time.time", return_value=datetime(2027, 1, day, hour, tzinfo=timezone.utc).timestamp()):
+                self.assertEqual(job(), datetime(2027, 1, day, 2, tzinfo=timezone.utc))
+
+    def test_a_call_with_an_identifier_is_never_skipped(self):
+        job = self.client.scheduled("k", once_per=DAY)(lambda *args, **kwargs: "ran")
+        self.assertEqual(job("north"), "ran")
+        for argument in "south", b"south", 7, Decimal(7), UUID(int=7), ["south"]:
+            self.assertRaisesRegex(loquet.Invalid, "other arguments", job, argument)
+            self.assertRaisesRegex(loquet.Invalid, "other arguments", job, self, tenant=argument)
+        self.assertIsNone(self.other.scheduled("k", once_per=DAY)(self.fail)(self, None, {"job_id": "7"}))
+
+    def test_current_run_is_that_of_an_enclosing_command(self):
+        with mock.patch.dict(os.environ, LOQUET_RUN_LAUNCHED="1799028000", LOQUET_RUN_ATTEMPT="2"):
+            self.assertEqual(loquet.current_run(), loquet.Run(datetime(2027, 1, 4, 2, tzinfo=timezone.utc), 2))
+            self.assertEqual(self.client.scheduled("k", once_per=DAY)(loquet.current_run)().attempt, 1)
+        for text in "", "Monday", "9" * 30:
+            with mock.patch.dict(os.environ, LOQUET_RUN_LAUNCHED=text):
+                self.assertRaisesRegex(loquet.Invalid, "LOQUET_RUN_LAUNCHED", loquet.current_run)
+
     def test_keeps_the_function_and_passes_its_result(self):
         @self.client.scheduled("k", once_per=DAY)
         def report(day: int, *, key: str = "x"):
@@ -58,7 +101,7 @@ class Blocking(WithFake):
             pass
 
         for arguments in ({"once_per": "1d"}, {"once_per": True}, {"once_per": float("nan")}, {"wait": -1}, {"lease": 0}, {"max_hold": 0},
-                          {"key": "a\0b"}, {"key": generator}, {"take_over": "false"}, {"take_over": 1}):
+                          {"key": "a\0b"}, {"key": generator}, {"take_over": "false"}, {"take_over": 1}, {"at": 2}):
             with self.assertRaisesRegex(loquet.Invalid, next(iter(arguments))):
                 self.client.scheduled(**{"key": "k", "once_per": DAY, **arguments})
         blocking, awaiting = (each.scheduled("k", once_per=DAY) for each in (self.client, self.server.async_client()))
@@ -111,6 +154,14 @@ class Awaiting(WithFake):
                 return await task
 
         return asyncio.run(main())
+
+    def test_a_job_that_returns_its_work_has_failed(self):
+        async def job():
+            return asyncio.sleep(0)
+
+        self.assertRaisesRegex(TypeError, "await it", self.call, job)
+        self.assert_unfinished("status 1\\.")
+        self.assertRaisesRegex(TypeError, "await it", asyncio.run, self.server.async_client().locked("k")(job)())
 
     def test_a_timeout_inside_the_job_is_no_cancellation(self):
         async def job():
