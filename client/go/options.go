@@ -51,8 +51,9 @@ type acquireParams struct {
 	wait, lease     time.Duration
 	maxHold         time.Duration
 	minHold         minHold
-	hasWait         bool // an option has set the wait
-	takeOver        bool // only for Client.Scheduled
+	hasWait         bool    // an option has set the wait
+	takeOver        bool    // only for Client.Scheduled
+	at              *string // likewise
 	limit           int
 	hasLimit        bool  // an option has set the limit
 	pool            *pool // nil without a pool
@@ -65,8 +66,8 @@ type acquireParams struct {
 
 func newAcquireParams(key string, options []Option) (acquireParams, *Error) {
 	o := applyOptions(key, options)
-	if o.takeOver {
-		return *o, fail(ErrInvalid, "TakeOver applies only to Scheduled")
+	if o.takeOver || o.at != nil {
+		return *o, fail(ErrInvalid, "At and TakeOver apply only to Scheduled")
 	}
 	err := o.check()
 	return *o, err

@@ -60,7 +60,7 @@ func (w window) step(kind, status byte) string {
 type runAnswer struct {
 	instance         uint64
 	verdict          byte
-	launched         int64
+	clock, launched  int64
 	attempts, status int
 	name             string // of the latest attempt's holder
 }
@@ -73,8 +73,8 @@ func parseRunAnswer(b []byte) *runAnswer {
 		name = address
 	}
 	return &runAnswer{
-		instance: wire.Uint64(b[9:]), verdict: answer[0], launched: int64(wire.Uint64(answer[9:])),
-		attempts: int(wire.Uint32(answer[33:])), status: int(wire.Uint16(answer[37:])), name: name,
+		instance: wire.Uint64(b[9:]), verdict: answer[0], clock: int64(wire.Uint64(answer[1:])),
+		launched: int64(wire.Uint64(answer[9:])), attempts: int(wire.Uint32(answer[33:])), status: int(wire.Uint16(answer[37:])), name: name,
 	}
 }
 

@@ -224,11 +224,14 @@ export interface Lock {
 export type Work<T> = (lock: Lock) => T | PromiseLike<T>;
 
 export interface ScheduleOptions {
-  /**
-   * The shortest time between two scheduled runs, from 1000 ms to 366 days. Calls within three quarters of it belong to one
-   * run.
-   */
+  /** The shortest time between two scheduled runs, from 1000 ms to 366 days. */
   oncePer: number;
+  /**
+   * When a run is due, as in `'02:00 UTC'` or `'Mon 02:00 Europe/Paris'`. A call belongs to the latest due time. `oncePer` must
+   * then divide a day, or be a week if `at` has a weekday. Without `at`, calls within three quarters of `oncePer` belong to one
+   * run, and one that comes much later than the first rejects with an {@link UnfinishedError}.
+   */
+  at?: string | undefined;
   /**
    * Waits for another replica's run to end, and repeats it if it fails or its process dies. The job must be safe to repeat.
    * Default: false.
@@ -249,7 +252,7 @@ export interface ScheduleOptions {
 
 /** One run of a scheduled job. */
 export interface Run {
-  /** When the call that made the first attempt began. All attempts share it. */
+  /** When the run was due, or without `at` when its first call began. All attempts share it. */
   readonly launched: Date;
   /** The number of this attempt, from 1. */
   readonly attempt: number;
@@ -363,9 +366,12 @@ export class Client {
    * Runs a job that every replica schedules on only one of them, and records how it ends. It needs feature level 6. Give
    * each job one fixed key, because the servers have room for 4,096 records.
    *
-   * Resolves to the job's result, or to undefined if this run has succeeded or, without `takeOver`, is in progress. Rejects
-   * with the job's own error, or with a {@link LostError} as `using` does. If the job cannot start, the call rejects with an
-   * {@link UnfinishedError}, or with an error of `acquire`, such as a {@link HeldError} if an earlier run outlasts the wait.
+   * Resolves to the job's result, or to undefined if this run has succeeded. Without `takeOver`, it also resolves to undefined
+   * if another replica has begun this run, and still holds the key a lease later.
+   *
+   * Rejects with the job's own error, or with a {@link LostError} as `using` does. If the job cannot start, the call rejects
+   * with an {@link UnfinishedError}, or with an error of `acquire`, such as a {@link HeldError} if an earlier run outlasts the
+   * wait.
    *
    * It warns of a skip that does not look like another replica's run of the same tick, of an earlier run that was lost, and
    * of a result that it could not record. In an outage, it tries to record a success for the wait, the lease or 60 s,
@@ -458,7 +464,10 @@ export class TlsError extends LoquetError { readonly code: 'LOQUET_TLS'; }
 export class InvalidError extends LoquetError { readonly code: 'LOQUET_INVALID'; }
 /** The lock was not acquired because its pool does not agree with that of a holder, waiter or reserved item. */
 export class PoolMismatchError extends LoquetError { readonly code: 'LOQUET_POOL_MISMATCH'; }
-/** The job was not started, because this run has failed or was lost and `takeOver` is off, or a later run has begun. */
+/**
+ * The job was not started: this run has failed or was lost and `takeOver` is off, a later run has begun, or without `at` the
+ * call is late.
+ */
 export class UnfinishedError extends LoquetError { readonly code: 'LOQUET_UNFINISHED'; }
 /** The client was closed. */
 export class ClosedError extends LoquetError { readonly code: 'LOQUET_CLOSED'; }

@@ -144,8 +144,8 @@ def verdict(request, left, slot=None, held=1):
     return struct.pack(">cQBIH", b"H", request.number, *fields, 65535 if slot is None else slot) + request.key + b"\n"
 
 
-def run_answer(request, instance, verdict, launched=0, attempts=0, status=0, name=b""):
-    record = struct.pack(">BQQQQIH", verdict, int(time.time() * 1000), launched, 0, 0, attempts, status)
+def run_answer(request, instance, verdict, launched=0, attempts=0, status=0, name=b"", behind=0):
+    record = struct.pack(">BQQQQIH", verdict, int((time.time() - behind) * 1000), launched, 0, 0, attempts, status)
     return struct.pack(">cQQBH", b"r", request.number, instance, len(name), len(record)) + name + record + request.key + b"\n"
 
 

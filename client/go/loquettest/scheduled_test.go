@@ -102,6 +102,18 @@ func TestRunsFollowTheFakeClock(t *testing.T) {
 	})
 }
 
+func TestACatchUpLeavesTheNextNightItsRun(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *loquettest.FakeServer, _ func(time.Duration)) {
+		due := time.Now().Add(2 * time.Hour) // A bubble begins at midnight.
+		for night, pause := range []time.Duration{9 * time.Hour, 17 * time.Hour} {
+			time.Sleep(pause)
+			if run := schedule(t, s.Client(), true, nil, loquet.At("02:00 UTC")); !run.Launched.Equal(due.Add(time.Duration(night) * daily)) {
+				t.Fatal(run)
+			}
+		}
+	})
+}
+
 func TestALostRunIsTakenOver(t *testing.T) {
 	captureDefaultLog(t)
 	inBubble(t, func(t *testing.T, s *loquettest.FakeServer, _ func(time.Duration)) {
@@ -145,6 +157,8 @@ func TestScheduledRefusesOtherOptions(t *testing.T) {
 	}
 	_, err := client.Scheduled(background, "k", daily, nil)
 	is(t, err, loquet.ErrInvalid)
-	_, err = client.Acquire(background, "k", loquet.TakeOver())
-	is(t, err, loquet.ErrInvalid)
+	for _, option := range []loquet.Option{loquet.TakeOver(), loquet.At("02:00 UTC")} {
+		_, err = client.Acquire(background, "k", option)
+		is(t, err, loquet.ErrInvalid)
+	}
 }

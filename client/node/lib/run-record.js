@@ -44,9 +44,11 @@ function encodeAnswer({ verdict, launched, attempts, status }) {
   return bytes;
 }
 
-/** @param {Buffer} bytes @returns {Answer} */
-const decodeAnswer = (bytes) => (
-  { verdict: bytes[0], launched: readTime(bytes, 9), attempts: bytes.readUInt32BE(33), status: bytes.readUInt16BE(37) });
+/** @param {Buffer} bytes @returns {Answer & {clock: number}} */
+const decodeAnswer = (bytes) => ({
+  verdict: bytes[0], clock: readTime(bytes, 1), launched: readTime(bytes, 9), attempts: bytes.readUInt32BE(33),
+  status: bytes.readUInt16BE(37),
+});
 
 /** @param {Window} window @param {number} time 0, which stands for no record, is in no window */
 const isWithin = ({ from, to }, time) => time > 0 && time >= from && time < to;

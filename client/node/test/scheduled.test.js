@@ -3,10 +3,13 @@
 
 const assert = require('node:assert/strict');
 const { once } = require('node:events');
+const { readFileSync } = require('node:fs');
 const test = require('node:test');
 const { HeldError, InvalidError, LostError, UnavailableError, UnfinishedError } = require('..');
+const { checkSchedule } = require('../lib/arguments');
+const { windowAround } = require('../lib/periods');
 const { FakeServer } = require('../testing');
-const { serve, until } = require('./helpers');
+const { ROOT, serve, until } = require('./helpers');
 
 const DAY = 86_400_000;
 const daily = { oncePer: DAY };
@@ -58,6 +61,29 @@ test('a faked Date chooses the run, even from 0', async (t) => {
   assert.deepEqual(warnings, []);
 });
 
+test('due times are those of the shared table', () => {
+  const rows = [...readFileSync(`${ROOT}/tests/clients/due_times.txt`, 'utf8').matchAll(/^"(.*)" +(\d+) *(.*)$/gm)];
+  assert.ok(rows.length > 50);
+  for (const [row, at, period, rest] of rows) {
+    const check = () => checkSchedule('k', { oncePer: 1000 * period, at });
+    if (!rest) {
+      assert.throws(check, InvalidError, row);
+      continue;
+    }
+    const [call, launched, next, lead] = rest.split(/ +/).map((word, index) => (index < 3 ? Date.parse(word) : 1000 * word));
+    assert.deepEqual(windowAround(check().due, 1000 * period, call), { from: launched - lead, to: next - lead, launched }, row);
+  }
+});
+
+test('a catch-up leaves the next night its run', async (t) => {
+  const { client } = setUp(t);
+  for (const [day, hour] of [[4, 9], [5, 2]]) {
+    t.mock.method(Date, 'now', () => Date.UTC(2027, 0, day, hour));
+    const run = await client.scheduled('k', { ...daily, at: '02:00 UTC' }, (_, { launched }) => launched);
+    assert.deepEqual(run, new Date(Date.UTC(2027, 0, day, 2)));
+  }
+});
+
 test('fake timers end the wait', { skip: !test.mock.timers }, async (t) => {
   const { server, client } = setUp(t);
   server.hold('k');
@@ -101,7 +127,8 @@ test('an outage of the fake server delays no test', async (t) => {
 
 test('invalid arguments are rejected', async (t) => {
   const { client } = setUp(t);
-  const all = [undefined, never, {}, { oncePer: '1d' }, { oncePer: NaN }, { ...daily, takeOver: 1 }, { ...daily, pool: 2 }];
+  const all = [undefined, never, {}, { oncePer: '1d' }, { oncePer: NaN }, { ...daily, takeOver: 1 }, { ...daily, pool: 2 },
+    { ...daily, at: 2 }];
   for (const options of all) await assert.rejects(client.scheduled('k', options, never), InvalidError);
   for (const job of [undefined, function* job() {}]) await assert.rejects(client.scheduled('k', daily, job), InvalidError);
 });

@@ -1,6 +1,7 @@
 """The run record of a scripted server ("Runs" in docs/internals/protocol.md), and the steps that the cases of scheduled calls share."""
 
 import struct
+import time
 from typing import NamedTuple
 
 from tests.clients.conformance.case_fixture import Skipped
@@ -29,6 +30,12 @@ def step_of(request):
     return step
 
 
+def due(seconds_ago, period=86400):
+    """Returns `at` for a run that was due up to a minute longer ago than that, and its due time in milliseconds."""
+    moment = int(time.time() - seconds_ago) // 60 * 60
+    return time.strftime("%a %H:%M UTC" if period > 86400 else "%H:%M UTC", time.gmtime(moment)), 1000 * moment
+
+
 def require_call(s):
     if not s.program.driver.entry.get("scheduled"):
         raise Skipped("the client has no scheduled calls")
@@ -37,13 +44,13 @@ def require_call(s):
 class Record:
     """Serves a scheduled call at every stage, unless the case says otherwise.
 
-    A stage with a function in `on` is passed to it. `before` describes the recorded run: how many seconds before the call it was
-    launched, and its status. It is None if there is no record.
+    A stage with a function in `on` is passed to it. `before` describes the recorded run: how many seconds before the call's
+    `launched` it was launched, and its status. It is None if there is no record. The server's clock is `behind` by that many seconds.
     """
 
     def __init__(self, s, before=None):
         require_call(s)
-        self.s, self.before, self.on, self.instance = s, before, {}, 7
+        self.s, self.before, self.on, self.instance, self.behind = s, before, {}, 7, 0
         self.requests = {stage: [] for stage in STAGES}
         self.tokens = {}  # that of each key's latest grant, until it is released
         s.serve("K")
@@ -79,7 +86,7 @@ class Record:
             launched, attempts = (launched, 2) if is_this else (step.launched, 1)
             status = step.status if step.kind == FINISH else NO_STATUS
         name = b"10.1.2.3 " + frames.OTHER_HOLDER.encode() if attempts else b""
-        request.conn.send(frames.run_answer(request, self.instance, verdict, launched, attempts, status, name))
+        request.conn.send(frames.run_answer(request, self.instance, verdict, launched, attempts, status, name, self.behind))
 
     def withhold(self, stage):
         """Leaves the requests of a stage to the case, which gets them from `s.next("r")`."""

@@ -4,7 +4,7 @@ from .real_server import Observer, serve
 
 from tests.clients.conformance.case_fixture import case, until
 from tests.clients.conformance.driver_process import need
-from tests.clients.conformance.scripted_runs import never_starts, require_call, runs
+from tests.clients.conformance.scripted_runs import due, never_starts, require_call, runs
 
 
 async def replicas(s):
@@ -16,8 +16,8 @@ async def replicas(s):
 @case("One of three replicas runs the job, and the others return before it ends")
 async def once(s):
     observer, clients = await replicas(s)
-    calls = [client.scheduled(job="wait") for client in clients]
-    await until("two replicas skip", lambda: sum(call.word is not None for call in calls) >= 2)
+    calls = [client.scheduled(job="wait", lease=2) for client in clients]
+    await until("two replicas skip", lambda: sum(call.word is not None for call in calls) >= 2, 10)
     running, *others = sorted(calls, key=lambda call: call.word is not None)
     for call in others:
         await never_starts(call, "none")
@@ -26,6 +26,18 @@ async def once(s):
     await runs(running)
     await never_starts(clients[0].scheduled(), "none")
     await observer.wait_until("the key is free", lambda seen: not seen.holders)
+
+
+@case("Replicas that call while a dead runner's lease lasts, or together afterward, all report the run as unfinished")
+async def runner_killed(s):
+    require_call(s)
+    address, at = await serve(s), due(0)[0]
+    clients, runner = [await s.client([address]) for _ in range(3)], await s.client([address])
+    await runner.scheduled(job="wait", lease=2, at=at).notice(0)
+    await runner.close()  # Its lock expires, as after a crash.
+    for _ in range(2):
+        for call in [client.scheduled(lease=2, at=at) for client in clients]:
+            await never_starts(call, "unfinished")
 
 
 @case("A failed run is unfinished, until replicas take it over in turn")

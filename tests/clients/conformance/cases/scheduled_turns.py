@@ -7,7 +7,7 @@ import time
 from tests.clients.conformance.case_fixture import REQUEST_TIMEOUT, SLACK, case, took, until
 from tests.clients.conformance.driver_process import Late, need
 from tests.clients.conformance.scripted_runs import (BEGIN, CLOCKS_DIFFER, FINISH, FULL, NO_STATUS, NOT_HOLDER, TAKE_OVER, UNFINISHED,
-                                                     Record, never_starts, runs, step_of)
+                                                     Record, due, never_starts, runs, step_of)
 from tests.support import frames
 
 DAY = 86400
@@ -38,11 +38,52 @@ async def steps(s, once_per, take_over):
     record.expect_statuses(0)
 
 
-@case("An invalid key or once_per is refused before anything is sent")
+DUE = {"on_time": (0, DAY), "early": (-240, DAY), "late": (23 * 3600, DAY), "hourly": (3000, 3600), "weekly": (6 * DAY, 7 * DAY)}
+
+
+@case("With at, every step and the job get the due time, and the window is that run's period", when=DUE)
+async def due_time(s, when):
+    period = DUE[when][1]
+    at, launched = due(*DUE[when])
+    Record(s, (period, 0))
+    start = await runs((await s.start()).scheduled(once_per=period, at=f"\t{at}\r\n"))
+    windows = {step_of(request)[2:] for request in s.seen("r")}
+    need(windows == {(launched - 300_000, launched + 1000 * period - 300_000, launched)}, f"for {launched}, the steps have {windows}")
+    need(start["launched"] == launched, f"the job saw {start}")
+
+
+@case("With at, any record in the window is this run, as that of a host without at is", age=(-DAY + 301, -1, 300))
+async def due_window(s, age):
+    Record(s, (age, 0))
+    await never_starts((await s.start()).scheduled(at=due(0)[0]), "none")
+
+
+@case("A call that is early for its due time waits until the servers accept that, but a wrong clock ends it",
+      how=("early", "no_time_left", "wrong_clock", "closed"))
+async def too_early(s, how):
+    def refuse(query):
+        record.answer(query, CLOCKS_DIFFER if len(record.requests["query"]) < 3 or how != "early" else None)
+
+    record, client = Record(s), await s.start()
+    record.behind, record.on["query"] = 310 if how == "wrong_clock" else 150, refuse
+    call = client.scheduled(at=due(-240)[0], **({"wait": 0} if how == "no_time_left" else {}))
+    if how == "early":
+        await runs(call)
+        took(call, 2, 2)
+    elif how == "closed":
+        await until("a query", lambda: record.requests["query"])
+        client.close()
+        took(await never_starts(call, "closed"), 0, 1)
+    else:
+        took(await never_starts(call, "invalid"), 0, 0.5)
+
+
+@case("An invalid key, once_per or at is refused before anything is sent")
 async def refused(s):
     Record(s)
     client = await s.start()
-    for arguments in ({"once_per": 0}, {"once_per": 0.999}, {"once_per": 366 * DAY + 1}, {"key": ""}, {"key": "a\nb"}):
+    for arguments in ({"once_per": 0}, {"once_per": 0.999}, {"once_per": 366 * DAY + 1}, {"key": ""}, {"key": "a\nb"}, {"at": ""},
+                      {"at": "02:00"}, {"at": "02:00 Europe/Atlantis"}, {"at": "Mon 02:00 UTC"}, {"at": "02:00 UTC", "once_per": 1.5}):
         await never_starts(client.scheduled(**arguments), "invalid")
     call = await never_starts(client.scheduled("a\0b"), "invalid")
     need("NUL" in call.text, f"the message does not name the cause: {call.text!r}")
@@ -75,6 +116,7 @@ async def not_allowed(s, why):
 async def judged(s, stage, state):
     def answer(request):
         record.before = {"succeeded": DONE, "failed": FAILED, "later": (-400, NO_STATUS), "clocks": None}[state]
+        record.behind = 310 if state == "clocks" else 0
         record.answer(request, CLOCKS_DIFFER if state == "clocks" else None)
 
     record = Record(s)
@@ -103,15 +145,50 @@ async def earlier_run(s, status):
     need((await runs((await s.start()).scheduled()))["attempt"] == 1, "a new run is not at its first attempt")
 
 
-@case("A replica skips a run in progress after one attempt without a wait", age=(1, 0.75 * DAY))
-async def bystander(s, age):
-    Record(s, (age, NO_STATUS))
+STANDING_BY = {"usual": ({}, 33), "lease": ({"lease": 100}, 103), "wait": ({"wait": 10}, 10), "no_wait": ({"wait": 0}, 0),
+               "half": ({"once_per": 40}, 20)}
+
+
+@case("A bystander skips only if the key stays held for a lease and a margin, or until the deadline", options=STANDING_BY)
+async def bystander(s, options):
+    Record(s, RUNNING)
     s.on["A"] = lambda acquire: s.answer(acquire, "T")
-    took(await never_starts((await s.start()).scheduled(), "none"), 0, 0.5)
-    need([each.wait for each in s.seen("A")] == [0], f"the client sent {', '.join(map(str, s.seen('A')))}")
+    options, wait = STANDING_BY[options]
+    call = await never_starts((await s.start()).scheduled(**options), "none")
+    need(len(s.seen("A")) == 1 and s.seen("A")[0].wait <= wait + 0.002, f"the client sent {', '.join(map(str, s.seen('A')))}")
+    need(s.seen("A")[0].wait >= wait - (call.ended - call.began) - 0.1, f"{s.seen('A')[0]} should wait for {wait} s", Late)
 
 
-@case("A replica that lost the race for the key skips once the run has begun")
+@case("The record decides after a bystander's wait, whether that ends with the lock or without", granted=(0, 1), end=("done", "failed"))
+async def bystander_sees_end(s, granted, end):
+    def answer(acquire):
+        record.before = DONE if end == "done" else FAILED
+        record.grant(acquire) if granted else s.answer(acquire, "T")
+
+    record = Record(s, RUNNING)
+    s.on["A"] = answer
+    await never_starts((await s.start()).scheduled(), "none" if end == "done" else "unfinished")
+    await released(s, record)
+
+
+@case("An outage proves nothing to a bystander, which waits again or reports it", outage=("ends", "lasts"))
+async def bystander_outage(s, outage):
+    def fail(acquire):
+        s.on["A"] = lambda again: None
+        server.crash()
+        if outage == "ends":  # The wait of 4 s ends first.
+            asyncio.get_running_loop().call_later(5.5, recover)
+
+    def recover():
+        server.is_down, s.on["A"] = False, record.grant
+
+    record, client = Record(s, RUNNING), await s.start()
+    server, s.on["A"] = s.servers[0], fail
+    call = await never_starts(client.scheduled(lease=1), "unfinished" if outage == "ends" else "unavailable")
+    took(call, 4, 4 + 1.25 + REQUEST_TIMEOUT)
+
+
+@case("A replica that lost the race for the key becomes a bystander once the run has begun")
 async def loses_race(s):
     def refuse(acquire):
         record.before = RUNNING
@@ -120,7 +197,20 @@ async def loses_race(s):
     record = Record(s)
     s.on["A"] = refuse
     await never_starts((await s.start()).scheduled(), "none")
-    need([each.wait > 0 for each in s.seen("A")] == [True, False], f"the client sent {', '.join(map(str, s.seen('A')))}")
+    need([each.wait > 30 for each in s.seen("A")] == [False, True], f"the client sent {', '.join(map(str, s.seen('A')))}")
+
+
+LATE = {"twelfth": (DAY, 7199, "none"), "beyond": (DAY, 7201, "unfinished"),
+        "tick": (600, 149, "none"), "beyond_tick": (600, 151, "unfinished")}
+
+
+@case("Without at, a call that comes long after the recorded run fails instead of skipping", late=LATE, status=(0, NO_STATUS))
+async def late_call(s, late, status):
+    once_per, age, word = LATE[late]
+    Record(s, (age, status))
+    s.on["A"] = lambda acquire: s.answer(acquire, "T")
+    call = await never_starts((await s.start()).scheduled(once_per=once_per), word)
+    need(word == "none" or ("02:00 UTC" in call.text and frames.OTHER_HOLDER in call.text), f"the message has no remedy: {call.text!r}")
 
 
 @case("A run that has begun, and whose key is free, was lost", seen_at=("query", "locked_query"))
@@ -180,12 +270,12 @@ async def deadline(s, take_over):
     took(await never_starts(call, "held"), 1.5, 1.5)
 
 
-LAST_LOOKS = {  # the options, the record when the wait ends, and the result
-    "running": ({}, RUNNING, "none"),
-    "done": ({}, DONE, "none"),
-    "failed": ({}, FAILED, "unfinished"),
-    "take_over": ({"take_over": 1}, RUNNING, "ok"),
-    "take_over_given": ({"take_over": 1, "wait": 1}, RUNNING, "held"),
+LAST_LOOKS = {  # the options, the record of a run that begins during the wait, and the result
+    "running": ({}, (-0.5, NO_STATUS), "none"),
+    "done": ({}, (-0.5, 0), "none"),
+    "failed": ({}, (-0.5, 1), "unfinished"),
+    "take_over": ({"take_over": 1}, (-0.5, NO_STATUS), "ok"),
+    "take_over_given": ({"take_over": 1, "wait": 1}, (-0.5, NO_STATUS), "held"),
 }
 
 
@@ -293,20 +383,20 @@ async def lost_before_start(s, begin):
     record.expect_statuses()
 
 
-@case("Closing the client or canceling the call ends a query or a wait at once", stage=("query", "acquire", "locked_query", "begin"),
-      how=("closed", "cancelled"))
+@case("Closing the client or canceling the call ends a query or a wait at once",
+      stage=("query", "acquire", "bystander", "locked_query", "begin"), how=("closed", "cancelled"))
 async def ended_early(s, stage, how):
-    record = Record(s)
+    record, waits = Record(s, RUNNING if stage == "bystander" else None), stage in ("acquire", "bystander")
     if how == "cancelled" and not s.program.can_cancel:
         how = "closed"
-    if stage == "acquire":
+    if waits:
         del s.on["A"]
         s.on["C"] = s.succeed
     else:
         record.withhold(stage)
     client = await s.start()
     call = client.scheduled()
-    await s.next("A" if stage == "acquire" else "r")
+    await s.next("A" if waits else "r")
     stop = client.close() if how == "closed" else client.cancel(call)
     await never_starts(call, how, *(["lost"] if how == "closed" and stage in ("locked_query", "begin") else []))
     need(call.ended - stop.began < 0.5 + SLACK, f"the call went on for {call.ended - stop.began:.1f} s", Late)

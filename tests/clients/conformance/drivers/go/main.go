@@ -96,6 +96,9 @@ func (f fields) options() []loquet.Option {
 	if f["count"] != "" && f["callers"] == "" { // With callers, it is a number of locks.
 		options = append(options, loquet.Count(f.int("count")))
 	}
+	if at, ok := f["at"]; ok {
+		options = append(options, loquet.At(at))
+	}
 	if f["keep_at_least"] != "" {
 		options = append(options, loquet.KeepAtLeast(f.time("keep_at_least")))
 	}

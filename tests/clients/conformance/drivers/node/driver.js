@@ -105,7 +105,7 @@ const commands = {
   },
   async scheduled({ client, key, job, wait, lease, ...fields }, signal, call) {
     const options = {
-      oncePer: Number(fields.once_per), takeOver: fields.take_over === '1', signal, ...holdOf(fields),
+      oncePer: Number(fields.once_per), at: fields.at, takeOver: fields.take_over === '1', signal, ...holdOf(fields),
       wait: wait && Number(wait), lease: lease && Number(lease),
     };
     const failure = new (job === 'held' ? HeldError : Error)('the job failed');

@@ -86,7 +86,7 @@ class JobError(Exception):
 
 def scheduled(client, fields):
     options = {name: int(fields[name]) / 1000 for name in ("once_per", "wait", "lease", "max_hold") if name in fields}
-    return client.scheduled(fields["key"], take_over=fields.get("take_over") == "1", **options)
+    return client.scheduled(fields["key"], at=fields.get("at"), take_over=fields.get("take_over") == "1", **options)
 
 
 def start_job(number, fields):

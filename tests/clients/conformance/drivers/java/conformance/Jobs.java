@@ -55,6 +55,7 @@ final class Jobs {
 
     private static ScheduleOptions options(Line line) {
         ScheduleOptions options = ScheduleOptions.defaults().withTakeOver("1".equals(line.text("take_over")));
+        options = line.text("at") == null ? options : options.withAt(line.text("at"));
         options = line.text("wait") == null ? options : options.withWait(line.time("wait"));
         options = line.text("lease") == null ? options : options.withLease(line.time("lease"));
         return line.text("max_hold") == null ? options : options.withMaxHold(line.time("max_hold"));

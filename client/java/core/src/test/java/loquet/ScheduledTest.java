@@ -47,7 +47,7 @@ class ScheduledTest {
         assertTrue(client.scheduled("job", DAY, run -> {
             assertSame(caller, Thread.currentThread());
             assertEquals(server.holders("job").get(0).token(), run.lock().token());
-            assertFalse(server.client().scheduled("job", DAY, NEVER));
+            assertFalse(server.client().scheduled("job", DAY, ScheduleOptions.defaults().withWait(Duration.ZERO), NEVER));
         }));
         assertFalse(client.scheduled("job", DAY, TAKE_OVER, NEVER));
         assertEquals(List.of(true, false), List.of(server.forget("job"), server.forget("job")));

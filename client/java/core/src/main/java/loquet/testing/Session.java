@@ -253,7 +253,7 @@ final class Session {
         boolean isExclusive = holder != null && holder.limit == 1 && holder.slots.isEmpty();
         RunAnswer.Verdict verdict = service.runs.apply(id.key, step, token, isExclusive ? nameOf(holder) : null);
         Runs.Entry run = service.runs.get(id.key);
-        RunAnswer answer = new RunAnswer(verdict, service.instance, run.name(), run.launched(), run.attempts(), run.status());
+        RunAnswer answer = new RunAnswer(verdict, service.instance, run.name(), 0, run.launched(), run.attempts(), run.status());
         output.accept(answer.toFrame(id.key, id.number));
     }
 
