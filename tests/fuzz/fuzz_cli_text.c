@@ -1,6 +1,7 @@
 /* Fuzzes the CLI's parsing of user input and its escaping of server text. Parsed numbers must be
  * within their limits, and no control sequence may reach the terminal. */
 #include "lq_check.h"
+#include "lq_due.h"
 #include "lq_duration.h"
 #include "lq_job_name.h"
 #include "lq_mem.h"
@@ -77,6 +78,17 @@ static void check_pool_file(const uint8_t *bytes, size_t len)
     }
 }
 
+static void check_due(const char *text)
+{
+    struct lq_due due;
+
+    if (lq_due_parse(text, &due)) {
+        LQ_CHECK(due.phase_s < (due.has_weekday ? LQ_WEEK_S : LQ_DAY_S) && due.phase_s % 60 == 0);
+        LQ_CHECK(strlen(due.zone) <= LQ_DUE_ZONE_MAX && due.zone[0] != '/' &&
+                 strchr(due.zone, '.') == NULL);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
     char odd[LQ_TEXT_HINT_MAX], *text = lq_malloc(len + 1);
@@ -87,6 +99,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     check_shown(text, 1 + len / 2);
     check_numbers(text);
     check_times(text);
+    check_due(text);
     check_pool(text);
     check_pool_file(bytes, len);
     lq_text_non_ascii_hint(odd, sizeof odd, text);

@@ -59,9 +59,10 @@ static bool export_locks(const struct lq_run *run)
            export_slots(run->cli->pool, locks->slots, lq_cli_count(run->cli));
 }
 
-enum lq_exit lq_cmd_run(const struct lq_cli *cli)
+enum lq_exit lq_cmd_run(const struct lq_cli *given)
 {
     static struct lq_driver driver;
+    struct lq_cli own = *given, *cli = &own; /* lq_once_acquire may shorten its lease */
     struct lq_signals signals;
     struct lq_run run = {.cli = cli, .driver = &driver, .signals = &signals};
     struct lq_run_report report;
@@ -77,7 +78,7 @@ enum lq_exit lq_cmd_run(const struct lq_cli *cli)
         run.warning = NULL; /* the user has accepted that all processes outlive the lock */
     }
     run.had_children = lq_descendants_are_adopted() && lq_descendants_exist();
-    if (is_once ? !lq_once_acquire(&run, &code)
+    if (is_once ? !lq_once_acquire(&run, cli, &code)
                 : !lq_acquisition_run(cli, &driver, &signals, &run.locks, &code)) {
         return code;
     }

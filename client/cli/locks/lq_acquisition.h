@@ -29,7 +29,7 @@ struct lq_acquisition_failure {
 };
 
 /* Like lq_acquisition_run, but leaves it to the caller to report that the wait for a single key has
- * ended, with a timeout, an outage or an unknown outcome. */
+ * ended, with a timeout, an outage, an unknown outcome, or the refusal of a lease that --once-per has chosen. */
 bool lq_acquisition_try(const struct lq_cli *cli, struct lq_driver *driver,
                         const struct lq_signals *signals, struct lq_held_locks *ret_locks,
                         struct lq_acquisition_failure *ret_failure);

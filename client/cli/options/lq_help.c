@@ -98,7 +98,7 @@ void lq_help_print_overview(FILE *stream)
     print_brief_options(stream, LQ_CLI_GLOBAL);
     (void)fprintf(stream, "\n"
                           "Examples:\n"
-                          "  loquet run --once-per 1d nightly -- ./backup.sh\n"
+                          "  loquet run --once-per 1d --at 02:00 nightly -- ./backup.sh\n"
                           "  loquet show nightly\n"
                           "\n"
                           "For details, run loquet help COMMAND, loquet help TOPIC or man loquet.\n"

@@ -53,7 +53,9 @@ static struct lq_job_name parse(const char *text, size_t len)
 
     (void)lq_name_sanitize((const uint8_t *)text, len, (uint8_t *)name.host); /* as servers do */
     split_zone(&name);
-    split_program(&name);
+    if (strstr(name.host, LQ_JOB_NAME_ON) == NULL) {
+        split_program(&name);
+    }
     return name;
 }
 

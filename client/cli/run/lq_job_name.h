@@ -13,6 +13,9 @@
  * the name to LQ_NAME_MAX. */
 #define LQ_JOB_NAME_MAX 120
 
+/* Joins a name that the user has chosen to the host's. */
+#define LQ_JOB_NAME_ON " on "
+
 struct lq_job_name {
     char host[LQ_NAME_MAX + 1];    /* the whole name, unless that has the form "HOST/PID PROGRAM" */
     char program[LQ_NAME_MAX + 1]; /* empty if it has another form */

@@ -2,6 +2,7 @@
 
 import pathlib
 import re
+import socket
 import struct
 
 from tests.clients.cli.clicase import CliCase, zone_at_noon
@@ -18,11 +19,14 @@ def step_of(match):
 
 
 class Network(Proxy):
-    """Drops the steps in `dropped`, and adds `shift` to the window and launch of the others, in milliseconds."""
+    """Drops the steps in `dropped`, and adds `shift` to the window and launch of the others, in milliseconds.
+
+    With `host`, which must be as long as this machine's name, a call that has --name seems to come from that host.
+    """
 
     def __init__(self, target):
         super().__init__(target)
-        self.dropped, self.shift, self.steps = (), (0, 0, 0), []
+        self.dropped, self.shift, self.steps, self.host = (), (0, 0, 0), [], None
 
     def tamper(self, match):
         self.steps.append(step_of(match))
@@ -32,6 +36,8 @@ class Network(Proxy):
         return match[0].replace(match["times"], struct.pack(">3Q", *times))
 
     def change(self, client, direction, data):
+        if self.host and direction == "up":
+            data = data.replace(b" on %s " % socket.gethostname().encode(), b" on %s " % self.host)
         return RUN.sub(self.tamper, data) if direction == "up" else data
 
 
@@ -47,7 +53,7 @@ class OnceCase(CliCase):
 
     def name(self, host):
         """The holder name of a call in the zone of setUp."""
-        return "%s UTC%+03d00" % (host, -int(self.environment["TZ"].removeprefix("NOON")))
+        return "%s on %s UTC%+03d00" % (host, socket.gethostname(), -int(self.environment["TZ"].removeprefix("NOON")))
 
     def network(self, kind=Network):
         return self.enterContext(kind(self.server.address))

@@ -1,6 +1,7 @@
 """Tests how `loquet run --once-per` compares a call with the latest run. tests/unit/cli/test_cli_period.c has the limits."""
 
 import pathlib
+import socket
 import time
 
 from tests.clients.cli.oncecase import OnceCase
@@ -46,8 +47,18 @@ class Ticks(OnceCase):
 
     def test_own_test_by_hand_does_not_cancel_the_next_tick(self):
         self.let_exit()
-        self.assertEqual(self.call_before_midnight("a/1 sh").end(), SILENT)
-        self.assertEqual((self.call("a/2 sh").end(), self.starts()), (SILENT, ["a/1", "sh", "a/2", "sh"]))
+        self.assertEqual(self.call_before_midnight("a").end(), SILENT)
+        self.assertEqual((self.call("a").end(), self.starts()), (SILENT, ["a", "a"]))
+
+    def test_hosts_that_share_a_name_are_told_apart(self):
+        self.let_exit()
+        for name in "billing", "team/1 billing", "x" * 200:
+            self.loquet("forget", "job")
+            self.set_local_time(0, 0)
+            network = self.earlier(2 * MINUTE, DAY)
+            network.host = b"#" * len(socket.gethostname())
+            self.assertEqual(self.call(name, network=network).end(), SILENT)
+            self.assertSays(self.call(name).end(), 0, "already done", " on #")
 
     def call_five_hours_ago(self, host, hour):
         self.set_local_time(hour + 5, 0)
@@ -86,12 +97,13 @@ class Ticks(OnceCase):
             environment = {**self.environment, "PATH": f"{self.folder}:{self.environment['PATH']}"}
             return self.loquet("run", "--once-per", "1d", "job", "--", "timeout", "-v", "-k", "1m", "6h", name, env=environment)
 
-        self.assertEqual([call("backup"), call("backup")], [SILENT] * 2)
+        self.assertEqual(call("backup"), SILENT)
+        self.assertSays(call("backup"), 0, "already done", "That is this host")
         self.assertSays(call("report"), 0, "already done", " backup UTC", "give each job its own key")
-        self.assertEqual(self.loquet("run", "--once-per", "1d", "job", "--", "timeout", "6h", "./not-on-this-host"), SILENT)
+        self.assertNotIn("another program", self.loquet("run", "--once-per", "1d", "job", "--", "timeout", "6h", "./not-on-this-host")[2])
 
     def test_period_that_is_longer_than_the_schedules_is_not_silent(self):
         self.let_exit()
         self.set_local_time(12, 4)
         self.assertEqual(self.call("a", "--once-per", "10m", network=self.earlier(4 * MINUTE)).end(), SILENT)
-        self.assertSays(self.call("b", "--once-per", "10m").end(), 0, "already done")
+        self.assertSays(self.call("b", "--once-per", "10m").end(), 0, "already done", "with --at")

@@ -17,6 +17,7 @@ LQ_TEST(names_in_records)
     expect("billing web-1/7349 my job UTC-0330  10.0.0.1", "web-1", "my job", true);
     expect("10.0.0.1 web-1/7349 nightly", "web-1", "nightly", false);
     expect("10.0.0.1 team/2nd host UTC+0000", "team/2nd host", "", true);
+    expect("10.0.0.1 team/2 jobs on web-1 UTC+0000", "team/2 jobs on web-1", "", true);
     expect("10.0.0.1 a UTC+09", "a UTC+09", "", false);
     expect("10.0.0.1", "", "", false);
     expect("", "", "", false);

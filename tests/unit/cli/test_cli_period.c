@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -14,6 +15,10 @@
 #define HAVANA    "CST5CDT,M3.2.0/0,M11.1.0/1"           /* skips and repeats midnight */
 #define SANTIAGO  "<-04>4<-03>,M9.1.6/24,M4.1.6/24"      /* repeats the hour before midnight */
 #define LORD_HOWE "<+1030>-10:30<+11>-11,M10.1.0,M4.1.0" /* shifts by half an hour */
+
+#define LONDON "GMT0BST,M3.5.0/1,M10.5.0"
+
+static const struct lq_due midnight; /* no --at */
 
 static uint64_t utc_ms(const char *text)
 {
@@ -28,7 +33,7 @@ static struct lq_run_step step_at(const char *zone, uint32_t period_s, uint64_t 
     struct lq_run_step step;
 
     ck_assert_int_eq(setenv("TZ", zone, 1), 0);
-    step = lq_period_step(period_s, at_ms);
+    step = lq_period_step(period_s, &midnight, at_ms);
     lq_run_step_encode(&step, bytes);
     ck_assert(lq_run_step_decode(bytes, sizeof bytes, &step));
     ck_assert_uint_eq(step.launched_ms, at_ms);
@@ -76,6 +81,72 @@ LQ_TEST(repeated_hour_counts_twice_for_short_periods)
     expect(PARIS, HOUR, "2026-10-25 01:30:00", "2026-10-25 01:00:00", "2026-10-25 02:00:00");
 }
 
+/* Returns false if the command refuses the value. Otherwise it replaces the zone's name with its rule. */
+static bool parse_due(const char *at, uint32_t period_s, struct lq_due *ret_due)
+{
+    static const char *const rules[][2] = {
+        {"Europe/London", LONDON}, {"America/Havana", HAVANA}, {"Australia/Lord_Howe", LORD_HOWE}};
+
+    if (!lq_due_parse(at, ret_due)) {
+        return false;
+    }
+    for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {
+        if (strcmp(ret_due->zone, rules[i][0]) == 0) {
+            (void)snprintf(ret_due->zone, sizeof ret_due->zone, "%s", rules[i][1]);
+        }
+    }
+    return lq_due_fits(ret_due, period_s) && lq_period_is_known_zone(ret_due->zone);
+}
+
+static const char *take_time(const char *text, uint64_t *ret_ms)
+{
+    struct tm parts = {0};
+
+    text = strptime(text, " %Y-%m-%dT%H:%M:%SZ", &parts);
+    ck_assert_ptr_nonnull(text);
+    *ret_ms = 1000 * (uint64_t)timegm(&parts);
+    return text;
+}
+
+static void check_row(char *row)
+{
+    char *rest = strrchr(row, '"');
+    uint32_t period_s;
+    uint64_t call_ms, due_ms, next_ms, lead_ms;
+    struct lq_due due;
+    struct lq_run_step step;
+
+    *rest = '\0';
+    period_s = (uint32_t)strtoul(rest + 1, &rest, 10);
+    ck_assert_msg(parse_due(row + 1, period_s, &due) == (*rest != '\n'), "%s %u", row, period_s);
+    if (*rest != '\n') {
+        lead_ms =
+            1000 *
+            strtoull(take_time(take_time(take_time(rest, &call_ms), &due_ms), &next_ms), NULL, 10);
+        step = lq_period_step(period_s, &due, call_ms);
+        ck_assert_msg(step.launched_ms == due_ms && step.from_ms == due_ms - lead_ms &&
+                          step.to_ms == next_ms - lead_ms,
+                      "%s%s", row, rest);
+    }
+}
+
+LQ_TEST(due_times_are_those_of_the_shared_table)
+{
+    FILE *table = fopen(LQ_SOURCE_DIR "/tests/clients/due_times.txt", "re");
+    char row[200];
+    int n_rows = 0;
+
+    ck_assert(table != NULL && setenv("TZ", "JST-9", 1) == 0);
+    while (fgets(row, sizeof row, table) != NULL) {
+        if (row[0] == '"') {
+            check_row(row);
+            n_rows++;
+        }
+    }
+    ck_assert(fclose(table) == 0 && n_rows > 50);
+    ck_assert_str_eq(getenv("TZ"), "JST-9");
+}
+
 static bool is_late(uint32_t period_s, const char *run, const char *call)
 {
     struct lq_run_step step = step_at("UTC0", period_s, utc_ms(call));
@@ -104,7 +175,6 @@ LQ_TEST(same_local_time_in_another_zone_repeats_the_run)
 {
     ck_assert(repeats(DAY, "2026-01-10 02:00:00", 0, "2026-01-10 07:05:00", "EST5"));
     ck_assert(repeats(DAY, "2026-01-10 02:00:00", 0, "2026-01-10 06:55:00", "EST5"));
-    ck_assert(repeats(DAY, "2026-01-10 02:00:00", 0, "2026-01-11 01:00:00", PARIS));
     ck_assert(repeats(DAY, "2026-01-09 15:00:00", 9, "2026-01-10 10:00:00", "HST10"));
     ck_assert(repeats(HOUR, "2026-01-10 02:00:00", 0, "2026-01-10 02:30:00", "IST-5:30"));
 }
@@ -116,6 +186,11 @@ LQ_TEST(other_calls_in_another_zone_do_not)
     ck_assert(!repeats(DAY, "2026-01-10 02:00:00", 0, "2026-01-11 07:00:00", "EST5"));
     ck_assert(!repeats(DAY, "2026-01-10 01:00:00", 1, "2026-01-10 02:00:00", "UTC0"));
     ck_assert(!repeats(HOUR, "2026-01-10 02:58:00", 0, "2026-01-10 03:00:00", "EST5"));
+}
+
+LQ_TEST(next_night_in_a_zone_further_east_is_no_repeat)
+{
+    ck_assert(!repeats(DAY, "2026-01-10 02:00:00", 0, "2026-01-11 01:00:00", PARIS));
 }
 
 LQ_TEST(daylight_saving_is_no_other_zone)
@@ -141,10 +216,10 @@ LQ_TEST(long_periods_partition_a_year)
         bool is_partition = true;
         while (is_partition && step.to_ms < end_ms) {
             uint64_t from_ms = step.to_ms;
-            step = lq_period_step(period_s, from_ms);
+            step = lq_period_step(period_s, &midnight, from_ms);
             is_partition = step.from_ms == from_ms && step.to_ms > from_ms;
             for (uint64_t back_ms = 1; back_ms < step.to_ms - from_ms; back_ms += 1700000) {
-                struct lq_run_step same = lq_period_step(period_s, step.to_ms - back_ms);
+                struct lq_run_step same = lq_period_step(period_s, &midnight, step.to_ms - back_ms);
                 is_partition = is_partition && same.from_ms == from_ms && same.to_ms == step.to_ms;
             }
         }
