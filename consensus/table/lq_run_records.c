@@ -1,6 +1,7 @@
 #include "lq_run_records.h"
 
 #include "lq_check.h"
+#include "lq_holder_name.h"
 #include "lq_mem.h"
 #include "lq_table_impl.h"
 
@@ -119,4 +120,13 @@ void lq_run_records_remove(struct lq_table *table, const struct lq_run_record *r
     lq_free(records->items[index]);
     records->n--;
     memmove(records->items + index, records->items + index + 1, (records->n - index) * ITEM_BYTES);
+}
+
+bool lq_run_record_is_from_shedlock(const struct lq_run_record *record)
+{
+    static const char mark[] = " (ShedLock)";
+    size_t mark_len = sizeof mark - 1,
+           len = lq_name_len_without_address(record->name, record->name_len);
+    return len > lq_name_known_len(record->name, len) + mark_len &&
+           memcmp(record->name + len - mark_len, mark, mark_len) == 0;
 }

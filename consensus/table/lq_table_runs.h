@@ -31,4 +31,8 @@ const struct lq_run_record *lq_table_run_at(const struct lq_table *table, size_t
 /* Returns the index of the first record whose key is not less than `key`, which may be empty. */
 size_t lq_table_run_index(const struct lq_table *table, const uint8_t *key, size_t key_len);
 
+/* The ShedLock adapter cannot see how a job ends, so it sends no finish, and marks its name instead. The
+ * mark is for reports, and must not affect a verdict. */
+bool lq_run_record_is_from_shedlock(const struct lq_run_record *record);
+
 #endif
