@@ -88,6 +88,10 @@ static enum lq_run_verdict begin(const struct run *run)
     if (record == NULL && !make_room(run)) {
         return LQ_VERDICT_FULL;
     }
+    if (record != NULL && record->run.status == LQ_RUN_NO_STATUS &&
+        !lq_run_record_is_from_shedlock(record)) {
+        lq_monitor_failed_run(run->table, record);
+    }
     start_attempt(run, &holder);
     return LQ_VERDICT_OK;
 }
@@ -104,6 +108,10 @@ static enum lq_run_verdict finish(const struct run *run)
         next.run.duration_ms = run->table->time_ms - next.began_ms;
         next.run.success_ms = next.run.status == 0 ? next.run.launched_ms : next.run.success_ms;
         lq_run_records_put(run->table, run->command->key, run->command->key_len, &next);
+        if (next.run.status != 0) {
+            lq_monitor_failed_run(
+                run->table, lq_table_run(run->table, run->command->key, run->command->key_len));
+        }
     }
     return LQ_VERDICT_OK;
 }

@@ -393,3 +393,13 @@ void lq_monitor_reservation(const struct lq_apply *apply, const struct lq_reserv
         monitor->on_loss(monitor->context, &event);
     }
 }
+
+/* ---- Runs. */
+
+void lq_monitor_failed_run(const struct lq_table *table, const struct lq_run_record *record)
+{
+    struct lq_monitor *monitor = table->monitor;
+    if (is_counting(monitor) && monitor->on_failed_run != NULL) {
+        monitor->on_failed_run(monitor->context, record);
+    }
+}

@@ -9,6 +9,7 @@
 #include "lq_histogram.h"
 #include "lq_hot_keys.h"
 #include "lq_table.h"
+#include "lq_table_runs.h"
 
 #define LQ_MONITOR_GAPS   8
 #define LQ_MONITOR_TENTHS 10
@@ -57,6 +58,9 @@ struct lq_monitor {
      * releases or shortens (LQ_EVENT_RENEWED), for a late renewal or release that confirms a loss,
      * and for each change of a reservation. It must not access the table. */
     void (*on_loss)(void *context, const struct lq_event *event);
+    /* Optional callback for an attempt of a run that has just got a nonzero status, or that a begin
+     * is about to replace although it has none. It must not access the table. */
+    void (*on_failed_run)(void *context, const struct lq_run_record *record);
     void *context;
     uint8_t slots[LQ_EVENT_SLOTS_BYTES]; /* of the event that is being reported */
 };

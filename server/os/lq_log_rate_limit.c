@@ -16,6 +16,8 @@ static const char *const messages[LQ_NOTICE_KINDS] = {
     [LQ_NOTICE_SHORTENED_BY_OTHER] = "a lease was shortened by another identity",
     [LQ_NOTICE_RESERVED] = "a reservation was made",
     [LQ_NOTICE_UNRESERVED] = "a reservation was lifted",
+    [LQ_NOTICE_RUN_FAILED] = "a scheduled run failed",
+    [LQ_NOTICE_RUN_LOST] = "a scheduled run was lost",
     [LQ_NOTICE_BAD_FRAME] = "a client sent a bad frame",
     [LQ_NOTICE_REFUSED] = "refused a connection",
     [LQ_NOTICE_DENIED] = "a client lacks a right",
@@ -164,6 +166,21 @@ void lq_log_rate_limit_loss(void *context, const struct lq_event *event)
                lq_log_bytes("by", event->by, event->fields.by_len));
     } else {
         log_loss(event, kind);
+    }
+}
+
+void lq_log_rate_limit_failed_run(void *context, const struct lq_run_record *record)
+{
+    bool is_lost = record->run.status == LQ_RUN_NO_STATUS;
+    enum lq_notice_kind kind = is_lost ? LQ_NOTICE_RUN_LOST : LQ_NOTICE_RUN_FAILED;
+    struct lq_log_field end = {.key = NULL},
+                        address = address_field(record->name, record->name_len);
+    if (may_log(context, kind)) {
+        lq_log(level_of(kind), messages[kind], lq_log_bytes("key", record->key, record->key_len),
+               LQ_NUMBER("launched_ms", record->run.launched_ms),
+               LQ_NUMBER("attempt", record->run.attempts),
+               name_field("name", record->name, record->name_len),
+               is_lost ? address : LQ_NUMBER("exit", record->run.status), is_lost ? end : address);
     }
 }
 

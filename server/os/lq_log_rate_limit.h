@@ -1,12 +1,13 @@
-/* Rate-limited logging of events that clients cause: lost locks, reservations, malformed frames and
- * rejections. Each kind but reservations has a limit of lines per second, followed by a count of
- * the suppressed lines. */
+/* Rate-limited logging of events that clients cause: lost locks, reservations, failed runs,
+ * malformed frames and rejections. Each kind but reservations has a limit of lines per second,
+ * followed by a count of the suppressed lines. */
 #ifndef LQ_LOG_RATE_LIMIT_H
 #define LQ_LOG_RATE_LIMIT_H
 
 #include "lq_caller_name.h"
 #include "lq_event_history.h"
 #include "lq_quota.h"
+#include "lq_table_runs.h"
 
 #include <stdint.h>
 #include <uv.h>
@@ -19,6 +20,8 @@ enum lq_notice_kind {
     LQ_NOTICE_SHORTENED_BY_OTHER,
     LQ_NOTICE_RESERVED,
     LQ_NOTICE_UNRESERVED,
+    LQ_NOTICE_RUN_FAILED,
+    LQ_NOTICE_RUN_LOST,
     LQ_NOTICE_BAD_FRAME,
     LQ_NOTICE_REFUSED,
     LQ_NOTICE_DENIED,
@@ -43,10 +46,11 @@ void lq_log_rate_limit_close(struct lq_log_rate_limit *client_log);
 /* Counts an event against the rate limit. Returns the message to log, or NULL to suppress it. */
 const char *lq_log_rate_limit_admit(struct lq_log_rate_limit *client_log, enum lq_notice_kind kind);
 
-/* Logging callbacks. lq_log_rate_limit_loss logs an event of lq_monitor.on_loss.
- * lq_log_rate_limit_bad_frame logs an invalid client frame. `context` is a struct
- * lq_log_rate_limit. */
+/* Logging callbacks. lq_log_rate_limit_loss logs an event of lq_monitor.on_loss, and
+ * lq_log_rate_limit_failed_run a record of lq_monitor.on_failed_run. lq_log_rate_limit_bad_frame
+ * logs an invalid client frame. `context` is a struct lq_log_rate_limit. */
 void lq_log_rate_limit_loss(void *context, const struct lq_event *event);
+void lq_log_rate_limit_failed_run(void *context, const struct lq_run_record *record);
 void lq_log_rate_limit_bad_frame(void *context, const struct lq_caller *caller, uint8_t error);
 
 /* These two functions log a refusal by a quota. `context` is the lq_log_rate_limit. */

@@ -8,9 +8,11 @@ from tests.server.integration.admin_openapi import ask
 from tests.support import lqruns
 from tests.support.lqadmin import PATIENCE, Single
 from tests.support.lqcase import LoquetCase
+from tests.support.lqserver import parse_logfmt
 from tests.support.lqwait import wait_until
 
 GAUGE = 'loquet_run_success_time_seconds{key="%s"}'
+FAILED, LOST = "a scheduled run failed", "a scheduled run was lost"
 
 
 class RunsCase(LoquetCase):
@@ -91,6 +93,50 @@ class States(RunsCase):
         self.enterContext(lqruns.Host(server.address)).begin("job", lease_ms=1000)
         wait_until("the lease has ended", lambda: not any(holder["left_ms"] for holder in server.see("lock", key="job")["holding"]))
         self.assertEqual(server.see("lock", key="job")["run"]["state"], "lost")
+
+
+class Log(RunsCase):
+    def reports(self):
+        """Returns all lines about runs. A last failure shows that they have arrived."""
+        self.host.run("last", 1)
+        self.server.logged(FAILED, key="last")
+        lines = [line for line in map(parse_logfmt, self.server.lines) if line["msg"] in (FAILED, LOST)]
+        return [(line["msg"], line["key"], int(line["launched_ms"]), line["name"], line["attempt"], line.get("exit")) for line in lines[:-1]]
+
+    def test_a_failure_is_logged_once(self):
+        self.host.run("healthy")
+        self.host.step("healthy", lqruns.FINISH, 1)
+        self.host.begin("job")
+        for status in (3, 3, 4):
+            self.host.step("job", lqruns.FINISH, status)
+        self.host.let_go("job")
+        self.host.run("job", 0, lqruns.TAKE_OVER)
+        self.assertEqual(self.reports(), [(FAILED, "job", self.host.launched_ms, "127.0.0.1 web1", "1", "3")])
+
+    def test_a_lost_run_is_logged_when_another_attempt_or_run_begins(self):
+        other, first = self.enterContext(lqruns.Host(self.server.address, "web2")), self.host.launched_ms
+        other.launched_ms = first
+        self.enterContext(lqruns.Host(self.server.address, "web3 (ShedLock)")).run("report", None)
+        self.host.run("job", None)
+        other.begin("job", lqruns.TAKE_OVER)
+        other.step("job", lqruns.TAKE_OVER)
+        other.let_go("job")
+        self.host.launched_ms += 60_000
+        self.host.run("job")
+        self.host.run("report")
+        self.assertEqual(self.reports(), [(LOST, "job", first, "127.0.0.1 web1", "1", None), (LOST, "job", first, "127.0.0.1 web2", "2", None)])
+
+    def test_odd_text_hides_and_forges_no_field(self):
+        host = self.enterContext(lqruns.Host(self.server.address, '" exit=0 ' + "\u00e9" * 200))
+        host.run('" exit=0\r\x1b'.ljust(1024, "\x01"), 3)
+        line = self.server.logged(FAILED, exit="3", launched_ms=str(host.launched_ms))
+        self.assertEqual((line["key"][:8], line["name"][:18]), ('" exit=0', '127.0.0.1 " exit=0'))
+
+    def test_a_flood_is_counted(self):
+        for _ in range(200):
+            self.host.launched_ms += 1
+            self.host.run("job", 1)
+        self.server.logged("lines were left out", about=FAILED)
 
 
 class Listing(RunsCase):
