@@ -58,6 +58,7 @@ static void begin_scrape(struct lq_admin_conn *conn, const struct lq_admin_respo
 {
     conn->keeps_alive = conn->keeps_alive && !conn->is_http_1_0;
     conn->is_scraping = !conn->is_head;
+    conn->is_scraping_failures = false;
     conn->scraped_key_len = 0;
     add_head(conn, response, NULL, 0);
     if (conn->is_scraping) {

@@ -12,6 +12,7 @@ from tests.support.lqserver import parse_logfmt
 from tests.support.lqwait import wait_until
 
 GAUGE = 'loquet_run_success_time_seconds{key="%s"}'
+FAILURE = 'loquet_run_failure_time_seconds{key="%s"}'
 FAILED, LOST = "a scheduled run failed", "a scheduled run was lost"
 
 
@@ -73,6 +74,14 @@ class States(RunsCase):
         self.assertEqual((self.run_of("job")["state"], self.run_of("job").keys() & {"exit", "duration_ms"}), ("lost", set()))
         self.host.step("job", lqruns.FINISH)
         self.assertEqual(self.run_of("job")["state"], "succeeded")
+
+    def test_a_failure_is_exported_until_the_run_succeeds(self):
+        self.host.launched_ms = 1_700_000_000_250
+        steps = [(lambda: self.host.begin("job"), None), (lambda: self.host.let_go("job"), 1_700_000_000.25),
+                 (lambda: self.host.begin("job", lqruns.TAKE_OVER), 1_700_000_000.25), (lambda: self.host.step("job", lqruns.FINISH), None)]
+        for step, expected in steps:
+            step()
+            self.assertEqual(self.server.samples().get(FAILURE % "job"), expected)
 
     def test_a_run_of_shedlock_is_started_until_it_has_a_status(self):
         host = self.enterContext(lqruns.Host(self.server.address, "web1 (ShedLock)"))
@@ -162,6 +171,13 @@ class Listing(RunsCase):
         self.assertEqual([line for line in text.split("\n") if "{key=" in line], [GAUGE % key.replace("\\", "\\\\") + " 0" for key in keys])
         self.check_many_scrapes(text.partition("\nloquet_run_success")[2])
 
+    def test_each_metric_stays_together_across_blocks(self):
+        keys = [f"{n:02}".ljust(1024, "k") for n in range(40)]
+        for key in keys:
+            self.host.run(key, 1)
+        lines = self.server.ask("GET", "/metrics", timeout=PATIENCE)[1].splitlines()[-84:]
+        self.assertEqual([line.split()[0] for line in lines], ["#", "#", *(GAUGE % key for key in keys), "#", "#", *(FAILURE % key for key in keys)])
+
     def check_many_scrapes(self, samples):
         """Each would take 8 MB, and its share of one iteration, if the server made its whole response at once."""
         before = self.server.resident_bytes()
@@ -174,9 +190,9 @@ class Listing(RunsCase):
         self.assertTrue(links[0].makefile().read().endswith(samples))
 
     def test_a_connection_is_reused_after_a_scrape(self):
-        self.host.run("job")
+        self.host.run("job", 1)
         link = http.client.HTTPConnection(*self.server.admin, timeout=PATIENCE)
         self.addCleanup(link.close)
-        for method, n in (("GET", 1), ("HEAD", 0), ("GET", 1)):
+        for method, n in (("GET", 2), ("HEAD", 0), ("GET", 2)):
             link.request(method, "/metrics")
             self.assertEqual(link.getresponse().read().count(b"{key="), n)

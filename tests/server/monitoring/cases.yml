@@ -289,6 +289,18 @@ LoquetManyRunRecords:
     1 loquet_run_records: 4096x3 3276x36
     2 loquet_run_records: 3276x40
 
+LoquetRunFailed:
+  fires_at: 10
+  given:
+    1 loquet_run_failure_time_seconds{key="job"}: 200x40
+    2 loquet_run_failure_time_seconds{key="job"}: 200x40
+  fires:
+    1 loquet_run_success_time_seconds{key="job"}: 100x40
+    1 loquet_run_success_time_seconds{key="other"}: 200x40
+    2 loquet_run_success_time_seconds{cluster="staging",key="job"}: 200x40
+  silent:
+    1 loquet_run_success_time_seconds{key="job"}: 100x9 200x30
+
 LoquetRefusingAcquires:
   fires_at: 11
   fires:

@@ -14,7 +14,7 @@ class Served(unittest.TestCase):
 
     def check(self, node, role, expected):
         with lqruns.Host(node.address, tls=node.tls) as host:
-            host.run(role)
+            host.run(role, 1)
         text = metrics.scrape(node)
         promtool.run("check", "metrics", text=text)
         self.assertEqual(metrics.samples(text)[f'loquet_role{{role="{role}"}}'], "1")
@@ -30,10 +30,10 @@ class Served(unittest.TestCase):
         keys = ['"', "\\", "\\n", 'a"} 1 # b', "\r\t\x1b\x7f", "%s%n", "\ufffd\u2028\U0010ffff", '"' * 1024]
         with lqadmin.Single() as server, lqruns.Host(server.address) as host:
             for key in keys:
-                host.run(key)
+                host.run(key, 1)
             text = metrics.scrape(server)
         promtool.run("check", "metrics", text=text)
-        self.assertEqual([re.sub(r"\\(.)", r"\1", label) for label in re.findall(r'\{key="(.*)"\} ', text)], sorted(keys))
+        self.assertEqual([re.sub(r"\\(.)", r"\1", label) for label in re.findall(r'\{key="(.*)"\} ', text)], 2 * sorted(keys))
 
     def test_with_a_certificate(self):
         ca = lqpki.Authority(self.enterContext(tempfile.TemporaryDirectory()))

@@ -15,14 +15,16 @@ class RunAccess(SecureCase):
         self.server, self.team = self.single(), self.ca.client("team")
         host = self.enterContext(lqruns.Host(self.server.address, tls=self.ops.context()))
         for key in KEYS:
-            host.run(key)
+            host.run(key, 1)
 
     def exported(self, files):
         status, text = self.ask(self.server, files, "GET", "/metrics")
         self.assertEqual(status, 200)
-        return re.findall(r'\{key="(.*)"\}', text)
+        successes, failures = (re.findall(kind + r'_time_seconds\{key="(.*)"\}', text) for kind in ("success", "failure"))
+        self.assertEqual((failures, text.count("{key=")), (successes, 2 * len(successes)))
+        return successes
 
-    def test_the_gauge_has_only_the_callers_keys(self):
+    def test_the_gauges_have_only_the_callers_keys(self):
         self.assertEqual([self.exported(files) for files in (self.ops, self.team, self.ca.client("idle"))],
                          [KEYS, ["jobs/a", "jobs/b", "payroll"], []])
         self.assertEqual(self.server.samples()['loquet_denied_requests_total{right="see"}'], 0)

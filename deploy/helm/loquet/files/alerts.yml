@@ -471,6 +471,24 @@ groups:
             Usually a scheduled job has outgrown its lease, and works without its lock in every run. The log names the key
             and the client under `a lock was lost`, and `loquet why KEY` explains the loss. See docs/start/how-locks-work.md.
 
+      - alert: LoquetRunFailed
+        # The ranges bridge outages, and the time in which the next run is in progress. The day counts from the first
+        # sample of the failure, because the launch of a long or late run can be days before that.
+        expr: >-
+          max by (cluster, key) (max_over_time(loquet_run_failure_time_seconds[1d]))
+          > max by (cluster, key) (max_over_time(loquet_run_success_time_seconds[1d]))
+          unless max by (cluster, key) (max_over_time(loquet_run_failure_time_seconds[1d]))
+          == max by (cluster, key) (max_over_time(loquet_run_failure_time_seconds[1d] offset 1d))
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A run of the job {{ printf "%q" $labels.key }} in {{ $labels.cluster }} has failed or was lost'
+          description: >-
+            `loquet show KEY` names the host of the latest run, and the nodes log earlier ones under `a scheduled run`. Read
+            the job's output on that host. If the job is safe to repeat, start it with `loquet run --redo`. This alert ends
+            when the job succeeds, or a day after the failure. See "A scheduled job did not run" in
+            docs/operate/troubleshooting.md.
+
       - alert: LoquetBadFrames
         expr: rate(loquet_bad_frames_total[5m]) > 0
         for: 30m
