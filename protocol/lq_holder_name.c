@@ -19,6 +19,9 @@
 
 #define SEPARATOR_LEN 2 /* the spaces before an address suffix */
 
+/* The longest last word that survives a cut, such as "UTC+0100" or "(ShedLock)". */
+#define LAST_WORD_MAX 12
+
 struct clean {
     uint8_t bytes[CLEAN_MAX];
     size_t len;
@@ -108,38 +111,75 @@ static size_t put(const uint8_t *text, size_t len, uint8_t *ret_bytes, size_t ro
     return n;
 }
 
+/* Returns the length of the text's last word with the space before it, or 0 unless that word is short
+ * and printable ASCII. Such an ending needs no sanitizing, and composes with nothing before it. */
+static size_t ending_len(const uint8_t *text, size_t len)
+{
+    size_t at = len;
+    while (at > 0 && len - at < LAST_WORD_MAX && text[at - 1] > ' ' && text[at - 1] <= '~') {
+        at--;
+    }
+    return at > 0 && at < len && text[at - 1] == ' ' ? len - at + 1 : 0;
+}
+
+/* Like put, but cuts before a short last word, if some of the text before it fits too. */
+static size_t put_claim(const uint8_t *claim, size_t claim_len, uint8_t *ret_bytes, size_t room)
+{
+    size_t end_len = ending_len(claim, claim_len), len = 0;
+    if (end_len > 0 && end_len < room) {
+        len = put(claim, claim_len - end_len, ret_bytes, room - end_len);
+    }
+    if (len == 0) {
+        return put(claim, claim_len, ret_bytes, room);
+    }
+    memcpy(ret_bytes + len, claim + claim_len - end_len, end_len);
+    return len + end_len;
+}
+
+/* Writes a space and `claim` after the first word of `name`, which has `known_len` bytes. `claim` may lie
+ * in `name`. Returns the name's length, which is at most `cap` unless nothing was added. */
+static size_t set_claim(uint8_t name[LQ_NAME_MAX], size_t known_len, const uint8_t *claim,
+                        size_t claim_len, size_t cap)
+{
+    uint8_t text[LQ_NAME_MAX];
+    size_t len = put_claim(claim, claim_len, text, known_len + 1 < cap ? cap - known_len - 1 : 0);
+    if (len == 0) {
+        return known_len;
+    }
+    name[known_len] = ' ';
+    memcpy(name + known_len + 1, text, len);
+    return known_len + 1 + len;
+}
+
 size_t lq_name_make(const uint8_t *known, size_t known_len, const uint8_t *claim, size_t claim_len,
                     uint8_t ret_name[LQ_NAME_MAX])
 {
-    uint8_t text[LQ_NAME_MAX];
-    size_t len = put(known, known_len, ret_name, LQ_NAME_MAX), text_len;
+    size_t len = put(known, known_len, ret_name, LQ_NAME_MAX);
     for (size_t i = 0; i < len; i++) {
         /* Replace spaces, because the server's part of the name must be a single word. */
         ret_name[i] = ret_name[i] == ' ' ? '_' : ret_name[i];
     }
-    text_len = put(claim, claim_len, text, len + 1 < LQ_NAME_MAX ? LQ_NAME_MAX - len - 1 : 0);
-    if (text_len == 0) {
-        return len;
+    if (len > 0) {
+        return set_claim(ret_name, len, claim, claim_len, LQ_NAME_MAX);
     }
-    if (len == 0) {
-        /* The first word of the name, which the server supplies, is empty. Write a placeholder, so
-         * that the client's own text cannot become the first word. */
-        ret_name[len++] = '?';
-        text_len = truncated_len(text, text_len, LQ_NAME_MAX - 2);
-    }
-    ret_name[len] = ' ';
-    memcpy(ret_name + len + 1, text, text_len);
-    return len + 1 + text_len;
+    /* The first word of the name, which the server supplies, is empty. Write a placeholder, so that
+     * the client's own text cannot become the first word. */
+    ret_name[0] = '?';
+    len = set_claim(ret_name, 1, claim, claim_len, LQ_NAME_MAX);
+    return len > 1 ? len : 0;
 }
 
 size_t lq_name_add_address(uint8_t name[LQ_NAME_MAX], size_t len, const uint8_t *address,
                            size_t address_len)
 {
-    size_t suffix_len = SEPARATOR_LEN + address_len;
-    if (len == 0 || address_len == 0 || lq_name_known_len(name, len) + suffix_len >= LQ_NAME_MAX) {
+    size_t suffix_len = SEPARATOR_LEN + address_len, known_len = lq_name_known_len(name, len);
+    if (len == 0 || address_len == 0 || known_len + suffix_len >= LQ_NAME_MAX) {
         return len;
     }
-    len = truncated_len(name, len, LQ_NAME_MAX - suffix_len);
+    if (len + suffix_len > LQ_NAME_MAX) {
+        len =
+            set_claim(name, known_len, name + known_len, len - known_len, LQ_NAME_MAX - suffix_len);
+    }
     memset(name + len, ' ', SEPARATOR_LEN);
     memcpy(name + len + SEPARATOR_LEN, address, address_len);
     return len + suffix_len;

@@ -3,13 +3,16 @@
 #include "lq_check.h"
 #include "lq_due.h"
 #include "lq_duration.h"
+#include "lq_holder_name.h"
 #include "lq_job_name.h"
 #include "lq_mem.h"
 #include "lq_number.h"
 #include "lq_pool_option.h"
 #include "lq_safe_text.h"
 
+#include <stdlib.h>
 #include <string.h>
+#include <uninorm.h>
 #include <unistr.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
@@ -89,6 +92,22 @@ static void check_due(const char *text)
     }
 }
 
+/* However a server cuts a name, it stays in NFC, and keeps its identity and its address. */
+static void check_holder_name(const uint8_t *claim, size_t claim_len)
+{
+    uint8_t known[LQ_NAME_MAX - 20], name[LQ_NAME_MAX], *composed;
+    size_t known_len = claim_len == 0 ? 1 : 1 + claim[0] % sizeof known, len, n;
+    memset(known, 'k', sizeof known);
+    len = lq_name_make(known, known_len, claim, claim_len, name);
+    LQ_CHECK(lq_name_len_without_address(name, len) == len);
+    len = lq_name_add_address(name, len, (const uint8_t *)"::1", 3);
+    LQ_CHECK(len <= LQ_NAME_MAX && lq_name_known_len(name, len) == known_len);
+    LQ_CHECK(lq_name_len_without_address(name, len) == len - 5);
+    composed = u8_normalize(UNINORM_NFC, name, len, NULL, &n);
+    LQ_CHECK(u8_check(name, len) == NULL && n == len && memcmp(composed, name, len) == 0);
+    free(composed);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
     char odd[LQ_TEXT_HINT_MAX], *text = lq_malloc(len + 1);
@@ -102,6 +121,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     check_due(text);
     check_pool(text);
     check_pool_file(bytes, len);
+    check_holder_name(bytes, len);
     lq_text_non_ascii_hint(odd, sizeof odd, text);
     lq_text_non_ascii_hint_for_line(odd, sizeof odd, text, 2);
     LQ_CHECK(memchr(odd, '\0', sizeof odd) != NULL);

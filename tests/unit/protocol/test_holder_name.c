@@ -3,6 +3,7 @@
 #include "lq_key.h"
 #include "lq_test.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <uninorm.h>
@@ -85,6 +86,55 @@ LQ_TEST(long_names_are_truncated)
     ck_assert_mem_eq(name + 10 + 186, "x\u0301", 3);
 }
 
+/* Each claim consists of `n` times `filler`, and then `end`. Both ways of cutting leave `kept` of that. */
+static const struct {
+    const char *filler;
+    size_t n;
+    const char *end, *kept;
+} endings[] = {
+    {"a", 180, " UTC+0100", "a UTC+0100"}, /* only the address forces the cut */
+    {"a", 190, " (ShedLock)", "a (ShedLock)"},
+    {"a", 1000, "  UTC-0330", "a UTC-0330"},
+    {"a ", 300, "UTC+0100", "a UTC+0100"},
+    {"e\u0301", 300, " UTC+0100", "\u00e9 UTC+0100"},
+    {"x\u0301", 300, " UTC+0100", "x\u0301 UTC+0100"},
+    {"a", 300, " twelve-bytes", "a twelve-bytes"},
+    {"a", 300, " just-too-long", "aaa"},
+    {"a", 300, " \033[2J", "aaa"},
+    {"a", 300, " \u0301b", "aaa"},
+};
+
+static bool ends_with(size_t len, const char *end)
+{
+    return len >= strlen(end) && memcmp(name + len - strlen(end), end, strlen(end)) == 0;
+}
+
+LQ_TABLE_TEST(a_cut_keeps_a_short_last_word, endings)
+{
+    char claim[1024] = "";
+    size_t at = 0, len;
+    for (size_t i = 0; i <= endings[_i].n; i++) {
+        const char *part = i < endings[_i].n ? endings[_i].filler : endings[_i].end;
+        at += (size_t)snprintf(claim + at, sizeof claim - at, "%s", part);
+    }
+    len = make("worker", claim, at);
+    ck_assert(ends_with(len, endings[_i].kept));
+    len = lq_name_add_address(name, len, (const uint8_t *)"10.0.0.7", 8);
+    ck_assert(ends_with(len, "  10.0.0.7") && ends_with(len - 10, endings[_i].kept));
+    ck_assert_mem_eq(name, "worker ", 7);
+}
+
+/* Quotas and stored names depend on how an identity is cut, so that must be the same on every node. */
+LQ_TEST(a_cut_identity_or_reason_keeps_no_last_word)
+{
+    char text[300];
+    memset(text, 'k', sizeof text);
+    memcpy(text + sizeof text - 5, " end", 5);
+    ck_assert(make(text, "", 0) == LQ_NAME_MAX && ends_with(LQ_NAME_MAX, "kkk"));
+    ck_assert_uint_eq(lq_name_sanitize((const uint8_t *)text, strlen(text), name), LQ_NAME_MAX);
+    ck_assert(ends_with(LQ_NAME_MAX, "kkk"));
+}
+
 LQ_TEST(a_long_first_word_leaves_no_room)
 {
     char known[2 * LQ_NAME_MAX];
@@ -135,7 +185,11 @@ LQ_TEST(anything_becomes_a_name)
                 len += (size_t)u8_uctomb(claim + len, character, 4);
             }
         }
+        if (i % 2 == 0) {
+            len += (size_t)snprintf((char *)claim + len, sizeof claim - len, " end");
+        }
         made = make("10.0.0.7", claim, len);
+        ck_assert(i % 2 != 0 || ends_with(made, " end"));
         known = lq_name_known_len(name, made);
         ck_assert(known == 8 && is_name(made));
         n = known < made ? made - known - 1 : 0;
