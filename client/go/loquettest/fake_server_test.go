@@ -63,6 +63,15 @@ func receive(t *testing.T, done chan result) result {
 	return <-done
 }
 
+func TestLongNameKeepsItsLastWord(t *testing.T) {
+	s := loquettest.NewFakeServer(t)
+	c := s.NewClient(loquet.Config{Name: strings.Repeat("a", 190) + " UTC+0100"})
+	is(t, receive(t, begin(background, c, "k")).err, nil)
+	if h := s.Holders("k"); h[0].Name != strings.Repeat("a", 180)+" UTC+0100" {
+		t.Fatal(h)
+	}
+}
+
 func TestHold(t *testing.T) {
 	t.Setenv("LOQUET_TLS_CA", "missing.pem")
 	s := loquettest.NewFakeServer(t)

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
@@ -145,11 +146,20 @@ func (c *conn) sendInfo() {
 	}
 }
 
+var lastWord = regexp.MustCompile(` [!-~]{1,12}$`)
+
+// cutName shortens a name as a server does, before a short last word.
+func cutName(name string) string {
+	ending := lastWord.FindString(name)
+	start := name[:min(len(name), maxName-len(address)-1)-len(ending)]
+	return strings.TrimRight(strings.ToValidUTF8(start, ""), " ") + ending
+}
+
 func (c *conn) execute(q request) {
 	t := &c.server.table
 	switch {
 	case q.op == opInfo:
-		c.name = strings.ToValidUTF8(q.key[:min(len(q.key), maxName-len(address)-1)], "")
+		c.name = cutName(q.key)
 	case q.op == opPing:
 		if q.number == probeNonce {
 			c.isProbed = true

@@ -45,6 +45,12 @@ test('it hands out real clients, and opens no socket', async (t) => {
   assert.deepEqual([server.holders('k'), connect.mock.callCount()], [[], 0]);
 });
 
+test('a long name keeps its last word', async (t) => {
+  const { server, client } = setUp(t);
+  server.hold('k', { name: `${'a'.repeat(190)} UTC+0100` });
+  assert.equal((await client.who('k')).holder.name, `${'a'.repeat(181)} UTC+0100`);
+});
+
 test('a key that the test holds is refused, and passes to the first waiter', async (t) => {
   const { server, client } = setUp(t);
   const hold = server.hold('k', { name: 'rival' });

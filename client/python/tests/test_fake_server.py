@@ -29,6 +29,10 @@ class Controls(unittest.TestCase):
         self.assertIs(type(client), loquet.Client)
         self.assertRaisesRegex(TypeError, "FakeServer", pickle.dumps, client)
 
+    def test_a_long_name_keeps_its_last_word(self):
+        with self.server.hold("k", name="a" * 190 + " UTC+0100"):
+            self.assertEqual(self.client.who("k").name, "a" * 181 + " UTC+0100")
+
     def test_contention(self):
         with ThreadPoolExecutor() as pool, self.server.hold("k", name="rival") as hold:
             self.assertRaisesRegex(loquet.Held, "by rival", self.client.lock, "k")

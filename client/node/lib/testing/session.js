@@ -50,8 +50,12 @@ function* decodeRequests(bytes) {
   }
 }
 
-/** @param {{name: string} | undefined} holder Returns the name that a server reports for it. */
-const nameOf = (holder) => (holder ? Buffer.from(`${IDENTITY} ${holder.name}`.trim()).subarray(0, 200).toString() : '');
+/** @param {{name: string} | undefined} holder Returns the name that a server reports for it, which is cut before a short last word. */
+function nameOf(holder) {
+  const whole = holder ? `${IDENTITY} ${holder.name}`.trim() : '';
+  const ending = / [!-~]{1,12}$/.exec(whole)?.[0] ?? '';
+  return Buffer.from(whole.slice(0, whole.length - ending.length)).subarray(0, 200 - ending.length).toString().trimEnd() + ending;
+}
 
 class Session extends EventEmitter {
   connecting = false;

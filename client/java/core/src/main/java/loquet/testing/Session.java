@@ -267,12 +267,15 @@ final class Session {
         output.accept(holders.isEmpty() ? event : event.with(nameOf(holders.get(0)), holders.get(0).value));
     }
 
+    /** Like a server, cuts a long name before a short last word. */
     private static String nameOf(Attempt attempt) {
         String whole = (IDENTITY + " " + attempt.name).strip();
-        while (whole.getBytes(UTF_8).length > Protocol.NAME_MAX) {
-            whole = whole.substring(0, whole.offsetByCodePoints(whole.length(), -1));
+        String start = whole.replaceFirst(" [!-~]{1,12}\\z", "");
+        String ending = whole.substring(start.length());
+        while ((start + ending).getBytes(UTF_8).length > Protocol.NAME_MAX) {
+            start = start.substring(0, start.offsetByCodePoints(start.length(), -1));
         }
-        return whole;
+        return start.stripTrailing() + ending;
     }
 
     private static Id idOf(Frame request) {

@@ -48,6 +48,12 @@ class FakeServerTest {
     }
 
     @Test
+    void aLongNameKeepsItsLastWord() throws Exception {
+        server.hold("job", "a".repeat(190) + " UTC+0100", 1, "");
+        assertEquals("a".repeat(181) + " UTC+0100", client.who("job").orElseThrow().name());
+    }
+
+    @Test
     void aHeldSlotIsTakenUntilItIsClosed() throws Exception {
         List<String> items = List.of("gpu0", "gpu1");
         LockOptions gpus = LockOptions.defaults().withPool(items);
