@@ -102,6 +102,7 @@ class States(RunsCase):
         self.enterContext(lqruns.Host(server.address)).begin("job", lease_ms=1000)
         wait_until("the lease has ended", lambda: not any(holder["left_ms"] for holder in server.see("lock", key="job")["holding"]))
         self.assertEqual(server.see("lock", key="job")["run"]["state"], "lost")
+        self.assertNotIn(FAILURE % "job", server.samples(), "a node that lags could have missed a renewal")
 
 
 class Log(RunsCase):
