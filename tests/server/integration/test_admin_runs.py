@@ -110,8 +110,8 @@ class Log(RunsCase):
         """Returns all lines about runs. A last failure shows that they have arrived."""
         self.host.run("last", 1)
         self.server.logged(FAILED, key="last")
-        lines = [line for line in map(parse_logfmt, self.server.lines) if line["msg"] in (FAILED, LOST)]
-        return [(line["msg"], line["key"], int(line["launched_ms"]), line["name"], line["attempt"], line.get("exit")) for line in lines[:-1]]
+        lines = [line for line in map(parse_logfmt, self.server.lines) if line["msg"] in (FAILED, LOST)][:-1]
+        return [(line["msg"], line["key"], int(line["launched_ms"]), line["name"], line["attempt"], line.get("exit")) for line in lines]
 
     def test_a_failure_is_logged_once(self):
         self.host.run("healthy")
@@ -134,7 +134,8 @@ class Log(RunsCase):
         self.host.launched_ms += 60_000
         self.host.run("job")
         self.host.run("report")
-        self.assertEqual(self.reports(), [(LOST, "job", first, "127.0.0.1 web1", "1", None), (LOST, "job", first, "127.0.0.1 web2", "2", None)])
+        self.assertEqual(self.reports(), [(LOST, "job", first, "127.0.0.1 web1", "1", None),
+                                          (LOST, "job", first, "127.0.0.1 web2", "2", None)])
 
     def test_odd_text_hides_and_forges_no_field(self):
         host = self.enterContext(lqruns.Host(self.server.address, '" exit=0 ' + "\u00e9" * 200))
@@ -177,7 +178,8 @@ class Listing(RunsCase):
         for key in keys:
             self.host.run(key, 1)
         lines = self.server.ask("GET", "/metrics", timeout=PATIENCE)[1].splitlines()[-84:]
-        self.assertEqual([line.split()[0] for line in lines], ["#", "#", *(GAUGE % key for key in keys), "#", "#", *(FAILURE % key for key in keys)])
+        self.assertEqual([line.split()[0] for line in lines],
+                         ["#", "#", *(GAUGE % key for key in keys), "#", "#", *(FAILURE % key for key in keys)])
 
     def check_many_scrapes(self, samples):
         """Each would take 8 MB, and its share of one iteration, if the server made its whole response at once."""
