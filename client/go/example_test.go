@@ -20,9 +20,9 @@ func ExampleClient_Scheduled() {
 		return nil
 	}
 
-	// The scheduler of each replica makes this call at 02:00.
+	// The scheduler of each replica makes this call at 02:00 UTC.
 	for _, replica := range []*loquet.Client{server.Client(), server.Client()} {
-		fmt.Println(replica.Scheduled(context.Background(), "nightly", 24*time.Hour, report))
+		fmt.Println(replica.Scheduled(context.Background(), "nightly", 24*time.Hour, report, loquet.At("02:00 UTC")))
 	}
 	// Output:
 	// sending the report, attempt 1
