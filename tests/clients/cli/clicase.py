@@ -8,6 +8,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import signal
 import struct
 import subprocess
@@ -35,6 +36,17 @@ def program():
 def zone_at_noon():
     """A value for TZ in which it is about noon, so that no day ends during a test."""
     return "NOON%+d" % (time.gmtime().tm_hour - 12)
+
+
+def zone_at(hour, minute):
+    """A value for TZ in which that minute has begun."""
+    west = (int(time.time()) // 60 - 60 * hour - minute + 720) % 1440 - 720
+    return "ZONE%s%d:%02d" % ("-" if west < 0 else "+", *divmod(abs(west), 60))
+
+
+def due_now(recipe):
+    """Changes a recipe's --at in UTC to this minute, so that no period ends during a test."""
+    return re.sub(r"""(--at,? ["'])\d\d:\d\d UTC""", lambda match: match[1] + time.strftime("%H:%M UTC", time.gmtime()), recipe)
 
 
 def boottime():

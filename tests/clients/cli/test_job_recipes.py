@@ -1,8 +1,10 @@
 """Runs the recipes for cron, systemd, Kubernetes and CI, and cancels them and those of the other guides as their platforms do."""
 
+import itertools
 import os
 import pathlib
 import re
+import shlex
 import signal
 import subprocess
 import time
@@ -10,7 +12,7 @@ import unittest
 
 import yaml
 
-from tests.clients.cli.clicase import KILL, TERM, ScriptCase, children, name_of, program, zone_at_noon
+from tests.clients.cli.clicase import KILL, TERM, ScriptCase, children, due_now, name_of, program, zone_at
 from tests.clients.cli.systemd_host import SERVICE, SystemdCase
 from tests.deploy.site.shown_output import normalize
 from tests.support import lqmanual, lqruns
@@ -33,13 +35,20 @@ needs_namespaces = unittest.skipIf(subprocess.run(["unshare", "-rpf", "true"], c
 
 
 class Scripts(ScriptCase):
+    hosts = itertools.count()
+
+    def setUp(self):
+        super().setUp()
+        self.environment["TZ"] = zone_at(2, 0)
+
     def shell(self, text):
         return super().shell(text.replace("/srv/app", self.folder))
 
     def cron(self, changes=None, installed_in="/usr/local/bin", line=CRON_LINE):
-        """Starts the crontab's command in cron's environment, with loquet installed in one directory."""
+        """Starts the crontab's command on a new host, in cron's environment, with loquet installed in one directory."""
         environment = {"PATH": "/usr/bin:/bin", "SHELL": "/bin/sh", **dict(each.split("=", 1) for each in CRON_SETTINGS)}
         environment["PATH"] = environment["PATH"].replace(installed_in, f"{os.path.dirname(program())}:{installed_in}")
+        environment["LOQUET_NAME"] = f"host-{next(self.hosts)}"
         environment.update((name, value) for name, value in self.environment.items() if name.startswith(("LOQUET_", "TZ")))
         command = line.split(None, 5)[5].split("%")[0]
         for old, new in {**(changes or {}), "/srv/app": self.folder}.items():  # last: its random name may contain "1m"
@@ -177,14 +186,15 @@ class Scripts(ScriptCase):
 
     def test_the_other_pages_lead_with_the_same_line(self):
         self.assertEqual(lqmanual.block("README.md", "Loquet", "0 2").text.strip(), CRON_LINE)
-        command = " ".join(self.container()["command"]).removeprefix("/opt/loquet/bin/")
+        command = shlex.join(self.container()["command"]).removeprefix("/opt/loquet/bin/")
         self.assertEqual(lqmanual.block(KUBERNETES, "Lock a CronJob", "loquet").text.strip(), command)
 
     def test_check_which_host_ran_the_job(self):
         self.script("nightly", "true")
-        self.environment.update(LOQUET_NAME="web-1/7349 nightly", LOQUET_ADMIN="%s:%d" % self.server.admin)
+        self.environment.update(LOQUET_NAME="", LOQUET_ADMIN="%s:%d" % self.server.admin)
         self.assertEqual(self.cron().end()[0], 0)
         command, shown = lqmanual.block(PAGE, "Check which host ran the job").text.split("\n", 1)
+        shown = shown.replace("web-1", os.uname().nodename)
         self.assertIn(normalize(shown.removesuffix("...\n")), normalize(self.shell(command.removeprefix("$ ")).end()[1]))
         self.assertRegex(self.shell(lqmanual.span(PAGE, "Check which host ran the job", "loquet runs")).end()[1], "nightly +succeeded")
 
@@ -197,7 +207,7 @@ class Scripts(ScriptCase):
 
     def test_hosts_at_adjacent_steps_of_the_conversion_run_the_job_once(self):
         """The changelog converts a line with a minimum hold in two steps."""
-        old = CRON_LINE.replace("--once-per 1d", "--quiet -E 0 --wait 0.2s --keep-at-least 10m")
+        old = CRON_LINE.replace("--once-per 1d --at 02:00", "--quiet -E 0 --wait 0.2s --keep-at-least 10m")
         halfway = old.replace(" run ", " run --once-per 1d ")
         self.script("nightly", "echo ran")
         for number, lines in enumerate(((old, halfway), (halfway, old), (halfway, CRON_LINE), (CRON_LINE, halfway))):
@@ -237,22 +247,24 @@ class Scripts(ScriptCase):
 
     def pod(self, options=""):
         """Starts the CronJob's command as PID 1. tests/deploy/containers runs the whole CronJob."""
-        command = " ".join(self.container()["command"]).replace("/opt/loquet/bin/", "").replace(" run ", f" run {options} ")
-        return self.start("-rpf", "--mount-proc", "--kill-child", *command.replace("/srv/app", self.folder).split(), executable="unshare")
+        command = due_now(shlex.join(self.container()["command"])).replace("/opt/loquet/bin/", "").replace(" run ", f" run {options} ")
+        words = shlex.split(command.replace("/srv/app", self.folder))
+        return self.start("-rpf", "--mount-proc", "--kill-child", *words, executable="unshare")
 
-    def test_cron_job_gives_loquet_the_schedules_time_zone(self):
-        self.assertIn({"name": "TZ", "value": yaml.safe_load(CRON_JOB)["spec"]["timeZone"]}, self.container()["env"])
+    def test_cron_job_gives_loquet_its_schedule(self):
+        spec, command = yaml.safe_load(CRON_JOB)["spec"], self.container()["command"]
+        minute, hour = map(int, spec["schedule"].split()[:2])
+        self.assertEqual(command[command.index("--at") + 1], f"{hour:02}:{minute:02} {spec['timeZone'].removeprefix('Etc/')}")
 
     def test_cron_job_avoids_the_hours_that_daylight_saving_skips(self):
         self.assertIn(int(yaml.safe_load(CRON_JOB)["spec"]["schedule"].split()[1]), range(4, 22))
 
-    def test_a_job_keeps_the_hosts_time_zone(self):
-        self.script("nightly", 'echo "${TZ-unset}"')
-        command = lqmanual.span(PAGE, "Choose the time zone", "-- env")
-        self.assertEqual(self.shell("loquet run --once-per 1d nightly " + command).end(), (0, "unset\n", ""))
+    def test_the_options_for_each_schedule_are_valid(self):
+        for number, (_, options) in enumerate(lqmanual.rows(PAGE, "Choose the period")):
+            self.assertEqual(self.shell(f"loquet run {options.strip('`')} job{number} -- echo ran").end(), (0, "ran\n", ""))
 
     def test_cron_job_names_the_keys_of_the_charts_secrets(self):
-        for variable in self.container()["env"][2:]:
+        for variable in self.container()["env"][1:]:
             name, path = variable["name"], variable["value"]
             self.assertIn(f"{name}, value: {path}", (MANIFESTS / "base/admin.yaml").read_text())
             issued = re.search(name + r".*# with cert-manager: (.*)", CRON_JOB)[1]
@@ -296,7 +308,7 @@ class Units(SystemdCase):
     def setUp(self):
         super().setUp()
         units = lqmanual.recipes(PAGE, "A systemd timer") + lqmanual.recipes(RUN, "A systemd service")
-        self.units = {text.split()[1]: text.replace("TZ=UTC", f"TZ={zone_at_noon()}") for text in units if text.startswith("#")}
+        self.units = {text.split()[1]: due_now(text) for text in units if text.startswith("#")}
         for name, text in self.units.items():
             self.host.add_unit(name, text)
 
@@ -311,7 +323,7 @@ class Units(SystemdCase):
 
     def test_the_timer_fires_once_a_night_across_time_zones_and_clock_changes(self):
         calendar = re.search("OnCalendar=(.*)", self.units["nightly.timer"])[1]
-        self.assertIn(f"Environment=TZ={calendar.split()[-1]}\n", lqmanual.block(PAGE, "A systemd timer", "# nightly.service").text)
+        self.assertIn(f'--at "{calendar}"', lqmanual.block(PAGE, "A systemd timer", "# nightly.service").text)
         command = f"systemd-analyze calendar --base-time='2027-03-26 12:00 UTC' --iterations=3 '{calendar}'"
         times = self.host.sh(f"TZ=CET-1CEST,M3.5.0,M10.5.0/3 {command}; TZ=EST5 {command}")
         self.assertEqual(sorted(day for day, _ in set(re.findall(r"2027-03-(\d+) (\S+) UTC", times))), ["27", "28", "29"])
@@ -327,14 +339,6 @@ class Units(SystemdCase):
         self.assertEqual(self.host.sh("systemctl stop nightly; cat /run/notes").split(), ["up", "TERM", "drained"])
         self.host.sh("systemctl start other-host", status=1)
         self.assertEqual(self.host.show("ExecMainStatus", "other-host"), "70")
-
-    def test_a_unit_names_the_run_for_the_database(self):
-        """tests/clients/jobs runs the transaction with the real psql."""
-        line = lqmanual.block(FENCING, "Commit the work exactly once", "ExecStart").text
-        self.host.write("/srv/app/psql", '#!/bin/sh\necho "$@" >/run/notes')
-        self.host.add_unit("nightly.service", re.sub("ExecStart=.*", "Environment=PATH=/srv/app:/usr/local/bin:/usr/bin",
-                                                     self.units["nightly.service"]) + line)
-        self.assertRegex(self.host.sh("systemctl start nightly; cat /run/notes"), r" run=\d{4}-\d\d-\d\d -f ")
 
     def test_jobs_stop_before_the_server_on_their_machine(self):
         # systemd sends TERM until it finds no new process in the unit, so the handler's own commands must ignore it.

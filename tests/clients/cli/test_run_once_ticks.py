@@ -2,8 +2,8 @@
 
 import pathlib
 import socket
-import time
 
+from tests.clients.cli.clicase import zone_at
 from tests.clients.cli.oncecase import OnceCase
 from tests.support import lqmanual
 
@@ -13,9 +13,7 @@ SILENT = (0, "", "")
 
 class Ticks(OnceCase):
     def set_local_time(self, hour, minute):
-        """Chooses a zone in which that minute has begun."""
-        west = (int(time.time()) // 60 - 60 * hour - minute + 720) % 1440 - 720
-        self.environment["TZ"] = "ZONE%s%d:%02d" % ("-" if west < 0 else "+", *divmod(abs(west), 60))
+        self.environment["TZ"] = zone_at(hour, minute)
 
     def earlier(self, launch_ms, window_ms=0):
         network = self.network()

@@ -8,7 +8,7 @@ import pathlib
 import signal
 import subprocess
 
-from tests.clients.cli.clicase import children, zone_at_noon
+from tests.clients.cli.clicase import children, zone_at
 from tests.clients.jobs.billing import Billing
 from tests.deploy.site.lqshell import Case, run, until
 from tests.support import lqcluster, lqmanual, lqprograms
@@ -22,6 +22,7 @@ for i in $(seq 3000); do [ -s $HOST.verdict ] && exit $(cat $HOST.verdict); slee
 # Keeps what cron would mail, and the exit status.
 CRON_SHELL = """#!/bin/sh
 /bin/sh "$@" >/srv/app/$HOST.log 2>&1; echo $? >/srv/app/$HOST.status"""
+NAMED = 'hostname "$HOST" && exec "$@"'
 # Hides the machine's own crontabs.
 CRON = """for folder in /run /var/spool/cron/crontabs /etc/cron.d; do mount -t tmpfs -o mode=755 tmpfs $folder; done
 mount --bind /dev/null /etc/crontab; mount --bind bin /usr/local/bin
@@ -52,15 +53,15 @@ def freeze(pid):
 
 
 class Host(subprocess.Popen):
-    """Runs a command as the first process of a PID namespace."""
+    """Runs a command as the first process of a PID namespace, under a host name of its own."""
 
     numbers = itertools.count(1)
 
     def __init__(self, *command):
         self.name = f"host{next(self.numbers)}"
         with open(f"{self.name}.log", "w") as log:
-            super().__init__(["unshare", "--pid", "--kill-child", "--mount-proc", *command], env={**os.environ, "HOST": self.name},
-                             stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            super().__init__(["unshare", "--pid", "--uts", "--kill-child", "--mount-proc", "sh", "-c", NAMED, "sh", *command],
+                             env={**os.environ, "HOST": self.name}, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def lose_power(self):
         """The host falls silent, and its connections stay open."""
@@ -94,7 +95,7 @@ class JobCase(Case):
         self.export(LOQUET_CONFIG="/srv/app/loquet.conf",
                     LOQUET_ENDPOINTS=",".join("%s:%d" % node.client for node in self.cluster.running()),
                     LOQUET_ADMIN=",".join("%s:%d" % node.admin for node in self.cluster.running()),
-                    TZ=zone_at_noon())
+                    TZ=zone_at(2, 0))
         script("nightly", WORK)
         script("cron-shell", CRON_SHELL)
 

@@ -48,7 +48,7 @@ class Statements(JobCase):
         self.database.until_blocked()
         self.database.open_gate()
         self.assertEqual([host.outcome() for host in others], [SILENT] * 2)
-        self.assertEqual(self.database.runs(), run("date", "+%F").split() if crontab == EXACTLY_ONCE else [])
+        self.assertEqual(self.database.runs(), run("date", "-d", "02:00", "+%s").split() if crontab == EXACTLY_ONCE else [])
         return self.database.charges()
 
     @isolated
@@ -59,7 +59,7 @@ class Statements(JobCase):
     def test_a_run_without_a_name_fails(self):
         self.begin_with_database()
         script("nightly.sql", TRANSACTION)
-        status, mail = self.cron(changed(EXACTLY_ONCE, "$(date +\\%F)", "$UNSET")).outcome()
+        status, mail = self.cron(changed(EXACTLY_ONCE, "--once-per 1d --at 02:00 --take-over", "")).outcome()
         self.assertEqual((status, self.database.charges()), (3, 0))
         self.assertIn("violates check constraint", mail)
 

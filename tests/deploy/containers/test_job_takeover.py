@@ -15,12 +15,11 @@ from tests.support.lqproxy import Proxy
 PAGE, PROTECT_DATA = "docs/install/kubernetes.md", "docs/programs/protect-data.md"
 OPTION = lqmanual.span(PAGE, "Repeat a failed run", "--take-over,")
 RETRIES = lqmanual.span(PAGE, "Repeat a failed run", "backoffLimit")
-COMMAND = lqmanual.span(PROTECT_DATA, "Commit the work exactly once", "psql,")
-VARIABLE = lqmanual.block(PROTECT_DATA, "Commit the work exactly once", "- {name").text
+COMMAND = ", ".join(lqmanual.block(PROTECT_DATA, "Commit the work exactly once", "PATH").text.split(" 1h ")[-1].split())
 ENV = "              env:\n"
 RECIPE = changed(changed(MANIFEST, " run,", f" run, {OPTION}"), "backoffLimit: 0", RETRIES)
 RECIPE = changed(RECIPE, ENV, f"              envFrom: [{{secretRef: {{name: billing-database}}}}]\n{ENV}")
-EXACTLY_ONCE = changed(changed(RECIPE, "/srv/app/nightly", COMMAND), ENV, f"{ENV}                {VARIABLE}")
+EXACTLY_ONCE = changed(RECIPE, "/srv/app/nightly", COMMAND)
 # Safe to repeat, and waits at the gate.
 WORK = "#!/bin/sh\necho work began; psql -qc 'UPDATE accounts SET daily_fee = 1' && echo work finished"
 
@@ -63,4 +62,4 @@ class Takeover(CronJobCase):
         self.forget()
         self.apply(EXACTLY_ONCE)
         self.assertEqual(self.outcome_after_a_kill("second"), ["Complete"])
-        self.assertEqual((self.database.runs(), self.database.charges()), (["second"], 1))
+        self.assertEqual(([name.isdigit() for name in self.database.runs()], self.database.charges()), ([True], 1))

@@ -5,7 +5,7 @@ import pathlib
 import re
 import signal
 
-from tests.clients.cli.clicase import zone_at_noon
+from tests.clients.cli.clicase import due_now
 from tests.clients.jobs.jobcase import changed
 from tests.deploy.containers.kubernetes_case import LOQUET, PAGE, KubernetesCase
 from tests.deploy.containers.runtime import Image
@@ -47,7 +47,7 @@ class CronJobCase(KubernetesCase):
         run("gcc", "-static", "-o", image.root / "srv/app/nightly", "-xc", "-", input=WORK)
 
     def apply(self, recipe):
-        recipe = changed(changed(recipe, " run,", " run, --lease, 10s,"), "TZ, value: Etc/UTC", f"TZ, value: {zone_at_noon()}")
+        recipe = due_now(changed(recipe, " run,", " run, --lease, 10s,"))
         run("kubectl", "--warnings-as-errors", "-n", "finance", "apply", "-f", "-", input=recipe)
 
     def start(self, job):
@@ -64,7 +64,7 @@ class CronJobCase(KubernetesCase):
         return [*until(f"the Job {job} has ended", ending), *self.work(job)]
 
     def forget(self):
-        self.follow(PAGE, "Repeat a failed run")
+        self.shell.type(f"{LOQUET} forget billing/nightly")
 
 
 class CronJob(CronJobCase):
@@ -83,7 +83,7 @@ class CronJob(CronJobCase):
     def evict(self, pod):
         self.api.do("POST", f"{pod.path}/eviction", {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod.name}})
 
-    @covers(PAGE, "Add a client to existing secrets", "Lock a CronJob", "Repeat a failed run")
+    @covers(PAGE, "Add a client to existing secrets", "Lock a CronJob")
     @isolated
     def test_jobs_report_what_was_done(self):
         self.install()

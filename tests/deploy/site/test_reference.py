@@ -147,11 +147,11 @@ class CommandLine(Case):
     @isolated
     def test_runs(self):
         shell = single_server(INSPECTING)
-        shell.type("loquet run --once-per 1d --name web2 nightly -- sh -c 'exit 3'", status=3)
+        shell.type("loquet run --once-per 1d --at 02:00 nightly -- sh -c 'exit 3'", status=3)
         block = lqmanual.block(INSPECTING, "A scheduled job did not run", "$ loquet runs")
         said = shell.type(*block.commands)
         self.assertEqual(said.splitlines()[0].split(), block.text.splitlines()[1].split())
-        self.assertRegex(said, r"(?m)^nightly +failed +\d{4}-\d\d-\d\d [\d:]{8} +[\d.]+ m?s +3 +1 +web2 UTC[-+]\d{4} \(127\.0\.0\.1\)$")
+        self.assertRegex(said, r"(?m)^nightly +failed +\d{4}-\d\d-\d\d 02:00:00 +[\d.]+ m?s +3 +1 +\S+/\d+ sh UTC[-+]\d{4} \(127\.0\.0\.1\)$")
 
     @isolated
     def test_bulk_release(self):
