@@ -9,8 +9,8 @@
 #   --optimised    build for benchmarks: with its own compiler flags and no test programs
 set -euo pipefail
 
-version=0.12.0
-commit=1b5b94d0463aaa2a639d706571f5efb2fc729b8b
+version=0.13.0
+commit=2a12740a3afb27e3474e6500eca41f9b070c80bd
 
 die() {
     [ ! -s "${log:-}" ] || tail -20 "$log" >&2
