@@ -1,12 +1,13 @@
 """The stored data of every release (fixture.py), opened by today's version without any command."""
 
+import re
 import tempfile
 from pathlib import Path
 
 from tests.cluster.scenarios.operatorcase import OperatorCase
 from tests.cluster.upgrade import fixture
 from tests.cluster.upgrade.upgradecase import RELEASE, TODAY, in_namespaces
-from tests.support import lqprograms, lqserver, lqwire
+from tests.support import lqpki, lqprograms, lqserver, lqwire
 from tests.support.lqcluster import Cluster
 from tests.support.lqprocess import run
 
@@ -166,11 +167,22 @@ class Files(DataCase):
                 self.assertGreater(self.grant(self.to(node), b"key"), facts["last_token"])
                 self.assertEqual([each["subject"] for each in node.see("revocations")["revocations"]], facts["revocations"])
 
+    def security_flags(self, version, sample):
+        """Supplies the files that a sample names. Those up to 0.12.0 name none, and need the consent that their upgrade notes ask for."""
+        if fixture.number(version) <= (0, 12, 0):
+            return ["--insecure"]
+        if not re.search(r"(?m)^ca = ", sample.read_text()):
+            return []
+        ca, rights = lqpki.Authority(sample.parent), sample.with_name("rights")
+        rights.write_text("# nobody\n")
+        return [*ca.node(hosts=["10.0.0.1"]).flags(), "--rights", rights, "--revoked", ca.crl()]
+
     def test_sample_configurations(self):
         for version, folder, facts in self.parts("samples", "0.1.0"):
             self.assertTrue(facts["files"])
             for name in facts["files"]:
-                status, _, err = lqserver.run_to_exit("--config", folder / name, "--insecure", "--check-config")
+                flags = self.security_flags(version, folder / name)
+                status, _, err = lqserver.run_to_exit("--config", folder / name, *flags, "--check-config")
                 self.assertEqual(status, 0, (version, name, err))
 
 

@@ -23,12 +23,12 @@ class Restored(UpgradeCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         for version in (RELEASE, TODAY):
             self.works(version, new.wait_ready())
-        held = RELEASE.run("acquire", "held", nodes=[new]).stdout.strip()
+        held = RELEASE.run("acquire", "--lease=60", "held", nodes=[new]).stdout.strip()
 
         for other in others:
             other.start()
         wait_until("it is in quarantine again", lambda: new.status()["quarantine"]["active"])
         self.assertIn(new.status()["quarantine"]["other_instance"]["address"], [other.peer_text for other in others])
-        for words in (("acquire", "free"), ("acquire", "--wait=0.5", "free"), ("renew", "held", held)):
+        for words in (("acquire", "--lease=60", "free"), ("acquire", "--lease=60", "--wait=0.5", "free"), ("renew", "held", held)):
             self.assertEqual(RELEASE.run(*words, nodes=[new]).returncode, UNAVAILABLE, words)
         self.assertEqual(TODAY.run("release", "held", held, nodes=[new]).returncode, 0)
