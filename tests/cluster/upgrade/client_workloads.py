@@ -5,6 +5,7 @@ import os
 import shutil
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 from tests.cluster.upgrade.upgradecase import HERE, RELEASE, TODAY, Load
@@ -69,9 +70,10 @@ def drivers(folder):
     subprocess.run(["go", "build", "-buildvcs=false", "-o", tree / "lq_conformance_go", "."], cwd=tree / place / "go", check=True)
     subprocess.run([tree / place / "java/build.sh", tree], check=True)
 
+    zone = "Etc/GMT%+d" % (time.gmtime().tm_hour - 12)  # in which no day ends during the test
     found, bin_dir = {}, Path(RELEASE.loquet).parent
     for library, root, built in ((RELEASE, RELEASE.source, bin_dir), (TODAY, tree, tree)):
-        environment = {"LD_LIBRARY_PATH": library_path(library), "PYTHONPATH": str(root / "client/python/src")}
+        environment = {"LD_LIBRARY_PATH": library_path(library), "PYTHONPATH": str(root / "client/python/src"), "TZ": zone}
         commands = {
             "c": [bin_dir / "lq_conformance"],
             "python": [sys.executable, root / place / "python/with_threads.py"],
@@ -81,5 +83,6 @@ def drivers(folder):
             "java": [*JAVA, "-cp", built / "driver.jar", "conformance.Main"],
         }
         for language, command in commands.items():
-            found["%s-%s" % (language, library.name)] = {"run": [str(word) for word in command], "env": environment}
+            entry = {"run": [str(word) for word in command], "env": environment, "scheduled": language != "c"}
+            found["%s-%s" % (language, library.name)] = entry
     return found

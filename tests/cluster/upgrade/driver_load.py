@@ -14,6 +14,7 @@ from pathlib import Path
 
 from tests.clients.conformance.case_fixture import together
 from tests.clients.conformance.driver_process import Client, Driver, Program, need
+from tests.clients.conformance.scripted_runs import never_starts, runs
 from tests.clients.conformance.simulated_users import ANSWERS, LEASE, User, nanoseconds
 
 HOUR = 3600
@@ -86,11 +87,25 @@ async def share_pool(client, items, taken, finished):
     need("no deployments" in holder.fields["name"], f"{client.program.driver.name}: {holder.fields}")
 
 
+async def schedule(client, names, finished):
+    """Runs one daily job and fails another. At the end, skips the jobs of all drivers in `names`, and takes over its own failure."""
+    name = client.program.driver.name
+    await runs(client.scheduled(f"done/{name}"))
+    first = await runs(client.scheduled(f"failed/{name}", job="fail"), "failed")
+    await finished
+    for other in names:
+        await never_starts(client.scheduled(f"done/{other}"), "none")
+    await never_starts(client.scheduled(f"failed/{name}"), "unfinished")
+    second = await runs(client.scheduled(f"failed/{name}", take_over=1))
+    need((second["launched"], second["attempt"]) == (first["launched"], 2), f"{name}: {first} was taken over as {second}")
+
+
 async def record(out, seed, addresses, drivers):
     stdin = asyncio.StreamReader()
     await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(stdin), sys.stdin)
     finished = asyncio.create_task(stdin.read())
     seeds, jobs, taken = random.Random(seed), [], []
+    schedulers = [name for name, entry in drivers.items() if entry["scheduled"]]
     async with contextlib.AsyncExitStack() as stack:
         history = HistoryFile(stack.enter_context(open(out, "w", encoding="ascii")))
         for name, entry in drivers.items():
@@ -98,6 +113,8 @@ async def record(out, seed, addresses, drivers):
             client = await Client(program).open(map(tuple, addresses), name=name)
             jobs += [StrictUser(client, history, seeds.random()).live(way, finished.done) for way in (User.hurry, User.linger)]
             jobs += [hold_throughout(client, finished), share_pool(client, pool_for(drivers), taken, finished)]
+            if name in schedulers:
+                jobs.append(schedule(client, schedulers, finished))
         print("started", flush=True)
         await together(jobs)
 
