@@ -2,7 +2,6 @@
 
 import os
 import pathlib
-import re
 
 from tests.cluster.upgrade.upgradecase import RELEASE
 from tests.deploy.containers.kubernetes_case import IS_LONG, LOQUET, NODES, PAGE, KubernetesCase
@@ -42,8 +41,6 @@ class Upgrade(KubernetesCase):
         released = pathlib.Path(lqprograms.find("LQ_RELEASED"), RELEASE.name)
         old, new = Image(), Image()
         run("cp", "--remove-destination", released / "bin/loquetd", released / "bin/loquet", old.root / "usr/bin")
-        for libraft in re.findall(r"=> (\S+/libraft\S+)", run("ldd", released / "bin/loquetd")):  # today's image does not have it
-            run("cp", "-L", libraft, next(old.root.rglob("libuv.so.1")).parent)
         self.kubelet.images = {f"{REPOSITORY}:{RELEASE.name}": old, f"{REPOSITORY}:new": new}
         self.shell.block("Install with existing secrets", "hosts=")
         values = f"image.repository={REPOSITORY}" + ("" if IS_LONG else ",stopDelaySeconds=2")

@@ -19,8 +19,13 @@ class LastRelease(PackageCase):
         self.machine.offer(which)
         return self.machine.sh(INSTALL, status)
 
+    def edit(self, settings, path=CONFIGURATION):
+        """A running server does not notice, so it can be left with settings that the new release rejects."""
+        self.machine.sh(f"echo '{settings}' >{path}")
+
     def configure(self, settings):
-        self.machine.sh(f"echo '{settings}' >{CONFIGURATION} && systemctl restart loquetd")
+        self.edit(settings)
+        self.machine.sh("systemctl restart loquetd")
 
     def start_job(self):
         self.machine.sh("systemd-run -E HOME --unit job loquet run --wait 60 --lease 5m job -- sleep infinity")
@@ -41,8 +46,6 @@ class LastRelease(PackageCase):
 
     def test_the_default_server(self):
         machine = self.machine
-        self.assertIn("it is an in-memory server", self.install("new"))
-        machine.sh("systemctl restart loquetd")
         self.start_job()
         machine.sh("systemctl kill --signal=KILL loquetd")
         self.assertKept()
@@ -50,8 +53,13 @@ class LastRelease(PackageCase):
         self.assertIn("has kept its locks", machine.sh("loquet-restart --outdated"))
         self.assertKept()
         self.assertEqual(machine.sh(f"grep -v '^#' {CONFIGURATION}; ls /var/lib/loquet"), "")
-        machine.sh(f"echo '// data_dir = x' >>{CONFIGURATION}")
+        before = machine.sh(f"cat {CONFIGURATION}")
         self.roll_back_and_forward()
+        self.assertEqual(machine.sh(f"cat {CONFIGURATION}"), before)
+
+    def test_an_in_memory_server_is_not_restarted(self):
+        self.configure("in_memory = true;")
+        self.assertIn("it is an in-memory server", self.install("new"))
 
     def test_the_default_server_is_prepared_for_a_rollback_by_hand(self):
         self.install("new")
@@ -70,8 +78,10 @@ class LastRelease(PackageCase):
 
     def test_a_server_on_the_network_needs_one_line_before_it_stops(self):
         machine = self.machine
-        self.configure('durable = true; data_dir = "/var/lib/loquet"; listen = "0.0.0.0:7311";')
+        settings = 'durable = true; data_dir = "/var/lib/loquet"; listen = "0.0.0.0:7311";'
+        self.configure(settings + ' ca = "";')
         self.start_job()
+        self.edit(settings)
         pid = machine.show("MainPID")
         self.assertRegex(self.install("new", 1), r'(?s)ca = "";.*no server was stopped')
         self.assertEqual(machine.show("MainPID"), pid)
@@ -82,9 +92,12 @@ class LastRelease(PackageCase):
         self.roll_back_and_forward()
 
     def test_a_second_unit_needs_its_own_directory(self):
-        self.machine.sh("""echo 'listen = "127.0.0.2:7311"; admin = "";' >/etc/loquet/loquetd@b.conf && systemctl start loquetd@b""")
+        settings, path = 'listen = "127.0.0.2:7311"; admin = "";', "/etc/loquet/loquetd@b.conf"
+        self.edit(settings + ' data_dir = "/var/lib/loquet@b";', path)
+        self.machine.sh("systemctl start loquetd@b")
+        self.edit(settings, path)
         self.assertIn("Set data_dir to /var/lib/loquet@b", self.install("new", 1))
 
     def test_a_relative_directory_is_named_before_the_server_stops(self):
-        self.configure('durable = true; data_dir = "var/lib/loquet";')
+        self.edit('durable = true; data_dir = "var/lib/loquet";')
         self.assertIn('it is "/var/lib/loquet"', self.install("new", 1))
