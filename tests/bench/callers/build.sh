@@ -32,7 +32,7 @@ go)
     if [ -n "$baseline" ]; then
         cp go.mod go.sum "$out"
         go mod edit -replace "loquet=$baseline/client/go" "$out/go.mod"
-        go build -buildvcs=false -modfile "$out/go.mod" -tags baseline -o "$out/baseline" .
+        go build -buildvcs=false -modfile "$out/go.mod" -o "$out/baseline" .
     fi
     ;;
 java)

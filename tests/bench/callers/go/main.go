@@ -34,6 +34,13 @@ func must[T any](value T, err error) T {
 	return value
 }
 
+func scheduled(client *loquet.Client, key string) {
+	job := func(context.Context, loquet.Run) error { return nil }
+	if !must(client.Scheduled(ctx, key, time.Second, job, loquet.Wait(30*time.Second))) {
+		log.Fatal("the job was skipped")
+	}
+}
+
 func loquetCalls(address string) calls {
 	client := must(loquet.New(loquet.Config{Endpoints: address}))
 	return calls{
