@@ -11,9 +11,12 @@ RUN = "loquet run --name $HOST --once-per 1d job -- echo rows"
 
 
 class Pipes(ScriptCase):
-    def cron(self, host, line, shell="/bin/sh", errors=subprocess.STDOUT):
-        """Runs a line with one pipe for its output and errors, as cron does."""
-        return self.start(prefix=[shell, "-c", line], cwd=self.folder, stderr=errors, env={**self.environment, "HOST": host}).end()
+    def start_cron(self, host, line, shell="/bin/sh", errors=subprocess.STDOUT):
+        """Starts a line with one pipe for its output and errors, as cron does."""
+        return self.start(prefix=[shell, "-c", line], cwd=self.folder, stderr=errors, env={**self.environment, "HOST": host})
+
+    def cron(self, *args, **options):
+        return self.start_cron(*args, **options).end()
 
     def test_skip_that_leaves_an_empty_result_fails_but_the_job_runs(self):
         self.assertEqual(self.cron("a", RUN + " | cat >backup")[:2], (0, ""))
@@ -25,6 +28,15 @@ class Pipes(ScriptCase):
                     status, mail, _ = self.cron("b", line % RUN.replace(" job", " --quiet job"), shell)
                     self.assertEqual(status, code)
                     self.assertRegex(mail, r"^loquet: 'job' is already done.*empty result.*script.*2>&1\n$")
+
+    def test_host_that_has_waited_for_the_run_says_so_too(self):
+        connection, token = self.take("job")
+        hosts = []
+        for host in "ab":
+            hosts.append(self.start_cron(host, RUN + " | cat"))
+            self.until(lambda: self.ask("who", "job")["waiters"] == len(hosts), "it waits")
+        connection.release(b"job", token)
+        self.assertRegex("".join(host.end()[1] for host in hosts), "^rows\nloquet: .*empty result")
 
     def test_skip_whose_output_is_a_log_succeeds(self):
         self.cron("a", RUN)
