@@ -22,9 +22,9 @@ static bool is_overwritten(int fd, const struct stat *file)
     return S_ISREG(file->st_mode) && (fcntl(fd, F_GETFL) & O_APPEND) == 0;
 }
 
-/* The process that has made a pipe is the first ancestor with another standard output. A script that only
+/* The process that has made a pipe is the first ancestor with another file at `fd`. A script that only
  * passes on its own output has made none. */
-static bool is_pipe_of_calling_shell(const struct stat *pipe)
+static bool is_pipe_of_calling_shell(int fd, const struct stat *pipe)
 {
     struct lq_process caller = {.parent = getppid()};
     char path[48], program[PATH_MAX];
@@ -34,7 +34,7 @@ static bool is_pipe_of_calling_shell(const struct stat *pipe)
         bool is_shell = lq_process_read_file(caller.pid, "cmdline", program, sizeof program) > 0 &&
                         lq_program_is_shell(program);
 
-        (void)snprintf(path, sizeof path, "/proc/%d/fd/1", caller.pid);
+        (void)snprintf(path, sizeof path, "/proc/%d/fd/%d", caller.pid, fd);
         if (stat(path, &theirs) != 0) {
             return false;
         }
@@ -56,7 +56,9 @@ bool lq_job_output_is_result(void)
         is_same_file(&output, &errors)) {
         return false;
     }
-    return S_ISFIFO(output.st_mode)
-               ? is_pipe_of_calling_shell(&output)
-               : is_overwritten(STDOUT_FILENO, &output) && !is_overwritten(STDERR_FILENO, &errors);
+    if (S_ISFIFO(output.st_mode)) {
+        return is_pipe_of_calling_shell(STDOUT_FILENO, &output) &&
+               !(S_ISFIFO(errors.st_mode) && is_pipe_of_calling_shell(STDERR_FILENO, &errors));
+    }
+    return is_overwritten(STDOUT_FILENO, &output) && !is_overwritten(STDERR_FILENO, &errors);
 }

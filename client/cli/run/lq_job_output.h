@@ -6,7 +6,7 @@
 #include <stdbool.h>
 
 /* Returns true if standard output is a truncated file or a pipe of the calling shell. It is false for a log:
- * output that is appended, discarded or merged with the errors, and the two pipes or files of a supervisor. */
+ * output that is appended, discarded or merged with the errors, and a pair of pipes or files for output and errors. */
 bool lq_job_output_is_result(void);
 
 #endif

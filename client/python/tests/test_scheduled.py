@@ -57,13 +57,13 @@ class Blocking(WithFake):
             with mock.patch("time.time", return_value=datetime(2027, 1, day, hour, tzinfo=timezone.utc).timestamp()):
                 self.assertEqual(job(), datetime(2027, 1, day, 2, tzinfo=timezone.utc))
 
-    def test_a_call_with_an_identifier_is_never_skipped(self):
+    def test_a_call_with_data_is_never_skipped(self):
         job = self.client.scheduled("k", once_per=DAY)(lambda *args, **kwargs: "ran")
         self.assertEqual(job("north"), "ran")
-        for argument in "south", b"south", 7, Decimal(7), UUID(int=7), ["south"]:
+        for argument in "south", b"south", 7, Decimal(7), UUID(int=7), datetime(2027, 1, 4), ["south"], {"tenant": "south"}:
             self.assertRaisesRegex(loquet.Invalid, "other arguments", job, argument)
             self.assertRaisesRegex(loquet.Invalid, "other arguments", job, self, tenant=argument)
-        self.assertIsNone(self.other.scheduled("k", once_per=DAY)(self.fail)(self, None, {"job_id": "7"}))
+        self.assertIsNone(self.other.scheduled("k", once_per=DAY)(self.fail)(self, None, {}))
 
     def test_current_run_is_that_of_an_enclosing_command(self):
         with mock.patch.dict(os.environ, LOQUET_RUN_LAUNCHED="1799028000", LOQUET_RUN_ATTEMPT="2"):

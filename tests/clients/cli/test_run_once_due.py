@@ -95,6 +95,9 @@ class Usage(OnceCase):
         self.assertSays(self.loquet("run", "--at", "02:00", "job", "--", "true"), 64, "--at needs --once-per")
         self.assertSays(self.call("a", "--at", "02:00 UTC+2").end(), 64, "'Mon 02:00 Europe/Paris'")
         self.assertSays(self.call("a", "--at", "02:00 Europe/Atlantis").end(), 78, "'Europe/Atlantis' in --at", "tzdata")
+        self.assertSays(self.call("a", "--at", "09:00", "--at", "17:00").end(), 64, "only one time")
+        for zone in "UTC", "Europe/Paris":
+            self.assertSays(self.call("a", "--at", "02:00", zone).end(), 64, "in quotes")
         for options in ("--at", "Mon 02:00"), ("--once-per", "7d"), ("--once-per", "7d", "--at", "02:00"):
             self.assertSays(self.call("a", *options).end(), 64, "both --once-per 7d and a weekday")
         self.assertSays(self.call("a", "--once-per", "7d", "--at", "Mon 02:00", "--wait", "25h").end(), 64, "--wait")

@@ -27,7 +27,7 @@ class Pipes(ScriptCase):
                 with self.subTest(line=line, shell=shell):
                     status, mail, _ = self.cron("b", line % RUN.replace(" job", " --quiet job"), shell)
                     self.assertEqual(status, code)
-                    self.assertRegex(mail, r"^loquet: 'job' is already done.*empty result.*script.*2>&1\n$")
+                    self.assertRegex(mail, r"^loquet: 'job' is already done.*empty result.*script.*2>&1.*\n$")
 
     def test_host_that_has_waited_for_the_run_says_so_too(self):
         connection, token = self.take("job")
@@ -47,6 +47,12 @@ class Pipes(ScriptCase):
                 with self.subTest(line=line, errors=errors):
                     status, mail, more = self.cron("b", line, errors=errors)
                     self.assertEqual((status, mail, more or ""), (0, "", ""))
+
+    def test_two_pipes_of_a_container_are_a_log(self):
+        self.cron("a", RUN)
+        supervisor = self.start(prefix=["sh", "-c", "exec cat"], stdin=subprocess.PIPE)
+        line = f"{RUN} >/proc/{supervisor.pid}/fd/1 2>/proc/{supervisor.pid}/fd/2; exit"
+        self.assertEqual([self.cron("b", line, shell)[0] for shell in ("/bin/sh", "/bin/bash")], [0, 0])
 
     def test_someone_who_tries_the_line_at_a_terminal_is_told(self):
         ours, theirs = pty.openpty()

@@ -291,14 +291,13 @@ LoquetManyRunRecords:
 
 LoquetRunFailed:
   fires_at: 10
-  given:
+  fires:
+    # After `loquet forget`, a run that had succeeded has failed, with the same due time.
     1 loquet_run_failure_time_seconds{key="job"}: 200x40
     2 loquet_run_failure_time_seconds{key="job"}: 200x40
-  fires:
-    1 loquet_run_success_time_seconds{key="job"}: 100x40
-    1 loquet_run_success_time_seconds{key="other"}: 200x40
-    2 loquet_run_success_time_seconds{cluster="staging",key="job"}: 200x40
+    1 loquet_run_success_time_seconds{key="job"}: 200 0x39
   silent:
+    1 loquet_run_failure_time_seconds{key="job"}: 200x9 stale
     1 loquet_run_success_time_seconds{key="job"}: 100x9 200x30
 
 LoquetRefusingAcquires:

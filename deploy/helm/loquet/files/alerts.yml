@@ -474,9 +474,11 @@ groups:
       - alert: LoquetRunFailed
         # The ranges bridge outages, and the time in which the next run is in progress. The day counts from the first
         # sample of the failure, because the launch of a long or late run can be days before that.
+        # The first line covers a run that fails after `loquet forget` has deleted its own success.
         expr: >-
-          max by (cluster, key) (max_over_time(loquet_run_failure_time_seconds[1d]))
-          > max by (cluster, key) (max_over_time(loquet_run_success_time_seconds[1d]))
+          (max by (cluster, key) (loquet_run_failure_time_seconds) > max by (cluster, key) (loquet_run_success_time_seconds)
+          or max by (cluster, key) (max_over_time(loquet_run_failure_time_seconds[1d]))
+          > max by (cluster, key) (max_over_time(loquet_run_success_time_seconds[1d])))
           unless max by (cluster, key) (max_over_time(loquet_run_failure_time_seconds[1d]))
           == max by (cluster, key) (max_over_time(loquet_run_failure_time_seconds[1d] offset 1d))
         for: 10m
