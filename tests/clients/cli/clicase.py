@@ -110,7 +110,7 @@ class CliCase(unittest.TestCase):
         self.folder = tempfile.mkdtemp(prefix="loquet-cli-")
         self.addCleanup(subprocess.run, ["rm", "-rf", self.folder], check=True)
         self.addCleanup(self.end_holders)
-        self.addCleanup(self.end_keepers)
+        self.addCleanup(self.end_orphans)
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith("LOQUET")}
         self.environment["LOQUET_CONFIG"] = "/dev/null"  # whatever this machine has
         self.environment["LQ_TEST_FOLDER"] = self.folder
@@ -148,24 +148,23 @@ class CliCase(unittest.TestCase):
             except (FileNotFoundError, ProcessLookupError):
                 pass
 
-    def end_keepers(self):
-        """Ends this test's orphaned keepers, which would keep retrying a release at its stopped server."""
-        for pid in self.keepers():
+    def end_orphans(self):
+        """Ends what this test's commands left running, and keepers that would keep retrying a release at its stopped server."""
+        for pid in filter(self.is_ours, pids()):
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, KILL)
 
+    def is_ours(self, pid):
+        """Whether a live process has inherited this test's environment."""
+        try:
+            with open("/proc/%d/environ" % pid, "rb") as file:
+                return b"LQ_TEST_FOLDER=" + self.folder.encode() in file.read().split(b"\0")
+        except (FileNotFoundError, ProcessLookupError, PermissionError):
+            return False
+
     def keepers(self):
         """This test's live keepers, including orphans."""
-        mark, found = b"LQ_TEST_FOLDER=" + self.folder.encode(), []
-        for pid in pids():
-            try:
-                if name_of(pid) == "lq-keeper":
-                    with open("/proc/%d/environ" % pid, "rb") as file:
-                        if mark in file.read().split(b"\0"):
-                            found.append(pid)
-            except (FileNotFoundError, ProcessLookupError, PermissionError):
-                pass
-        return found
+        return [pid for pid in pids() if name_of(pid) == "lq-keeper" and self.is_ours(pid)]
 
     @staticmethod
     def clean_up(run):
