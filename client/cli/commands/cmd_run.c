@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 /* Sets LOQUET_KEY and LOQUET_TOKEN, each followed by `suffix`. Removes them if `held` is NULL. */
 static bool export_lock(const struct lq_held_lock *held, const char *suffix)
@@ -59,6 +60,15 @@ static bool export_locks(const struct lq_run *run)
            export_slots(run->cli->pool, locks->slots, lq_cli_count(run->cli));
 }
 
+/* Returns true in a container's first process or a systemd unit's main process. Its exit kills the other
+ * processes, and work that ends that way must not count as a success. */
+static bool is_main_process(void)
+{
+    const char *main_pid = getenv("SYSTEMD_EXEC_PID");
+
+    return getpid() == 1 || (main_pid != NULL && strtol(main_pid, NULL, 10) == getpid());
+}
+
 enum lq_exit lq_cmd_run(const struct lq_cli *given)
 {
     static struct lq_driver driver;
@@ -77,6 +87,8 @@ enum lq_exit lq_cmd_run(const struct lq_cli *given)
     if (cli->on_lost == LQ_CLI_WARN) {
         run.warning = NULL; /* the user has accepted that all processes outlive the lock */
     }
+    /* A forgotten process may be using the pool's item. */
+    run.ends_leftovers = cli->pool != NULL || is_main_process();
     run.had_children = lq_descendants_are_adopted() && lq_descendants_exist();
     if (is_once ? !lq_once_acquire(&run, cli, &code)
                 : !lq_acquisition_run(cli, &driver, &signals, &run.locks, &code)) {

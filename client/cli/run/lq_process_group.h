@@ -51,8 +51,8 @@ void lq_process_group_end(const struct lq_process_group *group, int number);
  * signal. */
 void lq_process_group_record(struct lq_process_group *group, int number, pid_t reached);
 
-/* Returns true if background work is left after the leader has exited (lq_descendants_list). */
-bool lq_process_group_has_work(const struct lq_process_group *group);
+/* Returns the processes that are left after the leader has exited. */
+struct lq_descendants_survey lq_process_group_survey(const struct lq_process_group *group);
 
 /* Like lq_process_group_end, after the leader has exited, and adds the processes to `list` unless that
  * is NULL. Sends no second TERM to any, because many programs take that as a request to abort. */

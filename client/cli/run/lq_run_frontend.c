@@ -220,6 +220,20 @@ static void recover_from_supervisor_death(struct lq_run_frontend *frontend)
     }
 }
 
+static void name_processes(const struct lq_run *run, const struct lq_run_message *message)
+{
+    if (!lq_out_can_warn()) {
+        return; /* a full pipe must not hold up the next signal */
+    }
+    if (message->kind == LQ_RUN_ENDED_BYSTANDERS) {
+        lq_run_output_signaled(run, &message->report, LQ_RUN_BYSTANDERS);
+    } else if (message->kind == LQ_RUN_CANNOT_STOP) {
+        lq_run_output_unstoppable(run, &message->report);
+    } else {
+        lq_run_note_awaited(run, &message->report, (uint64_t)message->number);
+    }
+}
+
 /* Reads and handles the supervisor's messages. */
 static void read_supervisor_messages(struct lq_run_frontend *frontend)
 {
@@ -260,14 +274,9 @@ static void read_supervisor_messages(struct lq_run_frontend *frontend)
             }
             break;
         case LQ_RUN_ENDED_BYSTANDERS:
-            if (lq_out_can_warn()) { /* a full pipe must not hold up the next signal */
-                lq_run_output_signaled(frontend->run, &message.report, LQ_RUN_BYSTANDERS);
-            }
-            break;
         case LQ_RUN_CANNOT_STOP:
-            if (lq_out_can_warn()) {
-                lq_run_output_unstoppable(frontend->run, &message.report);
-            }
+        case LQ_RUN_AWAITS_WORK:
+            name_processes(frontend->run, &message);
             break;
         case LQ_RUN_REPORT:
             frontend->report = message.report;

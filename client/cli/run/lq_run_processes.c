@@ -1,4 +1,4 @@
-/* Names the processes that `loquet run` has ended, or could not end, as text or JSON. */
+/* Names the processes that `loquet run` waits for, ends, cannot end or leaves running, as text or JSON. */
 #include "lq_duration.h"
 #include "lq_output.h"
 #include "lq_run.h"
@@ -38,9 +38,7 @@ void lq_run_output_signaled(const struct lq_run *run, const struct lq_run_report
         break;
     case LQ_RUN_LEFTOVER_TERM:
         lq_out_warn("sent TERM to %s, which the command left running%s", processes,
-                    run->cli->leaves_daemons       ? " when it was stopped"
-                    : signaled->processes.has_work ? ""
-                                                   : ". To keep daemons, use --leave-daemons");
+                    run->cli->leaves_daemons ? " when it was stopped" : "");
         break;
     case LQ_RUN_LEFTOVER_KILL:
         lq_out_warn("killed %s, which outlived the command and the grace period of %s. To allow "
@@ -62,6 +60,29 @@ void lq_run_output_unstoppable(const struct lq_run *run, const struct lq_run_rep
                     "loquet as the job's user, as in: sudo loquet run",
                     processes);
     }
+}
+
+void lq_run_output_left(const struct lq_run *run, const struct lq_run_report *report)
+{
+    char processes[LQ_RUN_PROCESSES_MAX];
+
+    if (report->left.n > 0 && !run->cli->json) {
+        lq_run_describe_processes(&report->left, processes);
+        lq_out_warn("the command left %s running, without the lock", processes);
+    }
+}
+
+void lq_run_note_awaited(const struct lq_run *run, const struct lq_run_report *report,
+                         uint64_t wait_ms)
+{
+    char processes[LQ_RUN_PROCESSES_MAX], wait[LQ_DURATION_TEXT_MAX];
+
+    lq_run_describe_processes(&report->awaited, processes);
+    lq_duration_text(wait, sizeof wait, wait_ms);
+    lq_out_note(run->cli,
+                "loquet: the command has exited. Waiting up to %s for %s to end too. "
+                "--leave-daemons skips this wait",
+                wait, processes);
 }
 
 static json_t *list_processes(const struct lq_descendants_list *processes)
@@ -102,5 +123,8 @@ void lq_run_set_processes(json_t *object, const struct lq_run_report *report)
     json_decref(list);
     if (report->unstoppable.n > 0) {
         lq_json_set(object, "unstoppable", list_processes(&report->unstoppable));
+    }
+    if (report->left.n > 0) {
+        lq_json_set(object, "left", list_processes(&report->left));
     }
 }

@@ -46,10 +46,10 @@ class OnceCase(CliCase):
         super().setUp()
         self.environment["TZ"] = zone_at_noon()
 
-    def call(self, host, *options, network=None, job=JOB):
+    def call(self, host, *options, network=None, job=JOB, prefix=()):
         endpoints = ("--endpoints", network.endpoint) if network else ()
         return self.start("run", *endpoints, "--name", host, "--once-per", "1d", *options, "job", "--", "sh", "-c", job, "sh", host,
-                          cwd=self.folder)
+                          cwd=self.folder, prefix=prefix)
 
     def name(self, host):
         """The holder name of a call in the zone of setUp."""

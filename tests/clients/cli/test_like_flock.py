@@ -224,7 +224,7 @@ class OnTerminal(Comparison, TerminalSession):
 
     def test_differences_in_what_survives(self):
         survives = "; kill $(cat pid) 2>/dev/null && echo alive || echo gone"
-        self.differs("Leftover processes", self.output_of, "$LOCK k sh -c 'setsid sleep 60 & echo $! >pid' 2>log" + survives,
+        self.differs("Leftover processes", self.output_of, "$LOCK k sh -c 'setsid sleep 60 & echo $! >pid; false' 2>log" + survives,
                      flock="alive", loquet="gone")  # fmt: skip
         started = "$LOCK k sh -c 'echo $$ $LOQUET_TOKEN >new; mv new both; exec sleep 60' 2>log &\n"
         started += "for i in $(seq 1000); do [ -e both ] || sleep 0.01; done; read pid token <both; echo $pid >pid\n"

@@ -112,9 +112,9 @@ class Daemons(ServiceCase):
     def test_their_names_are_text(self):
         name = os.path.join(self.folder, "a\x1b[2J\n) b")
         os.symlink("/bin/sleep", name)
-        command = ("k", "--", "sh", "-c", 'for i in 1 2 3 4 5 6 7; do setsid "$0" 60 & done', name)
+        command = ("k", "--", "sh", "-c", 'for i in 1 2 3 4 5 6 7; do setsid "$0" 60 & done; exit 3', name)
         outcome = self.loquet("run", "--quiet", *command)
-        self.assertSays(outcome, 0, r"sent TERM to a\x1b[2J", "and 2 more", "--leave-daemons")
+        self.assertSays(outcome, 3, r"sent TERM to a\x1b[2J", "and 2 more")
         self.assertEqual(outcome[2].count("\n"), 1)
         (signaled,) = json.loads(self.loquet("run", "--json", *command)[2])["signaled"]
         self.assertEqual((signaled["signal"], signaled["count"]), ("TERM", 7))
