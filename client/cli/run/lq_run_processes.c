@@ -79,10 +79,11 @@ void lq_run_note_awaited(const struct lq_run *run, const struct lq_run_report *r
 
     lq_run_describe_processes(&report->awaited, processes);
     lq_duration_text(wait, sizeof wait, wait_ms);
-    lq_out_note(run->cli,
-                "loquet: the command has exited. Waiting up to %s for %s to end too. "
-                "--leave-daemons skips this wait",
-                wait, processes);
+    if (!run->cli->json && !run->cli->quiet) {
+        lq_out_warn("the command has exited. Waiting up to %s for %s to end too. "
+                    "--leave-daemons skips this wait",
+                    wait, processes);
+    }
 }
 
 static json_t *list_processes(const struct lq_descendants_list *processes)

@@ -290,7 +290,7 @@ LoquetManyRunRecords:
     2 loquet_run_records: 3276x40
 
 LoquetRunFailed:
-  fires_at: 10
+  fires_at: 11
   fires:
     # After `loquet forget`, a run that had succeeded has failed, with the same due time.
     1 loquet_run_failure_time_seconds{key="job"}: 200x40
