@@ -69,10 +69,10 @@ static bool is_main_process(void)
     return getpid() == 1 || (main_pid != NULL && strtol(main_pid, NULL, 10) == getpid());
 }
 
-enum lq_exit lq_cmd_run(const struct lq_cli *given)
+/* `cli` is a copy, because lq_once_acquire may shorten its lease. */
+static enum lq_exit run_command(struct lq_cli *cli)
 {
     static struct lq_driver driver;
-    struct lq_cli own = *given, *cli = &own; /* lq_once_acquire may shorten its lease */
     struct lq_signals signals;
     struct lq_run run = {.cli = cli, .driver = &driver, .signals = &signals};
     struct lq_run_report report;
@@ -115,4 +115,11 @@ enum lq_exit lq_cmd_run(const struct lq_cli *given)
         lq_signals_end(&signals);
     }
     return code;
+}
+
+enum lq_exit lq_cmd_run(const struct lq_cli *cli)
+{
+    struct lq_cli copy = *cli;
+
+    return run_command(&copy);
 }
