@@ -10,10 +10,12 @@ import time
 
 import loquet
 
+REPLICA = os.getpid()  # Celery runs the job in a child process.
+
 
 def note(event: str) -> None:
     with open(os.environ["LEDGER"], "a") as ledger:
-        ledger.write(json.dumps({"event": event, "key": os.environ["JOB"], "pid": os.getpid(), "ms": time.time() * 1000}) + "\n")
+        ledger.write(json.dumps({"event": event, "key": os.environ["JOB"], "pid": REPLICA, "ms": time.time() * 1000}) + "\n")
 
 
 def send_report() -> None:
