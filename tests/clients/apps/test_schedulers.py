@@ -20,9 +20,10 @@ PERIOD, THRESHOLD, FOR = 2, 10, 2  # seconds
 
 class Celery(SchedulerCase):
     def test_duplicates_are_skipped(self):
-        """The beat sends the daily task every second."""
+        """The beat sends the daily task every second. It is due now, so that no other period begins during the test."""
         example = lqmanual.block("docs/programs/python.md", "Celery").text
-        (self.folder / "tasks.py").write_text(changed(example, {"crontab(hour=2, minute=0)": "1"}))
+        due = time.strftime("%H:%M", time.gmtime())
+        (self.folder / "tasks.py").write_text(changed(example, {"crontab(hour=2, minute=0)": "1", "02:00": due}))
         broker = self.folder / "redis"
         self.start(shutil.which("redis-server"), "--port", 0, "--unixsocket", broker, "--save", "")
         self.until("the broker listens", broker.exists)
