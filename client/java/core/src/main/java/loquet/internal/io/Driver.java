@@ -10,11 +10,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
-import java.util.concurrent.locks.ReentrantLock;
 import loquet.internal.core.Core;
 import loquet.internal.core.Grant;
 import loquet.internal.core.Limits;
@@ -37,13 +35,10 @@ public final class Driver implements Executor {
     private static final double RETRY = 0.1;
     /** The free memory that closing the client needs after an error. */
     private static final int HEADROOM_BYTES = 1 << 20;
-    /** How long the poller, or any other platform thread, stays in the mutex's queue before it tries again. */
-    private static final int POLLER_PATIENCE_MS = 1;
-    private static final int CALLER_PATIENCE_MS = 100;
     /** How long the selector thread rests, and a caller polls. It bounds the delay of a timer or event, so it is far below a stall. */
     private static final double MOMENT = 0.005;
 
-    private final ReentrantLock mutex = new ReentrantLock();
+    private final Mutex mutex = new Mutex();
     private final Workers workers;
     /** The callers to wake once the mutex is free. */
     private final Queue<Thread> finished = new ConcurrentLinkedQueue<>();
@@ -340,30 +335,11 @@ public final class Driver implements Executor {
         }
     }
 
-    /**
-     * Takes the mutex without depending on its queue. The thread at the head may be a virtual thread that gets no carrier for a long time,
-     * and those behind it are not woken meanwhile. Each new attempt takes a free mutex at once. Preserves the interrupt status.
-     */
     private void lock() {
-        if (mutex.tryLock()) {
-            return;
-        }
-        Thread thread = Thread.currentThread();
-        if (Workers.isVirtual(thread)) {
+        if (poller.get() == Thread.currentThread()) {
+            mutex.lockAhead();
+        } else {
             mutex.lock();
-            return;
-        }
-        boolean isLocked = false;
-        boolean interrupted = false;
-        while (!isLocked) {
-            try {
-                isLocked = mutex.tryLock(poller.get() == thread ? POLLER_PATIENCE_MS : CALLER_PATIENCE_MS, TimeUnit.MILLISECONDS);
-            } catch (InterruptedException e) {
-                interrupted = true;
-            }
-        }
-        if (interrupted) {
-            thread.interrupt();
         }
     }
 
