@@ -1,8 +1,10 @@
 """The "bound the connections" rule: every wait reaches the server, however few connections the client may open."""
 
+import asyncio
 import collections
 import os
 import resource
+from time import monotonic as now
 
 from .quotas import CONNECTION_QUOTA
 
@@ -10,6 +12,7 @@ from tests.clients.conformance.case_fixture import case, until
 from tests.clients.conformance.driver_process import Late, need
 
 WAITING_CONNECTIONS = 64
+IDLE_TIMEOUT = 10  # seconds for which an unused connection for waits stays open
 BATCH = 100  # waits started or granted at a time, so that a driver with a thread per call keeps up
 
 
@@ -41,6 +44,34 @@ async def thousands(s):
     # The client has a few connections for other requests, and avoids a connection while its pong is outstanding.
     need(len(s.connections) <= WAITING_CONNECTIONS + 8, f"the client opened {len(s.connections)} connections", Late)
     need(max(loads.values()) <= 4 * count / WAITING_CONNECTIONS, f"{max(loads.values())} waits share a connection", Late)
+
+
+@case("Connections for waits are reused by the next waits, and close once they have been unused for 10 s")
+async def reuse(s):
+    def still_open():
+        return [conn for conn in s.connections if not conn.closed]
+
+    client, used = await s.start(), set()
+    for turn in range(3):
+        calls = [client.acquire(f"job{turn}/{i}", wait=30) for i in range(48)]
+        waits = [await s.next("A") for _ in calls]
+        used.update(request.conn for request in waits)
+        for request in waits:
+            s.grant(request)
+        for call in calls:
+            await call.gives("ok")
+        await asyncio.sleep(0.4)  # A client may look for unused connections only now and then.
+        need(used <= set(still_open()), f"the client closed {len(used - set(still_open()))} of {len(used)} connections for waits", Late)
+    # Eight waits fit on a connection, and a client may take one of them for its other requests.
+    need(len(used) <= 48 / 8 + 2, f"the waits used {len(used)} connections", Late)
+
+    # One caller needs a connection for its waits and one for other requests. It must not keep the rest alive.
+    s.serve("AR")
+    ended = now()
+    while len(still_open()) > 2:
+        need(now() < ended + IDLE_TIMEOUT + 3, f"{len(still_open())} connections are still open", Late)
+        await client.release(await client.acquire(wait=30).gives("ok")).gives("ok")
+        await asyncio.sleep(0.4)
 
 
 @case("When the process runs out of file descriptors, waits share the connections that exist")
