@@ -11,6 +11,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 )
@@ -94,11 +95,25 @@ func newCredentials(config Config) (*credentials, *Error) {
 	}
 	// Make the paths absolute, because the files are read again later, possibly after a chdir.
 	for _, path := range []*string{&c.cert, &c.key, &c.ca} {
-		if whole, err := filepath.Abs(*path); *path != "" && err == nil {
-			*path = whole
-		}
+		*path = absolute(*path)
 	}
 	return c, nil
+}
+
+// absolute returns a path that names the same file from any directory, or "" for "". filepath.Abs removes "..", which
+// changes the file if it follows a symbolic link. Only Windows does that too when it opens a file.
+func absolute(path string) string {
+	if path == "" || filepath.IsAbs(path) {
+		return path
+	}
+	if runtime.GOOS == "windows" {
+		if whole, err := filepath.Abs(path); err == nil {
+			return whole
+		}
+	} else if folder, err := os.Getwd(); err == nil {
+		return folder + "/" + path
+	}
+	return path
 }
 
 // load reads the files. On error, the previous configuration stays in use.
