@@ -12,7 +12,7 @@ from pathlib import Path
 from .tls import listen
 from .tls_defaults import PASTED
 
-from tests.clients.conformance.case_fixture import Skipped, case
+from tests.clients.conformance.case_fixture import ROUND_TRIP, Skipped, case
 from tests.clients.conformance.driver_process import TIMEOUT, Client, Failure, Program, need
 from tests.support import lqprograms
 
@@ -225,6 +225,28 @@ async def certificates(s):
         pasted = PASTED[form](ours["key"])
         said = await host.refuses({**files, "tls/paths.conf": f'ca = "c\\a"; cert = "../cert"; key = "{pasted}";'})
         need(pasted[40:60] not in said, f"the message shows a private key: {said!r}")
+
+
+@case("In a linked directory, .. leads to the parent of the link's target, also when the files are read again")
+async def linked_directory(s):
+    ca = await listen(s)
+    host = await Host(s).start(LOQUET_CONFIG="HOME/current/" + NAMED)
+    host.write({"releases/1/" + NAMED: f'{TEAM} ca = "../ca"; cert = "../cert"; key = "../key";'})
+    (host.home / "current").symlink_to("releases/1")
+    client = None
+    for name in "first", "rotated":
+        for part, path in ca.client(name).given().items():
+            shutil.copy(path, host.home / "releases" / part)
+        if host.is_command:
+            status, said = await host.command()
+            need(status == 0, f"the command exited with {status}: {said}")
+        else:
+            client = client or (await host.open("ok"))[0]
+            await client.acquire(name, wait=5).gives("ok")
+        need(s.seen("A")[-1].conn.tls.peer() == name, f"the client did not present the certificate {name}")
+        for conn in s.connections:
+            conn.cut()
+        await asyncio.sleep(ROUND_TRIP)
 
 
 @case("The file's tls setting applies unless LOQUET_TLS is set", variable=("", "0"))
