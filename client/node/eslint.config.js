@@ -9,8 +9,15 @@ const globals = [
 
 const readonly = (names) => Object.fromEntries(names.map((name) => [name, 'readonly']));
 
+/** Lints the program that a file holds as a string, as well as the file itself. */
+const embedded = {
+  preprocess: (text) => [text, { filename: 'thread.js', text: text.split('`')[1] }],
+  postprocess: (messages) => messages.flat(),
+};
+
 module.exports = [
   js.configs.recommended,
+  { files: ['**/stand-in-source.js'], processor: embedded },
   { files: ['**/*.js'], languageOptions: { sourceType: 'commonjs' } },
   {
     files: ['tests/clients/apps/programs/*.test.js'],

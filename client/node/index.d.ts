@@ -41,7 +41,8 @@ export interface ClientOptions {
    * Receives reconnects (info) and losses (error). It is warned of failed renewals and background releases, leaked locks,
    * work that waits for its own key, and why no server was ever reached. Tokens are never logged. Default: none, unless
    * `NODE_DEBUG=loquet`, which logs to stderr. Without a logger, the console is warned that a leaked lock is being renewed,
-   * and the warnings of {@link Client.scheduled} go to `process.emitWarning`.
+   * or that a lock was lost because threads are forbidden. The warnings of {@link Client.scheduled} then go to
+   * `process.emitWarning`.
    */
   logger?: Logger | undefined;
   /** Called for every event, like the subscribers of the diagnostics channel `loquet`. Its errors are only logged. */
@@ -81,7 +82,7 @@ export interface ClientEvent {
 export interface AdoptOptions {
   /** How long the lock stays held if its holder dies, from 1000 ms to the servers' `max_lease`. Default: 30,000. */
   lease?: number | undefined;
-  /** Whether the lease is renewed in the background. Default: true. */
+  /** Whether the lease is renewed in the background, by a thread while the event loop is blocked. Default: true. */
   renew?: boolean | undefined;
   /**
    * The maximum hold time, up to a year. That long after the grant, the lock is reported lost and no longer renewed. It
@@ -187,8 +188,8 @@ export interface Lock {
    */
   readonly signal: AbortSignal;
   /**
-   * Whether the lock is still held. It is computed from the clock, so it is accurate even after the event loop was
-   * blocked. Once false, it stays false.
+   * Whether the lock is still held. It is computed from the clock and the confirmed renewals, so it is accurate even while
+   * the event loop is blocked. Once false, it stays false.
    */
   readonly held: boolean;
   /** How long the lock can be relied on without another renewal. */
@@ -283,7 +284,10 @@ export interface SignalOptions {
   signal?: AbortSignal | undefined;
 }
 
-/** One term as the leader. It is renewed automatically, and reports its loss like a {@link Lock}. */
+/**
+ * One term as the leader. It is renewed automatically, but not while the event loop is blocked. It reports its loss like a
+ * {@link Lock}.
+ */
 export interface Leadership extends Pick<Lock, 'key' | 'token' | 'signal' | 'held' | 'remaining' | 'check' | 'toJSON'> {
   /** Ends the term, like {@link Lock.release}. Safe to destructure. */
   readonly resign: () => Promise<boolean>;

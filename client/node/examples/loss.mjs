@@ -1,10 +1,10 @@
-// Shows that a blocked event loop loses its lock, and that check() notices it.
+// Shows that maxHold ends the lock of work that hangs, and that check() notices it although the event loop is blocked.
 import { Client } from 'loquet';
 
 try {
-  await new Client().using('import', { lease: 3000 }, ({ check }) => {
-    for (;;) check(); // never yields, so nothing is renewed
+  await new Client().using('import', { maxHold: 2000 }, ({ check }) => {
+    for (;;) check(); // never yields, so lock.signal is not aborted until check() finds the loss
   });
 } catch (error) {
-  console.log(error.message); // lock 'import' may no longer be held: ... this process was blocked for 2.3 s
+  console.log(error.message); // lock 'import' may no longer be held: it has reached its maximum hold time (maxHold)
 }

@@ -52,6 +52,9 @@ function now() {
   return awake + slept;
 }
 
+/** Returns what a thread must add to its performance.now() to get now(), if its timeOrigin is the same. */
+const clockBase = () => ({ timeOrigin: performance.timeOrigin, offset: slept });
+
 let alarmsSet = 0;
 /** @type {(() => void) | undefined} set while the heartbeat runs */
 let cancelBeat;
@@ -205,5 +208,6 @@ class Backoff {
 }
 
 module.exports = {
-  now, runningTime, stalledTime, lastStall, beatListeners, checkForStall, Alarm, sleep, onAbort, pause, keepAlive, Backoff,
+  now, clockBase, runningTime, stalledTime, lastStall, beatListeners, checkForStall, Alarm, sleep, onAbort, pause,
+  keepAlive, Backoff,
 };

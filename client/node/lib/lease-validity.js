@@ -1,9 +1,9 @@
 // How long a lock may be relied on, and when it is due for renewal, given the results of its renewals. Performs no I/O.
 'use strict';
 
-const { stalledTime } = require('./clock');
+const { now, stalledTime } = require('./clock');
 const { MANY_LOCKS, RENEW_BATCHES, RENEW_INTERVAL_MAX_MS, RENEW_RETRY_MAX_MS } = require('./limits');
-const { endOfLease, whyExpired } = require('./loss');
+const { endOfLease, isLongStall, whyExpired } = require('./loss');
 const { Op } = require('./wire');
 
 /** @import {Connection} from './connection' */
@@ -39,6 +39,19 @@ class LeaseValidity {
     this.endsAt = Math.min(this.endsAt, endOfLease(time, lease));
   }
 
+  /** @param {number} sentAt @param {number} lease Counts a confirmed renewal of the stand-in, unless it gains nothing. */
+  extend(sentAt, lease) {
+    const time = now();
+    if (sentAt > time || endOfLease(sentAt, lease) <= this.endsAt) return;
+    const stalledBefore = Math.max(this.#stalledBefore, stalledTime(time) - (time - sentAt));
+    this.#countFrom(sentAt, lease);
+    this.#stalledBefore = stalledBefore; // The stall has probably gone on since that renewal.
+  }
+
+  get wasBlocked() {
+    return isLongStall(this.lease, stalledTime() - this.#stalledBefore);
+  }
+
   /** @param {boolean} renews */
   whyExpired(renews) {
     return whyExpired(renews, this.lease, stalledTime() - this.#stalledBefore, this.failure);
@@ -65,8 +78,7 @@ class LeaseValidity {
   }
 
   /** @param {number} sentAt */
-  #countFrom(sentAt) {
-    const lease = Math.min(this.lease, this.unansweredLease);
+  #countFrom(sentAt, lease = Math.min(this.lease, this.unansweredLease)) {
     const interval = Math.min(lease / 3, RENEW_INTERVAL_MAX_MS);
     this.endsAt = endOfLease(sentAt, lease);
     this.renewAt = sentAt + interval;

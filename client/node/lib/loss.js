@@ -7,6 +7,7 @@ const { TRUSTED_FRACTION } = require('./limits');
 
 const NOT_HELD = 'its lease expired, or another client released it';
 const HELD_TOO_LONG = 'it has reached its maximum hold time (maxHold)';
+const STAND_IN_FAILED = 'the thread that renews for a blocked event loop reached no server that would renew it';
 
 /**
  * Returns the time at which a lock is declared lost. This leaves the application a tenth of the lease, at most one
@@ -18,6 +19,9 @@ function endOfLease(sentAt, lease) {
   return sentAt + lease * TRUSTED_FRACTION - Math.min(lease / 10, 1000);
 }
 
+/** @param {number} lease @param {number} stalled Returns whether stalls of that length are to blame for an expiry. */
+const isLongStall = (lease, stalled) => stalled >= lease / 3;
+
 /**
  * @param {boolean} renews
  * @param {number} lease
@@ -25,7 +29,7 @@ function endOfLease(sentAt, lease) {
  * @param {import('./failures').Failure | undefined} lastFailure why the latest renewal failed
  */
 function whyExpired(renews, lease, stalled, lastFailure) {
-  const wasBlocked = renews && stalled >= lease / 3;
+  const wasBlocked = renews && isLongStall(lease, stalled);
   const failure = wasBlocked && lastFailure?.silent ? undefined : lastFailure;
   const causes = [wasBlocked && blocked(stalled), failure?.text].filter(Boolean).join(', and ');
   const why = renews ? 'no renewal was confirmed in time' : 'its lease expired without renewal';
@@ -37,4 +41,4 @@ function lossError(key, why, certain) {
   return new LostError(`lock '${key}' ${certain ? 'is no longer' : 'may no longer be'} held: ${why}`, { key, certain });
 }
 
-module.exports = { HELD_TOO_LONG, NOT_HELD, endOfLease, lossError, whyExpired };
+module.exports = { HELD_TOO_LONG, NOT_HELD, STAND_IN_FAILED, endOfLease, isLongStall, lossError, whyExpired };

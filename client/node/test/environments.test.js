@@ -72,7 +72,7 @@ test('in Deno, an acquire opens /dev/urandom only if that needs no prompt', asyn
 
 test('only builtins.js requires built-in modules, and the ESM entry points import the same ones', () => {
   const lib = path.join(__dirname, '../lib');
-  const read = (name) => fs.readFileSync(path.join(lib, name), 'utf8');
+  const read = (name) => fs.readFileSync(path.join(lib, name), 'utf8').replace(/const SOURCE = [^`]*`[^`]*`/, '');
   const files = [...fs.readdirSync(lib), ...fs.readdirSync(`${lib}/testing`).map((name) => `testing/${name}`)];
   assert.deepEqual(files.filter((name) => name.endsWith('js') && /require\('[^.]/.test(read(name))), ['builtins.js']);
   assert.deepEqual(read('import-builtins.mjs').match(/'node:\w+'/g), read('builtins.js').match(/'node:\w+'/g));

@@ -9,7 +9,6 @@ require.cache[require.resolve('../lib/limits')].exports = { ...limits, RENEWALS_
 
 const assert = require('node:assert/strict');
 const { EventEmitter } = require('node:events');
-const fs = require('node:fs');
 const net = require('node:net');
 const os = require('node:os');
 const test = require('node:test');
@@ -309,12 +308,10 @@ test('after a stall, a renewal is sent early if another such stall would make it
   assert.deepEqual(times, [7, 14]);
 });
 
-// The advised factor is this large because one renewal can take three turns of the event loop, and one of the application's
-// steps may run in each turn. Those three steps must fit, with a margin, into the time that the client has to complete a
-// renewal, which is about half of the lease.
-test('the advised lease outlasts synchronous steps, wherever in the renewal cycle they begin', async (t) => {
-  const page = fs.readFileSync(`${__dirname}/../../../docs/start/how-locks-work.md`, 'utf8').replace(/\s+/g, ' ');
-  const factor = Number(/(\d+) times the longest step/.exec(page)[1]);
+// One renewal can take three turns of the event loop, and one of the application's steps may run in each turn. Those three
+// steps must fit, with a margin, into the time that the client has to complete a renewal, which is about half of the lease.
+test('without the thread, a lease of seven steps outlasts them, wherever in the renewal cycle they begin', async (t) => {
+  const factor = 7;
   for (const lease of [3000, 30_000]) {
     for (const phase of [0, 0.25, 0.5, 0.75, 0.99, 1.01]) {
       const world = await hold(t, [SILENCE], { lease });

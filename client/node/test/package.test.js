@@ -80,7 +80,7 @@ for (const [name, output] of Object.entries({
   'import.mjs': /^(importing batch \d\n){3}$/,
   'sync.mjs': /^syncing\n$/,
   'locks.test.mjs': /^(#|ℹ) pass 1$/m,
-  'loss.mjs': /^lock 'import' may no longer be held: no renewal was confirmed in time: this process was blocked for \d/,
+  'loss.mjs': /^lock 'import' may no longer be held: it has reached its maximum hold time/,
   'events.mjs': /^acquired orders \d+ ms\nreleased orders \d+ ms\n$/,
   'report.test.mjs': /^(#|ℹ) pass 2$/m,
   'transfer.mjs': /^accounts\/alice \d+\naccounts\/bob \d+\n$/,
