@@ -1,7 +1,7 @@
 """Importing this package registers all cases in case_fixture.CASES."""
 
 from . import bad_responses, cancelling, failover, leases, outages, quotas, real_server, renewals, requests, rules, tls  # noqa: F401
-from . import balancers, idleness, many_waits, racing, single_servers, stalls, tls_defaults, two_clusters  # noqa: F401
+from . import balancers, blocked_loop, idleness, many_waits, racing, single_servers, stalls, tls_defaults, two_clusters  # noqa: F401
 from . import campaigns, early_notice, key_sets, observers, real_elections, values  # noqa: F401
 from . import claims, claims_abandon, claims_pings, real_claims  # noqa: F401
 from . import levels, loquet_conf, many_locks, max_hold, min_hold, never_connected, releases, slow_commits  # noqa: F401
