@@ -4,7 +4,14 @@
 
 const { AsyncResource } = require('./builtins').builtins().asyncHooks;
 
-const empty = new AsyncResource('loquet');
+class Scope extends AsyncResource {
+  /** Jest's --detectOpenHandles reports any resource that lacks this method. */
+  hasRef() {
+    return false;
+  }
+}
+
+const empty = new Scope('loquet');
 
 // The package may be loaded during a request, and Node.js has no public way to leave all contexts.
 for (const symbol of Object.getOwnPropertySymbols(empty)) {
@@ -19,6 +26,6 @@ for (const symbol of Object.getOwnPropertySymbols(empty)) {
 const withoutContext = (action) => empty.runInAsyncScope(action);
 
 /** Returns an object whose `runInAsyncScope` returns to the current context. */
-const currentContext = () => new AsyncResource('loquet');
+const currentContext = () => new Scope('loquet');
 
 module.exports = { currentContext, withoutContext };

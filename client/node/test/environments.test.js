@@ -70,6 +70,17 @@ test('in Deno, an acquire opens /dev/urandom only if that needs no prompt', asyn
   }
 });
 
+test('a closed client leaves nothing that Jest would report as an open handle', async (t) => {
+  const child = start(t, process.execPath, ['-e', `const open = new Map();
+    const init = (id, type, _, resource) => /loquet|WORKER|PORT/.test(type) && open.set(id, resource);
+    async_hooks.createHook({ init, destroy: (id) => open.delete(id) }).enable();
+    const client = new (require('..').Client)();
+    client.using('k', () => {}).then(() => client.close())
+      .then(() => console.log([...open.values()].some((resource) => resource.hasRef?.() ?? true)));`],
+  { cwd: __dirname, env: { LOQUET_ENDPOINTS: (await serve(t)).endpoints } });
+  assert.equal(await child.succeeds(), 'false\n');
+});
+
 test('only builtins.js requires built-in modules, and the ESM entry points import the same ones', () => {
   const lib = path.join(__dirname, '../lib');
   const read = (name) => fs.readFileSync(path.join(lib, name), 'utf8').replace(/const SOURCE = [^`]*`[^`]*`/, '');
