@@ -204,6 +204,21 @@ class Bounds(World):
             self.assertEqual((len(loads), sum(loads), any(each.done for each in operations)), (expected, 1000, False))
             self.assertLessEqual(max(loads) - min(loads), 1)
 
+    def test_connections_for_waits_stay_open_between_bursts(self):
+        self.start()
+        opened = set()
+        for _ in range(5):
+            operations = [Acquire(Lease(self.core, b"%d" % number, 30_000, True), 100_000, 1, self.now) for number in range(64)]
+            self.iterate(*(each.start for each in operations))
+            self.run_until(self.now + 0.1)
+            self.iterate(*(Release(each.lease).start for each in operations))
+            opened.update(self.sessions)
+            self.run_until(self.now + 1)
+            self.assertEqual(opened, set(self.sessions))
+        self.assertGreaterEqual(len(opened), 8)
+        self.run_until(self.now + 10)
+        self.assertEqual(len(self.sessions), 1)
+
     def test_an_idle_core_has_no_timer_and_keeps_nothing(self):
         self.start()
         for _ in range(300):
