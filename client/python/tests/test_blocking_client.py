@@ -14,6 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import loquet
+from loquet._io.blocking import BlockingDriver
 from support import TIMEOUT, Case, lqserver, until
 
 
@@ -21,6 +22,18 @@ class Threads(Case):
     def setUp(self):
         super().setUp()
         self.client = self.open()
+
+    def test_thousands_of_sleeping_callers_are_never_woken_together(self):
+        """They would all await the GIL, and use up the CPU with that."""
+        driver, gate = BlockingDriver(self.client._settings, self.client._reporter, self.client._network), mock.Mock()
+        self.addCleanup(driver.disown, "the test has ended")
+        callers = [(number, gate) for number in range(2000)]
+        driver._active.update(dict.fromkeys(callers))
+        self.assertLessEqual(round(sum(1 / driver._sleep_seconds(each) for each in callers)), 100)
+        self.assertEqual(driver._sleep_seconds((threading.main_thread().ident, gate)), 1)
+        driver._leaving.update(dict.fromkeys(callers))
+        driver._wake_leaving()
+        self.assertEqual((gate.release.call_count, list(driver._leaving)), (2, callers[1:]))
 
     def test_mutual_exclusion_among_threads(self):
         def work(_):

@@ -48,6 +48,9 @@ _FRESH = 0.002  # If nobody has polled for this long, an iteration first reads w
 _RETRY = 0.002  # how often a thread tries again if nobody will wake it
 _BATCH = 8  # Larger batches save little, and leave the server idle while the callers take turns.
 _RECHECK = 1.0  # how often a sleeping caller checks for a fork, for signals, and for the end of the background thread
+# The checks per second of all sleeping callers together. A thread that awaits the GIL wakes every 5 ms, so thousands of them
+# leave no CPU time for the one that has it.
+_RECHECKS_MAX = 100
 
 
 class BlockingDriver(Driver):
@@ -202,7 +205,7 @@ class BlockingDriver(Driver):
                     ready = self.network.wait(self._wakeups[0], self._poll_seconds(me), True)
                 del poller[0]
             elif self._has_thread(me[0]):
-                me[1].acquire(True, _RECHECK)
+                me[1].acquire(True, self._sleep_seconds(me))
                 ready = ()
             else:
                 native.wait_at(me[1], _RETRY)
@@ -226,9 +229,14 @@ class BlockingDriver(Driver):
             return _RECHECK
         return min(timer_delay(self.core.scheduler.due - now()), _LINGER)
 
+    def _sleep_seconds(self, me: Caller) -> float:
+        """Only the main thread gets signals, so the others check less often the more they are."""
+        callers = max(len(self._active), len(self.core.scheduler.operations))
+        return _RECHECK if callers <= _RECHECKS_MAX or me[0] == self._main_thread else callers / _RECHECKS_MAX
+
     def _rest(self, me: Caller, operation: Operation) -> None:
         while not operation.done:
-            native.wait_at(me[1], _RECHECK if self._has_thread(me[0]) else _RETRY)
+            native.wait_at(me[1], self._sleep_seconds(me) if self._has_thread(me[0]) else _RETRY)
             if not operation.done:
                 if self.is_disowned():
                     raise Closed(f"the call was interrupted: {self.disowned}")
@@ -246,9 +254,11 @@ class BlockingDriver(Driver):
                 self._hand_over(me)
 
     def _wake_leaving(self) -> None:
-        for caller in list(self._leaving):
+        """Stops waiting for the first caller to leave, and wakes the next. Waking all would make them fight for the GIL."""
+        for caller in list(self._leaving)[:1]:
             open_gate(caller[1])
             self._leaving.pop(caller, None)
+            _wake_first(self._leaving)
 
     def _resign(self, me: Caller) -> None:
         if self._runner.get(0) is me:
