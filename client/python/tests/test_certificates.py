@@ -1,5 +1,6 @@
 """Tests the loading of TLS files. The conformance suite covers handshakes, rejected certificates and rotation."""
 
+import copy
 import os
 import subprocess
 from unittest import mock
@@ -37,6 +38,15 @@ class Certificates(Case):
             self.assertFalse(credentials.refresh())
             self.files["cert"].write_bytes(self.files["cert"].read_bytes())
             self.assertTrue(credentials.refresh())
+
+    def test_dots_after_a_linked_directory_lead_to_the_parent_of_its_target(self):
+        link = self.folder / "current"
+        link.symlink_to("pki/n")
+        (link / "loquet.conf").write_text('endpoints = "team.invalid"; ca = "../worker/ca.pem";')
+        with mock.patch.dict(os.environ, LOQUET_CONFIG=str(link / "loquet.conf")):
+            clients = [loquet.Client(), loquet.Client("team.invalid", ca=link / "../worker/ca.pem")]
+        for client in clients:
+            self.assertTrue(self.files["ca"].samefile(copy.copy(client)._settings._files["ca"]))
 
     def test_environment_enables_tls_without_fallback(self):
         with mock.patch.dict(os.environ, {f"LOQUET_TLS_{name.upper()}": f"{path}\r" for name, path in self.files.items()}):
