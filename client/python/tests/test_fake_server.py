@@ -2,9 +2,11 @@
 
 import asyncio
 import contextvars
+import errno
 import os
 import pickle
 import random
+import tempfile
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
@@ -19,6 +21,18 @@ class Controls(unittest.TestCase):
         self.server = FakeServer()
         self.addCleanup(self.server.close)
         self.client = self.server.client(name="app")
+
+    def test_a_client_can_be_attached_although_the_command_uses_other_servers(self):
+        with tempfile.TemporaryDirectory() as folder, mock.patch.dict(os.environ, XDG_CONFIG_HOME=folder, LOQUET_CONFIG=""):
+            os.mkdir(f"{folder}/loquet")
+            with open(f"{folder}/loquet/loquet.conf", "w") as file:
+                file.write('endpoints = "team.invalid";')
+            client, async_client = loquet.Client(), loquet.AsyncClient()
+        with mock.patch("loquet._io.network.Transport", side_effect=OSError(errno.EPERM, "must not dial")):
+            for call in (lambda: client.lock("k"), lambda: asyncio.run(async_client.who("k"))) * 2:
+                self.assertRaisesRegex(loquet.Invalid, "LOQUET_CONFIG=", call)
+        self.server.attach(client)
+        client.lock("k").release()
 
     def test_uses_no_socket_and_ignores_the_environment(self):
         with mock.patch("_socket.socket", None), mock.patch("loquet._io.native._socketpair", None), \

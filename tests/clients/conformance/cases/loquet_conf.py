@@ -149,6 +149,10 @@ class Host:
         if self.is_command:
             status, said = await self.command("--endpoints", self.fill("SERVER"))
             need(status == 64, f"the command exited with {status}: {said}")
+        elif self.s.program.driver.entry.get("refuses_calls") and not self.environment["LOQUET_CONFIG"]:
+            client, _ = await self.open("ok")
+            # The hold time is out of range, so that even a client that fails to refuse does not dial the default endpoint.
+            said = (await client.acquire(max_hold=400 * 86400).gives("invalid")).text
         else:
             said = (await self.open("invalid"))[1].text
         need(all(self.fill(word) in said for word in words), f"the message lacks one of {words}: {said!r}")

@@ -14,6 +14,7 @@ from .._core.core import Core
 from .._core.router import Config, Router
 from .._core.server_selection import Address, Endpoint
 from .._credentials import Credentials
+from .._errors import Invalid
 from .._reporter import Reporter, in_hook
 from .native import Registry
 from .network import Network, Post
@@ -34,6 +35,8 @@ class Driver:
     """Runs a core in one process. A forked child disowns its copy and creates a new driver."""
 
     def __init__(self, settings: Settings, reporter: Reporter, network: NetworkFactory) -> None:
+        if settings.refusal:
+            raise Invalid(settings.refusal)
         endpoints = {each: network.numeric_address(each) for each in settings.endpoints}
         # The generator is seeded by the system, so it neither disturbs nor repeats the application's or a parent's numbers.
         config = Config(endpoints, settings.name(), random.Random(), os.urandom, all_events=reporter.hook is not None)
