@@ -88,9 +88,9 @@ class Asyncio(Case):
         self.assertTrue(lock.lost.is_set())
 
     @in_a_loop
-    async def test_lease_expires_while_the_loop_is_blocked(self, client):
+    async def test_a_term_expires_while_the_loop_is_blocked(self, client):
         with self.assertRaisesRegex(loquet.Lost, "no renewal"):
-            async with client.lock("k", lease=2) as lock:
+            async with client.election("k", lease=2).campaign() as lock:
                 time.sleep(1.8)
                 held = lock.held
         self.assertFalse(held)

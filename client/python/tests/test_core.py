@@ -179,12 +179,21 @@ class Stalls(World):
                 self.assertIsNone(lease.why_not_held(self.now), (step, self.now))
             self.assertEqual((len(self.sessions), list(self.router.events)), (1, []))
 
+    def test_many_pauses_are_not_reported_as_one(self):
+        self.start()
+        lease = self.hold()
+        self.frozen.update(self.router.servers.rotation)
+        while not lease.loss:
+            self.now += 2.5
+            self.iterate()
+        self.assertRegex(lease.loss, r"blocked for at least 2\d\.\d s in total, in one pause or in several$")
+
     def test_a_loss_names_its_cause(self):
         self.start()
         lease = self.hold()
         self.now += 40
         self.iterate()
-        self.assertRegex(lease.loss, r"this process was blocked for at least 39\.\d s$")
+        self.assertRegex(lease.loss, r"this process was blocked for at least 39\.\d s in total")
         self.start()
         lease = self.hold()
         self.frozen.update(self.router.servers.rotation)

@@ -31,7 +31,7 @@ class Reporter:
         check_callback("on_event", hook, "event")
         self.hook = hook
         self._periods: dict[str, tuple[float, Iterator[int]]] = {}  # for each message, the start of its period and its count
-        self._was_disconnected = self._was_unreachable = False
+        self._was_disconnected = self._was_unreachable = self._lacked_thread = False
 
     def report(self, event: Event) -> None:
         if event.kind in (NEVER_CONNECTED, LEAKED, NOT_RELEASED, MAY_OUTLAST):
@@ -75,6 +75,12 @@ class Reporter:
         """Logs a mistake of the application. Unlike the other messages, it reaches stderr if logging is not configured."""
         if (suffix := self._admit(message)) is not None:
             logger.warning(message + suffix, *arguments, exc_info=error)
+
+    def report_no_thread(self) -> None:
+        if not self._lacked_thread:
+            self._lacked_thread = True
+            self.warn("a blocked event loop has cost a lock, because this process cannot start a thread to renew it: "
+                      "allow threads (in a uWSGI master, with lazy-apps), or choose a longer lease")
 
     def report_defect(self, error: BaseException) -> None:
         self.warn("the client's background thread recovered from an unexpected error", error=error)

@@ -25,6 +25,7 @@ class Core:
         self.router = Router(config, self.scheduler, self.releases.add)
         self.owners = itertools.count(config.rng.getrandbits(62))
         self.leases: dict[bytes, dict[Lease, None]] = {}  # the monitored leases, by key
+        self.covered: dict[Lease, None] = {}  # those that a thread renews while the driver's event loop is blocked
         self.losses: deque[tuple[Any, Lease]] = deque()  # Output for the driver: each lease that was lost, after its `holder`.
         self.watches: dict[Operation, None] = {}  # the operations that may run for ever without a caller
         self.abandons = BackgroundReleases(self)

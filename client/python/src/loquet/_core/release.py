@@ -77,6 +77,7 @@ class Release(Operation):
         while lease.renewal and lease.kept_ms() and self.scheduler.now < deadline:
             yield self.scheduler.now + limits.RECHECK
         lease.end_renewal()
+        lease.left_unanswered |= bool(lease.cover and lease.cover.may_arrive)
 
     def abandon(self) -> None:
         self.start()

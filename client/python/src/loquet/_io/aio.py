@@ -1,7 +1,7 @@
 """The driver of the asyncio client. It runs the core in the loop's callbacks, and creates no tasks.
 
 Sockets are watched directly, without asyncio's transports, so that a response is handled and the next renewal is
-written in the loop iteration that notices them.
+written in the loop iteration that notices them. While the loop is blocked, a thread renews the locks (see stand_in.py).
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ from math import inf
 from .. import _limits as limits
 from .._arguments import Settings
 from .._clock import now, timer_delay
+from .._core.lease import BLOCKED
 from .._core.scheduler import Operation
 from .._core.server_selection import Address, Endpoint
 from .._errors import Closed
@@ -26,6 +27,7 @@ from .._reporter import Reporter
 from . import native
 from .driver import Driver, NetworkFactory, drivers
 from .network import start_thread
+from .stand_in import StandIn
 
 
 class AsyncDriver(Driver):
@@ -41,6 +43,7 @@ class AsyncDriver(Driver):
         self._timer: asyncio.TimerHandle | None = None
         self._timer_due = inf
         self._is_running = self._is_flush_pending = self._damaged = False
+        self._stand_in = StandIn(self, settings, network, self.loop.is_closed)
         self.network.on_resolved = self._share_addresses
         for endpoint, addresses in self._slowly_resolved.copy().items():
             self.core.router.assume_addresses(endpoint, addresses)
@@ -113,6 +116,8 @@ class AsyncDriver(Driver):
                 function()
             scheduler.run()
             self._write(may_batch and len(scheduler.operations) > 1 + len(self.core.watches))
+            if self.core.covered and not self._stand_in.is_enlisted:
+                self._stand_in.enlist()
             self._deliver()
         except BaseException:  # such as KeyboardInterrupt, after which the loop may run again to cancel its tasks
             self._damaged = True
@@ -124,6 +129,7 @@ class AsyncDriver(Driver):
     def _recover(self) -> None:
         super()._recover()
         self._timer_due, self._is_flush_pending, self._damaged = inf, False, False
+        self._stand_in.is_enlisted = False
 
     def _write(self, later: bool) -> None:
         """Carries out the router's outputs, or leaves them until the other tasks of this loop iteration have added theirs."""
@@ -150,8 +156,11 @@ class AsyncDriver(Driver):
     def _deliver(self) -> None:
         finished, losses = self.core.scheduler.finished, self.core.losses
         while losses:
-            if listener := losses[0][0]:
+            listener, lease = losses[0]
+            if listener:
                 listener.notify()
+            if not self._stand_in.has_thread and BLOCKED in (lease.loss or "") and not lease.is_leadership:
+                self.loop.call_soon(self.reporter.report_no_thread, context=self._context)
             losses.popleft()
         if self.core.router.events:
             self.loop.call_soon(self.deliver_events, context=self._context)
@@ -191,6 +200,8 @@ class AsyncDriver(Driver):
     def _on_timer(self, due: float) -> None:
         if due == self._timer_due:
             self._timer_due = inf
+            if not self._stand_in.has_thread:
+                self._stand_in.is_enlisted = False  # A thread may be available by now.
             self._iterate(None if self._must_poll else ())
 
     def call_later(self, seconds: float, function: Callable[[], None]) -> asyncio.TimerHandle | None:

@@ -41,14 +41,18 @@ def is_master() -> bool:
         return False
 
 
+def forks_unsafely() -> bool:
+    """Returns whether uWSGI may fork this process while another thread holds or awaits the GIL."""
+    if not is_master():
+        return False
+    value = getattr(sys.modules["uwsgi"], "opt", {}).get(_OPTION, b"no")
+    if isinstance(value, list):  # The option was given several times.
+        value = value[-1]
+    return value is not True and value.lower() in (b"false", b"off", b"no", b"0")
+
+
 def driver_class() -> type[BlockingDriver]:
-    if is_master():
-        value = getattr(sys.modules["uwsgi"], "opt", {}).get(_OPTION, b"no")
-        if isinstance(value, list):  # The option was given several times.
-            value = value[-1]
-        if value is not True and value.lower() in (b"false", b"off", b"no", b"0"):
-            return MasterDriver
-    return BlockingDriver
+    return MasterDriver if forks_unsafely() else BlockingDriver
 
 
 class _Thread:

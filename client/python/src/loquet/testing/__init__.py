@@ -185,7 +185,7 @@ class FakeServer:
             return sum(len(session.watches.get(key_of(key), ())) for session in self._state.sessions)
 
     def close(self) -> None:
-        """Closes the blocking clients, which ends their threads, and detaches the attached ones. An AsyncClient has no thread."""
+        """Closes the blocking clients, which ends their threads, and detaches the attached ones."""
         self._cleanup.close()
 
     def __enter__(self) -> FakeServer:
