@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 class AsyncLeadership(AsyncLock):
-    """One term as the leader: a lock that is renewed automatically. `async with` resigns on exit."""
+    """One term as the leader: a lock that is renewed only while the event loop runs. `async with` resigns on exit."""
 
     async def resign(self) -> None:
         """Ends the term, like `release`."""
