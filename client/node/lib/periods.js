@@ -1,5 +1,5 @@
-// The "Due times" of docs/internals/protocol.md. Performs no I/O. Times are in milliseconds since 1970: in UTC, or if `local`
-// on the zone's calendar.
+// The "Due times" of docs/internals/protocol.md. Performs no I/O. Times are in milliseconds since 1970: in UTC, or if
+// `local` on the zone's calendar.
 'use strict';
 
 const { DAY_MS, DUE_LEAD_MS } = require('./limits');
@@ -9,7 +9,7 @@ const HOUR_MS = 3_600_000;
 const WEEKDAYS = ['thursday', 'friday', 'saturday', 'sunday', 'monday', 'tuesday', 'wednesday']; // 1970 began on a Thursday.
 const AT = /^(?:([a-z]+)\s+)?([01]?\d|2[0-3]):([0-5]\d)\s+(UTC|[a-z]+(?:\/[\w+-]+)+)$/i;
 
-/** @typedef {{hasWeekday: boolean, phase: number, zone: string}} Due `phase` counts from midnight, or else from Thursday's */
+/** @typedef {{hasWeekday: boolean, phase: number, zone: string}} Due `phase` counts from (Thursday's) midnight */
 
 /** @type {Map<string, Intl.DateTimeFormat>} Creating a format takes longer than a whole call. */
 const formats = new Map();
@@ -30,7 +30,8 @@ function offsetAt(zone, time) {
   });
   formats.set(zone, format);
   const parts = Object.fromEntries(format.formatToParts(time).map(({ type, value }) => [type, Number(value)]));
-  return Date.UTC(parts.year, parts.month - 1, parts.day, parts.hour, parts.minute) - Math.floor(time / MINUTE_MS) * MINUTE_MS;
+  const local = Date.UTC(parts.year, parts.month - 1, parts.day, parts.hour, parts.minute);
+  return local - Math.floor(time / MINUTE_MS) * MINUTE_MS;
 }
 
 /** @param {string} zone */

@@ -71,7 +71,8 @@ test('due times are those of the shared table', () => {
       continue;
     }
     const [call, launched, next, lead] = rest.split(/ +/).map((word, index) => (index < 3 ? Date.parse(word) : 1000 * word));
-    assert.deepEqual(windowAround(check().due, 1000 * period, call), { from: launched - lead, to: next - lead, launched }, row);
+    const expected = { from: launched - lead, to: next - lead, launched };
+    assert.deepEqual(windowAround(check().due, 1000 * period, call), expected, row);
   }
 });
 

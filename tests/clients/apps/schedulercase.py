@@ -78,9 +78,8 @@ def celery(folder, job):
 
 
 def node_cron(folder, job):
-    """By default, node-cron drops a call that is over a second late, so it would never catch up."""
     (folder / f"{job.key}.mjs").write_text(changed(lqmanual.block("docs/programs/node.md", "Schedule a job with node-cron").text, {
-        "'nightly'": f"'{job.key}'", "0 2 * * *": f"{job.seconds} * * * * *", "'UTC'": "'UTC', missedExecutionTolerance: 3_600_000",
+        "'nightly'": f"'{job.key}'", "0 2 * * *": f"{job.seconds} * * * * *",
         "86_400_000": job.options("Node.js", f"{job.period}_000", f"lease: {job.lease}_000")}))
     return ["node", f"{job.key}.mjs"]
 
