@@ -134,12 +134,12 @@ class Slot {
 
   /** Whether a renewal of the thread's may still arrive. */
   get hasUnanswered() {
-    return Atomics.load(this.#page.unanswered, this.#index) > 0;
+    return this.#page.unanswered[this.#index] > 0;
   }
 
-  /** @param {Int32Array} results */
+  /** @param {Int32Array} results An atomic read is a slow call, and nearly always finds no result. */
   #says(results) {
-    return this.lease !== 0 && Atomics.load(results, this.#index) === this.#version;
+    return results[this.#index] !== 0 && this.lease !== 0 && Atomics.load(results, this.#index) === this.#version;
   }
 
   #nextVersion() {

@@ -28,7 +28,7 @@ class ManyThreadsTest {
             try {
                 eventually("all callers wait", () -> callers.stream().allMatch(each -> LockSupport.getBlocker(each.thread()) != null));
                 long timed = callers.stream().filter(each -> each.thread().getState() == Thread.State.TIMED_WAITING).count();
-                assertTrue(timed <= 2, timed + " callers wait with a timeout"); // The poller may be one, and the first of the others.
+                assertTrue(timed <= 1, timed + " callers wait with a timeout"); // The poller may be one.
             } finally {
                 holder.thread().interrupt();
             }
