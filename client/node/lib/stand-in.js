@@ -9,8 +9,9 @@
 // start, or fails, only the event loop renews.
 'use strict';
 
-const { workerThreads } = require('./builtins').builtins();
+const { fs, workerThreads } = require('./builtins').builtins();
 const { beatListeners, clockBase, now, onAbort } = require('./clock');
+const { isGranted } = require('./command-config');
 const { withoutContext } = require('./context');
 const limits = require('./limits');
 const { after, withRealTicks } = require('./real-timers');
@@ -35,12 +36,23 @@ let cancelEnd;
 /** @param {import('./stand-in-slot').Page} page */
 const share = (page) => thread?.worker.postMessage({ page });
 
+/** V8 aborts the process if it cannot reserve the thread's memory, as under `ulimit -v`. */
+function hasSmallAddressSpace() {
+  try {
+    const text = isGranted({ name: 'read' }) && fs.readFileSync('/proc/self/limits', 'latin1');
+    return Number(/^Max address space +(\d+)/m.exec(text || '')?.[1]) < limits.STAND_IN_ADDRESS_SPACE_MIN;
+  } catch {
+    return false; // Only Linux has that file, and a permission may be missing.
+  }
+}
+
 function startThread() {
   try {
+    if (hasSmallAddressSpace()) throw new Error('the address space of this process is limited to under 2 GiB');
     const heartbeat = new BigInt64Array(new SharedArrayBuffer(8));
     const headerSizes = Object.fromEntries(UNDERSTOOD.map((op) => [op, RESPONSES.get(op)?.headerSize]));
     // The thread must not load the application's preloaded modules, or attach itself to the standard streams.
-    const options = { eval: true, execArgv: [], env: {}, stdout: true, stderr: true };
+    const options = { eval: true, execArgv: [], env: {}, stdout: true, stderr: true, resourceLimits: { codeRangeSizeMb: 16 } };
     const workerData = { clock: clockBase(), heartbeat, headerSizes, limits };
     const worker = withoutContext(() => withRealTicks(() => new workerThreads.Worker(SOURCE, { ...options, workerData })));
     worker.on('error', giveUp).unref();

@@ -139,6 +139,14 @@ test('where threads are forbidden, the first loss in a step says so', async (t) 
     /^quick\nloquet: locks are not renewed while .* cannot run \(.+\n(lock '.' may no .* blocked for [\d.]+ s\n){2}$/);
 });
 
+test('a small address space, in which a thread would abort the process, gets none', async (t) => {
+  const source = `new (require(${JSON.stringify(require.resolve('..'))}).Client)()
+    .using('k', () => timers.promises.setTimeout(500)).then(() => console.log('done'))`;
+  const child = start(t, 'sh', ['-c', 'ulimit -v 1200000; exec "$@"', 'sh', process.execPath, '-e', source],
+    { env: { LOQUET_ENDPOINTS: (await serve(t)).endpoints } });
+  assert.equal(await child.succeeds(), 'done\n');
+});
+
 test('the thread trusts the store of the system, and gets the files that have changed', async (t) => {
   const dir = certify(folder(), '--client', 'web=*', '--client', 'idle=other/*');
   const env = { LOQUET_TLS_CERT: `${dir}/current.pem`, SSL_CERT_FILE: `${dir}/ca.pem` };

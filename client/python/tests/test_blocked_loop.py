@@ -35,6 +35,12 @@ class BlockedLoop(Case):
                     self.assertEqual(await job(), ([1] * 4, [True] * 3))
 
     @in_a_loop
+    async def test_a_lock_outlasts_a_minimum_hold_that_is_longer_than_its_lease(self, client):
+        async with client.lock("k", lease=LEASE, keep_at_least=3 * LEASE) as lock:
+            time.sleep(4 * LEASE)
+            lock.check()
+
+    @in_a_loop
     async def test_a_forced_release_shows_without_yielding_and_ends_the_set(self, client):
         with self.assertRaisesRegex(loquet.Lost, "'b' .* another client released it") as caught:
             async with client.lock_all(["a", "b"], lease=LEASE) as locks:

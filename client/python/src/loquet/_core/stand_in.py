@@ -26,9 +26,13 @@ if TYPE_CHECKING:
 
 def overdue_at(lease: Lease) -> float:
     """Returns when to stand in. Until then, a loop that is merely busy may still get its own renewal confirmed."""
-    lease_ms, cover, request = lease.assured_ms, lease.cover or Cover(), lease.confirmed_by
-    due = max(request.sent_at if request else 0, cover.sent_at) + renewal_interval(lease_ms)
-    return max(due + min(lease_ms / 10_000, limits.STAND_IN_GRACE_MAX), cover.retry_at)
+    def after(sent_at: float, lease_ms: int) -> float:
+        return sent_at + renewal_interval(lease_ms) + min(lease_ms / 10_000, limits.STAND_IN_GRACE_MAX)
+
+    cover, request = lease.cover or Cover(), lease.confirmed_by
+    # The thread's own lease may be the shorter one, as a minimum hold runs out.
+    return max(after(request.sent_at if request else 0, lease.assured_ms), after(cover.sent_at, min(cover.lease_ms, lease.assured_ms)),
+               cover.retry_at)
 
 
 def _is_wanted(lease: Lease) -> bool:
