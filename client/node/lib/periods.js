@@ -6,7 +6,8 @@ const { DAY_MS, DUE_LEAD_MS } = require('./limits');
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 3_600_000;
-const WEEKDAYS = ['thursday', 'friday', 'saturday', 'sunday', 'monday', 'tuesday', 'wednesday']; // 1970 began on a Thursday.
+/** 1970 began on a Thursday. */
+const WEEKDAYS = ['thursday', 'friday', 'saturday', 'sunday', 'monday', 'tuesday', 'wednesday'];
 const AT = /^(?:([a-z]+)\s+)?([01]?\d|2[0-3]):([0-5]\d)\s+(UTC|[a-z]+(?:\/[\w+-]+)+)$/i;
 
 /** @typedef {{hasWeekday: boolean, phase: number, zone: string}} Due `phase` counts from (Thursday's) midnight */

@@ -52,7 +52,9 @@ function startThread() {
     const heartbeat = new BigInt64Array(new SharedArrayBuffer(8));
     const headerSizes = Object.fromEntries(UNDERSTOOD.map((op) => [op, RESPONSES.get(op)?.headerSize]));
     // The thread must not load the application's preloaded modules, or attach itself to the standard streams.
-    const options = { eval: true, execArgv: [], env: {}, stdout: true, stderr: true, resourceLimits: { codeRangeSizeMb: 16 } };
+    const options = {
+      eval: true, execArgv: [], env: {}, stdout: true, stderr: true, resourceLimits: { codeRangeSizeMb: 16 },
+    };
     const workerData = { clock: clockBase(), heartbeat, headerSizes, limits };
     const worker = withoutContext(() => withRealTicks(() => new workerThreads.Worker(SOURCE, { ...options, workerData })));
     worker.on('error', giveUp).unref();

@@ -70,7 +70,8 @@ test('due times are those of the shared table', () => {
       assert.throws(check, InvalidError, row);
       continue;
     }
-    const [call, launched, next, lead] = rest.split(/ +/).map((word, index) => (index < 3 ? Date.parse(word) : 1000 * word));
+    const [call, launched, next, lead] = rest.split(/ +/)
+      .map((word, index) => (index < 3 ? Date.parse(word) : 1000 * word));
     const expected = { from: launched - lead, to: next - lead, launched };
     assert.deepEqual(windowAround(check().due, 1000 * period, call), expected, row);
   }

@@ -50,11 +50,15 @@ function* decodeRequests(bytes) {
   }
 }
 
-/** @param {{name: string} | undefined} holder Returns the name that a server reports for it, which is cut before a short last word. */
+/**
+ * Returns the name that a server reports for a holder, which is cut before a short last word.
+ * @param {{name: string} | undefined} holder
+ */
 function nameOf(holder) {
   const whole = holder ? `${IDENTITY} ${holder.name}`.trim() : '';
   const ending = / [!-~]{1,12}$/.exec(whole)?.[0] ?? '';
-  return Buffer.from(whole.slice(0, whole.length - ending.length)).subarray(0, 200 - ending.length).toString().trimEnd() + ending;
+  const start = Buffer.from(whole.slice(0, whole.length - ending.length)).subarray(0, 200 - ending.length);
+  return start.toString().trimEnd() + ending;
 }
 
 class Session extends EventEmitter {
