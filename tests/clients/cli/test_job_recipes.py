@@ -184,6 +184,16 @@ class Scripts(ScriptCase):
         self.assertEqual((status != 0, out, "LOQUET_RUN_LAUNCHED" in err), (True, "", True))
         self.assertEqual(self.shell(redo).end(), (0, time.strftime("--day %F\n", time.gmtime(launched)), ""))
 
+    def test_an_applications_job_is_repeated_with_its_due_time(self):
+        host = self.enterContext(lqruns.Host(self.server.address))
+        host.launched_ms = (int(time.time()) - 86400) * 1000
+        host.run("nightly", 1)
+        self.script("reports.py", "import loquet\ndef send_report():\n"
+                                  "    run = loquet.current_run(); print(run.launched.timestamp(), run.attempt)")
+        self.environment.update(PYTHONPATH=f"{lqmanual.ROOT}/client/python/src", PYTHONDONTWRITEBYTECODE="1")
+        redo = lqmanual.block("docs/programs/libraries.md", "Repeat a run by hand").text
+        self.assertEqual(self.shell(redo).end(), (0, f"{host.launched_ms / 1000} 2\n", ""))
+
     def test_the_other_pages_lead_with_the_same_line(self):
         self.assertEqual(lqmanual.block("README.md", "Loquet", "0 2").text.strip(), CRON_LINE)
         command = shlex.join(self.container()["command"]).removeprefix("/opt/loquet/bin/")
