@@ -23,7 +23,7 @@ class Migrations(JobCase):
         self.begin_with_database()
         os.environ.update(self.database.environment)
         script("0001.sql", TRANSACTION)
-        install("#!/bin/sh\nexec psql -v run=0001 -f 0001.sql")
+        install("#!/bin/sh\nLOQUET_RUN_LAUNCHED=1 exec psql -f 0001.sql")
         self.database.close_gate()
         first = Host("./entrypoint")
         self.database.until_at_gate()
