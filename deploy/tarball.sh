@@ -35,10 +35,10 @@ write_readme() {
     cat >README.txt <<EOF
 Loquet $version, a distributed lock service, for Linux on $(uname -m) with glibc $glibc or later.
 
-    bin/loquetd &
+    bin/loquetd --in-memory &
     env -i bin/loquet run --config /dev/null --wait 10 inventory -- echo "one at a time"
 
-The web UI is at http://127.0.0.1:7313/. The server keeps its locks in ~/.local/state/loquet. All programs have --help.
+The web UI is at http://127.0.0.1:7313/. Without --in-memory, the server keeps its locks on disk. All programs have --help.
 
 The programs need the files in ../lib. To install or upgrade them, symlink the programs or copy both directories:
 

@@ -13,6 +13,9 @@
  * and the scripts in deploy/ name it too. */
 #define SERVICE_DATA_DIR "/var/lib/loquet-default"
 
+/* Where loquet-setup and the container image keep the data. */
+#define USUAL_DATA_DIR "/var/lib/loquet"
+
 #define DEFAULT_PORT 7311
 
 #define ASK_FOR_CHOICE                                                                             \
@@ -33,11 +36,12 @@ static const char *absolute_path_in(const struct lq_config *config, const char *
 
 /* Returns false if there is no default. That of a configuration file ignores the environment, which
  * differs between a service's releases and supervisors. With --user, HOME is still root's. */
-static bool find_default(const struct lq_config *config, char ret_path[LQ_CONFIG_TEXT])
+static bool find_default(const struct lq_config *config, bool has_file,
+                         char ret_path[LQ_CONFIG_TEXT])
 {
     const char *state = absolute_path_in(config, "XDG_STATE_HOME");
     const char *base = state != NULL ? state : absolute_path_in(config, "HOME");
-    if (config->config[0] != '\0') {
+    if (has_file) {
         memcpy(ret_path, SERVICE_DATA_DIR, sizeof SERVICE_DATA_DIR);
         return true;
     }
@@ -50,7 +54,7 @@ static bool find_default(const struct lq_config *config, char ret_path[LQ_CONFIG
 static bool use_default(struct lq_config *config, struct lq_config_error *ret_error)
 {
     struct lq_address address;
-    if (!find_default(config, config->data_dir)) {
+    if (!find_default(config, config->config[0] != '\0', config->data_dir)) {
         return lq_config_fail(ret_error, ASK_FOR_CHOICE "There is no default %s",
                               config->user[0] != '\0' ? "with --user" : "without a home directory");
     }
@@ -60,6 +64,17 @@ static bool use_default(struct lq_config *config, struct lq_config_error *ret_er
                               config->data_dir, DEFAULT_PORT);
     }
     return true;
+}
+
+bool lq_config_find_other_data_dir(const struct lq_config *config, bool (*has_data)(const char *),
+                                   char ret_path[LQ_CONFIG_TEXT])
+{
+    bool has_file = config->config[0] != '\0';
+    if (find_default(config, !has_file, ret_path) && has_data(ret_path)) {
+        return true;
+    }
+    memcpy(ret_path, USUAL_DATA_DIR, sizeof USUAL_DATA_DIR);
+    return !has_file && has_data(ret_path);
 }
 
 /* Resolving the path against the file's directory would move existing data out of sight. */

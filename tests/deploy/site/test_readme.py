@@ -55,11 +55,11 @@ def at_the_top_of_the_source(page):
 
 
 def run_the_example(case, shell):
-    *settings, server, client, curl, stop, remove, undo = lqmanual.commands_under(PAGE, "Example")
+    *settings, server, client, curl, stop, undo = lqmanual.commands_under(PAGE, "Example")
     shell.filled["$PWD/build"] = f"'{BUILD}'"
     for command in settings:
         shell.type(command)
-    shell.filled["loquetd --http"] = "sleep 1 && exec loquetd --http"  # When both are pasted, the client may start first.
+    shell.filled["loquetd --in"] = "sleep 1 && exec loquetd --in"  # When both are pasted, the client may start first.
     shell.type(server)
     case.assertIn("one at a time\n", shell.type(client))
     program = lqmanual.block(PAGE, "Example", "import loquet").text
@@ -70,7 +70,7 @@ def run_the_example(case, shell):
     for _ in range(2):
         case.assertRegex(shell.type(curl), r'\{"token":"\d+","key":"deploy"}')
     shell.type(stop)
-    shell.type(remove)
+    shell.type("test ! -e ~/.local/state/loquet")
     shell.type(undo)
     case.assertNotIn("LOQUET_CONFIG", shell.variables())
 

@@ -28,7 +28,7 @@ class Defaults(Case):
     def test_a_plain_server_keeps_its_locks_and_runs(self):
         self.begin()
         self.check_restart("loquetd", "loquetd")
-        self.assertIn("in use by process", self.shell.type("loquetd --listen 127.0.0.2:7311", 1))
+        self.assertRegex(self.shell.type("loquetd", 1), "in use by process.*--in-memory")
         self.assertEqual(self.shell.type("stat -c %a ~/.local/state/loquet; ls /var/lib"), "700\n")
 
     @isolated
@@ -36,6 +36,15 @@ class Defaults(Case):
         self.begin()
         self.check_restart(SERVICE, "XDG_STATE_HOME=$PWD HOME=$PWD STATE_DIRECTORY=$PWD " + SERVICE)
         self.assertEqual(self.shell.type("ls /var/lib"), "loquet-default\n")
+
+    @isolated
+    def test_a_start_in_another_way_is_refused(self):
+        self.begin()
+        for first, second, directory in ((SERVICE, "loquetd", "/var/lib/loquet-default"), ("loquetd", SERVICE, ".local/state/loquet"),
+                                         ("loquetd --data-dir /var/lib/loquet", "loquetd", "/var/lib/loquet")):
+            self.shell.type(f"{first} & loquet run --wait 60 k -- true && kill $! && wait $!")
+            self.assertRegex(self.shell.type(second, 1), f"keeps its locks in \\S*{directory},.*--in-memory")
+            self.shell.type(f"rm -r {directory}")
 
     @isolated
     def test_a_read_only_machine_must_choose(self):

@@ -74,7 +74,7 @@ class Tutorial(Case):
         commands = lqmanual.commands_under(PAGE, "Keep locks across a crash")
         said = [shell.type(command, 137 if "-KILL" in command else 0) for command in commands]
         self.assertShown("".join(said))
-        self.assertEqual(list(pathlib.Path(".local/state").iterdir()), [])
+        self.assertEqual([path for path in ("loquet-tutorial", ".local/state/loquet") if pathlib.Path(path).exists()], [])
 
     def fail_over(self, shell):
         self.assertShown(shell.section("Start a three-node cluster"))
