@@ -51,6 +51,10 @@ bool lq_datadir_open_read_only(struct lq_datadir *dir, const char *path);
 /* Writes the identity file, which must not exist yet, and syncs the file and the directory. */
 bool lq_datadir_write_identity(struct lq_datadir *dir, uint64_t cluster, uint32_t node);
 
+/* Returns whether the identity file is missing at the directory's path, so that the next start
+ * would not find what is written now. Any thread may call this. */
+bool lq_datadir_is_lost(const struct lq_datadir *dir);
+
 /* Durably marks the directory as rolled back (restored from an old copy). `reason` is for the
  * operator. On failure, sets dir->text and returns false. */
 bool lq_datadir_mark_rolled_back(struct lq_datadir *dir, const char *reason);

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 /* ---- Cluster creation. */
 
@@ -190,6 +191,13 @@ bool lq_datadir_mark_rolled_back(struct lq_datadir *dir, const char *reason)
     char line[LQ_DATADIR_TEXT];
     (void)snprintf(line, sizeof line, "%s\n", reason);
     return lq_datadir_write(dir, LQ_DATADIR_ROLLBACK_MARKER, line);
+}
+
+bool lq_datadir_is_lost(const struct lq_datadir *dir)
+{
+    char path[sizeof dir->path + sizeof "/" LQ_DATADIR_IDENTITY];
+    (void)snprintf(path, sizeof path, "%s/" LQ_DATADIR_IDENTITY, dir->path);
+    return access(path, F_OK) != 0 && errno == ENOENT;
 }
 
 bool lq_datadir_is_rolled_back(struct lq_datadir *dir)

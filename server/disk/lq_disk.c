@@ -8,7 +8,6 @@
 #include "lq_disk.h"
 
 #include "lq_check.h"
-#include "lq_datadir_impl.h"
 #include "lq_disk_impl.h"
 #include "lq_file.h"
 #include "lq_log.h"
@@ -87,41 +86,23 @@ void lq_disk_finish(struct lq_disk *disk, struct lq_disk_op *op)
 }
 
 /* A node writes its identity file before it submits any I/O. */
-static bool is_emptied(const struct lq_disk *disk)
-{
-    return faccessat(disk->dir->fd, LQ_DATADIR_IDENTITY, F_OK, 0) != 0 && errno == ENOENT;
-}
-
 bool lq_disk_can_recreate(const struct lq_disk *disk, int error)
 {
-    return error == ENOENT && !is_emptied(disk);
-}
-
-static const char *why_to_stop(const struct lq_disk *disk)
-{
-    if (is_emptied(disk)) {
-        return "files were deleted from its data directory. Do not restart a durable server or a "
-               "sole voter as it is, because locks that are still held could be granted again: "
-               "restore a backup, or start over with a quarantine "
-               "(docs/operate/disaster-recovery.md). If "
-               "other voters have a quorum, replace the node "
-               "(docs/operate/nodes.md#replace-a-dead-node)";
-    }
-    return "it is unknown what reached the disk, and reading the data back would not be reliable. "
-           "Check the disk and the kernel log, then restart the node";
+    return error == ENOENT && !lq_datadir_is_lost(disk->dir);
 }
 
 void lq_disk_fail(struct lq_disk *disk, const char *name, const char *what, int error)
 {
-    const char *why = why_to_stop(disk);
     bool is_first;
     LQ_CHECK(pthread_mutex_lock(&disk->mutex) == 0);
     is_first = !disk->has_failed;
     if (is_first) {
         disk->has_failed = true;
         (void)snprintf(disk->text, sizeof disk->text,
-                       "%s/%s: cannot %s: %s; this node must stop, because %s", disk->dir->path,
-                       name, what, strerror(error), why);
+                       "%s/%s: cannot %s: %s; this node must stop, because it is unknown what "
+                       "reached the disk, and reading the data back would not be reliable. Check "
+                       "the disk and the kernel log, then restart the node",
+                       disk->dir->path, name, what, strerror(error));
         lq_disk_set_result(&disk->failure, LQ_DISK_FAILED);
         disk->failure.result.text = disk->text;
     }

@@ -64,7 +64,7 @@ void lq_node_end(struct lq_node *node)
     lq_links_flush(node->links);
     /* Start the local journal write only now, after the messages to the followers have been sent.
      * Replication goes first because it takes longer: it includes a network round trip. */
-    if (node->has_write) {
+    if (node->has_write && !node->volume.is_lost) {
         node->has_write = false;
         lq_disk_submit(node->disk, &node->write);
     }
@@ -74,6 +74,12 @@ void lq_node_end(struct lq_node *node)
 bool lq_node_is_damaged(const struct lq_node *node)
 {
     return node->dir.is_damaged;
+}
+
+bool lq_node_is_ready(struct lq_node *node)
+{
+    return !node->has_failed && !node->volume.is_lost &&
+           lq_replica_not_ready(lq_node_replica(node)) == NULL;
 }
 
 bool lq_node_has_failed(const struct lq_node *node)

@@ -85,6 +85,8 @@ void lq_node_end(struct lq_node *node);
  * node can only be closed. */
 bool lq_node_has_failed(const struct lq_node *node);
 
+bool lq_node_is_ready(struct lq_node *node);
+
 /* The two steps of a graceful shutdown, each with a function that reports its completion. First,
  * leadership is transferred while clients are still served. Then, after the clients have
  * disconnected, the node announces in the Raft log that it submits no more commands. Each step is

@@ -13,6 +13,20 @@ static void measure(void *context)
     if (statfs(node->dir.path, &node->volume.measured) != 0) {
         node->volume.measured = (struct statfs){0};
     }
+    node->volume.lacks_identity = lq_datadir_is_lost(&node->dir);
+}
+
+bool lq_node_volume_check_lost(struct lq_node *node)
+{
+    if (!node->volume.is_lost && node->dir.has_identity && lq_datadir_is_lost(&node->dir)) {
+        node->volume.is_lost = true;
+        lq_log(LQ_LOG_ERROR, "the data directory was deleted or moved: nothing is stored any more",
+               LQ_TEXT("data_dir", node->dir.path),
+               LQ_TEXT("advice", "if other voters have a quorum, replace this node. Do not restart "
+                                 "your only server on an empty directory, because it would grant "
+                                 "held locks again (docs/install/servers.md)"));
+    }
+    return node->volume.is_lost;
 }
 
 static void on_measured(void *context)
@@ -21,6 +35,9 @@ static void on_measured(void *context)
     struct lq_node_volume *volume = &node->volume;
     volume->latest = lq_volume_of(&volume->measured, node->config->segment_bytes);
     volume->measure_at_ms = node->now_ms + MEASURE_MS;
+    if (volume->lacks_identity) {
+        (void)lq_node_volume_check_lost(node); /* the file may have been written meanwhile */
+    }
     if (!volume->latest.is_nearly_full) {
         volume->log_at_ms = 0;
     } else if (node->now_ms >= volume->log_at_ms) {

@@ -112,6 +112,16 @@ class Running(DurableCase):
         time.sleep(3)
         self.assertReleased(self.to(self.restart()), b"k", token)
 
+    def test_it_grants_nothing_without_its_directory_and_keeps_running(self):
+        node = self.restart()
+        self.grant(self.to(node), b"held")
+        shutil.rmtree(self.data)
+        wait_until("the server is not ready", lambda: not node.is_ready())
+        self.assertIn("data directory was deleted", str(node.status()))
+        self.run_cli("--endpoints=%s:%d" % node.client, "acquire", "--lease=60", "new", code=70)
+        self.assertEqual([lock["key"] for lock in self.loquet([node], "locks")["locks"]], ["held"])
+        node.kill()
+
     def test_it_stops_without_waiting_for_a_successor(self):
         self.node.configure_durable("--election-ms=60000", "--origin-timeout-ms=120000")
         self.restart().stop()

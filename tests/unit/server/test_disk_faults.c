@@ -211,14 +211,14 @@ LQ_LOOP_TEST(a_deleted_temporary_file_is_not_fatal, 0, 4)
     lq_recovery_free(recovery);
 }
 
-LQ_TEST(an_emptied_directory_is_fatal_and_no_restart_is_advised)
+LQ_TEST(an_emptied_directory_gets_no_new_files)
 {
     write_term(1);
     delete_next(".tmp");
     ck_assert_int_eq(unlink(path_of("identity")), 0);
     ck_assert_int_eq(unlink(path_of(segment_of(1))), 0);
     allocate();
-    expect_failure("Do not restart");
+    expect_failure("No such file");
 }
 
 /* ---- A slow disk. */
