@@ -21,7 +21,9 @@ static uint64_t check_conn(struct lq_admin_conn *conn, uint64_t now_ms)
         return now_ms + POLL_MS;
     }
     if (timeout_at_ms <= now_ms) {
-        conn->stream.ops->shutdown(&conn->stream);
+        if (conn->phase != LQ_ADMIN_WRITING) {
+            conn->stream.ops->shutdown(&conn->stream);
+        }
         lq_admin_conn_close(conn);
         return LQ_NEVER;
     }

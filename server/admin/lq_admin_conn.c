@@ -142,6 +142,7 @@ static bool end_response(struct lq_admin_conn *conn)
         conn->phase = LQ_ADMIN_READING;
         return true;
     }
+    lq_stream_reset_on_close(&conn->stream, false);
     conn->stream.ops->shutdown(&conn->stream);
     conn->phase = LQ_ADMIN_LINGERING;
     return conn->is_rejected || conn->in_used < conn->in.len;

@@ -60,6 +60,9 @@ static void begin_scrape(struct lq_admin_conn *conn, const struct lq_admin_respo
     conn->is_scraping = !conn->is_head;
     conn->is_scraping_failures = false;
     conn->scraped_key_len = 0;
+    if (conn->is_http_1_0) { /* without chunks, a clean close would make a part look complete */
+        lq_stream_reset_on_close(&conn->stream, true);
+    }
     add_head(conn, response, NULL, 0);
     if (conn->is_scraping) {
         lq_http_add_chunk(&conn->out, response->text, strlen(response->text), conn->is_http_1_0);

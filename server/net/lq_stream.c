@@ -110,6 +110,12 @@ void lq_stream_limit_unsent(const struct lq_stream *stream)
     set_option(stream->fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, UNSENT_BYTES);
 }
 
+void lq_stream_reset_on_close(const struct lq_stream *stream, bool resets)
+{
+    const struct linger linger = {.l_onoff = resets};
+    (void)setsockopt(stream->fd, SOL_SOCKET, SO_LINGER, &linger, sizeof linger);
+}
+
 void lq_stream_address(int fd, char ret_text[LQ_STREAM_ADDRESS])
 {
     struct sockaddr_in6 address = {0};

@@ -55,6 +55,9 @@ struct lq_stream lq_stream_tcp(int fd);
  * stays with the caller, whose limits count it. Bytes in flight are not limited. */
 void lq_stream_limit_unsent(const struct lq_stream *stream);
 
+/* Chooses whether the peer sees an error when the socket is closed, instead of the end of input. */
+void lq_stream_reset_on_close(const struct lq_stream *stream, bool resets);
+
 /* Formats the peer's IP address, without the port. The result is empty if the peer is gone. */
 void lq_stream_address(int fd, char ret_text[LQ_STREAM_ADDRESS]);
 

@@ -191,6 +191,8 @@ class Listing(RunsCase):
             self.assertEqual(link.recv(12), b"HTTP/1.1 200")
         self.assertLess(self.server.resident_bytes() - before, 30 * len(samples) / 4)
         self.assertTrue(links[0].makefile().read().endswith(samples))
+        self.server.stop()  # It cuts the other scrapes, as its timeout would.
+        self.assertRaises(ConnectionResetError, links[1].makefile().read)
 
     def test_a_connection_is_reused_after_a_scrape(self):
         self.host.run("job", 1)
