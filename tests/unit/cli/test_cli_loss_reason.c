@@ -127,6 +127,18 @@ LQ_TEST(an_expiry_is_a_loss_only_if_the_holder_returns)
         LOST "its lease of 30 s expired: it was never renewed; a release arrived 3 s too late");
 }
 
+LQ_TEST(a_minimum_hold_is_suggested_only_if_the_leases_fit_one)
+{
+    add(LQ_LOCKS_JSON_GRANTED, 7, 105000);
+    struct lq_locks_json_event *expiry = add(LQ_LOCKS_JSON_EXPIRED, 7, 60000);
+    expiry->renewed_before_ms = 30000;
+    assert_contains(LQ_LOSS_REASON_EXPIRED, "30 s before. The holder probably died");
+    expiry->held_ms = 30500; /* the work ended at once */
+    assert_contains(LQ_LOSS_REASON_EXPIRED, EITHER);
+    expiry->renewed_before_ms = expiry->lease_ms = 20000; /* it ended after 10 s */
+    assert_contains(LQ_LOSS_REASON_EXPIRED, EITHER);
+}
+
 LQ_TEST(a_later_expiry_does_not_hide_a_confirmed_loss)
 {
     facts.token = 0;
