@@ -185,8 +185,10 @@ class Mistakes(ScriptCase):
 
     def test_a_pattern(self):
         for key in ("deploy/*", "deploy/", "host[12]"):
-            self.follow(self.loquet("reserve", key, "--reason", "audit"), "freezes nothing but")
+            self.assertIn("not a pattern", self.ask("reserve", key, "--reason", "audit", code=64)["message"])
         self.assertEqual(self.ask("locks")["reservations"], [])
+        self.assertEqual(self.ask("reserve", "--yes", "host[12]", "--reason", "audit")["reserved"], 1)
+        self.assertEqual(self.ask("unreserve", "host[12]")["reserved"], 0)
 
 
 class Quarantine(CliCase):
