@@ -2,13 +2,15 @@
 # Builds Loquet and runs its tests. Prints one line per part (a build step or test suite), and the progress after
 # 30 s of silence. Ends with "N passed, N failed". See docs/internals/testing.md.
 #
-# usage: tests/run.sh [--all | --release | --soak MINUTES] [--only NAME]... [--serial] [--strict] [--list]
+# usage: tests/run.sh [--all | --release | --platforms | --soak MINUTES] [--only NAME]... [--resume] [--serial] [--strict] [--list]
 #   (no option)     the quick run: unit tests, simulated clusters, and a real one under faults
 #   --all           everything that CI runs
-#   --release       every part once, including the slow ones; --long is another name for it
+#   --release       also the slow parts; --long is another name for it
+#   --platforms     builds and tests on other distributions, processors and language versions
 #   --soak MINUTES  failover tests, the simulator and the fuzzers on fresh seeds, for about that long. Builds and
 #                   each part's first round always finish. A part stops at its first failure.
 #   --only NAME     only this part or group, and its dependencies; NAME may be a pattern such as 'static-*'
+#   --resume        leave out the parts that have passed on the same source tree, with the same variables
 #   --serial        run one part at a time
 #   --strict        fail on any skip that tests/skips.txt does not list; a part that --only names exactly
 #                   always fails if it is skipped as a whole

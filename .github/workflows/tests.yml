@@ -1,5 +1,5 @@
-# Runs the same scripts as a developer does: .ci/run for each change, the release check for each tag, and the release check
-# and a soak every night. A tag that passes gets a draft release with all packages.
+# Runs the same scripts as a developer does: .ci/run for each change, the release and platform checks for each tag,
+# and those and a soak every night. A tag that passes gets a draft release with all packages.
 name: Tests
 
 on:
@@ -23,7 +23,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        run: ${{ fromJSON(github.event_name == 'schedule' && '["release", "soak"]' || github.ref_type == 'tag' && '["release"]' || '["ci"]') }}
+        run: ${{ fromJSON(github.event_name == 'schedule' && '["release", "platforms", "soak"]' || github.ref_type == 'tag' && '["release", "platforms"]' || '["ci"]') }}
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     container:
@@ -48,8 +48,8 @@ jobs:
           init-shell: none
       - if: matrix.run == 'ci'
         run: .ci/run
-      - if: matrix.run == 'release'
-        run: tests/run.sh --release --strict
+      - if: matrix.run == 'release' || matrix.run == 'platforms'
+        run: tests/run.sh --${{ matrix.run }} --strict
       - if: matrix.run == 'soak'
         run: tests/run.sh --soak 120 --strict
       - if: failure()

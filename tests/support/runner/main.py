@@ -13,11 +13,11 @@ import signal
 import subprocess
 import sys
 import time
-from collections.abc import Container
+from collections.abc import Callable, Container
 from typing import NoReturn
 
 from tests.support.lqseed import SEED
-from tests.support.runner import plan, results
+from tests.support.runner import passes, plan, results
 from tests.support.runner.job import Job
 from tests.support.runner.plan import Part
 from tests.support.runner.results import Result
@@ -37,6 +37,8 @@ class Settings:
     allowed_skips: str | None = None  # the text of skips.txt, or None to allow every skip
     soak_until: float = 0  # in time.monotonic()
     silence_s: float = 30  # how long the run may print nothing
+    fingerprint: Callable[[], str] = passes.fingerprint
+    resumes: bool = False
 
 
 def report(job: Job, result: Result) -> None:
@@ -83,10 +85,20 @@ def check_skips(part: Part, result: Result, settings: Settings) -> Result:
     return result
 
 
+def passed_earlier(parts: list[Part], settings: Settings, source: str) -> dict[Part, Result]:
+    """Returns the results of the parts that need not run again."""
+    found = {part: result for part in parts
+             if (result := passes.recall(part, settings.logs, source)) and not check_skips(part, result, settings).problem}
+    left = plan.remaining(parts, found)
+    print(f"{len(parts) - len(left)} of {len(parts)} parts have passed on this tree, and count without running again", flush=True)
+    return {part: result for part, result in found.items() if part not in left}
+
+
 def run(parts: list[Part], settings: Settings) -> dict[Part, Result]:
-    waiting = list(parts)
+    source = settings.fingerprint()
+    done = passed_earlier(parts, settings, source) if settings.resumes else {}
+    waiting = [part for part in parts if part not in done]
     jobs: list[Job] = []
-    done: dict[Part, Result] = {}
     printed = time.monotonic()
     try:
         while waiting or jobs:
@@ -106,6 +118,8 @@ def run(parts: list[Part], settings: Settings) -> dict[Part, Result]:
                 if result := job.poll():
                     jobs.remove(job)
                     done[job.part] = check_skips(job.part, result, settings)
+                    if result.did_run and not result.problem and settings.fingerprint() == source:
+                        passes.record(job.part, settings.logs, source)
                     report(job, result)
                     printed = time.monotonic()
             if time.monotonic() - printed >= settings.silence_s:
@@ -131,16 +145,18 @@ def minutes(text: str) -> float:
 
 def main() -> int:
     parser = Parser()
-    for flag in ("--all", "--serial", "--strict"):
+    for flag in ("--all", "--platforms", "--resume", "--serial", "--strict"):
         parser.add_argument(flag, action="store_true")
     parser.add_argument("--release", "--long", action="store_true")
     parser.add_argument("--soak", type=minutes)
     parser.add_argument("--only", action="append", default=[])
     options = parser.parse_args()
     table = (ROOT / "tests/parts.txt").read_text()
-    if options.soak and (options.all or options.release):
-        parser.error("--soak is a run of its own: omit --all and --release")
-    which = "soak" if options.soak else "release" if options.release else "all" if options.all else "quick"
+    if options.soak and (options.all or options.release or options.platforms or options.resume):
+        parser.error("--soak is a run of its own: omit --all, --release, --platforms and --resume")
+    if options.platforms and (options.all or options.release):
+        parser.error("--platforms is a run of its own: omit --all and --release")
+    which = next((name for name in ("soak", "platforms", "release", "all") if getattr(options, name)), "quick")
     is_quick = which == "quick" and not options.only
     try:
         parts = plan.select(plan.parse(table), which, options.only)
@@ -151,7 +167,7 @@ def main() -> int:
     os.environ.setdefault("LQ_WERROR", "ON")
     started = time.monotonic()
     settings = Settings(
-        ROOT / "tests/parts.sh", build / "test-logs", is_serial=options.serial,
+        ROOT / "tests/parts.sh", build / "test-logs", is_serial=options.serial, resumes=options.resume,
         limit_factor=LONG_FACTOR if os.environ.get("LQ_LONG") else 1,
         required={part.name for part in parts} if options.strict else options.only,
         allowed_skips=(ROOT / "tests/skips.txt").read_text() if options.strict else None,

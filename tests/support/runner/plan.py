@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import dataclasses
 import fnmatch
+from collections.abc import Container
 
-RUNS = {"quick": {"quick", "both"}, "all": {"all", "both"}, "release": {"all", "both", "release"}, "soak": {"soak"}}
+RUNS = {"quick": {"quick", "both"}, "all": {"all", "both"}, "release": {"all", "both", "release"}, "platforms": {"platforms"},
+        "soak": {"soak"}}
 # For each kind of part, the kinds that may run beside it.
 BESIDE: dict[str, set[str]] = {
     "light": {"light", "timed", "batch"},
@@ -81,6 +83,15 @@ def select(table: Table, run: str, only: list[str]) -> list[Part]:
         if part.name in names:
             names.update(part.needs)
     return [part for part in table.parts.values() if part.name in names]
+
+
+def remaining(parts: list[Part], passed: Container[Part]) -> list[Part]:
+    """Returns the parts that have not passed, and the build and setup steps that they need, whose output may have changed since."""
+    needed = {part.name for part in parts if part not in passed}
+    for part in reversed(parts):
+        if part.name in needed:
+            needed.update(part.needs)
+    return [part for part in parts if part not in passed or (part.name in needed and part.counts == "-")]
 
 
 def next_part(waiting: list[Part], running: list[Part]) -> Part | None:

@@ -43,14 +43,16 @@ def test_a_mistyped_row_is_refused(row):
         plan.parse(TABLE + row)
 
 
-@pytest.mark.parametrize("words", ["--only statik", "--soak 0", "--soak nan", "--soak 1 --all", "--long --only soak-sim"])
+@pytest.mark.parametrize("words", ["--only statik", "--soak 0", "--soak nan", "--soak 1 --all", "--platforms --all",
+                                   "--long --only soak-sim"])
 def test_a_mistyped_command_line_is_refused(words):
     assert subprocess.run([main.ROOT / "tests/run.sh", *words.split()], capture_output=True).returncode == 64
 
 
 def test_every_test_part_is_in_a_group():
     grouped = {name for names in REAL.groups.values() for name in names}
-    assert [each.name for each in plan.select(REAL, "release", []) if each.counts != "-" and each.name not in grouped] == []
+    tests = [each.name for each in REAL.parts.values() if each.run not in ("quick", "soak") and each.counts != "-"]
+    assert [name for name in tests if name not in grouped] == []
 
 
 def test_every_command_exists():

@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from tests.support.runner import junit_reader, main, plan, results
+from tests.support.runner import junit_reader, main, passes, plan, results
 from tests.support.runner.junit_reader import Case
 
 ONE = "test_case one true"
@@ -26,7 +26,7 @@ def run(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
     def run_parts(*parts, **settings):
-        done = main.run(list(parts), main.Settings(pathlib.Path("/bin/bash"), tmp_path, **settings))
+        done = main.run(list(parts), main.Settings(pathlib.Path("/bin/bash"), tmp_path, **{"fingerprint": str, **settings}))
         return [done[each] for each in parts]
     return run_parts
 
@@ -113,6 +113,38 @@ def test_each_way_to_fail(run, script, problem):
 
 def test_the_reports_of_an_earlier_run_do_not_count(run):
     assert [run(part("a", script))[0].problem for script in (ONE, "true")] == ["", "wrote no report"]
+
+
+def test_a_resumed_run_repeats_only_what_has_not_passed_on_this_tree(run):
+    parts = [part(name, f"printf {name} >>ran; {script}", counts=counts, needs=needs) for name, script, counts, needs in (
+        ("a", "", "-", ()), ("b", ONE, "tests", ("a",)), ("c", "test_case c test -e mended", "tests", ("b",)), ("d", "", "-", ()))]
+
+    def ran(**settings):
+        pathlib.Path("ran").write_text("")
+        passed = sum(result.passed for result in run(*parts, is_serial=True, **{"resumes": True, **settings}))
+        return pathlib.Path("ran").read_text(), passed
+
+    assert ran() == ("abcd", 1)
+    pathlib.Path("mended").touch()
+    assert [ran(), ran(), ran(resumes=False)] == [("ac", 2), ("", 2), ("abcd", 2)]
+    edits = iter(["new", *"later"])  # The tree changes while the first part runs.
+    assert [ran(fingerprint=lambda: next(edits)), ran(fingerprint=lambda: "new")] == [("abcd", 2)] * 2
+
+
+def test_a_resumed_strict_run_repeats_a_part_with_an_unlisted_skip(run):
+    skipping = part("p", f"{ONE}; skip_case a b")
+    assert [run(skipping, resumes=True, allowed_skips=allowed)[0].failed for allowed in (None, ALLOWED)] == [0, 1]
+
+
+def test_the_fingerprint_covers_the_files_and_the_settings(tmp_path, monkeypatch):
+    monkeypatch.setattr(passes.tree, "ROOT", tmp_path)
+    found = []
+    for text, tls, jobs in ("a01", "a02", "b01", "a11"):
+        (tmp_path / "file").write_text(text)
+        monkeypatch.setenv("LQ_TLS", tls)
+        monkeypatch.setenv("LQ_JOBS", jobs)
+        found.append(passes.fingerprint())
+    assert found[0] == found[1] and len(set(found)) == 3
 
 
 def test_by_hand_the_report_is_an_ordinary_file(run, tmp_path):
