@@ -158,9 +158,6 @@ report_dns_names() {
     if [ ${#dns_names[@]} -gt 0 ]; then
         echo "before you hand them out, create the DNS record of ${dns_names[0]}, and install all bundles: see docs/install/servers.md#use-one-dns-name"
     fi
-    if [ ${#new_dns_names[@]} -gt 0 ]; then
-        echo "do not run loquet-setup 0.11.0 or older on this directory, because it drops the DNS names"
-    fi
     if [ ${#dropped_dns_names[@]} -gt 0 ]; then
         warn "with the new bundles, clients that still use ${dropped_dns_names[*]} cannot connect." \
             "If there are any, add that to the list of --dns-name again"

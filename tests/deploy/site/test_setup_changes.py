@@ -412,7 +412,7 @@ class DnsNames(RunningCase):
         plain, certificate = contents(PKI + "/billing"), pathlib.Path(PKI, "billing/cert.pem").read_bytes()
         self.shell.type("cp -r loquet-cluster old")
         said = self.shell.type("loquet-setup --dns-name $' Locks.Example.\\r\\n b' --dns-name=c --client billing")
-        self.assertRegex(said, "(?s)renewed for 365d: node1 node2 node3\n.*DNS record.*0.11.0.*LOQUET_CONFIG=.*/billing/loquet.conf")
+        self.assertRegex(said, "(?s)renewed for 365d: node1 node2 node3\n.*DNS record.*LOQUET_CONFIG=.*/billing/loquet.conf")
         self.assertEqual(pathlib.Path(PKI, "billing/cert.pem").read_bytes(), certificate)
         conf = pathlib.Path(PKI, "billing/loquet.conf")
         self.assertRegex(conf.read_text(), '^endpoints = "locks.example:7311";\nadmin = "10.0.0.1:7313,')
