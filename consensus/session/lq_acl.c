@@ -1,6 +1,7 @@
 /* Parses the access control list (ACL) file, and checks permissions against its rules. */
 #include "lq_acl.h"
 
+#include "lq_hash.h"
 #include "lq_key.h"
 #include "lq_mem.h"
 
@@ -8,7 +9,6 @@
 #include <string.h>
 #include <unictype.h>
 #include <unistr.h>
-#include <xxhash.h>
 
 struct span {
     const uint8_t *bytes;
@@ -251,7 +251,7 @@ static int by_name(const void *one, const void *other)
 
 static uint64_t hash_pattern(struct pattern pattern, uint64_t seed)
 {
-    return XXH3_64bits_withSeed(pattern.text.bytes, pattern.text.len, 2 * seed + pattern.is_prefix);
+    return lq_hash(pattern.text.bytes, pattern.text.len, 2 * seed + pattern.is_prefix);
 }
 
 static uint64_t digest_of(const struct lq_acl *acl)

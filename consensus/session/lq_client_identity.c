@@ -1,10 +1,10 @@
 #include "lq_client_identity.h"
 
 #include "lq_check.h"
+#include "lq_hash.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
 
-#include <sodium/crypto_shorthash.h>
 #include <string.h>
 
 static uint64_t hash_of(const struct lq_map_node *node, const void *context)
@@ -30,9 +30,8 @@ struct lq_client_identity *lq_client_identity_hold(struct lq_client_identities *
                                                    const uint8_t *name, size_t len)
 {
     struct lq_client_identity *identity;
-    uint64_t hash;
     LQ_CHECK(len <= LQ_NAME_MAX);
-    (void)crypto_shorthash((unsigned char *)&hash, name, len, identities->secret);
+    uint64_t hash = lq_hash_keyed(name, len, identities->secret);
     for (struct lq_map_node *node = lq_map_chain(&identities->by_name, hash); node != NULL;
          node = node->next) {
         identity = LQ_CONTAINER(node, struct lq_client_identity, by_name);

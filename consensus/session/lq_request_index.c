@@ -4,9 +4,9 @@
  *
  * Most acquires are answered long before any CANCEL arrives. The newest acquires therefore wait in
  * the list `hub->unindexed`, and are hashed only when a CANCEL arrives or that list is full. */
+#include "lq_hash.h"
 #include "lq_session_hub_impl.h"
 
-#include <sodium/crypto_shorthash.h>
 #include <string.h>
 
 /* Maximum length of `hub->unindexed`. Indexing that many acquires takes about a millisecond. */
@@ -15,13 +15,10 @@
 static uint64_t owner_hash(const struct lq_hub *hub, const struct lq_request *request)
 {
     uint8_t bytes[2 * sizeof(uint64_t) + LQ_KEY_MAX];
-    uint64_t hash;
     memcpy(bytes, &request->session->id, sizeof(uint64_t));
     memcpy(bytes + sizeof(uint64_t), &request->owner, sizeof(uint64_t));
     memcpy(bytes + 2 * sizeof(uint64_t), request->key, request->key_len);
-    (void)crypto_shorthash((unsigned char *)&hash, bytes, 2 * sizeof(uint64_t) + request->key_len,
-                           hub->options.secret);
-    return hash;
+    return lq_hash_keyed(bytes, 2 * sizeof(uint64_t) + request->key_len, hub->options.secret);
 }
 
 uint64_t lq_request_owner_hash(const struct lq_map_node *node, const void *hub)

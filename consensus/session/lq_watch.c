@@ -1,11 +1,11 @@
 #include "lq_watch.h"
 
 #include "lq_check.h"
+#include "lq_hash.h"
 #include "lq_holder_name.h"
 #include "lq_mem.h"
 #include "lq_session_hub_impl.h"
 
-#include <sodium/crypto_shorthash.h>
 #include <string.h>
 
 static struct lq_table *table_of(const struct lq_hub *hub)
@@ -18,10 +18,7 @@ static struct lq_table *table_of(const struct lq_hub *hub)
 static uint64_t id_hash(const struct lq_session *session, uint64_t id, uint64_t key_hash)
 {
     const uint64_t words[] = {session->id, id, key_hash};
-    uint64_t hash;
-    (void)crypto_shorthash((unsigned char *)&hash, (const unsigned char *)words, sizeof words,
-                           session->hub->options.secret);
-    return hash;
+    return lq_hash_keyed(words, sizeof words, session->hub->options.secret);
 }
 
 static uint64_t hash_of(const struct lq_map_node *node, const void *context)

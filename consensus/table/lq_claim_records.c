@@ -1,9 +1,8 @@
 #include "lq_claim_records.h"
 
+#include "lq_hash.h"
 #include "lq_mem.h"
 #include "lq_table_impl.h"
-
-#include <sodium/crypto_shorthash.h>
 
 /* Expired records that one command frees. Commands thus free them faster than they add them. */
 #define PRUNE_MAX 4
@@ -23,19 +22,12 @@ struct stored {
     struct lq_claim_record record;
 };
 
-static uint64_t keyed_hash(const uint8_t secret[16], const void *bytes, size_t len)
-{
-    uint64_t hash;
-    (void)crypto_shorthash((unsigned char *)&hash, bytes, len, secret);
-    return hash;
-}
-
 uint64_t lq_claim_hash(const uint8_t secret[16], const struct lq_claim *claim, uint64_t key_id)
 {
     uint8_t bytes[LQ_CLAIM_ID_LEN + sizeof key_id];
     memcpy(bytes, claim->id, LQ_CLAIM_ID_LEN);
     memcpy(bytes + LQ_CLAIM_ID_LEN, &key_id, sizeof key_id);
-    return keyed_hash(secret, bytes, sizeof bytes);
+    return lq_hash_keyed(bytes, sizeof bytes, secret);
 }
 
 static uint64_t hash_stored(const struct lq_map_node *node, const void *secret)
@@ -47,8 +39,8 @@ static uint64_t hash_stored(const struct lq_map_node *node, const void *secret)
 
 static uint64_t hash_identity(const struct lq_map_node *node, const void *secret)
 {
-    return keyed_hash(secret, &LQ_CONTAINER(node, const struct identity, by_digest)->digest,
-                      sizeof(uint64_t));
+    return lq_hash_keyed(&LQ_CONTAINER(node, const struct identity, by_digest)->digest,
+                         sizeof(uint64_t), secret);
 }
 
 void lq_claim_records_init(struct lq_claim_records *records, const uint8_t secret[16])
@@ -99,7 +91,7 @@ static struct stored *find_stored(const struct lq_claim_records *records,
 static struct identity *find_identity(const struct lq_claim_records *records, uint64_t digest)
 {
     struct lq_map_node *node =
-        lq_map_chain(&records->identities, keyed_hash(records->secret, &digest, sizeof digest));
+        lq_map_chain(&records->identities, lq_hash_keyed(&digest, sizeof digest, records->secret));
     for (; node != NULL; node = node->next) {
         struct identity *identity = LQ_CONTAINER(node, struct identity, by_digest);
         if (identity->digest == digest) {

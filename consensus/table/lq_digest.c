@@ -14,7 +14,7 @@
 
 /* Inlining specializes XXH3 for the constant input lengths below. */
 #define XXH_INLINE_ALL
-#include <xxhash.h>
+#include "lq_hash.h"
 
 /* Domain separation tags, which keep different kinds of object from having the same hash input. */
 enum domain {
@@ -44,7 +44,7 @@ static struct lq_writer begin(uint8_t bytes[FIELDS_MAX], enum domain domain)
 static uint64_t end(const uint8_t bytes[FIELDS_MAX], const struct lq_writer *writer)
 {
     LQ_CHECK(!writer->failed);
-    return XXH3_64bits(bytes, FIELDS_MAX - writer->left);
+    return lq_hash(bytes, FIELDS_MAX - writer->left, 0);
 }
 
 /* Returns the hash of a client name and its value, or 0 if there is neither. */
@@ -100,7 +100,7 @@ __attribute__((flatten)) uint64_t lq_digest_grant(const struct lq_table *table,
     const struct lq_lock *lock = lq_grant_lock(grant);
     uint8_t bytes[FIELDS_MAX];
     struct lq_writer writer = begin(bytes, DOMAIN_LOCK);
-    lq_write_u64(&writer, XXH3_64bits(lock->key, lock->key_len));
+    lq_write_u64(&writer, lq_hash(lock->key, lock->key_len, 0));
     lq_write_u64(&writer, grant->token);
     lq_write_u64(&writer, grant->owner);
     lq_write_u64(&writer, grant->lease.end_ms);
@@ -122,7 +122,7 @@ uint64_t lq_digest_shared_lock(const struct lq_lock *lock)
 {
     uint8_t bytes[FIELDS_MAX];
     struct lq_writer writer = begin(bytes, DOMAIN_SHARED_LOCK);
-    lq_write_u64(&writer, XXH3_64bits(lock->key, lock->key_len));
+    lq_write_u64(&writer, lq_hash(lock->key, lock->key_len, 0));
     lq_write_u64(&writer, lock->shared->token);
     if (lock->shared->ended_ms != 0) {
         lq_write_u64(&writer, lock->shared->ended_ms);
@@ -142,7 +142,7 @@ uint64_t lq_digest_waiter(const struct lq_table *table, const struct lq_waiter *
     uint8_t bytes[FIELDS_MAX];
     struct lq_writer writer = begin(bytes, DOMAIN_WAITER);
     const struct lq_list *before = waiter->in_queue.prev;
-    lq_write_u64(&writer, XXH3_64bits(waiter->lock->key, waiter->lock->key_len));
+    lq_write_u64(&writer, lq_hash(waiter->lock->key, waiter->lock->key_len, 0));
     write_identity(&writer, waiter);
     lq_write_u64(&writer, waiter->owner);
     write_length(&writer, waiter->length);
@@ -172,7 +172,7 @@ uint64_t lq_digest_waiter(const struct lq_table *table, const struct lq_waiter *
 
 uint64_t lq_digest_bytes(const uint8_t *bytes, size_t len)
 {
-    return XXH3_64bits(bytes, len);
+    return lq_hash(bytes, len, 0);
 }
 
 uint64_t lq_digest_record(const struct lq_claim_record *record)
@@ -233,7 +233,7 @@ uint64_t lq_digest_revocations(const struct lq_revocations *set)
         return 0;
     }
     lq_revocations_put(&bytes, set);
-    digest = XXH3_64bits(bytes.bytes, bytes.len);
+    digest = lq_hash(bytes.bytes, bytes.len, 0);
     lq_buffer_done(&bytes);
     return digest;
 }
@@ -258,7 +258,7 @@ static uint64_t hash_instance(const struct lq_instance *instance)
     lq_write_u64(&writer, instance->quarantine_ms);
     lq_write_u64(&writer, instance->quarantine_since_ms);
     lq_write_u8(&writer, lq_instance_flags(instance));
-    lq_write_u64(&writer, XXH3_64bits(instance->former_members, instance->former_len));
+    lq_write_u64(&writer, lq_hash(instance->former_members, instance->former_len, 0));
     return end(bytes, &writer);
 }
 

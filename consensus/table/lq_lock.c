@@ -5,21 +5,16 @@
  * that they stay consistent. */
 #include "lq_check.h"
 #include "lq_claims.h"
+#include "lq_hash.h"
 #include "lq_mem.h"
 #include "lq_slots.h"
 #include "lq_table_impl.h"
 
-#include <sodium/crypto_shorthash.h>
 #include <string.h>
-
-_Static_assert(crypto_shorthash_KEYBYTES == 16 && crypto_shorthash_BYTES == 8,
-               "crypto_shorthash must be SipHash-2-4");
 
 uint64_t lq_key_hash(const struct lq_table *table, const uint8_t *key, size_t key_len)
 {
-    uint64_t hash;
-    (void)crypto_shorthash((unsigned char *)&hash, key, key_len, table->secret);
-    return hash;
+    return lq_hash_keyed(key, key_len, table->secret);
 }
 
 uint64_t lq_lock_hash(const struct lq_map_node *node, const void *table)

@@ -6,11 +6,11 @@
  * The value of an acquire is interned together with its client's name, and so follows the name's id
  * from the waiter to the grant. */
 #include "lq_check.h"
+#include "lq_hash.h"
 #include "lq_mem.h"
 #include "lq_table_impl.h"
 
 #include <string.h>
-#include <xxhash.h>
 
 static uint64_t hash_parts(const struct lq_table *table, const struct lq_name_parts *parts)
 {
@@ -78,7 +78,7 @@ static struct lq_name *add_name(struct lq_table *table, const struct lq_name_par
                                 uint16_t place, uint64_t hash)
 {
     struct lq_name *name = lq_malloc(sizeof *name + parts->len + parts->value_len);
-    *name = (struct lq_name){.digest = XXH3_64bits(parts->text, parts->len),
+    *name = (struct lq_name){.digest = lq_hash(parts->text, parts->len, 0),
                              .number = new_number(&table->names),
                              .place = place,
                              .value_len = parts->value_len,
@@ -88,7 +88,7 @@ static struct lq_name *add_name(struct lq_table *table, const struct lq_name_par
         memcpy(name->text, parts->text, parts->len);
     }
     if (parts->value_len > 0) {
-        name->digest = XXH3_64bits_withSeed(parts->value, parts->value_len, name->digest);
+        name->digest = lq_hash(parts->value, parts->value_len, name->digest);
         memcpy(name->text + parts->len, parts->value, parts->value_len);
     }
     table->names.items[name->number] = (struct lq_name_item){.name = name};
@@ -130,7 +130,7 @@ static uint16_t slot_of(const struct lq_name_parts *parts)
 {
     uint64_t mixed = parts->len == 0 ? 0 : mix(parts->text, parts->len);
     if (parts->value_len > 0) {
-        mixed ^= XXH3_64bits(parts->value, parts->value_len);
+        mixed ^= lq_hash(parts->value, parts->value_len, 0);
     }
     return (uint16_t)(mixed / (UINT64_MAX / LQ_NAMES_RECENT + 1));
 }

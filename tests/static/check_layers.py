@@ -38,6 +38,7 @@ SEES = {
     "common": ("common", *PROTOCOL),
     "server": ("server", "common", *REPLICA),
     "client": ("client", *PROTOCOL),
+    "fake": ("fake", "client", "session", "table", *PROTOCOL),
     "cli": ("cli", "client", "common", *PROTOCOL),
     "tests": tree.LAYERS,
 }

@@ -9,14 +9,14 @@ from tests.support import junit
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 FOLDERS = ("protocol", "consensus", "server", "client", "tests")
-NESTED = {"protocol/base": "base", "protocol/common": "common", "client/cli": "cli"}
+NESTED = {"protocol/base": "base", "protocol/common": "common", "client/cli": "cli", "client/c/testing": "fake"}
 NESTED |= {f"consensus/{name}": name for name in ("table", "session", "journal", "replica")}
 LAYERS = (*FOLDERS, *NESTED.values())
 
 
 def layer_of(path):
     """A layer is a top-level folder, or one of the NESTED folders."""
-    return NESTED.get("/".join(path.parts[:2]), path.parts[0])
+    return NESTED.get("/".join(path.parts[:3])) or NESTED.get("/".join(path.parts[:2]), path.parts[0])
 
 
 def files():

@@ -128,6 +128,9 @@ LQ_TEST(lease_expires)
 
     ck_assert_uint_gt(loquet_ticket_token(ticket), token);
     loquet_ticket_free(ticket);
+    /* A test's hold is not raised to the shortest lease. */
+    ck_assert_uint_ne(loquet_fake_hold(fake, "brief", 0), 0);
+    ck_assert_uint_eq(loquet_fake_holders(fake, "brief", NULL, 0), 0);
 }
 
 static void *wait_and_release(void *ret_token)
