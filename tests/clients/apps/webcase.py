@@ -6,17 +6,15 @@ waits while the number is in the table `gate`. That lets a scenario inject its f
 
 import contextlib
 import http.client
-import socket
 import time
 
-from tests.clients.apps.appcase import TIMEOUT, TROUBLE, AppCase
+from tests.clients.apps.appcase import TIMEOUT, TROUBLE
+from tests.clients.apps.clustercase import ClusterCase, listens
 from tests.clients.fencing import recipes
-from tests.support import lqmanual, lqwire
+from tests.support import lqmanual
 from tests.support.lqcase import SLACK
-from tests.support.lqcluster import Cluster
 from tests.support.lqports import free_port
 from tests.support.lqpostgres import Postgres
-from tests.support.lqprocess import run
 
 LEASE, WAIT, CALLERS = 10, 15, 100
 FENCE = lqmanual.block("docs/programs/protect-data.md", "PostgreSQL", "CREATE").text
@@ -33,20 +31,9 @@ CREATE CONSTRAINT TRIGGER delay AFTER UPDATE ON account INITIALLY DEFERRED FOR E
 """
 
 
-def listens(port):
-    with socket.socket() as probe:
-        return probe.connect_ex(("127.0.0.1", port)) == 0
-
-
-def connections_to(node):
-    return run("ss", "-Htn", "state", "established", f"sport = :{node.client[1]}").count("\n")
-
-
-class WebCase(AppCase):
+class WebCase(ClusterCase):
     """A subclass defines `command_for(port)`, which writes the application's files and returns the command of a replica."""
 
-    starts_server = False
-    seconds = 300
     method, path, key = "POST", "/accounts/%d/deposit/1", b"accounts/%d"
     schema = ""
     leaves_queue = False  # whether a request stops waiting when its caller hangs up
@@ -62,12 +49,6 @@ class WebCase(AppCase):
         self.until("the replicas listen", lambda: all(map(listens, self.ports)))
         self.check_responses([self.send(next(self.numbers), replica) for replica in (0, 1)])
 
-    def connect_servers(self):
-        self.cluster = Cluster()
-        self.addCleanup(self.cluster.kill)
-        self.cluster.start()
-        return [node.client for node in self.cluster.running()]
-
     # Steps
 
     def send(self, number, replica=1):
@@ -76,8 +57,7 @@ class WebCase(AppCase):
         return connection
 
     def look(self, number):
-        with lqwire.Connection(self.cluster.wait_for_leader().client, patience=TIMEOUT) as connection:
-            return connection.look(self.key % number)
+        return self.look_at(self.key % number)
 
     def queue(self, number, count, replicas=(0, 1)):
         """Sends requests for a held key, and returns when all of them wait."""
@@ -150,8 +130,7 @@ class WebCase(AppCase):
         self.assertLess(time.monotonic() - began, LEASE)
 
     def check_killed_leader(self):
-        leader = max(self.cluster.running(), key=connections_to)  # so that clients lose their connections too
-        self.cluster.transfer(leader)
+        leader = self.elect_busiest_node()
         with self.working() as (number, first):
             calls = self.queue(number, CALLERS)
             leader.kill()
