@@ -39,7 +39,7 @@ step() {
 
 cd "$root"
 NODE_PATH=$LQ_NODE_TOOLS step "$LQ_NODE_TOOLS/.bin/eslint" --config "$here/eslint.config.js" client/node \
-    tests/clients/conformance/drivers/node tests/clients/apps/programs
+    tests/clients/conformance/drivers/node tests/clients/apps/programs deploy/examples/queues
 step "$LQ_NODE_TOOLS/.bin/tsc" --project "$here" --typeRoots "$LQ_NODE_TOOLS/@types"
 for file in "$here"/test/*.test.js; do
     step timeout 300 node --test-reporter=spec --test-reporter-destination=stdout \

@@ -3,7 +3,7 @@
 import socket
 
 from tests.clients.apps.appcase import TIMEOUT, AppCase
-from tests.support import lqwire
+from tests.support import lqprograms, lqwire
 from tests.support.lqcluster import Cluster
 from tests.support.lqprocess import run
 
@@ -36,3 +36,8 @@ class ClusterCase(AppCase):
         leader = max(self.cluster.running(), key=connections_to)
         self.cluster.transfer(leader)
         return leader
+
+    def force_release(self, key):
+        admin = "%s:%d" % self.cluster.wait_for_leader().admin
+        variables = {**self.environment, "LOQUET_CONFIG": "/dev/null", "LOQUET_ADMIN": admin}
+        run(lqprograms.find("LOQUET"), "force-release", "--yes", key, env=variables)
