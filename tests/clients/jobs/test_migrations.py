@@ -1,4 +1,4 @@
-"""Runs the entrypoint of docs/jobs/ci.md as the first process of several replicas."""
+"""Runs deploy/examples/migrations/entrypoint.sh as the first process of several replicas."""
 
 import os
 
@@ -12,7 +12,7 @@ KEY = "billing/migrate"
 
 
 def install(migrate):
-    script("entrypoint", lqmanual.block(PAGE, HEADING).text)
+    script("entrypoint", (lqmanual.ROOT / "deploy/examples/migrations/entrypoint.sh").read_text())
     script("migrate", migrate)
     script("server", "#!/bin/sh\necho $$ >>serving; exec sleep 300")
 
