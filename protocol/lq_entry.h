@@ -36,6 +36,9 @@
  *             or, in its long form with bit 4 but not bit 5, if it has a count above 1 or a list:
  *               ACQUIRE                     wait_ms u32, lease_ms u32, limit u16, owner u64, claim,
  *                                           pool, count u8, has_list u8, list, name, [value], key
+ *             or, with bits 7 and 5 but the type 0, if it is a link:
+ *               ACQUIRE                     lease_ms u32, limit u16, owner u64, claim, the previous
+ *                                           key, name, [value], key
  *   claim     id u8[16] | attempt u32; neither is 0
  *   pool      digest u64; never 0
  *   key       len u16 | bytes

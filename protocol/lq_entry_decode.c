@@ -163,6 +163,9 @@ static bool has_valid_parts(uint8_t type, const struct lq_command *command)
     if (type == LQ_COMMAND_RUN) {
         return lq_command_is_valid_run(command);
     }
+    if (is_link_form(type)) {
+        return lq_key_is_valid(command->list, command->list_len);
+    }
     if (is_counted_form(type)) {
         return needs_counted_form(command) && lq_command_is_valid_pool_acquire(command);
     }

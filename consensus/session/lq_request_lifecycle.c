@@ -191,9 +191,9 @@ static void record_outcome(struct lq_hub *hub, const struct lq_answer *answer)
 {
     const struct lq_request *request = answer->request;
     struct lq_hub_counters *counters = &hub->counters;
-    if (request->op == LQ_OP_ACQUIRE) {
-        lq_histogram_add(answer->kind == LQ_ANSWER_GRANTED ? &counters->until_granted
-                                                           : &counters->until_not_granted,
+    bool is_granted = answer->kind == LQ_ANSWER_GRANTED;
+    if (request->op == LQ_OP_ACQUIRE && (is_granted || request->frame_op != LQ_OP_LINK)) {
+        lq_histogram_add(is_granted ? &counters->until_granted : &counters->until_not_granted,
                          1000 * (hub->now_ms - request->submitted_ms));
     } else if (request->operation != NULL) {
         lq_operator_request_complete(answer);

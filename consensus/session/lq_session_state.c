@@ -92,10 +92,11 @@ void lq_session_update_stall_timer(struct lq_session *session)
 /* ---- Output. */
 
 /* A denial, and the reasons that are only for claims, say nothing about the server's capacity or
- * health. BUSY stands for a denial if the client does not support FAILED. */
+ * health. BUSY stands for a denial if the client does not support FAILED. A link that fails is
+ * followed by an acquire of its key, which counts instead. */
 static bool is_busy(const struct lq_frame *answer)
 {
-    if (answer->code == LQ_REASON_NO_RIGHT) {
+    if (answer->code == LQ_REASON_NO_RIGHT || answer->failed_op == LQ_OP_LINK) {
         return false;
     }
     return answer->op == LQ_OP_BUSY ||
@@ -132,6 +133,7 @@ static uint64_t request_id(const struct lq_frame *frame)
     case LQ_OP_VALUE:
     case LQ_OP_CLAIM:
     case LQ_OP_POOL:
+    case LQ_OP_LINK:
     case LQ_OP_ABANDON:
     case LQ_OP_WATCH:
     case LQ_OP_CHECK:

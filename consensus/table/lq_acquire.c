@@ -1,4 +1,4 @@
-/* Applies ACQUIRE commands. The functions mirror the tables under Acquire and Claims in
+/* Applies ACQUIRE commands. The functions mirror the tables under Acquire, Claims and Links in
  * docs/internals/protocol.md. */
 #include "lq_check.h"
 #include "lq_claims.h"
@@ -225,14 +225,20 @@ static void decide(struct lq_apply *apply, struct lq_lock *lock, struct lq_origi
     }
 }
 
+static bool can_replace(const struct lq_apply *apply, const struct lq_grant *unseen,
+                        struct lq_grantee *grantee)
+{
+    return lq_slots_admit_instead(apply->table, unseen, &grantee->demand) &&
+           limits_allow_replacement(apply, unseen, grantee);
+}
+
 /* Gives the acquire the place of `unseen`, the grant of an earlier attempt. */
 static void take_over(struct lq_apply *apply, struct lq_lock *lock, struct lq_origin *origin,
                       struct lq_grant *unseen)
 {
     uint16_t slots[LQ_POOL_COUNT_MAX];
     struct lq_grantee grantee = grantee_of(apply, slots);
-    if (lq_slots_admit_instead(apply->table, unseen, &grantee.demand) &&
-        limits_allow_replacement(apply, unseen, &grantee)) {
+    if (can_replace(apply, unseen, &grantee)) {
         lq_item_list_learn(apply);
         lq_lock_replace_grant(apply, lock, unseen, &grantee);
         return;
@@ -240,6 +246,44 @@ static void take_over(struct lq_apply *apply, struct lq_lock *lock, struct lq_or
     lq_lock_end_grant(apply, lock, unseen);
     decide(apply, lq_apply_lock(apply), origin, LQ_NO_POSITION);
 }
+
+/* ---- Links. A refused link is no acquire to the monitor: its client acquires that key next. */
+
+/* Like decide, but has one outcome for every refusal, and never queues. */
+static void decide_link(struct lq_apply *apply, struct lq_lock *lock, struct lq_position position)
+{
+    uint16_t slot;
+    struct lq_grantee grantee = grantee_of(apply, &slot);
+    if (!lq_claims_holds_previous(apply) ||
+        !is_admitted(apply->table, lock, lq_apply_pool(apply), position.arrival, &grantee.demand) ||
+        limit_on_holder(apply, lock, &grantee) != LQ_REASON_NONE) {
+        emit_busy(apply, LQ_REASON_NOT_LINKED);
+        return;
+    }
+    lq_monitor_acquire(apply);
+    if (lock == NULL) {
+        lq_lock_create_and_grant(apply, &grantee);
+    } else {
+        lq_lock_grant(apply, lock, &grantee);
+    }
+}
+
+/* Like take_over. Even a refused link ends `unseen`. Its client will never release that grant, and may
+ * now wait for an earlier key, whose holder may wait for this one. */
+static void take_over_link(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *unseen)
+{
+    uint16_t slot;
+    struct lq_grantee grantee = grantee_of(apply, &slot);
+    if (lq_claims_holds_previous(apply) && can_replace(apply, unseen, &grantee)) {
+        lq_monitor_acquire(apply);
+        lq_lock_replace_grant(apply, lock, unseen, &grantee);
+        return;
+    }
+    lq_lock_end_grant(apply, lock, unseen);
+    decide_link(apply, lq_apply_lock(apply), LQ_NO_POSITION);
+}
+
+/* ---- The command. */
 
 static bool needs_list(const struct lq_apply *apply)
 {
@@ -270,12 +314,22 @@ void lq_acquire(struct lq_apply *apply, struct lq_origin *origin)
         emit_busy(apply, LQ_REASON_NEEDS_LIST);
         return;
     }
-    lq_monitor_acquire(apply);
     unseen = claim->attempt > 1 ? lq_claims_supersede(apply, lock, &earlier) : NULL;
+    if (unseen == NULL && earlier.waiter != NULL) {
+        lock = lq_lock_settle(apply->table, lock);
+    }
+    if (lq_command_is_link(apply->command)) {
+        if (unseen != NULL) {
+            take_over_link(apply, lock, unseen);
+        } else {
+            decide_link(apply, lock, earlier.position);
+        }
+        return;
+    }
+    lq_monitor_acquire(apply);
     if (unseen != NULL) {
         take_over(apply, lock, origin, unseen);
     } else {
-        lock = earlier.waiter == NULL ? lock : lq_lock_settle(apply->table, lock);
         decide(apply, lock, origin, earlier.position);
     }
 }

@@ -132,6 +132,17 @@ bool lq_claims_is_in_use(const struct lq_table *table, struct lq_lock *lock,
            (find_grant(table, lock, claim) != NULL || find_waiter(table, lock, claim) != NULL);
 }
 
+bool lq_claims_holds_previous(const struct lq_apply *apply)
+{
+    const struct lq_table *table = apply->table;
+    const struct lq_command *link = apply->command;
+    struct lq_lock *lock = lq_lock_find(table, link->list, link->list_len,
+                                        lq_key_hash(table, link->list, link->list_len));
+    const struct lq_grant *grant = lock == NULL ? NULL : find_grant(table, lock, &link->claim);
+    return grant != NULL && grant->claim.attempt == link->claim.attempt &&
+           grant->lease.end_ms > table->time_ms;
+}
+
 struct lq_claim_state lq_claims_find(const struct lq_apply *apply, struct lq_lock *lock)
 {
     const struct lq_claim *claim = &apply->command->claim;

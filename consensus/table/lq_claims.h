@@ -47,6 +47,10 @@ struct lq_claim_state lq_claims_find(const struct lq_apply *apply, struct lq_loc
 bool lq_claims_is_in_use(const struct lq_table *table, struct lq_lock *lock,
                          const struct lq_claim *claim);
 
+/* Returns true if the attempt of the current link has an unexpired grant of the previous key. The
+ * leader expires only a command's own key before it, so the table may still have an expired one. */
+bool lq_claims_holds_previous(const struct lq_apply *apply);
+
 /* Records the attempt of the current ACQUIRE, and retires the earlier attempt in `state`, except for
  * a grant that the claim may end. Returns that grant, which the caller must end or replace, or NULL. */
 struct lq_grant *lq_claims_supersede(struct lq_apply *apply, struct lq_lock *lock,

@@ -49,7 +49,7 @@ static void write_text(struct lq_writer *writer, const json_t *text)
     lq_write_bytes(writer, json_string_value(text), json_string_length(text));
 }
 
-/* Encodes the frame's list, slots, items or explanation of a mismatch. */
+/* Encodes the frame's list, previous key, slots, items or explanation of a mismatch. */
 static void read_list(const json_t *frame, struct golden_bytes *ret_bytes)
 {
     struct lq_writer writer = lq_writer_of(ret_bytes->at, sizeof ret_bytes->at);
@@ -57,6 +57,7 @@ static void read_list(const json_t *frame, struct golden_bytes *ret_bytes)
     size_t i;
 
     write_text(&writer, json_object_get(frame, "list"));
+    write_text(&writer, json_object_get(frame, "previous"));
     if (json_object_get(frame, "key") != NULL) {
         write_text(&writer, json_object_get(frame, "text"));
     }

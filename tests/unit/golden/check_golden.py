@@ -31,6 +31,7 @@ REQUESTS = {
     "J": (">cIIHQ16sIQBB", ("wait_ms", "lease_ms", "limit", "owner", "claim", "attempt", "pool", "count", "has_list"), "key"),
     "Y": (">cBH", ("kind", "index"), "key"),
     "r": (">cQQ", ("token", "owner"), "key"),
+    "n": (">cIHQ16sI", ("lease_ms", "limit", "owner", "claim", "attempt"), "key"),
 }
 ANSWERS = {
     "A": (">cQQ", ("token", "owner"), "key"),
@@ -56,11 +57,12 @@ ANSWERS = {
     "r": (">cQQ", ("owner", "instance"), "key"),
 }
 # The parts that precede the key. Their lengths end the header, in the same order.
-REQUEST_PARTS = {"V": ("value",), "Q": ("value",), "J": ("list", "value"), "r": ("value",)}
+REQUEST_PARTS = {"V": ("value",), "Q": ("value",), "J": ("list", "value"), "r": ("value",), "n": ("previous", "value")}
 ANSWER_PARTS = {
     "W": ("name",), "O": ("name", "value"), "J": ("slots",), "M": ("text",), "Y": ("name", "reservation", "items"), "r": ("name", "value"),
 }
 PART_MAXIMA = {"name": 255, "reservation": 255, "value": 1024, "list": 16384, "slots": 128, "text": 1024, "items": 16512}
+PART_MAXIMA["previous"] = PART_MAXIMA["list"]  # beyond 1024 it is out of range, but still a frame
 DIRECTIONS = {"request": REQUESTS, "answer": ANSWERS}
 missing = {direction: set(table) for direction, table in DIRECTIONS.items()}  # ops that no file had so far
 LONG = ("owner", "token", "nonce", "number", "held", "instance", "id", "revision", "pool")
