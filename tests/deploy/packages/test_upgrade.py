@@ -29,7 +29,7 @@ class Upgrade(PackageCase):
         self.assertTrue(first.runs("new"))
         self.assertEqual(follow(first, "If a node was not restarted"), "")
         Procedure(first, "Raise the feature level").finish()
-        self.assertEqual(self.own_status(first)["level"]["active"], 6)
+        self.assertEqual(self.own_status(first)["level"]["active"], 7)
         self.assertGreater(self.token(first), token)
         self.assertEqual(first.sh("cat /etc/loquet/loquet{,d}.conf"), files)
         self.assertIn("remove bootstrap", first.sh("loquet status"))
