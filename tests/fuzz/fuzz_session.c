@@ -36,6 +36,7 @@ enum event {
     EVENT_WATCH,  /* two bytes select a WATCH or UNWATCH request */
     EVENT_POOL,   /* three bytes select a POOL or DETAILS request */
     EVENT_RUN,    /* four bytes select a RUN request */
+    EVENT_CHAIN,  /* two bytes select an attempt and its links */
     N_EVENTS,
 };
 
@@ -206,6 +207,29 @@ static void send_run(struct input *input, struct lq_rig_client *client)
     lq_rig_send(client, bytes, lq_request_encode(&frame, bytes, sizeof bytes));
 }
 
+/* Sends some frames of an attempt for three keys, in which a link may name any key or none. */
+static void send_chain(struct input *input, struct lq_rig_client *client)
+{
+    static const char *const keys[] = {"j", "k", "key of another length", ""};
+    uint8_t bytes[LQ_SHORT_FRAME_MAX], terms = take(input), frames = take(input);
+    for (unsigned i = 0; i < 3; i++) {
+        const char *previous = keys[(i + 3 + frames / 64) % 4];
+        struct lq_frame frame = {.op = i == 0 ? LQ_OP_CLAIM : LQ_OP_LINK,
+                                 .wait_ms = 1500 * (uint32_t)(terms % 2),
+                                 .lease_ms = 1000,
+                                 .limit = (uint16_t)(1 + terms / 2 % 2),
+                                 .claim = {{1 + terms / 4 % 8}, 1 + (uint32_t)terms / 64},
+                                 .owner = frames / 8 % 8,
+                                 .list = (const uint8_t *)previous,
+                                 .list_len = (uint16_t)strlen(previous),
+                                 .key = (const uint8_t *)keys[i],
+                                 .key_len = (uint16_t)strlen(keys[i])};
+        if ((frames >> i & 1) == 0) {
+            lq_rig_send(client, bytes, lq_request_encode(&frame, bytes, sizeof bytes));
+        }
+    }
+}
+
 static void set_window(struct input *input, struct lq_rig_client *client)
 {
     uint8_t len = take(input);
@@ -237,6 +261,9 @@ static void play_event(struct play *play)
         break;
     case EVENT_RUN:
         send_run(&play->input, *client);
+        break;
+    case EVENT_CHAIN:
+        send_chain(&play->input, *client);
         break;
     case EVENT_WINDOW:
         set_window(&play->input, *client);

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-const struct lq_direction lq_requests = {"request", "ARKCPISLWXVOUQZHJYr", lq_request_decode,
+const struct lq_direction lq_requests = {"request", "ARKCPISLWXVOUQZHJYrn", lq_request_decode,
                                          lq_request_encode};
 const struct lq_direction lq_responses = {"answer", "ARTBNKPEIFWXDOZGHJMYr", lq_response_decode,
                                           lq_response_encode};
@@ -82,10 +82,12 @@ static void draw_claim(struct lq_rand *rand, struct lq_frame *frame)
         frame->claim.id[i] = draw_u8(rand, 0);
     }
     frame->claim.attempt = (uint32_t)draw_u64(rand);
-    frame->pool = frame->op == 'Z' ? 0 : draw_u64(rand);
+    frame->pool = frame->op == 'Z' || frame->op == 'n' ? 0 : draw_u64(rand);
     if (frame->op == 'J') {
         frame->count = draw_u8(rand, 0);
         frame->has_list = draw_u8(rand, 0);
+    }
+    if (frame->op == 'J' || frame->op == 'n') {
         draw_list(rand, frame, LQ_LIST_BYTES_MAX);
     }
 }
@@ -129,7 +131,7 @@ struct lq_frame lq_props_random_frame(const struct lq_direction *direction, stru
 {
     uint8_t op = (uint8_t)direction->ops[lq_rand_below(rand, strlen(direction->ops))];
     bool is_request = direction == &lq_requests;
-    bool is_claim = op == 'Q' || (op == 'J' && is_request);
+    bool is_claim = op == 'Q' || op == 'n' || (op == 'J' && is_request);
     struct lq_frame frame = {.op = op, .key = ret_key};
 
     if (is_request && op == 'A') {
@@ -150,7 +152,7 @@ struct lq_frame lq_props_random_frame(const struct lq_direction *direction, stru
     }
     if (op == 'S' || op == 'V' || is_claim) {
         frame.limit = (uint16_t)draw_u64(rand);
-        frame.wait_ms = (uint32_t)draw_u64(rand);
+        frame.wait_ms = op == 'n' ? 0 : (uint32_t)draw_u64(rand);
     }
     if (op == 'S' || op == 'V' || is_claim || op == 'L' || (op == 'X' && is_request)) {
         frame.lease_ms = (uint32_t)draw_u64(rand);
@@ -176,7 +178,7 @@ struct lq_frame lq_props_random_frame(const struct lq_direction *direction, stru
     if (op == 'G' || (op == 'H' && !is_request)) {
         draw_slot(rand, &frame);
     }
-    if (strchr("ACPTBFSDVOUQZGHJMr", op) != NULL) {
+    if (strchr("ACPTBFSDVOUQZGHJMrn", op) != NULL) {
         frame.owner = draw_u64(rand);
     }
     if (strchr(is_request ? "RKLXHr" : "ARKNXGJ", op) != NULL) {

@@ -599,3 +599,60 @@ LQ_TABLE_TEST(a_malformed_run_is_rejected, malformed_runs)
     ck_assert_uint_eq(level_of(&out), 0);
     lq_buffer_done(&out);
 }
+
+/* ---- Links. */
+
+#define LINK_BYTES "\0\0\x03\xe8\0\3\0\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\2\0\1j"
+
+static const struct {
+    struct lq_command command;
+    const char *bytes;
+    size_t len;
+} links[] = {
+    {{ACQUIRE, .limit = 3, TEXT(list, "j")}, BYTES("\xa0" LINK_BYTES "\0\0\1k")},
+    {{ACQUIRE, .limit = 3, TEXT(list, "j"), TEXT(name, "me"), TEXT(value, "v")},
+     BYTES("\xe0" LINK_BYTES "\2me\0\1v\0\1k")},
+};
+
+LQ_TABLE_TEST(a_link_is_encoded_as_documented_and_needs_level_7, links)
+{
+    struct lq_buffer out = segment_with(&links[_i].command), again;
+    struct lq_commands commands;
+    struct lq_command command;
+    ck_assert_uint_eq(out.len, LQ_SEGMENT_HEADER + links[_i].len);
+    ck_assert_mem_eq(out.bytes + LQ_SEGMENT_HEADER, links[_i].bytes, links[_i].len);
+    ck_assert(lq_segment_open(&commands, out.bytes, out.len));
+    ck_assert_int_eq(lq_commands_next(&commands, &command), LQ_COMMANDS_ONE);
+    ck_assert_uint_eq(commands.level, 7);
+    ck_assert(command.type == LQ_COMMAND_ACQUIRE && lq_command_is_link(&command));
+    again = segment_with(&command);
+    ck_assert_mem_eq(again.bytes, out.bytes, out.len);
+    lq_buffer_done(&again);
+    lq_buffer_done(&out);
+}
+
+static const struct lq_command malformed_links[] = {
+    {ACQUIRE, .limit = 0, TEXT(list, "j")},
+    {ACQUIRE, .limit = 1, TEXT(list, "j\n")},
+    {ACQUIRE, .limit = 1, TEXT(list, "\xff")},
+    {ACQUIRE, .limit = 1, .list = (const uint8_t[LQ_KEY_MAX + 1]){0}, .list_len = LQ_KEY_MAX + 1},
+};
+
+LQ_TABLE_TEST(a_malformed_link_is_rejected, malformed_links)
+{
+    struct lq_buffer out = segment_with(&malformed_links[_i]);
+    ck_assert_uint_eq(level_of(&out), 0);
+    lq_buffer_done(&out);
+}
+
+/* It would be a second encoding of an attempt without a wait. */
+LQ_TEST(a_link_without_a_previous_key_is_rejected)
+{
+    struct lq_buffer out = segment_with(&links[0].command);
+    uint8_t *previous = memchr(out.bytes + LQ_SEGMENT_HEADER, 'j', links[0].len);
+    previous[-1] = 0;
+    memmove(previous, previous + 1, (size_t)(out.bytes + --out.len - previous));
+    out.bytes[LQ_SEGMENT_HEADER - 1]--; /* the low byte of the segment's length */
+    ck_assert_uint_eq(level_of(&out), 0);
+    lq_buffer_done(&out);
+}

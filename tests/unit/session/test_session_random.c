@@ -175,7 +175,7 @@ static struct lq_frame draw_request(struct run *run)
 {
     const char *key = keys[below(run, run->n_keys)];
     struct lq_frame frame = {
-        .op = (uint8_t) "AAASSVRRRKLXCPPIWOOUQQQZHYrJJJJ"[below(run, run->has_pools ? 31 : 27)],
+        .op = (uint8_t) "AAASSVRRRKLXCPPIWOOUQQQnnZHYrJJJJ"[below(run, run->has_pools ? 33 : 29)],
         .mode = (uint8_t)PICK(run, 0, 0, 0, 0, 1, 2, 3),
         .value = (const uint8_t *)"value",
         .value_len = (uint16_t)below(run, 6),
@@ -195,6 +195,10 @@ static struct lq_frame draw_request(struct run *run)
     frame.kind = (uint8_t)PICK(run, 0, 0, 1, 2);
     if (frame.op == LQ_OP_POOL) {
         draw_pool(run, &frame);
+    }
+    if (frame.op == LQ_OP_LINK) {
+        frame.list = (const uint8_t *)(chance(run, 95) ? keys[below(run, run->n_keys)] : "");
+        frame.list_len = (uint16_t)strlen((const char *)frame.list);
     }
     if (frame.op == LQ_OP_RUN) {
         draw_step(run, &frame);

@@ -57,6 +57,7 @@ static const struct {
     {"V 0 5000 1 7 v k", LOCK, "F V 1 7 k"},
     {"Q 0 5000 1 7 a1 k", LOCK, "F Q 1 7 k"},
     {"J 0 5000 1 7 a1 2 k", LOCK, "F J 1 7 k"},
+    {"n 5000 1 7 a1 j k", LOCK, "F n 1 7 k"},
     {"Z 7 a1 k", LOCK, "F Z 1 7 k"},
     {"L 5000 1 k", LOCK, "F L 1 1 k"},
     {"X 5000 1 k", LOCK, "F X 1 1 k"},

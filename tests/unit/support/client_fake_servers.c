@@ -377,6 +377,7 @@ void serve(int index, const struct lq_frame *frame)
         serve_check(conn, frame);
         break;
     case LQ_OP_RUN: /* only the command line sends it */
+    case LQ_OP_LINK:
     case LQ_OP_ACQUIRE:
     case LQ_OP_SHARE:
     case LQ_OP_VALUE:

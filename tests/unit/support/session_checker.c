@@ -174,6 +174,9 @@ static const char *check_outcome(struct lq_session_checker *watch, const struct 
                    : "EXTEND_ONLY response to another request, or out of order";
     case LQ_OP_TIMEOUT:
     case LQ_OP_BUSY:
+        return request->frame.op == LQ_OP_LINK && !request->has_duplicate
+                   ? "a link was refused without FAILED"
+                   : NULL;
     case LQ_OP_MISMATCH:
     case LQ_OP_NOT_HELD:
     case LQ_OP_PING:
@@ -184,6 +187,7 @@ static const char *check_outcome(struct lq_session_checker *watch, const struct 
     case LQ_OP_SHARE:
     case LQ_OP_VALUE:
     case LQ_OP_CLAIM:
+    case LQ_OP_LINK:
     case LQ_OP_ABANDON:
     case LQ_OP_CHECK:
     case LQ_OP_EXTEND:

@@ -82,6 +82,17 @@ static void run(const char **at, struct lq_frame *frame)
     key(at, frame);
 }
 
+static void link_arguments(const char **at, struct lq_frame *frame)
+{
+    frame->lease_ms = (uint32_t)lq_words_number(at);
+    frame->limit = (uint16_t)lq_words_number(at);
+    frame->owner = lq_words_number(at);
+    frame->claim = lq_words_claim(at);
+    frame->list = (const uint8_t *)lq_words_next(at);
+    frame->list_len = (uint16_t)(*at - (const char *)frame->list);
+    key(at, frame);
+}
+
 static struct lq_frame request_of(const char **at)
 {
     struct lq_frame frame = {.op = (uint8_t)*lq_words_next(at)};
@@ -134,6 +145,9 @@ static struct lq_frame request_of(const char **at)
         frame.claim = lq_words_claim(at);
         pool(at, &frame);
         key(at, &frame);
+        break;
+    case LQ_OP_LINK:
+        link_arguments(at, &frame);
         break;
     case LQ_OP_ABANDON:
         frame.owner = lq_words_number(at);
@@ -362,6 +376,7 @@ static void write_answer(struct lq_rig_bytes *text, const struct lq_frame *answe
     case LQ_OP_SHARE:
     case LQ_OP_VALUE:
     case LQ_OP_CLAIM:
+    case LQ_OP_LINK:
     case LQ_OP_EXTEND:
     case LQ_OP_UNWATCH:
         LQ_CHECK(false && "not a response opcode");

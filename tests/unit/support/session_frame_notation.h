@@ -18,6 +18,7 @@
  * An acquire with a value is "V wait_ms lease_ms limit owner value key".
  * An attempt of a claim is "Q wait_ms lease_ms limit owner claim key", and an abandon "Z owner claim
  * key" with the response "Z owner key". See lq_words_claim.
+ * A link is "n lease_ms limit owner claim previous key".
  * With a pool, the claim is followed by "#digest", and the grant is "G token owner slot key".
  * A pool's acquire is "J wait_ms lease_ms count owner claim pool key". The pool is a size, or items that
  * each end in a comma, after "?" if the list is not sent. The responses are "J token owner slots key" and

@@ -2,6 +2,7 @@
 #include "session_request_tracker.h"
 
 #include "lq_check.h"
+#include "lq_key.h"
 #include "lq_pool_digest.h"
 #include "lq_run_step.h"
 
@@ -83,9 +84,14 @@ static bool is_extend(uint8_t op)
     return op == LQ_OP_EXTEND || op == LQ_OP_EXTEND_ONLY;
 }
 
+static bool is_attempt(uint8_t op)
+{
+    return op == LQ_OP_CLAIM || op == LQ_OP_POOL || op == LQ_OP_LINK;
+}
+
 static bool is_share(uint8_t op)
 {
-    return op == LQ_OP_SHARE || op == LQ_OP_VALUE || op == LQ_OP_CLAIM || op == LQ_OP_POOL;
+    return op == LQ_OP_SHARE || op == LQ_OP_VALUE || is_attempt(op);
 }
 
 static bool needs_level_2(uint8_t op)
@@ -119,7 +125,7 @@ static bool has_valid_pool(const struct lq_frame *frame)
 static bool is_out_of_range(const struct lq_frame *frame)
 {
     bool is_lease = frame->lease_ms >= 1000 && frame->lease_ms <= 86400000;
-    if ((frame->op == LQ_OP_CLAIM || frame->op == LQ_OP_POOL || frame->op == LQ_OP_ABANDON) &&
+    if ((is_attempt(frame->op) || frame->op == LQ_OP_ABANDON) &&
         !lq_claim_is_valid(&frame->claim)) {
         return true;
     }
@@ -128,7 +134,8 @@ static bool is_out_of_range(const struct lq_frame *frame)
     }
     if (is_share(frame->op)) {
         return !is_lease || frame->wait_ms > 86400000 || frame->limit == 0 ||
-               (frame->op == LQ_OP_POOL && !has_valid_pool(frame));
+               (frame->op == LQ_OP_POOL && !has_valid_pool(frame)) ||
+               (frame->op == LQ_OP_LINK && !lq_key_is_valid(frame->list, frame->list_len));
     }
     return (is_extend(frame->op) && !is_lease && frame->lease_ms != 0) || frame->index > 999 ||
            frame->kind > 1;
@@ -153,7 +160,7 @@ static void record_request(struct lq_pending *pending, const struct lq_frame *fr
     pending->has_probed |=
         pending->supports_instance || (frame->op == LQ_OP_PING && frame->owner == LQ_PROBE_NONCE);
     pending->supports_failed |= pending->has_probed || needs_level_2(frame->op);
-    pending->has_claimed |= frame->op == LQ_OP_CLAIM || frame->op == LQ_OP_POOL;
+    pending->has_claimed |= is_attempt(frame->op);
     if (frame->op == LQ_OP_CANCEL) {
         record_cancel(pending, frame);
         return;
@@ -259,6 +266,7 @@ static bool is_answer_to(const struct lq_pending *pending, const struct lq_pendi
     case LQ_OP_SHARE:
     case LQ_OP_VALUE:
     case LQ_OP_CLAIM:
+    case LQ_OP_LINK:
     case LQ_OP_EXTEND:
     case LQ_OP_INSTANCE:
     case LQ_OP_WATCH:

@@ -72,10 +72,10 @@ static enum lq_command_type type_of(char letter)
 {
     /* each command's script letter, in the order of enum lq_command_type */
     static const char letters[] = "ARKCXOQFWD--ZUMVYN";
-    const char *found = strchr(letters, strchr("STJ", letter) != NULL ? 'A'
-                                        : letter == 'L'               ? 'K'
-                                        : letter == 'G'               ? 'F'
-                                                                      : letter);
+    const char *found = strchr(letters, strchr("STJP", letter) != NULL ? 'A'
+                                        : letter == 'L'                ? 'K'
+                                        : letter == 'G'                ? 'F'
+                                                                       : letter);
     LQ_CHECK(letter != '\0' && found != NULL);
     return (enum lq_command_type)(found - letters + 1);
 }
@@ -175,6 +175,15 @@ static void run_arguments(struct lq_table_rig *rig, const char **at, struct lq_c
     command->value_len = sizeof rig->step;
 }
 
+static void link_arguments(const char **at, struct lq_command *command)
+{
+    command->claim = lq_words_claim(at);
+    command->limit = (uint16_t)lq_words_number(at);
+    command->lease_ms = 30000;
+    command->list = (const uint8_t *)lq_words_next(at);
+    command->list_len = (uint16_t)(*at - (const char *)command->list);
+}
+
 static struct lq_command command_of(struct lq_table_rig *rig, const char **at)
 {
     char letter = *lq_words_next(at);
@@ -185,6 +194,8 @@ static struct lq_command command_of(struct lq_table_rig *rig, const char **at)
     }
     if (strchr("JVY", letter) != NULL) {
         pool_arguments(rig, at, &command);
+    } else if (letter == 'P') {
+        link_arguments(at, &command);
     } else if (type == LQ_COMMAND_RUN) {
         run_arguments(rig, at, &command);
     } else {
@@ -277,6 +288,9 @@ static void write_outcome(struct lq_table_rig *rig, const struct lq_outcome *out
     }
     if (outcome->kind == LQ_OUTCOME_BUSY && outcome->cause == LQ_REASON_NEEDS_LIST) {
         append_text(rig, " without its list");
+    }
+    if (outcome->kind == LQ_OUTCOME_BUSY && outcome->cause == LQ_REASON_NOT_LINKED) {
+        append_text(rig, " link");
     }
 }
 

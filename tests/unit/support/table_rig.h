@@ -26,6 +26,7 @@
  *
  *     T origin claim wait limit key               acquire for 30 s, as an attempt of a claim
  *     T origin claim wait limit #digest key       the same in a pool
+ *     P origin claim limit previous key           link for 30 s
  *     Z origin claim key                          abandon
  *     U origin target                             suspend the acquire with the seq `target`
  *     M origin lease_ms token key                 confirm
