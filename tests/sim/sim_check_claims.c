@@ -62,9 +62,31 @@ static void command_cancel(struct sim_checks *checks)
     }
 }
 
+/* A link is granted only while the same attempt has a grant of the key that its client named. */
+static void command_link(struct sim_checks *checks, const struct lq_command *command)
+{
+    const struct sim_model *model = &checks->model;
+    const struct sim_request *link = sim_requests_of_owner(checks, command->owner);
+    if (link == NULL || link->frame_op != LQ_OP_LINK ||
+        model->facts[model->n_facts - 1].kind != SIM_FACT_GRANTED) {
+        return;
+    }
+    for (size_t i = checks->n_grants; i-- > 0;) {
+        const struct sim_grant *grant = &checks->grants[i];
+        if (grant->acquire != 0 && grant->key == link->previous && grant->end == 0 &&
+            sim_claims_match(sim_requests_at(checks, grant->acquire), command)) {
+            return;
+        }
+    }
+    sim_fail(checks->sim, "links: owner %" PRIu64 " gets key %u, but its attempt lacks key %u",
+             link->owner, link->key, link->previous);
+}
+
 void sim_claims_command(struct sim_checks *checks, const struct lq_command *command)
 {
-    if (command->type == LQ_COMMAND_ABANDON) {
+    if (command->type == LQ_COMMAND_ACQUIRE) {
+        command_link(checks, command);
+    } else if (command->type == LQ_COMMAND_ABANDON) {
         command_abandon(checks, command);
     } else if (command->type == LQ_COMMAND_RENEW || command->type == LQ_COMMAND_EXTEND_ONLY) {
         command_renew(checks, command);

@@ -8,6 +8,7 @@
  *   requests   sim_check_requests.c     committed commands were requested and take effect once
  *              sim_check_responses.c    responses match what was committed during the request
  *   claims     sim_check_claims.c       only clients abandon, renew, or give up a position
+ *   links      sim_check_claims.c       a link is granted only after its previous key
  *   holders    sim_check_holders.c      limits hold; a slot has one holder; queues are FIFO
  *   reservations sim_check_reservations.c what is reserved is not granted
  *   watches    sim_check_watches.c      events match the model; watches catch up or end
@@ -110,7 +111,7 @@ void sim_checks_reservation_result(struct sim_checks *checks,
 /* Returns whether a request with this opcode on the wire is an attempt of a claim. */
 static inline bool sim_op_is_claimed(uint8_t frame_op)
 {
-    return frame_op == LQ_OP_CLAIM || frame_op == LQ_OP_POOL;
+    return frame_op == LQ_OP_CLAIM || frame_op == LQ_OP_POOL || frame_op == LQ_OP_LINK;
 }
 
 /* A client request. The client fills in all fields except `id` and the fields marked "set by the
@@ -128,6 +129,7 @@ struct sim_request {
     uint32_t wait_ms, lease_ms;
     uint32_t node; /* the node that the request was sent to */
     uint32_t key;
+    uint32_t previous;     /* LINK: the previous key */
     uint64_t owner;        /* acquire: an id unique in the run; ping: the nonce */
     uint64_t token;        /* for a release, renewal or check */
     uint64_t pool;         /* CLAIM and POOL */
@@ -137,7 +139,7 @@ struct sim_request {
     bool is_closing;       /* the client is closing the connection */
     bool precedes_garbage; /* an invalid frame follows it on its connection */
     bool is_slow_reader;   /* the client may pause reading, so the response may be late */
-    struct lq_claim claim; /* CLAIM, POOL and ABANDON */
+    struct lq_claim claim; /* CLAIM, POOL, LINK and ABANDON */
     /* acquire: the client stays alive, and follows the client rules for an unknown attempt */
     bool is_recoverable;
     /* The remaining fields are set by the checker. */

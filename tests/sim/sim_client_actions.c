@@ -148,6 +148,13 @@ static void call(struct sim_client *client)
     sim_client_acquire_claimed(client, chance(client, 40) ? key : SIM_HOT_KEYS + key, wait_s);
 }
 
+/* The keys of a set are mostly free if they lie beyond those of the other calls. */
+static void call_elsewhere(struct sim_client *client)
+{
+    uint64_t wait_s = chance(client, 20) ? 0 : 1 + below(client, 5);
+    sim_client_acquire_claimed(client, 2 * SIM_HOT_KEYS + (uint32_t)below(client, 6), wait_s);
+}
+
 /* The last two keys of the calls have few users without a pool, whom nobody could pass. */
 static void crowd_pool(struct sim_client *client)
 {
@@ -283,7 +290,7 @@ static const struct {
     {60, acquire_briefly}, {20, burst},         {60, cancel},         {40, ping},
     {40, query_who},       {40, use_old_token}, {30, close_hard},     {15, half_close},
     {15, stop_reading},    {4, send_garbage},   {8, outwait_readers}, {250, call},
-    {40, check_token},     {40, crowd_pool},
+    {40, check_token},     {40, crowd_pool},    {80, call_elsewhere},
 };
 
 static unsigned total_weight(void)

@@ -1,6 +1,8 @@
-/* Calls that follow the client rules for claims and pools in docs/internals/protocol.md. A call is one
- * acquisition under one claim, on a connection of its own. It pings while it waits, supersedes an
- * unknown attempt through another node, and abandons what stays unknown.
+/* Calls that follow the client rules for claims, links and pools in docs/internals/protocol.md. A
+ * call is one acquisition under one claim, on a connection of its own. It pings while it waits,
+ * supersedes an unknown attempt through another node, and abandons what stays unknown. With links, it
+ * keeps the keys that its attempt gets, and does not go on to the others. Each link has its own owner,
+ * by which the checks know a request.
  *
  *   IDLE -> SEEKING <-> LISTENING -> IDLE
  *              |            |
@@ -8,6 +10,7 @@
  *
  * Calls also meet faults of their own: lost responses, attempts that arrive late, and a process
  * that freezes while it waits. */
+#include "lq_feature_level.h"
 #include "lq_frame.h"
 #include "sim_client_impl.h"
 
@@ -50,7 +53,8 @@ static void step_at(struct sim_call *call, uint64_t us)
 
 static void conclude(struct sim_call *call)
 {
-    call->phase = call->is_unknown ? SIM_CALL_ABANDONING : SIM_CALL_IDLE;
+    call->phase =
+        call->is_unknown && call->n_held < call->n_keys ? SIM_CALL_ABANDONING : SIM_CALL_IDLE;
 }
 
 static void try_again(struct sim_call *call)
@@ -86,6 +90,56 @@ static void on_failed(struct sim_call *call, uint8_t reason)
     }
 }
 
+/* Accepts the first key and the granted links. */
+static void on_granted(struct sim_call *call)
+{
+    for (unsigned i = 0; i < call->n_sent; i++) {
+        const struct sim_call_response *response = &call->responses[i];
+        if (response->op == LQ_OP_ACQUIRE) {
+            call->n_held++;
+            sim_client_granted(call->client, &response->request, response->token);
+        }
+    }
+    conclude(call);
+}
+
+static bool has_hole(const struct sim_call *call)
+{
+    for (unsigned i = 1; i < call->n_sent; i++) {
+        if (call->responses[i].op == LQ_OP_ACQUIRE && call->responses[i - 1].op != LQ_OP_ACQUIRE) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void on_attempt_answered(struct sim_call *call)
+{
+    const struct sim_call_response *first = &call->responses[0];
+    if (has_hole(call)) {
+        if (!call->was_copied) {
+            sim_fail(call->link->sim, "links: node %u granted a link after a refusal", call->node);
+        }
+        give_up(call);
+    } else if (first->op == LQ_OP_ACQUIRE) {
+        on_granted(call);
+    } else if (first->op == LQ_OP_FAILED) {
+        on_failed(call, first->request.reason);
+    } else {
+        conclude(call);
+    }
+}
+
+static void on_abandons_answered(struct sim_call *call)
+{
+    call->phase = SIM_CALL_IDLE;
+    for (unsigned i = call->n_held; i < call->n_keys; i++) {
+        if (call->responses[i].op != LQ_OP_ABANDON) {
+            call->phase = SIM_CALL_ABANDONING;
+        }
+    }
+}
+
 static void on_response(struct sim_link *link, const struct sim_pending *request, uint8_t op,
                         uint64_t token)
 {
@@ -94,15 +148,15 @@ static void on_response(struct sim_link *link, const struct sim_pending *request
         call->ping_us = 0;
         return;
     }
-    if (op == LQ_OP_ACQUIRE) {
-        call->phase = SIM_CALL_IDLE;
-        sim_client_granted(call->client, request, token);
-    } else if (request->op == LQ_OP_ABANDON) {
-        call->phase = op == LQ_OP_ABANDON ? SIM_CALL_IDLE : SIM_CALL_ABANDONING;
-    } else if (op == LQ_OP_FAILED) {
-        on_failed(call, request->reason);
+    call->responses[request->key - call->request.key] =
+        (struct sim_call_response){.request = *request, .op = op, .token = token};
+    if (--call->n_pending > 0) {
+        return;
+    }
+    if (request->op == LQ_OP_ABANDON) {
+        on_abandons_answered(call);
     } else {
-        conclude(call);
+        on_attempt_answered(call);
     }
     call->is_link_used_up = true;
     step_at(call, now_of(call));
@@ -134,9 +188,8 @@ static void on_info(struct sim_link *link)
 
 /* ---- Sending. */
 
-static void send(struct sim_call *call, const struct sim_pending *request)
+static void flush(struct sim_call *call)
 {
-    sim_link_request(call->link, request);
     sim_link_flush(call->link);
     call->has_sent = true;
     call->sent_us = now_of(call);
@@ -161,31 +214,77 @@ static void freeze(struct sim_call *call, uint64_t id)
     sim_checks_frozen(clients->checks, id, call->thaw_us);
 }
 
+/* Returns the link of the latest attempt for the key at `index`. The next attempt may fail to end its
+ * grant, if that link is refused before the log while the first key waits. */
+static struct sim_pending link_at(const struct sim_call *call, unsigned index)
+{
+    struct sim_pending link = call->request;
+    link.frame_op = LQ_OP_LINK;
+    link.key += index;
+    link.previous = link.key - 1;
+    link.owner = ++call->client->clients->last_owner;
+    link.is_recoverable = link.is_recoverable && link.wait_ms == 0;
+    link.wait_ms = 0;
+    return link;
+}
+
+/* Each frame of the attempt takes its own way, so a link may arrive before its previous key. */
+static void delay_attempt(struct sim_call *call)
+{
+    sim_client_stray(call->client, &call->request);
+    for (unsigned i = 1; i < call->n_sent; i++) {
+        struct sim_pending link = link_at(call, i);
+        sim_client_stray(call->client, &link);
+    }
+    give_up(call);
+}
+
 static void send_attempt(struct sim_call *call)
 {
     struct sim_pending *request = &call->request;
+    uint64_t id;
+    call->n_sent = call->link->level >= LQ_LEVEL_LINKS ? call->n_keys : 1;
     request->owner = ++call->client->clients->last_owner;
     request->claim.attempt++;
     if (request->wait_ms > 0) {
         request->wait_ms = (uint32_t)((call->deadline_us - now_of(call)) / SIM_MS + 1);
     }
     if (chance(call, DELAY_PERCENT)) {
-        sim_client_stray(call->client, request);
-        give_up(call);
+        delay_attempt(call);
         return;
     }
     call->phase = SIM_CALL_LISTENING;
-    send(call, request);
-    if (chance(call, COPY_PERCENT)) {
+    call->n_pending = call->n_sent;
+    id = sim_link_request(call->link, request);
+    for (unsigned i = 1; i < call->n_sent; i++) {
+        struct sim_pending link = link_at(call, i);
+        sim_link_request(call->link, &link);
+    }
+    flush(call);
+    call->was_copied = chance(call, COPY_PERCENT);
+    if (call->was_copied) {
         struct sim_pending copy = *request;
         copy.is_recoverable = false; /* it may arrive after the call has ended without a record */
         sim_client_stray(call->client, &copy);
     }
     if (call->will_freeze) {
-        freeze(call, call->link->pending[call->link->n_pending - 1].id);
+        freeze(call, id);
     } else if (chance(call, LOSE_PERCENT)) {
         drop_link(call, 70);
     }
+}
+
+static void send_abandons(struct sim_call *call)
+{
+    call->n_pending = call->n_keys - call->n_held;
+    for (unsigned i = call->n_held; i < call->n_keys; i++) {
+        sim_link_request(call->link,
+                         &(struct sim_pending){.op = LQ_OP_ABANDON,
+                                               .key = call->request.key + i,
+                                               .owner = ++call->client->clients->last_owner,
+                                               .claim = call->request.claim});
+    }
+    flush(call);
 }
 
 /* ---- Steps. */
@@ -219,7 +318,9 @@ static void keep_waiting(struct sim_call *call)
     struct sim_pending *oldest = &call->link->pending[0];
     if (call->ping_us == 0 && now_of(call) >= call->sent_us + PING_US) {
         call->ping_us = now_of(call);
-        send(call, &(struct sim_pending){.op = LQ_OP_PING, .owner = ++clients->last_owner});
+        sim_link_request(call->link,
+                         &(struct sim_pending){.op = LQ_OP_PING, .owner = ++clients->last_owner});
+        flush(call);
     } else if (sim_is_calm(clients->sim) && oldest->op == LQ_OP_ACQUIRE && !oldest->is_cancelled) {
         sim_link_cancel(call->link, oldest);
         sim_link_flush(call->link);
@@ -233,10 +334,7 @@ static void use_link(struct sim_call *call)
     } else if (call->link->is_ready && call->phase == SIM_CALL_SEEKING) {
         send_attempt(call);
     } else if (call->link->is_ready) {
-        send(call, &(struct sim_pending){.op = LQ_OP_ABANDON,
-                                         .key = call->request.key,
-                                         .owner = ++call->client->clients->last_owner,
-                                         .claim = call->request.claim});
+        send_abandons(call);
     }
 }
 
@@ -284,7 +382,7 @@ static void step(struct sim *sim, void *argument)
     }
 }
 
-void sim_client_call(struct sim_client *client, const struct sim_pending *request)
+void sim_client_call(struct sim_client *client, const struct sim_pending *request, unsigned n_links)
 {
     struct sim_clients *clients = client->clients;
     for (struct sim_call *call = client->calls; call < client->calls + SIM_CALLS; call++) {
@@ -292,6 +390,7 @@ void sim_client_call(struct sim_client *client, const struct sim_pending *reques
             continue;
         }
         *call = (struct sim_call){.client = client, .phase = SIM_CALL_SEEKING, .request = *request};
+        call->n_keys = 1 + n_links;
         call->node = (uint32_t)sim_client_below(clients, sim_n_nodes(clients->sim));
         call->deadline_us =
             now_of(call) + (request->wait_ms > 0 ? request->wait_ms : 1000) * SIM_MS;

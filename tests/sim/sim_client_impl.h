@@ -33,7 +33,10 @@ struct sim_hold {
 
 /* The most calls and strays that a client has at a time. */
 #define SIM_CALLS  3
-#define SIM_STRAYS 4
+#define SIM_STRAYS 6
+
+/* The most keys of a call: the first, and those of its links. */
+#define SIM_CHAIN 4
 
 enum sim_call_phase {
     SIM_CALL_IDLE,
@@ -46,8 +49,18 @@ enum sim_call_phase {
 struct sim_call {
     struct sim_client *client;
     enum sim_call_phase phase;
-    struct sim_pending request; /* the latest attempt */
-    uint64_t event;             /* the next step; 0 if this slot is free */
+    struct sim_pending request; /* the latest attempt, for the first key */
+    unsigned n_keys;            /* consecutive ones, starting with that of `request` */
+    unsigned n_held;            /* so many were accepted, and must not be abandoned */
+    /* The frames that were sent last, one for each key, and their responses. */
+    struct sim_call_response {
+        struct sim_pending request;
+        uint8_t op;
+        uint64_t token;
+    } responses[SIM_CHAIN];
+    unsigned n_sent, n_pending;
+    bool was_copied; /* a stray copy of the first frame may hold its key */
+    uint64_t event;  /* the next step; 0 if this slot is free */
     uint64_t deadline_us;
     bool is_unknown;  /* an attempt was given up */
     bool will_freeze; /* the process freezes after each attempt */
@@ -147,8 +160,10 @@ struct sim_link *sim_client_connect(struct sim_client *client, uint32_t node,
 
 /* ---- sim_client_calls.c, sim_client_strays.c: claims. */
 
-/* Starts a call for the acquire `request`, unless the client has SIM_CALLS calls already. */
-void sim_client_call(struct sim_client *client, const struct sim_pending *request);
+/* Starts a call for the acquire `request`, unless the client has SIM_CALLS calls already. Where the
+ * node supports links, it also asks for the `n_links` keys that follow. */
+void sim_client_call(struct sim_client *client, const struct sim_pending *request,
+                     unsigned n_links);
 bool sim_client_has_calls(const struct sim_client *client);
 
 /* These functions send an attempt or an abandon to a random node after a random delay, with a new

@@ -119,10 +119,14 @@ static struct lq_frame frame_of(const struct sim_pending *request, uint8_t name[
 
 uint64_t sim_link_request(struct sim_link *link, const struct sim_pending *request)
 {
-    uint8_t name[SIM_KEY_NAME];
+    uint8_t name[SIM_KEY_NAME], previous[SIM_KEY_NAME];
     struct lq_frame frame = frame_of(request, name);
     struct sim_pending *stored;
     LQ_CHECK(!link->is_closing);
+    if (frame.op == LQ_OP_LINK) {
+        frame.list_len = (uint16_t)sim_key_name(request->previous, previous);
+        frame.list = previous;
+    }
     if (link->n_pending == link->cap_pending) {
         link->cap_pending = 2 * link->cap_pending + 16;
         link->pending = lq_realloc(link->pending, link->cap_pending, sizeof *link->pending);
@@ -144,6 +148,7 @@ uint64_t sim_link_request(struct sim_link *link, const struct sim_pending *reque
                                             .node = link->node,
                                             .connected_us = link->since_us,
                                             .key = request->key,
+                                            .previous = request->previous,
                                             .owner = request->owner,
                                             .token = request->token,
                                             .claim = request->claim,

@@ -140,9 +140,20 @@ static void unify_mismatch(const struct sim_link *link, struct lq_frame *frame)
     }
 }
 
-/* Returns the opcode of a response, or BUSY for a FAILED frame that names a limit. */
-static uint8_t meaning_of(const struct sim_link *link, const struct lq_frame *frame)
+/* Returns the opcode of a response, or BUSY for a FAILED frame that names a limit or refuses a link. */
+static uint8_t meaning_of(const struct sim_link *link, const struct sim_pending *request,
+                          const struct lq_frame *frame)
 {
+    bool is_not_linked = frame->op == LQ_OP_FAILED && frame->code == LQ_REASON_NOT_LINKED;
+    if (request->frame_op == LQ_OP_LINK ? frame->op == LQ_OP_TIMEOUT || frame->op == LQ_OP_BUSY ||
+                                              lq_reason_is_limit(frame->code)
+                                        : is_not_linked) {
+        sim_fail(link->sim, "frames: node %u refused '%c' with the wrong response", link->node,
+                 sim_pending_frame_op(request));
+    }
+    if (is_not_linked) {
+        return LQ_OP_BUSY;
+    }
     if (frame->op != LQ_OP_FAILED || !lq_reason_is_limit(frame->code)) {
         return op_of(frame);
     }
@@ -193,7 +204,8 @@ static void on_frame(struct sim_link *link, const struct lq_frame *frame)
         } else if (lq_op_is_grant(frame->op)) {
             sim_checks_grant_slot(link->checks, request.id, frame);
         }
-        sim_checks_response(link->checks, request.id, meaning_of(link, frame), frame->token);
+        sim_checks_response(link->checks, request.id, meaning_of(link, &request, frame),
+                            frame->token);
         if (!sim_has_failed(link->sim)) {
             link->user->on_response(link, &request, op_of(frame), frame->token);
         }

@@ -146,6 +146,7 @@ enum sim_model_limit {
     SIM_LIMIT_WAITER_BYTES,
     SIM_LIMIT_POOL, /* the key has another pool */
     SIM_LIMIT_LIST, /* the pool's list is unknown */
+    SIM_LIMIT_LINK, /* a link is refused, for whatever reason */
     SIM_N_LIMITS,
 };
 
@@ -156,7 +157,7 @@ struct sim_model_node {
 
 struct sim_model {
     /* whether the feature level is at least that */
-    bool is_level_2, is_level_3, is_level_4, is_level_5, is_level_6;
+    bool is_level_2, is_level_3, is_level_4, is_level_5, is_level_6, is_level_7;
     struct sim_model_lock locks[SIM_KEYS];
     struct sim_model_node nodes[SIM_MODEL_NODES];
     uint64_t last_token, last_arrival, time_ms;

@@ -82,6 +82,7 @@ static const enum lq_wire_reason causes[SIM_N_LIMITS] = {
     [SIM_LIMIT_WAITER_BYTES] = LQ_REASON_MAX_STATE_BYTES,
     [SIM_LIMIT_POOL] = LQ_REASON_OTHER_POOL,
     [SIM_LIMIT_LIST] = LQ_REASON_NEEDS_LIST,
+    [SIM_LIMIT_LINK] = LQ_REASON_NOT_LINKED,
 };
 
 static void report(struct sim_model *model, const struct sim_model_lock *lock,
@@ -126,6 +127,34 @@ static bool decide(struct sim_model *model, struct sim_model_lock *lock,
     }
     report(model, lock, waiter, LQ_OUTCOME_BUSY, SIM_FACT_BUSY);
     return false;
+}
+
+/* Returns whether the command is a link whose attempt lacks the previous key. */
+static bool is_cut_off(const struct sim_model *model, const struct lq_command *command)
+{
+    const struct sim_model_holder *holder;
+    if (!lq_command_is_link(command)) {
+        return false;
+    }
+    holder = sim_model_claim_of(model, &model->locks[sim_key_of(command->list, command->list_len)],
+                                &command->claim)
+                 .holder;
+    return holder == NULL || holder->claim.attempt != command->claim.attempt ||
+           holder->end_ms <= model->time_ms;
+}
+
+static void decide_link(struct sim_model *model, struct sim_model_lock *lock,
+                        const struct sim_model_waiter *waiter, const struct lq_command *command,
+                        const struct lq_table_limits *limits)
+{
+    struct sim_slots slots;
+    if (!is_cut_off(model, command) && sim_model_may_grant(model, lock, waiter, &slots) &&
+        may_hold(model, lock, waiter, limits)) {
+        sim_model_grant(model, lock, waiter, &slots);
+    } else {
+        model->busy = SIM_LIMIT_LINK;
+        report(model, lock, waiter, LQ_OUTCOME_BUSY, SIM_FACT_BUSY);
+    }
 }
 
 static bool has_reserved(const struct sim_model_lock *lock, const struct sim_model_holder *holder)
@@ -187,7 +216,8 @@ void sim_model_acquire(struct sim_model *model, struct sim_model_lock *lock,
     if (command->claim.attempt > 1) {
         sim_model_supersede(model, lock, &command->claim, &earlier);
     }
-    if (earlier.may_withdraw && !has_reserved(lock, earlier.holder) &&
+    if (earlier.may_withdraw && !is_cut_off(model, command) &&
+        !has_reserved(lock, earlier.holder) &&
         may_replace(model, earlier.holder, &waiter, limits)) {
         sim_model_learn_list(lock, command);
         sim_model_replace(model, lock, earlier.holder, &waiter);
@@ -198,7 +228,9 @@ void sim_model_acquire(struct sim_model *model, struct sim_model_lock *lock,
         sim_model_admit(model, lock, LQ_ADMIT_INLINE);
     }
     waiter.arrival = earlier.arrival != 0 ? earlier.arrival : ++model->last_arrival;
-    if (!decide(model, lock, &waiter, command, limits) && earlier.arrival != 0) {
+    if (lq_command_is_link(command)) {
+        decide_link(model, lock, &waiter, command, limits);
+    } else if (!decide(model, lock, &waiter, command, limits) && earlier.arrival != 0) {
         sim_model_record(model, lock, &command->claim, earlier.arrival);
     }
 }

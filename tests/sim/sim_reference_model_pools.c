@@ -75,6 +75,9 @@ bool sim_model_agrees(const struct sim_model *model, const struct sim_model_lock
 
 void sim_model_learn_list(struct sim_model_lock *lock, const struct lq_command *command)
 {
+    if (command->pool == 0) {
+        return;
+    }
     if (command->list_len > 0 && (command->list_len > lock->list_len ||
                                   memcmp(lock->list, command->list, command->list_len) != 0)) {
         lock->list =
@@ -82,11 +85,9 @@ void sim_model_learn_list(struct sim_model_lock *lock, const struct lq_command *
         lock->list_len = command->list_len;
         lock->list_size = command->limit;
     }
-    if (command->pool != 0) {
-        lock->last_size = sim_model_knows(lock, (struct sim_pool){command->pool, command->limit})
-                              ? command->limit
-                              : 0;
-    }
+    lock->last_size = sim_model_knows(lock, (struct sim_pool){command->pool, command->limit})
+                          ? command->limit
+                          : 0;
 }
 
 /* ---- Reservations. */

@@ -31,6 +31,7 @@ void sim_model_raise(struct sim_model *model, uint8_t level, uint64_t token)
     model->is_level_4 = level >= 4;
     model->is_level_5 = level >= 5;
     model->is_level_6 = level >= 6;
+    model->is_level_7 = level >= 7;
     model->last_token = token > model->last_token ? token : model->last_token;
 }
 

@@ -350,6 +350,38 @@ static void draw_claimed(struct table_gen *gen, struct lq_command *command,
     draw_list(gen, command);
 }
 
+/* Turns an acquire with a claim into a link. It follows `holder` of the key `previous`, or if that is
+ * NULL keeps its claim, which its own key may know. */
+static void make_link(struct table_gen *gen, struct lq_command *command, size_t previous,
+                      const struct sim_model_holder *holder)
+{
+    if (holder != NULL && lq_claim_is_set(&holder->claim)) {
+        command->claim = holder->claim;
+        command->claim.attempt += table_gen_chance(gen, 10);
+        command->limit = holder->limit;
+    }
+    command->wait_ms = 0;
+    command->pool = 0;
+    command->count = 0;
+    command->has_list = false;
+    command->list = gen->keys[previous];
+    command->list_len = (uint16_t)gen->key_len[previous];
+}
+
+/* Picks any previous key, perhaps the link's own, and usually one of its holders. */
+static void draw_link(struct table_gen *gen, struct lq_command *command)
+{
+    size_t key = below(gen, gen->n_keys);
+    const struct sim_model_lock *lock = table_gen_lock(gen, key);
+    const struct sim_model_holder *holder = NULL;
+    if (lock->n_ended > 0 && table_gen_chance(gen, 20)) {
+        holder = &lock->ended[0];
+    } else if (lock->n_holders > 0 && table_gen_chance(gen, 80)) {
+        holder = &lock->holders[below(gen, lock->n_holders)];
+    }
+    make_link(gen, command, key, holder);
+}
+
 static void draw_request(struct table_gen *gen, struct lq_command *command,
                          const struct sim_model_lock *lock)
 {
@@ -368,6 +400,10 @@ static void draw_request(struct table_gen *gen, struct lq_command *command,
         (command->type == LQ_COMMAND_ACQUIRE && gen->model.is_level_4 &&
          (gen->is_crowded || table_gen_chance(gen, 75)))) {
         draw_claimed(gen, command, lock);
+        if (command->type == LQ_COMMAND_ACQUIRE && gen->model.is_level_7 &&
+            table_gen_chance(gen, 15)) {
+            draw_link(gen, command);
+        }
     }
     if (command->type == LQ_COMMAND_ACQUIRE && gen->is_scheduled && table_gen_chance(gen, 85)) {
         *command = (struct lq_command){.type = command->type,
@@ -395,10 +431,37 @@ static size_t find_scheduled(const struct table_gen *gen, size_t key)
     return key;
 }
 
+/* If the last command has granted a key to a claim, may continue with a link for the next key. */
+static bool continue_chain(struct table_gen *gen, struct lq_command *command, size_t *ret_key)
+{
+    const struct sim_model *model = &gen->model;
+    const struct sim_fact *fact = model->n_facts > 0 ? &model->facts[model->n_facts - 1] : NULL;
+    for (size_t key = 0; fact != NULL && key + 1 < gen->n_keys; key++) {
+        const struct sim_model_holder *holder =
+            sim_model_find(table_gen_lock(gen, key), fact->token);
+        if (fact->kind == SIM_FACT_GRANTED && holder != NULL && lq_claim_is_set(&holder->claim) &&
+            table_gen_chance(gen, 70)) {
+            *ret_key = key + 1;
+            *command = (struct lq_command){.type = LQ_COMMAND_ACQUIRE,
+                                           .lease_ms = draw_lease(gen),
+                                           .key = gen->keys[key + 1],
+                                           .key_len = (uint16_t)gen->key_len[key + 1]};
+            draw_origin(gen, command);
+            draw_long_form(gen, command);
+            make_link(gen, command, key, holder);
+            return true;
+        }
+    }
+    return false;
+}
+
 struct lq_command table_gen_command(struct table_gen *gen, size_t *ret_key)
 {
     struct lq_command command = {.type = (uint8_t)draw_type(gen)};
     size_t key = below(gen, gen->n_keys);
+    if (gen->model.is_level_7 && continue_chain(gen, &command, ret_key)) {
+        return command;
+    }
     if (gen->is_crowded && table_gen_chance(gen, 30)) {
         command.type = LQ_COMMAND_ACQUIRE;
     }

@@ -19,7 +19,7 @@ ROUNDS = int(os.environ.get("LQ_POWER_ROUNDS") or (100 if os.environ.get("LQ_LON
 MIX = "hot=8,churn=8,long=4,dying=2,burst=2,cancel=3,stranger=3,reader=4,slots=3"
 GO_ON_SECONDS = 0.3
 PLANTED = lqprograms.path_of("LQ_PLANTED_LOQUETD")
-RING_NOT_SYNCED = 101  # tests/mutants/server/loquetd.txt
+RING_NOT_SYNCED = 201  # tests/mutants/server/loquetd.txt
 
 needs_ring = unittest.skipUnless(has_ring(), "the kernel forbids io_uring")
 
