@@ -49,6 +49,7 @@ REASON_SUPERSEDED = 14
 REASON_SILENT = 15
 REASON_OTHER_POOL = 16
 REASON_NEEDS_LIST = 17
+REASON_NOT_LINKED = 18
 
 NO_SLOT = 65535  # in H: the holder has no slot, or there is no holder
 
@@ -122,6 +123,18 @@ def value_frame(key, owner, value, wait_ms=0, lease_ms=30000, limit=1):
 def claim_frame(key, owner, claim, attempt=1, wait_ms=0, lease_ms=30000, limit=1, value=b"", pool=0):
     """Q wait(u32) lease(u32) limit(u16) owner(u64) claim(16 bytes) attempt(u32) pool(u64) value_len(u16) value key LF"""
     return b"Q" + struct.pack(">IIHQ16sIQH", wait_ms, lease_ms, limit, owner, claim, attempt, pool, len(value)) + value + key + b"\n"
+
+
+def link_frame(previous, key, owner, claim, attempt=1, lease_ms=30000, limit=1, value=b""):
+    """n lease(u32) limit(u16) owner(u64) claim(16 bytes) attempt(u32) previous_len(u16) value_len(u16) previous value key LF"""
+    header = struct.pack(">IHQ16sIHH", lease_ms, limit, owner, claim, attempt, len(previous), len(value))
+    return b"n" + header + previous + value + key + b"\n"
+
+
+def chain_frames(keys, owner, claim, wait_ms=0, **fields):
+    """An attempt for the first key, and a link for each of the others."""
+    links = (link_frame(previous, key, owner, claim, **fields) for previous, key in zip(keys, keys[1:]))
+    return claim_frame(keys[0], owner, claim, wait_ms=wait_ms, **fields) + b"".join(links)
 
 
 def pool_digest(limit, items=()):
@@ -257,7 +270,7 @@ def pong(nonce):
 
 def not_done(op, reason, number, key):
     """F: `number` is the owner of an acquire, the ID of a watch, the index of a question, the token of anything else."""
-    if op in "ASVQJZOHr":
+    if op in "ASVQJZOHrn":
         return Answer("F", failed=op, code=reason, owner=number, key=key)
     if op in "WY":
         return Answer("F", failed=op, code=reason, index=number, key=key)
@@ -597,6 +610,14 @@ class Connection:
         """An attempt of a claim, with the fields of claim_frame()."""
         self.send(claim_frame(key, owner, claim, **fields))
         return self.match(lambda a: a.op in "AGTBFE" and (a.op == "E" or (a.owner, a.key) == (owner, key)))
+
+    def chain(self, keys, owner, claim, **fields):
+        """An attempt with links, with the fields of chain_frames(). Returns the answers in the order of the keys."""
+        self.send(chain_frames(keys, owner, claim, **fields))
+        return self.chain_answers(keys, owner)
+
+    def chain_answers(self, keys, owner):
+        return [self.match(lambda a, key=key: a.op in "ATBF" and (a.owner, a.key) == (owner, key)) for key in keys]
 
     def take(self, key, owner, claim, pool, **fields):
         """An attempt of a claim in a pool, with the fields of pool_frame()."""

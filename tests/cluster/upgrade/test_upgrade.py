@@ -7,7 +7,7 @@ MIX = "hot=12,churn=12,poll=4,long=4,burst=4,cancel=4,stranger=4," + ALL_KINDS
 HELD = 3000
 
 
-class RollingSteps:
+class Rolling:
     spread = True
 
     def order(self, leader_first):
@@ -37,28 +37,55 @@ class RollingSteps:
             self.roll(version, leader_first)
             if self.level == 5:
                 self.refuses_runs(*self.nodes())
+            if version is TODAY:
+                self.refuses_links(*self.nodes())
             self.assertLevel(self.level)
             self.assertEqual(held.renew(self.nodes()[1]), [])
         self.assertEqual(held.release(self.nodes()[2]), [])
         for node in self.nodes():
             node.check_log()
 
-
-class Rolling(RollingSteps):
     def test_leader_first(self):
         self.there_and_back(True, TODAY, RELEASE)
-
-    def test_leader_last(self):
-        self.there_and_back(False, TODAY, RELEASE)
 
 
 class Level6(Rolling, UpgradeCase):
     level = 6
 
+    def test_leader_last_and_then_raised_under_load(self):
+        """Links are refused up to the raise, and served from then on, also on an open connection. Nobody else notices anything."""
+        self.there_and_back(False, TODAY, RELEASE)
+        held = Held(self.nodes()[0], HELD)
+        load = self.load(MIX)
+        for node in self.nodes():
+            self.become(node, TODAY, load)
+        connections = [self.to(node) for node in self.nodes()]
+        for c in connections:
+            c.probe_level_3()
+        self.raise_level()
+        for c in connections:
+            c.match(lambda answer: answer.op == "I" and answer.level == 7)
+            self.assertEqual([answer.op for answer in c.chain([self.key(), self.key()], 1, self.random.randbytes(16))], ["A", "A"])
+        load.wait_flowing()
+        self.become(self.cluster.wait_for_leader(), TODAY, load)  # It replays the entries of both levels.
+        self.works(RELEASE, *self.nodes())
+        self.judged(load)
+        self.assertEqual(held.release(self.nodes()[1]), [])
+
+        node = self.nodes()[0]
+        node.stop()
+        node.program = RELEASE.loquetd
+        node.spawn()
+        self.assertNotEqual(node.wait(), 0)
+        self.assertIn("was written by a later release", node.story())
+
 
 @in_namespaces
 class Level5(Rolling, UpgradeCase):
     data_of, level = "0.11.0", 5
+
+    def test_leader_last(self):
+        self.there_and_back(False, TODAY, RELEASE)
 
     def test_raised_under_load(self):
         """Runs are refused up to the raise, and served from then on. Nobody else notices anything."""
@@ -74,13 +101,3 @@ class Level5(Rolling, UpgradeCase):
         self.works(RELEASE, *self.nodes())
         self.judged(load)
         self.assertEqual(held.release(self.nodes()[1]), [])
-
-
-class Return(RollingSteps, UpgradeCase):
-    level = 6
-
-    def prepare(self, node):
-        node.program = TODAY.loquetd
-
-    def test_a_cluster_that_todays_version_created(self):
-        self.there_and_back(False, RELEASE, TODAY)

@@ -188,3 +188,9 @@ class UpgradeCase(ClusterCase):
         for index, node in enumerate(nodes):
             done = self.once_per_day(key, node)
             self.assertEqual((done.returncode, done.stdout), (0, "" if index else "done\n"), done.stderr)
+
+    def refuses_links(self, *nodes):
+        for node in nodes:
+            keys = [self.key(), self.key()]
+            first, link = self.to(node).chain(keys, 1, self.random.randbytes(16))
+            self.assertEqual((first.op, link), ("A", lqwire.not_done("n", lqwire.REASON_LEVEL, 1, keys[1])))

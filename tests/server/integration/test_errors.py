@@ -42,7 +42,7 @@ class Causes(LoquetCase):
 
     def test_unknown_op(self):
         for byte in range(256):
-            if byte not in b"ARKCPISLWXVOUQZHJYr":
+            if byte not in b"ARKCPISLWXVOUQZHJYrn":
                 with self.subTest(byte=byte):
                     self.assertError(bytes((byte,)), lqwire.ERROR_UNKNOWN_OP)
 
