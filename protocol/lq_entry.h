@@ -58,7 +58,7 @@
  * feature level 3. Version 3 is written only if the leader has a lock quota. Its trailer has only
  * the overrides of the identities that acquire a lock in the entry. Claims, pools, ABANDON, SUSPEND
  * and CONFIRM require feature level 4. Counts, lists, RESERVE and UNRESERVE require feature level 5,
- * and RUN requires level 6.
+ * RUN requires level 6, and a link level 7.
  *
  * An origin segment (kind 1) holds the commands of one origin, numbered consecutively from
  * first_seq. The origin encodes the segment and sends it to the leader, which copies it into the

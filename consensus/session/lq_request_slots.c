@@ -1,7 +1,8 @@
 /* What a request needs for a pool: its list, the slots of its grant, and the text of a mismatch.
  *
  * A list is up to 16 KiB, so it is stored apart from its request. It is dropped as soon as the lock
- * table has seen it, and until then it counts toward LQ_PENDING_LISTS_BYTES. */
+ * table has seen it, and until then it counts toward LQ_PENDING_LISTS_BYTES. The previous key of a link
+ * is kept in the same way. */
 #include "lq_request.h"
 
 #include "lq_session_hub_impl.h"

@@ -133,7 +133,8 @@ static void expose_clients(struct lq_prometheus_text *out, const struct lq_hub_c
     lq_expose_counter(
         out, "loquet_busy_total", hub->busy,
         "Acquire requests at this server that were refused at a limit, without a leader or during "
-        "shutdown. Denials, pool mismatches and the superseded or silent attempts of claims do not "
+        "shutdown. Denials, pool mismatches, links and the superseded or silent attempts of claims "
+        "do not "
         "count.");
     lq_expose_counter(out, "loquet_overload_requests_total", hub->overloaded,
                       "Requests that were admitted while more were queued than could be executed.");
