@@ -286,11 +286,11 @@ static const struct {
     unsigned weight;
     void (*act)(struct sim_client *client);
 } actions[] = {
-    {380, acquire_hot},    {230, acquire_cold}, {10, race_expiry},    {20, herd},
-    {60, acquire_briefly}, {20, burst},         {60, cancel},         {40, ping},
-    {40, query_who},       {40, use_old_token}, {30, close_hard},     {15, half_close},
-    {15, stop_reading},    {4, send_garbage},   {8, outwait_readers}, {250, call},
-    {40, check_token},     {40, crowd_pool},    {80, call_elsewhere},
+    {380, acquire_hot},    {230, acquire_cold}, {10, race_expiry},     {20, herd},
+    {60, acquire_briefly}, {20, burst},         {60, cancel},          {40, ping},
+    {40, query_who},       {40, use_old_token}, {30, close_hard},      {15, half_close},
+    {15, stop_reading},    {4, send_garbage},   {8, outwait_readers},  {250, call},
+    {40, check_token},     {40, crowd_pool},    {140, call_elsewhere},
 };
 
 static unsigned total_weight(void)

@@ -26,6 +26,10 @@
 #define DELAY_PERCENT 8  /* the attempt is given up while it is still on its way */
 #define COPY_PERCENT  10 /* a blind copy follows the attempt */
 
+/* Chances per attempt with links. */
+#define LOSE_LINKS_PERCENT 35 /* replaces LOSE_PERCENT */
+#define OVERTAKE_PERCENT   25 /* a retry's first key comes last, so that its links are refused */
+
 /* Chances for an attempt that was given up. */
 #define EARLY_ABANDON_PERCENT 25 /* it is abandoned although the call continues, as HTTP allows */
 
@@ -239,6 +243,21 @@ static void delay_attempt(struct sim_call *call)
     give_up(call);
 }
 
+/* Returns the id of the request for the first key. */
+static uint64_t send_frames(struct sim_call *call)
+{
+    bool is_overtaken =
+        call->n_sent > 1 && call->request.claim.attempt > 1 && chance(call, OVERTAKE_PERCENT);
+    uint64_t id = is_overtaken ? 0 : sim_link_request(call->link, &call->request);
+    for (unsigned i = 1; i < call->n_sent; i++) {
+        struct sim_pending link = link_at(call, i);
+        sim_link_request(call->link, &link);
+    }
+    id = is_overtaken ? sim_link_request(call->link, &call->request) : id;
+    flush(call);
+    return id;
+}
+
 static void send_attempt(struct sim_call *call)
 {
     struct sim_pending *request = &call->request;
@@ -255,12 +274,7 @@ static void send_attempt(struct sim_call *call)
     }
     call->phase = SIM_CALL_LISTENING;
     call->n_pending = call->n_sent;
-    id = sim_link_request(call->link, request);
-    for (unsigned i = 1; i < call->n_sent; i++) {
-        struct sim_pending link = link_at(call, i);
-        sim_link_request(call->link, &link);
-    }
-    flush(call);
+    id = send_frames(call);
     call->was_copied = chance(call, COPY_PERCENT);
     if (call->was_copied) {
         struct sim_pending copy = *request;
@@ -269,7 +283,7 @@ static void send_attempt(struct sim_call *call)
     }
     if (call->will_freeze) {
         freeze(call, id);
-    } else if (chance(call, LOSE_PERCENT)) {
+    } else if (chance(call, call->n_sent > 1 ? LOSE_LINKS_PERCENT : LOSE_PERCENT)) {
         drop_link(call, 70);
     }
 }
