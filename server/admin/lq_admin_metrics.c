@@ -134,8 +134,7 @@ static void expose_clients(struct lq_prometheus_text *out, const struct lq_hub_c
         out, "loquet_busy_total", hub->busy,
         "Acquire requests at this server that were refused at a limit, without a leader or during "
         "shutdown. Denials, pool mismatches, links and the superseded or silent attempts of claims "
-        "do not "
-        "count.");
+        "do not count.");
     lq_expose_counter(out, "loquet_overload_requests_total", hub->overloaded,
                       "Requests that were admitted while more were queued than could be executed.");
     lq_expose(out, "counter", "loquet_quota_refusals_total",
