@@ -43,7 +43,8 @@ def start_browser(folder):
         options.add_argument("--no-sandbox")  # it does not start as root otherwise
     options.set_capability("goog:loggingPrefs", {"browser": "SEVERE"})
     options.ignore_local_proxy_environment_variables()
-    service = Service(program("chromedriver"), port=free_port(), env={**os.environ, "HOME": folder, "TMPDIR": folder})
+    variables = {**os.environ, "HOME": folder, "XDG_DATA_HOME": f"{folder}/.local/share", "TMPDIR": folder}
+    service = Service(program("chromedriver"), port=free_port(), env=variables)
     return webdriver.Chrome(service=service, options=options)
 
 

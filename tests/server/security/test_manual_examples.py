@@ -15,7 +15,7 @@ from tests.support.lqprograms import ROOT
 from tests.support.lqwait import wait_until
 
 RIGHTS = lqmanual.block("docs/operate/access.md", "Control access with an ACL").text
-IMPORT = lqmanual.block("docs/operate/access.md", "Open the web UI", "mkdir").text
+IMPORT = lqmanual.block("docs/operate/access.md", "Open the web UI", "db=").text
 CONF = lqmanual.block("docs/install/by-hand.md", "Set up mTLS").text
 TASKS = re.findall(r"^#   \w.*?  +(--.*\n)", (ROOT / "deploy/certificates.sh").read_text(), re.M)
 MAKE, RENEW, REVOKE, *NEW_CA = ("deploy/certificates.sh " + arguments for arguments in TASKS)
@@ -100,29 +100,50 @@ class Manual(ManualCase):
 class Browsers(ManualCase):
     def setUp(self):
         super().setUp()
-        self.shell("deploy/certificates.sh --browser desk\ncd certificates/desk\n" + IMPORT)
+        self.shell("deploy/certificates.sh --browser desk")
         self.server = self.single(flags=self.configured("n1"))
         self.grant(self.to(self.server, self.files("worker")), b"jobs/seen", lease=255)
 
-    def test_with_a_certificate(self):
-        self.shell("cd certificates/desk && certutil -d sql:$HOME/.pki/nssdb -A -n Loquet -t C,, -i ca.pem\n" + IMPORT)
-        self.shell("deploy/certificates.sh --node other=mail.example")  # for loopback too, but the imported CA lacks this host
+    def start_browser(self):
+        """Returns a browser that has opened the web UI."""
         site = "https://127.0.0.1:%d" % self.server.admin[1]
         # Have the browser select the client certificate without asking the user.
         chosen = {"auto_select_certificate": {site + ",*": {"setting": {"filters": [{}]}}}}
-        (self.folder / "profile/Default").mkdir(parents=True)
+        (self.folder / "profile/Default").mkdir(parents=True, exist_ok=True)
         self.write(**{"profile/Default/Preferences": json.dumps({"profile": {"content_settings": {"exceptions": chosen}}})})
         browser = pagecase.start_browser(str(self.folder))
         self.addCleanup(browser.quit)
         browser.set_page_load_timeout(60)
         browser.get(site)
         wait_until("the page shows the lock", lambda: "jobs/seen" in browser.page_source, 60)
-        other = "127.0.0.1:%d" % free_port()
-        serve = f"openssl s_server -www -accept {other} -cert cert.pem -key key.pem".split()
-        impostor = self.enterContext(subprocess.Popen(serve, cwd=self.made / "other", stdout=subprocess.PIPE, text=True))
-        self.addCleanup(impostor.kill)
-        self.assertIn("ACCEPT\n", impostor.stdout)
-        browser.get("https://" + other)
+        return browser
+
+    def serve(self, folder):
+        """Returns the address of a site that has the certificate in `folder`."""
+        address = "127.0.0.1:%d" % free_port()
+        serve = f"openssl s_server -www -accept {address} -cert cert.pem -key key.pem".split()
+        site = self.enterContext(subprocess.Popen(serve, cwd=folder, stdout=subprocess.PIPE, text=True))
+        self.addCleanup(site.kill)
+        self.assertIn("ACCEPT\n", site.stdout)
+        return "https://" + address
+
+    def test_the_import_keeps_the_users_own_certificates(self):
+        """Chromium uses the second store if it exists, and otherwise, since version 146, the first."""
+        for number, store in enumerate((".local/share/pki/nssdb", ".pki/nssdb")):
+            self.shell(f"""deploy/certificates.sh --dir own{number} --node intranet=127.0.0.1
+                           mkdir -p {store} && certutil -d sql:{store} -N --empty-password
+                           certutil -d sql:{store} -A -n Company -t C,, -i own{number}/intranet/ca.pem
+                           cd certificates/desk\n{IMPORT}""")
+            browser = self.start_browser()
+            browser.get(self.serve(self.folder / f"own{number}/intranet"))
+            self.assertIn("s_server", browser.page_source, store)
+            browser.quit()
+
+    def test_with_a_certificate(self):
+        self.shell(f'cd certificates/desk\n{IMPORT}\ncertutil -d "sql:$db" -A -n Loquet -t C,, -i ca.pem\n{IMPORT}')
+        self.shell("deploy/certificates.sh --node other=mail.example")  # for loopback too, but the imported CA lacks this host
+        browser = self.start_browser()
+        browser.get(self.serve(self.made / "other"))
         self.assertIn("ERR_CERT_INVALID", browser.page_source)
 
     def test_through_a_proxy(self):
