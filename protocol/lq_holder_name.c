@@ -22,6 +22,8 @@
 /* The longest last word that survives a cut, such as "UTC+0100" or "(ShedLock)". */
 #define LAST_WORD_MAX 12
 
+enum kind { NAME, REASON };
+
 struct clean {
     uint8_t bytes[CLEAN_MAX];
     size_t len;
@@ -57,7 +59,27 @@ static void add(struct clean *clean, ucs4_t character)
     clean->len += (size_t)u8_uctomb(clean->bytes + clean->len, character, 4);
 }
 
-static void clean_up(const uint8_t *text, size_t len, struct clean *ret_clean)
+static bool is_visible_beyond_ascii(ucs4_t character)
+{
+    return character > '~' && character != REPLACEMENT && printable(character) == character;
+}
+
+/* Returns true for a joiner or variation selector that has a character to shape beside it. Persian,
+ * the Indic scripts and emoji are spelled with them, whereas amid ASCII they could only hide something.
+ * `rest` is the text after `character`. */
+static bool is_spelling(ucs4_t before, ucs4_t character, const uint8_t *rest, size_t rest_len)
+{
+    ucs4_t after = 0;
+    if (!uc_is_property_join_control(character) && !uc_is_property_variation_selector(character)) {
+        return false;
+    }
+    if (rest_len > 0) {
+        (void)u8_mbtouc(&after, rest, rest_len);
+    }
+    return is_visible_beyond_ascii(before) || is_visible_beyond_ascii(after);
+}
+
+static void clean_up(const uint8_t *text, size_t len, enum kind kind, struct clean *ret_clean)
 {
     size_t at = 0;
     ret_clean->len = 0;
@@ -68,10 +90,16 @@ static void clean_up(const uint8_t *text, size_t len, struct clean *ret_clean)
         int used = 1;
         if (character < ' ' || character > '~') {
             used = u8_mbtoucr(&character, text + at, len - at);
-            character = used < 0 ? REPLACEMENT : printable(character);
+            if (used < 0) {
+                character = REPLACEMENT;
+                used = 1;
+            } else if (kind == NAME || !is_spelling(ret_clean->last, character, text + at + used,
+                                                    len - at - (size_t)used)) {
+                character = printable(character);
+            }
         }
         add(ret_clean, character);
-        at += used < 0 ? 1 : (size_t)used;
+        at += (size_t)used;
     }
     ret_clean->len -= ret_clean->last == ' ';
 }
@@ -91,13 +119,13 @@ static size_t truncated_len(const uint8_t *text, size_t len, size_t room)
 }
 
 /* Sanitizes, normalizes and truncates `text` into `ret_bytes`. Returns the resulting length. */
-static size_t put(const uint8_t *text, size_t len, uint8_t *ret_bytes, size_t room)
+static size_t put(const uint8_t *text, size_t len, enum kind kind, uint8_t *ret_bytes, size_t room)
 {
     struct clean clean;
     uint8_t *composed = NULL;
     const uint8_t *bytes = clean.bytes;
     size_t n;
-    clean_up(text, len, &clean);
+    clean_up(text, len, kind, &clean);
     n = clean.len;
     if (!clean.is_ascii) {
         bytes = composed = u8_normalize(UNINORM_NFC, clean.bytes, clean.len, NULL, &n);
@@ -127,10 +155,10 @@ static size_t put_claim(const uint8_t *claim, size_t claim_len, uint8_t *ret_byt
 {
     size_t end_len = ending_len(claim, claim_len), len = 0;
     if (end_len > 0 && end_len < room) {
-        len = put(claim, claim_len - end_len, ret_bytes, room - end_len);
+        len = put(claim, claim_len - end_len, NAME, ret_bytes, room - end_len);
     }
     if (len == 0) {
-        return put(claim, claim_len, ret_bytes, room);
+        return put(claim, claim_len, NAME, ret_bytes, room);
     }
     memcpy(ret_bytes + len, claim + claim_len - end_len, end_len);
     return len + end_len;
@@ -154,7 +182,7 @@ static size_t set_claim(uint8_t name[LQ_NAME_MAX], size_t known_len, const uint8
 size_t lq_name_make(const uint8_t *known, size_t known_len, const uint8_t *claim, size_t claim_len,
                     uint8_t ret_name[LQ_NAME_MAX])
 {
-    size_t len = put(known, known_len, ret_name, LQ_NAME_MAX);
+    size_t len = put(known, known_len, NAME, ret_name, LQ_NAME_MAX);
     for (size_t i = 0; i < len; i++) {
         /* Replace spaces, because the server's part of the name must be a single word. */
         ret_name[i] = ret_name[i] == ' ' ? '_' : ret_name[i];
@@ -203,7 +231,12 @@ const uint8_t *lq_name_address(const uint8_t *name, size_t len, size_t *ret_len)
 
 size_t lq_name_sanitize(const uint8_t *text, size_t len, uint8_t ret_text[LQ_NAME_MAX])
 {
-    return put(text, len, ret_text, LQ_NAME_MAX);
+    return put(text, len, NAME, ret_text, LQ_NAME_MAX);
+}
+
+size_t lq_name_sanitize_reason(const uint8_t *text, size_t len, uint8_t ret_text[LQ_NAME_MAX])
+{
+    return put(text, len, REASON, ret_text, LQ_NAME_MAX);
 }
 
 size_t lq_name_known_len(const uint8_t *name, size_t len)

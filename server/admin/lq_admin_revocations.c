@@ -46,7 +46,7 @@ static void parse_field(struct lq_admin_query *query, const char *name, const ch
         lq_admin_query_fail(query, LQ_ADMIN_INVALID("%s: expected a string", name));
     } else if (is_reason) {
         uint8_t *reason = (uint8_t *)revocation->reason;
-        size_t len = lq_name_sanitize((const uint8_t *)text, strlen(text), reason);
+        size_t len = lq_name_sanitize_reason((const uint8_t *)text, strlen(text), reason);
         reason[lq_secret_redact(revocation->reason, len)] = '\0';
     } else if (lq_subject_error(text) != NULL) {
         lq_admin_query_fail(query, LQ_ADMIN_INVALID("subject: %s", lq_subject_error(text)));

@@ -92,6 +92,13 @@ static void check_due(const char *text)
     }
 }
 
+/* Every node refuses a log entry whose reason is not UTF-8. */
+static void check_reason(const uint8_t *text, size_t len)
+{
+    uint8_t reason[LQ_NAME_MAX];
+    LQ_CHECK(u8_check(reason, lq_name_sanitize_reason(text, len, reason)) == NULL);
+}
+
 /* However a server cuts a name, it stays in NFC, and keeps its identity and its address. */
 static void check_holder_name(const uint8_t *claim, size_t claim_len)
 {
@@ -122,6 +129,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     check_pool(text);
     check_pool_file(bytes, len);
     check_holder_name(bytes, len);
+    check_reason(bytes, len);
     lq_text_non_ascii_hint(odd, sizeof odd, text);
     lq_text_non_ascii_hint_for_line(odd, sizeof odd, text, 2);
     LQ_CHECK(memchr(odd, '\0', sizeof odd) != NULL);

@@ -46,6 +46,8 @@ static const struct {
     {"x", "a\u202egnp\u202c.exe", "x a\ufffdgnp\ufffd.exe"},
     {"x", "a\u2066b\u2069", "x a\ufffdb\ufffd"},
     {"x", "a\u200bb\ufeffc", "x a\ufffdb\ufffdc"},
+    {"x", "\u06cc\u200c\u0634", "x \u06cc\ufffd\u0634"},
+    {"\u06cc\u200d\u0634", "", "\u06cc\ufffd\u0634"},
     {"x", "a\u00adb\u2060c", "x a\ufffdb\ufffdc"},
     {"x", "a\u3164b", "x a\ufffdb"}, /* Hangul filler, which looks like a space */
     /* Invalid UTF-8. */
@@ -67,6 +69,33 @@ LQ_TABLE_TEST(names_are_sanitized, names)
     size_t len = make(names[_i].known, names[_i].claim, strlen(names[_i].claim));
     ck_assert_msg(len == strlen(names[_i].name) && memcmp(name, names[_i].name, len) == 0,
                   "'%s' became '%.*s'", names[_i].claim, (int)len, (const char *)name);
+}
+
+/* A reason without `stored` is stored as it is. */
+static const struct {
+    const char *text, *stored;
+} reasons[] = {
+    {"\u0645\u06cc\u200c\u0634\u0648\u062f", NULL}, /* Persian */
+    {"PDF\u200c\u0647\u0627", NULL},                /* with a Persian plural */
+    {"\u0d05\u0d35\u0d28\u0d4d\u200d", NULL},       /* Malayalam, which may end with a joiner */
+    {"\u2764\ufe0f\u200d\U0001f525 1\ufe0f\u20e3", NULL},
+    {"\u845b\U000e0100", NULL},
+    {"a\u200db a\ufe0fb", "a\ufffdb ab"},
+    {"\u200c", "\ufffd"},
+    {"\u06cc\u200c\u200d\u200c\u200d\u0634", "\u06cc\u200c\ufffd\u200d\u0634"},
+    {"\u2764\ufe0f\ufe01\ufe02", "\u2764\ufe0f"},
+    {"\u06cc\u202e\u0634\u202c\u0634\u200b\u0634\u200f",
+     "\u06cc\ufffd\u0634\ufffd\u0634\ufffd\u0634\ufffd"},
+    {"a\u200d\u3164\u200d\xd8", "a\ufffd"},
+};
+
+LQ_TABLE_TEST(a_reason_keeps_only_its_spelling, reasons)
+{
+    const char *text = reasons[_i].text;
+    const char *stored = reasons[_i].stored == NULL ? text : reasons[_i].stored;
+    size_t len = lq_name_sanitize_reason((const uint8_t *)text, strlen(text), name);
+    ck_assert_uint_eq(len, strlen(stored));
+    ck_assert_mem_eq(name, stored, len);
 }
 
 /* A truncated name always ends with a complete character. */
