@@ -117,7 +117,7 @@ struct lq_format lq_format_date(uint64_t wall_ms)
     struct tm local;
 
     if (localtime_r(&at, &local) != NULL) {
-        (void)strftime(date.text, sizeof date.text, "%Y-%m-%d %H:%M:%S", &local);
+        (void)strftime(date.text, sizeof date.text, "%Y-%m-%d %H:%M:%S UTC%z", &local);
     }
     return date;
 }

@@ -38,7 +38,7 @@ struct lq_format lq_format_count(uint64_t n, const char *noun);
 /* Formats an approximate duration ("40 ms", "12 min"), or "?" for LQ_LOCKS_JSON_NONE. */
 struct lq_format lq_format_duration(uint64_t ms);
 
-/* Formats a Unix time as local time: "2027-01-04 02:00:01". */
+/* Formats a Unix time as local time: "2027-01-04 02:00:01 UTC+0100". */
 struct lq_format lq_format_date(uint64_t wall_ms);
 
 /* Formats the exact length of a lease, or "?" for LQ_LOCKS_JSON_NONE. */

@@ -31,8 +31,8 @@ void lq_out_set_end(json_t *object, uint64_t ends_ms);
 /* Buffer size for lq_out_lease_text. */
 #define LQ_OUT_LEASE_MAX 160
 
-/* Formats the length and local expiry time of a lease: "lease 30 s, ends 2031-01-31 12:00:00 (in
- * 29.4 s)". */
+/* Formats the length and local expiry time of a lease: "lease 30 s, ends 2031-01-31 12:00:00 UTC+0100
+ * (in 29.4 s)". */
 void lq_out_lease_text(uint32_t lease_ms, uint64_t ends_ms, char *ret_text, size_t cap);
 
 /* Prints `object` on one line and frees it. Returns false on a write error. */

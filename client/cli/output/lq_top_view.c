@@ -124,9 +124,10 @@ static size_t print_trouble(FILE *stream, const struct lq_top_view *view)
     const uint64_t *counters = view->activity.totals.counters;
 
     if (view->activity.counts_lost) {
-        (void)fprintf(stream, "since startup: %s lost, %s expired (including minimum holds)\n",
+        (void)fprintf(stream,
+                      "since startup: %s lost by live holders, %s expired (also minimum holds)\n",
                       lq_format_count(counters[LQ_LOCKS_JSON_LOST], "lock").text,
-                      lq_format_count(counters[LQ_LOCKS_JSON_EXPIRIES], "lease").text);
+                      lq_format_number(counters[LQ_LOCKS_JSON_EXPIRIES]).text);
     }
     for (size_t i = 0; i < view->unreachable.n; i++) {
         const struct lq_reply_member *member = &view->unreachable.items[i];

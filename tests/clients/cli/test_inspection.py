@@ -50,7 +50,7 @@ class InspectionCase(CliCase):
         self.until(lambda: "other_loss" in self.ask("why", "job"), "the release is in the history")
         self.assertRegex(self.output("why", "job"), f"minimum hold.* confirmed loss .* token {token} expired")
         self.assertRegex(self.output("why", "job", token), "lost 'job' .*; a release arrived .* too late")
-        self.assertIn("since startup: 1 lock lost", self.output("top", "--interval", 0.1))
+        self.assertIn("since startup: 1 lock lost by live holders", self.output("top", "--interval", 0.1))
 
 
 class OneServer(InspectionCase):

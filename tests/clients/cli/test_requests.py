@@ -12,7 +12,7 @@ class Requests(CliCase):
         status, out, err = self.loquet("acquire", "build/nightly", "--lease", "20", "--verbose")
         self.assertEqual(status, 0)
         self.assertRegex(out, r"^\d+\n$")
-        self.assertRegex(err, r"^acquired build/nightly\nlease 20 s, ends \d{4}-\d\d-\d\d \d\d:\d\d:\d\d \(in 19\.\d s\)\n$")
+        self.assertRegex(err, r"^acquired build/nightly\nlease 20 s, ends \d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC[-+]\d{4} \(in 19\.\d s\)\n$")
         token = out.strip()
         self.assertTrue(self.is_held("build/nightly"))
         status, out, err = self.loquet("renew", "build/nightly", token, "--lease=40")

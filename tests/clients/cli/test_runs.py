@@ -75,14 +75,15 @@ class FakeServers(FakeNodeCase):
         (node,) = self.start_fakes("leader")
         self.serve(node, RUN)
         self.assertEqual(self.output("runs").splitlines()[:2], [
-            "KEY      LATEST RUN  LAUNCHED               TOOK  EXIT  ATTEMPTS  HOST",
-            "nightly  failed      2026-01-04 21:00:01  12 min     3         2  web1 (10.0.0.3)"])
-        self.assertEqual(self.output("show", "nightly").splitlines()[2:5], [
-            "LATEST RUN  LAUNCHED               TOOK  EXIT  ATTEMPTS  HOST",
-            "failed      2026-01-04 21:00:01  12 min     3         2  web1 (10.0.0.3)",
-            "    last success: 2026-01-03 21:00:01"])
+            "KEY      LATEST RUN  LAUNCHED                        TOOK  EXIT  ATTEMPTS  HOST",
+            "nightly  failed      2026-01-04 21:00:01 UTC-0500  12 min     3         2  web1 (10.0.0.3)"])
+        self.assertEqual(self.output("show", "nightly").splitlines()[2:6], [
+            "LATEST RUN  LAUNCHED                        TOOK  EXIT  ATTEMPTS",
+            "failed      2026-01-04 21:00:01 UTC-0500  12 min     3         2",
+            "    host: web1 (10.0.0.3)",
+            "    last success: 2026-01-03 21:00:01 UTC-0500"])
         self.serve(node, {"state": "lost", "name": None, "launched_ms": 1 << 53, "attempts": 1, "success_ms": None})
-        self.assertRegex(self.output("runs"), r"nightly +lost +287396-\S+ \S+ +- +- +1  \?\n")
+        self.assertRegex(self.output("runs"), r"nightly +lost +287396-\S+ \S+ \S+ +- +- +1  \?\n")
 
     def test_text_from_clients_and_later_releases_is_escaped(self):
         (node,) = self.start_fakes("leader")

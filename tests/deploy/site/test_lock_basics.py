@@ -45,7 +45,7 @@ class LockBasics(Case):
         self.shell.type(f"export TZ={zone_at_noon()}")
         first, second = (self.shell.type(f"loquet run {options} --once-per 1d report -- echo ran")
                          for options in ("--name host-a", "--name host-b --verbose"))
-        done = ("loquet: 'report' is already done for this period: the run of 2027-01-04 14:05:12 succeeded on "
+        done = ("loquet: 'report' is already done for this period: the run of 2027-01-04 14:05:12 UTC+0100 succeeded on "
                 f"host-a on {os.uname().nodename} UTC+0100 (127.0.0.1)\n")
         self.assertEqual((first, shown_output.normalize(second)), ("ran\n", shown_output.normalize(done)))
 

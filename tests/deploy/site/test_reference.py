@@ -119,7 +119,7 @@ class CommandLine(Case):
         for command, tables in {
             "who nightly": {"HOLDER ADDRESS HELD FOR LEASE LEFT"},
             "locks --rows 2": {LOCK_TABLE},
-            "show nightly": {GRANT_TABLE, "POSITION WAITER WAITED GIVES UP IN LEASE WANTS IT NODE", "AGO EVENT TOKEN CLIENT"},
+            "show nightly": {GRANT_TABLE, "POSITION WAITER WAITED GIVES UP IN FIRST LEASE WANTS IT NODE", "AGO EVENT TOKEN CLIENT"},
             "status": {"ADMIN NODE NAME ROLE TERM LEADER READY COMMIT APPLIED MEMBERS KEYS WAITERS CONNECTIONS", "LIMIT USED MAX FULL"},
         }.items():
             self.assertLessEqual(tables, heads(shell.type(f"loquet {command}")))
@@ -151,7 +151,7 @@ class CommandLine(Case):
         block = lqmanual.block(INSPECTING, "A scheduled job did not run", "$ loquet runs")
         said = shell.type(*block.commands)
         self.assertEqual(said.splitlines()[0].split(), block.text.splitlines()[1].split())
-        self.assertRegex(said, r"(?m)^nightly +failed +\d{4}-\d\d-\d\d 02:00:00 +[\d.]+ m?s +3 +1 +"
+        self.assertRegex(said, r"(?m)^nightly +failed +\d{4}-\d\d-\d\d 02:00:00 UTC[-+]\d{4} +[\d.]+ m?s +3 +1 +"
                                r"\S+/\d+ sh UTC[-+]\d{4} \(127\.0\.0\.1\)$")
 
     @isolated
