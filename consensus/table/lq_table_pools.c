@@ -14,9 +14,8 @@ static const struct lq_pool_state *pool_of(const struct lq_table *table, const u
                : lq_pool_state_find(table, key, key_len, lq_key_hash(table, key, key_len));
 }
 
-struct lq_pool_view lq_table_pool(const struct lq_table *table, const uint8_t *key, size_t key_len)
+static struct lq_pool_view view_of(const struct lq_pool_state *pool)
 {
-    const struct lq_pool_state *pool = pool_of(table, key, key_len);
     const struct lq_pool_use *largest = lq_pool_use_largest(pool, LQ_USERS_ANY);
     struct lq_pool_view view = {.is_in_use = largest != NULL};
     if (pool == NULL) {
@@ -34,6 +33,54 @@ struct lq_pool_view lq_table_pool(const struct lq_table *table, const uint8_t *k
         view.list_len = pool->list->ends[view.size - 1];
     }
     return view;
+}
+
+struct lq_pool_view lq_table_pool(const struct lq_table *table, const uint8_t *key, size_t key_len)
+{
+    return view_of(pool_of(table, key, key_len));
+}
+
+static bool precedes(const struct lq_idle_pool *a, const struct lq_idle_pool *b)
+{
+    int order = memcmp(a->key, b->key, a->key_len < b->key_len ? a->key_len : b->key_len);
+    return order == 0 ? a->key_len < b->key_len : order < 0;
+}
+
+/* Inserts `pool` among the `n` sorted `pools`, of which only the first `max` are kept. */
+static void insert_idle(struct lq_idle_pool *pools, size_t n, size_t max, struct lq_idle_pool pool)
+{
+    size_t at = n < max ? n : max;
+    for (; at > 0 && precedes(&pool, &pools[at - 1]); at--) {
+        if (at < max) {
+            pools[at] = pools[at - 1];
+        }
+    }
+    if (at < max) {
+        pools[at] = pool;
+    }
+}
+
+size_t lq_table_idle_pools(const struct lq_table *table, const uint8_t *prefix, size_t prefix_len,
+                           struct lq_idle_pool *ret_pools, size_t max)
+{
+    const struct lq_item_list *list = NULL;
+    size_t n = 0;
+    while ((list = lq_item_list_next(table, list)) != NULL) {
+        const struct lq_pool_state *pool = list->owner;
+        struct lq_idle_pool idle = {.key = pool->key, .key_len = pool->key_len};
+        struct lq_pool_view view;
+        if (pool->n_holders > 0 || pool->key_len < prefix_len ||
+            memcmp(pool->key, prefix, prefix_len) != 0) {
+            continue;
+        }
+        view = view_of(pool);
+        if (view.list != NULL) {
+            idle.size = view.size;
+            idle.n_reserved = pool->is_key_reserved ? view.size : (uint16_t)view.n_reservations;
+            insert_idle(ret_pools, n++, max, idle);
+        }
+    }
+    return n;
 }
 
 void lq_table_slot_holders(const struct lq_table *table, const uint8_t *key, size_t key_len,

@@ -54,6 +54,18 @@ struct lq_pool_view {
 
 struct lq_pool_view lq_table_pool(const struct lq_table *table, const uint8_t *key, size_t key_len);
 
+/* A pool whose items are known, and none of them held. */
+struct lq_idle_pool {
+    const uint8_t *key;
+    uint16_t key_len, size;
+    uint16_t n_reserved; /* items, which is all of them if the whole key is reserved */
+};
+
+/* Returns the number of idle pools whose key starts with `prefix`, and fills `ret_pools` with the first
+ * `max` of them in the bytewise order of their keys. Visits every list, so at most LQ_LISTS_MAX. */
+size_t lq_table_idle_pools(const struct lq_table *table, const uint8_t *prefix, size_t prefix_len,
+                           struct lq_idle_pool *ret_pools, size_t max);
+
 /* Fills one element of `ret_holders` for each slot in `slots`. Its token is 0 if the slot has no holder.
  * Visits all of the key's holders at most once. */
 void lq_table_slot_holders(const struct lq_table *table, const uint8_t *key, size_t key_len,

@@ -268,6 +268,9 @@
 #define LQ_PAGE_MAX     250
 #define LQ_PAGE_BYTES   32768
 
+/* The idle pools that a listing of locks names besides its page. A longer prefix finds the others. */
+#define LQ_PAGE_IDLE_POOLS 10
+
 /* Maximum pagination offset into the holders and waiters of a key. It is limited because the list
  * is walked up to the offset within a single event loop iteration. */
 #define LQ_PAGE_OFFSET_MAX 20000

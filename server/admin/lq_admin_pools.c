@@ -139,6 +139,24 @@ void lq_admin_set_pool(json_t *object, const struct lq_admin_job *job,
     lq_json_set(object, "pool", described);
 }
 
+void lq_admin_set_idle_pools(json_t *object, const struct lq_table *table, const uint8_t *prefix,
+                             size_t prefix_len)
+{
+    struct lq_idle_pool pools[LQ_PAGE_IDLE_POOLS];
+    size_t total = lq_table_idle_pools(table, prefix, prefix_len, pools, LQ_PAGE_IDLE_POOLS);
+    json_t *idle = json_object(), *rows = json_array();
+    for (size_t i = 0; i < total && i < LQ_PAGE_IDLE_POOLS; i++) {
+        json_t *row = json_object();
+        lq_admin_set_bytes(row, "key", pools[i].key, pools[i].key_len);
+        lq_json_set_number(row, "size", pools[i].size);
+        lq_json_set_number(row, "reserved", pools[i].n_reserved);
+        (void)json_array_append_new(rows, row);
+    }
+    lq_json_set_number(idle, "total", total);
+    lq_json_set(idle, "pools", rows);
+    lq_json_set(object, "idle_pools", idle);
+}
+
 static json_t *holder_of_slot(const struct lq_holder *holder, uint64_t now_ms)
 {
     json_t *object;

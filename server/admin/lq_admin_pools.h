@@ -22,6 +22,10 @@ void lq_admin_set_slots(json_t *object, const struct lq_admin_slots *slots);
 void lq_admin_set_pool(json_t *object, const struct lq_admin_job *job,
                        const struct lq_node_view *view);
 
+/* Sets "idle_pools" for the keys that start with `prefix`. */
+void lq_admin_set_idle_pools(json_t *object, const struct lq_table *table, const uint8_t *prefix,
+                             size_t prefix_len);
+
 /* Describes a reservation. `now_ms` is cluster time. */
 json_t *lq_admin_reservation(const struct lq_reservation *reservation, uint64_t now_ms);
 

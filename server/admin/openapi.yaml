@@ -355,7 +355,9 @@ paths:
         - name: sort
           in: query
           schema: {type: string, enum: [key, attention], default: key}
-          description: "`attention` lists the failed and lost runs first. It takes `offset` instead of `after`, and `next` is always null."
+          description: >-
+            `attention` lists the failed and lost runs first, and then the running ones. It takes `offset` instead of `after`, and
+            `next` is always null.
         - name: offset
           in: query
           schema: {type: integer, format: int64, minimum: 0, maximum: 20000, default: 0}
@@ -1132,6 +1134,22 @@ components:
           items: {$ref: '#/components/schemas/Row'}
           description: The keys of this page that have waiters but no holder because of a reservation.
         reserved: {type: integer, format: int64, description: The number of reservations under `prefix`.}
+        idle_pools:
+          type: object
+          description: >-
+            Only on the first page of a listing by `age`, without `waiting` or `holder`. The pools under `prefix` whose items are
+            known, and none of them held.
+          properties:
+            total: {type: integer, format: int64}
+            pools:
+              type: array
+              description: The first 10, in the bytewise order of their keys.
+              items:
+                type: object
+                properties:
+                  key: {type: string}
+                  size: {type: integer, format: int64}
+                  reserved: {type: integer, format: int64, description: "The number of items that are reserved, alone or with the key."}
     KeyState:
       type: object
       properties:
@@ -1176,7 +1194,10 @@ components:
         value: {type: string, description: Only if the request has a value that is UTF-8.}
         value_base64: {type: string, description: Only if it has a value that is not UTF-8.}
         node: &via {type: [integer, 'null'], format: int64, description: The node that received the request. Null on an in-memory server.}
-        lease_ms: {type: integer, format: int64}
+        lease_ms:
+          type: integer
+          format: int64
+          description: For a waiter, its first lease. A client that wants more than 255 s asks for 60 s, and extends that once granted.
         limit:
           type: integer
           format: int64

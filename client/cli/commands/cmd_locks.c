@@ -26,6 +26,7 @@ struct listing {
     struct lq_format outdated;                       /* warning if any page may be stale */
     uint64_t n_printed;                              /* elements of "locks" in JSON */
     json_t *unheld;                                  /* those of all pages, for JSON */
+    json_t *idle_pools;                              /* those of the first page, or NULL */
 };
 
 /* ---- Fetching pages. */
@@ -141,6 +142,8 @@ static bool print_page(struct listing *listing)
         listing->first_index = page->as_of.index;
         listing->first_time_ms = page->as_of.time_ms;
         listing->first_keys = page->keys;
+        listing->idle_pools =
+            json_incref(json_object_get(listing->source->call.json, "idle_pools"));
     }
     if (!page->as_of.is_ready) {
         listing->outdated = lq_format_outdated(&page->as_of);
@@ -153,6 +156,9 @@ static bool print_page(struct listing *listing)
 static enum lq_exit end_json(const struct listing *listing, json_t *object)
 {
     lq_report_set(object, "unheld", listing->unheld);
+    if (listing->idle_pools != NULL) {
+        lq_report_set(object, "idle_pools", listing->idle_pools);
+    }
     lq_json_set_number(object, "first_index", listing->first_index);
     lq_json_set_bool(object, "outdated", listing->outdated.text[0] != '\0');
     (void)printf("], ");
@@ -179,6 +185,24 @@ static void print_nothing(const struct listing *listing)
                                                         : "");
 }
 
+static void print_idle_pools(const json_t *idle)
+{
+    const json_t *pools = json_object_get(idle, "pools");
+    uint64_t total = (uint64_t)json_integer_value(json_object_get(idle, "total"));
+    char key[LQ_TEXT_QUOTED_MAX];
+
+    for (size_t i = 0; i < json_array_size(pools); i++) {
+        struct lq_locks_json_idle_pool pool = lq_locks_json_idle_pool_at(pools, i);
+        lq_text_quote(key, pool.key.bytes, pool.key.len);
+        (void)printf("idle pool %s: %s, %" PRIu64 " reserved\n", key,
+                     lq_format_count(pool.size, "item").text, pool.reserved);
+    }
+    if (total > json_array_size(pools)) {
+        lq_out_line("%s not shown: give a longer prefix",
+                    lq_format_count(total - json_array_size(pools), "idle pool").text);
+    }
+}
+
 static enum lq_exit end_text(const struct listing *listing, const json_t *reservations)
 {
     const struct lq_locks_json_page *page = &listing->page;
@@ -190,6 +214,7 @@ static enum lq_exit end_text(const struct listing *listing, const json_t *reserv
     lq_reservation_format_print(
         stdout, NULL,
         (struct lq_locks_json_reservations){reservations, json_array_size(reservations)});
+    print_idle_pools(listing->idle_pools);
     lq_out_line("%" PRIu64 " shown; in total %s and %s, %s", listing->n_locks,
                 lq_format_count(page->keys, "lock").text,
                 lq_format_count(page->waiters, "waiter").text,
@@ -279,6 +304,7 @@ enum lq_exit lq_cmd_locks(const struct lq_cli *cli)
     listing.unheld = json_array();
     code = list(&listing);
     json_decref(listing.unheld);
+    json_decref(listing.idle_pools);
     lq_sources_done(&listing.sources);
     return code;
 }

@@ -53,6 +53,17 @@ class OneServer(CliCase):
         self.output("unreserve", "k")
         self.assertEqual(waiting.end()[0], 0)
 
+    def test_a_listing_names_idle_pools(self):
+        self.output("run", *POOL, "gpus/lab1", "true")
+        self.reserve("gpus/lab1", "--item", "gpu0")
+        self.assertIn("\nidle pool gpus/lab1: 3 items, 1 reserved\n", self.output("locks", "gpus"))
+        for key in ("a", "b"):
+            self.output("acquire", key)
+        self.assertEqual(self.ask("locks", "--all", "--rows", 1)["idle_pools"],
+                         {"total": 1, "pools": [{"key": "gpus/lab1", "size": 3, "reserved": 1}]})
+        for words in (["other"], ["--waiting"]):
+            self.assertNotIn("idle", self.output("locks", *words))
+
     def test_an_item(self):
         self.output("acquire", *POOL, "--name", "train", "gpus")
         self.assertRegex(self.reserve("gpus", "--item", "gpu0"), r"^reserved item 'gpu0' of 'gpus'\ntrain .* holds slot 0 \(gpu0\)")
