@@ -19,13 +19,15 @@ IMPORT = re.compile(r'^import \{[\w\s,]+\} from "\./(\w+)\.js";\n', re.M)
 EXPORT = re.compile(r"^export (async function|function|class) (\w+)(.*?^\})", re.M | re.S)
 COMMENT = re.compile(r"^ *(?://[^\n]*|/\*.*?\*/)", re.M | re.S)
 # The page has to stay below 64 KiB, so its script keeps blanks only in literals, between words, and between two pluses or
-# minuses. It also loses the punctuation in front of a closing brace. ESLint ensures the semicolons and the double quotes.
+# minuses. It also loses the punctuation in front of a closing bracket. ESLint ensures the semicolons and the double quotes.
 STRING = r'"(?:[^"\\\n]|\\.)*"'
 TEMPLATE = r"`(?:\$\{(?:[^`}]|`[^`]*`)*\}|[^`])*`"
 PATTERN = r"(?:(?<=[(!])|(?<=[=,] ))/(?![/*])(?:[^/\\\n]|\\.)+/"
 KEPT_BLANK = r"(?<=[\w$])\s(?=[\w$])|(?<=\+) (?=\+)|(?<=-) (?=-)"
-SCRIPT_BLANKS = re.compile(rf"({STRING}|{TEMPLATE}|{PATTERN}|{KEPT_BLANK})|//.*|[;,](?=\s*\}})|\s")
-CSS_BLANKS = re.compile(r"\s*([{};,>])\s*|(:) ")
+SCRIPT_BLANKS = re.compile(rf"({STRING}|{TEMPLATE}|{PATTERN}|{KEPT_BLANK})|//.*|/\*.*?\*/|[;,](?=\s*\}})|,(?=\n\])|\s")
+CSS_BLANKS = re.compile(r";(?=\s*\})|\s*([{};,>])\s*|(:) ")
+# The HTML loses the line breaks between tags, and the quotes around a value of one word.
+HTML_EXTRAS = re.compile(r'(?<=>)\n(?=<)|(=)"([\w-]+)"(?!/)')
 BYTES_PER_LINE = 16
 
 
@@ -77,9 +79,10 @@ def constant(name: str, text: str) -> str:
 
 def main(out: pathlib.Path) -> None:
     style = CSS_BLANKS.sub(r"\1\2", trim(read("page.css")))
-    script = SCRIPT_BLANKS.sub(r"\1", bundle())
-    html = inline(trim(read("page.html")), '<link rel="stylesheet" href="page.css">', f"<style>{style}</style>")
-    html = inline(html, '<script type="module" src="main.js">', f'<script type="module">{script}')
+    script = SCRIPT_BLANKS.sub(r"\1", re.sub(r"^const ", "let ", bundle(), flags=re.M))  # the linters have checked the constants
+    html = HTML_EXTRAS.sub(r"\1\2", trim(read("page.html")))
+    html = inline(html, '<link rel=stylesheet href="page.css">', f"<style>{style}</style>")
+    html = inline(html, '<script type=module src="main.js">', f"<script type=module>{script}")
     policy = (
         f"default-src 'none'; script-src {digest(script)}; style-src {digest(style)}; img-src data:; "
         "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
