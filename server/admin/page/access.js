@@ -1,7 +1,7 @@
 // Shows who is signed in, and tells the views what that identity may do. The server still checks every request.
 
 import { byId, el, render, set } from "./dom.js";
-import { foreign } from "./text.js";
+import { foreign, literal } from "./text.js";
 import { fragmentOf } from "./widgets.js";
 
 /** @type {Caller | undefined} undefined without a certificate, when everything is allowed */
@@ -43,7 +43,7 @@ export function scopeOf(prefix) {
 function scopeLinks() {
   const keys = new Set(caller ? caller.permissions.flatMap(({ key }) => key === undefined || mayList(key) ? [] : [key]) : []);
   /** @param {string} label @param {Record<string, string>} place */
-  const link = (label, place) => [" ", set(el("a", el("code", foreign(label))), { href: fragmentOf(place) })];
+  const link = (label, place) => [" ", set(el("a", literal(label)), { href: fragmentOf(place) })];
   return [...prefixes().flatMap(prefix => link(`${prefix}*`, { prefix })), ...[...keys].sort().flatMap(key => link(key, { key }))];
 }
 

@@ -129,7 +129,7 @@ export function showActivity(activity) {
     figure("Grants per second", amount(now.grants), `${amount(rate("acquires"))} requested`, chart("grants", number)),
     figure("Time to grant, p99", bound(now.wait), median, chart("wait", duration)),
     roleFigure(activity, now),
-    figure("Locks lost since startup", number(activity.counters.lost_locks), "renewed or released too late",
+    figure("Locks lost by live holders", number(activity.counters.lost_locks), "since startup; crashes are not counted",
       chart("lost", perSecond => `${number(perSecond)}/s`)));
   showHot(activity.hot);
 }

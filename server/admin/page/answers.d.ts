@@ -38,7 +38,11 @@ interface Waiter extends Client, Valued {
 }
 interface Counts { key: string; holders: number; limit: number | null; waiters: number }
 interface Listed extends Counts { holder: Holder | null }
-interface Listing { as_of: AsOf; keys: number; waiters: number; next: string | null; locks: Listed[]; unheld: Listed[]; reserved: number }
+interface IdlePools { total: number; pools: { key: string; size: number; reserved: number }[] }
+interface Listing {
+  as_of: AsOf; keys: number; waiters: number; next: string | null; locks: Listed[]; unheld: Listed[]; reserved: number;
+  idle_pools?: IdlePools;
+}
 interface OneLock extends Counts {
   as_of: AsOf; holding: Holder[]; queue: Waiter[]; reserved: number; reservations: Reservation[];
   pool: { size: number; items: string[] | null; held: number } | null; run: Run | null;

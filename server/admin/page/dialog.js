@@ -15,6 +15,7 @@ import { announce, byId, el, field, replace, set } from "./dom.js";
  * @property {string} verb the label of the button that sends the request
  * @property {Record<string, import("./dom.js").Content>} facts what the request is about; `false` is left out
  * @property {string} warning
+ * @property {string | false} [caution] why the request may not do what the reader means
  * @property {boolean} hasReason
  * @property {(texts: {reason?: string, by?: string}) => Promise<Answer>} send
  * @property {(body: any, inDoubt: boolean) => Outcome | false} decision false if the body holds none
@@ -24,7 +25,7 @@ import { announce, byId, el, field, replace, set } from "./dom.js";
 
 // The server keeps 200 bytes of each, and the name shares them with the caller's address or identity.
 const MAX_BYTES = { reason: 200, by: 100 };
-// What the server drops, or replaces with a character of three bytes.
+// What the server may drop, or replace with a character of three bytes.
 const INVISIBLE = /[\p{Cc}\p{Default_Ignorable_Code_Point}]/gu;
 
 const dialog = /** @type {HTMLDialogElement} */ (byId("action"));
@@ -96,7 +97,7 @@ async function send(action) {
 function checkTexts() {
   return Object.entries(MAX_BYTES).every(([id, max]) => {
     const { value } = field(id);
-    const size = new Blob([value.normalize().replace(INVISIBLE, "\ufffd")]).size;
+    const size = new Blob([value.normalize().replace(INVISIBLE, found => found.length > 1 ? found : "\ufffd")]).size;
     const isBlank = id === "reason" && !/[^\s\x85]/.test(value.replace(INVISIBLE, ""));
     const excess = size > max ? `This text takes ${size} bytes, and only ${max} can be recorded. Shorten it.` : "";
     field(id).setCustomValidity(isBlank ? "Enter a reason." : excess);
@@ -108,6 +109,7 @@ function checkTexts() {
 function present(action) {
   replace("action-title", action.title);
   replace("grant", Object.entries(action.facts).flatMap(([title, fact]) => fact ? [el("dt", title), el("dd", fact)] : []));
+  replace("caution", action.caution || "");
   replace("warning", action.warning);
   field("reason").disabled = byId("reason-label").hidden = !action.hasReason;
   byId("action-form").onsubmit = event => {

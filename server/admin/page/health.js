@@ -86,16 +86,16 @@ export function showHealth(status) {
   }
 }
 
+const age = () => answeredAt ? ` The data shown is from ${clock(answeredAt)}.` : "";
+
 /** @param {string} detail what came in place of its answer, if anything */
 export function showSilence(detail) {
-  const age = answeredAt ? ` The data shown is from ${clock(answeredAt)}.` : "";
-  tell("No response", "bad", `This server is not responding${detail && ` (${detail})`}.${age} Retrying…`);
+  tell("No response", "bad", `This server is not responding${detail && ` (${detail})`}.${age()} Retrying…`);
 }
 
 /** @param {string} why */
 export function showDenial(why) {
-  const age = answeredAt ? ` The data shown is from ${clock(answeredAt)}.` : "";
-  tell("Access denied", "bad", `This server refuses the request: ${why}.${age}`);
+  tell("Access denied", "bad", `This server refuses the request: ${why}.${age()}`);
 }
 
 export function showPause() {

@@ -1,7 +1,7 @@
 // What happened to a key, in words.
 
 import { el } from "./dom.js";
-import { clock, duration, foreign } from "./text.js";
+import { clock, duration, foreign, quote } from "./text.js";
 import { client, slotsPhrase, table } from "./widgets.js";
 
 /**
@@ -28,8 +28,9 @@ const KINDS = {
 
 /** @param {LockEvent} event */
 function timesOf(event) {
+  const lease = event.event === "granted" || event.event === "handed_on" ? "first lease of %" : "lease %";
   const times = {
-    "waited %": event.waited_ms, "held %": event.held_ms, "lease %": event.lease_ms,
+    "waited %": event.waited_ms, "held %": event.held_ms, [lease]: event.lease_ms,
     "last renewed % earlier": event.renewed_before_ms, "% overdue": event.overdue_ms,
   };
   return Object.entries(times).filter(([, ms]) => ms !== null).map(([text, ms]) => text.replace("%", duration(ms))).join(", ");
@@ -41,12 +42,12 @@ function rowOf(event, now) {
   const isReservation = event.event === "reserved" || event.event === "unreserved";
   const name = event.event.startsWith("late_") || isReservation ? event.by : event.name;
   const by = event.by && (event.by !== name || event.event === "forced") ? [meaning ? " By " : "By ", foreign(event.by)] : [];
-  const reason = event.reason ? [!isReservation && ": ", el("q", foreign(event.reason))] : [];
+  const reason = event.reason ? [!isReservation && ": ", quote(event.reason)] : [];
   const what = el("small", slotsPhrase(event) || (isReservation && "whole key"));
   return {
     id: `${event.index} ${event.event} ${event.token} ${event.slots}`,
     cells: [
-      [clock(now.wall_ms - event.ago_ms), el("small", `${duration(event.ago_ms)} ago`)],
+      [`${duration(event.ago_ms)} ago`, el("small", clock(now.wall_ms - event.ago_ms))],
       el(`span.state.${tone}`, title),
       client({ ...event, name }),
       [(event.token === null && forWaiter) || meaning, ...by, ...reason, what, el("small", timesOf(event))],
@@ -73,7 +74,7 @@ export function historyOf(past) {
   if (!past.enabled) {
     return el("p.quiet", "This server keeps no history because history_bytes is 0.");
   }
-  const columns = { When: "time.lead", Event: "badges.lead", Client: "lead", Details: "lead", Token: "token" };
+  const columns = { When: "date.lead", Event: "badges.lead", Client: "lead", Details: "lead", Token: "token" };
   const rows = past.events.map(event => rowOf(event, past.as_of));
   return [table("History", columns, rows) || el("p.quiet", "No events."), el("p.note", limitsOf(past))];
 }

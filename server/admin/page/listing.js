@@ -1,4 +1,4 @@
-// The lists of the overview: the longest queues, and the search over all locks, reservations and runs.
+// The lists of the overview: the longest queues, and the search over all locks, idle pools, reservations and runs.
 
 import { mayList, scopeOf } from "./access.js";
 import { Feed } from "./api.js";
@@ -6,7 +6,7 @@ import { announce, byId, el, field, render, replace, set } from "./dom.js";
 import { releaseButton } from "./release.js";
 import { RESERVATION_COLUMNS, reservationCells } from "./reservations.js";
 import { pollAttention, pollRuns, resetRuns } from "./runs.js";
-import { count, duration, foreign, number } from "./text.js";
+import { count, duration, literal, number } from "./text.js";
 import { asOf, client, failure, fragmentOf, keyLink, leaseLeft, pager, slotsPhrase, table, valueOf } from "./widgets.js";
 
 const QUEUES = 5;
@@ -58,7 +58,7 @@ function showQueues(listing) {
   const scope = scopeOf(search.prefix);
   render("queues", table("Longest queues", columns, rows) || el("p.quiet", "No clients are waiting for a lock."),
     rows.length > 0 && el("p.note", "A queue can be normal: in an election, the candidates wait for as long as the leader holds the key."),
-    !!scope && el("p.note", "Keys that start with ", el("code", foreign(scope)), "."),
+    !!scope && el("p.note", "Keys that start with ", literal(scope), "."),
     listing.next !== null && el("p.note", "More locks have waiters. Use the search below."));
 }
 
@@ -68,9 +68,16 @@ function nothingFound() {
   }
   const text = search.show ? "No clients are waiting for a lock" : "No locks are held";
   if (!search.prefix && scopeOf("")) {
-    return el("p.quiet", `${text} under `, el("code", foreign(scopeOf("") || "")), ".");
+    return el("p.quiet", `${text} under `, literal(scopeOf("") || ""), ".");
   }
-  return el("p.quiet", search.prefix ? [`${text} with this prefix. See the history of `, keyLink(search.prefix)] : text, ".");
+  return el("p.quiet", search.prefix ? [`${text} with this prefix. See the history of the exact key `, keyLink(search.prefix)] : text, ".");
+}
+
+/** @param {IdlePools} idle */
+function idlePools({ pools, total }) {
+  const rows = pools.map(pool => ({ id: pool.key, cells: [keyLink(pool.key), number(pool.size), number(pool.reserved)] }));
+  return [table("Idle pools", { "Idle pool": "lead", Items: "count", Reserved: "time.last" }, rows),
+    total > rows.length && el("p.note", `These are the first ${rows.length} of ${number(total)}. Type a longer prefix.`)];
 }
 
 /** @param {Listing} listing */
@@ -80,12 +87,15 @@ function showLocks(listing) {
   const columns = { Key: "lead", "Held by": "", Waiters: "count", "Held for": "time", "Lease left": "time.last" };
   const rows = keysOf(listing, search.show === "queues")
     .map(lock => ({ id: lock.key, cells: [...cellsOf(lock), lock.holder !== null && leaseLeft(lock.holder)] }));
+  const idle = listing.idle_pools || { pools: [], total: 0 };
   const more = listing.next !== null;
   const known = [...cursors, listing.next || ""];
   render("locks", table("Locks", columns, rows) || nothingFound(), el("p.note", asOf(listing.as_of)));
+  render("idle-pools", idlePools(idle));
   render("locks-pages", pager("Lock list pages", { page: cursors.length - 1, more }, page => turn(known.slice(0, page + 1))));
   if (!announced) {
-    announce("found", `${more ? "More than " : ""}${count(rows.length, "lock")} found.`, "spoken");
+    const pools = idle.total ? ` and ${count(idle.total, "idle pool")}` : "";
+    announce("found", `${more ? "More than " : ""}${count(rows.length, "lock")}${pools} found.`, "spoken");
     announced = true;
   }
 }
@@ -126,6 +136,7 @@ function pollLocks() {
     pollReservations(0);
     render("locks", el("p.quiet", search.prefix ? "You lack the permission to list this prefix." : "Select one of your keys."));
     render("locks-pages");
+    render("idle-pools");
     return;
   }
   const after = cursors[cursors.length - 1];

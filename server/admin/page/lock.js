@@ -8,7 +8,7 @@ import { POOL_PAGE, openPool, resetPool, showPool } from "./pool.js";
 import { releaseButton } from "./release.js";
 import { RESERVATION_COLUMNS, reservationCells, reserveButton } from "./reservations.js";
 import { showRun } from "./runs.js";
-import { count, duration, foreign, number } from "./text.js";
+import { count, duration, literal, number } from "./text.js";
 import { asOf, client, failure, hasSlot, leaseLeft, pager, slotsOf, table, valueOf } from "./widgets.js";
 
 const PAGE = 20;
@@ -17,6 +17,8 @@ const HISTORY_REST_MS = 2000;
 const MAX_OFFSET = 20000;
 const MAX_EVENTS = 250;
 const READER_LIMIT = 65535;
+// From client/limits.toml.
+const FIRST_LEASE_MS = 60000;
 
 /** @type {Feed<OneLock>} */
 const lockFeed = new Feed("lock", showLock, why => ["holders", "queue"].forEach(id => render(id, failure(why))));
@@ -79,10 +81,13 @@ function showQueue(lock) {
   const rows = lock.queue.map(waiter => ({
     id: String(waiter.position),
     cells: [number(waiter.position), [...client(waiter), valueOf(waiter)],
-      [waiter.count > 1 && `${waiter.count} slots of `, `${kindOf(waiter.limit, waiter.wants_slot)}, lease ${duration(waiter.lease_ms)}`],
+      [waiter.count > 1 && `${waiter.count} slots of `, kindOf(waiter.limit, waiter.wants_slot),
+        el("small", `first lease of ${duration(waiter.lease_ms)}`)],
       duration(waiter.waited_ms), duration(waiter.wait_left_ms)],
   }));
-  render("queue", table("Queue", columns, rows) || el("p.quiet", lock.waiters ? "No waiters on this page." : "No waiters."));
+  render("queue", table("Queue", columns, rows) || el("p.quiet", lock.waiters ? "No waiters on this page." : "No waiters."),
+    lock.queue.some(waiter => waiter.lease_ms === FIRST_LEASE_MS) &&
+      el("p.note", "A client that wants a lease above 255 s first asks for 1 min, and extends it once granted."));
   showPager("queue", lock.waiters);
 }
 
@@ -90,14 +95,14 @@ function showQueue(lock) {
  * Those of items are listed here only if the pool's table cannot show them all at once.
  * @param {OneLock} lock
  */
-function showReservations({ reservations, reserved, pool }) {
+function showReservations({ reservations, reserved, pool, holders, waiters, run }) {
   const isWhole = reservations.some(({ item }) => item === null);
   const rows = reservations.filter(({ item }) => item === null || (pool !== null && pool.size > POOL_PAGE))
     .map(reservation => ({ id: String(reservation.slot), cells: reservationCells(key, reservation) }));
   byId("reserved-section").hidden = rows.length === 0;
   render("reserved", table("Reservations", RESERVATION_COLUMNS, rows),
     reserved > reservations.length && el("p.note", `These are the first ${reservations.length} of ${number(reserved)}.`));
-  render("reserve-key", !isWhole && reserveButton({ key, item: null }));
+  render("reserve-key", !isWhole && reserveButton({ key, item: null, isUnused: !(holders || waiters || pool || run) }));
 }
 
 /** @param {OneLock} lock */
@@ -147,7 +152,7 @@ export const lockView = {
   open(place) {
     key = place.get("key") || "";
     pages = { holders: 0, queue: 0 };
-    replace("lock-title", el("code", foreign(key)));
+    replace("lock-title", literal(key));
     openPool(key);
     showRun(null);
     byId("reserved-section").hidden = true;

@@ -3,7 +3,7 @@
 import { Feed } from "./api.js";
 import { byId, el, field, render, replace } from "./dom.js";
 import { reasonOf, reserveButton, unreserveButton } from "./reservations.js";
-import { count, duration, foreign, number } from "./text.js";
+import { count, duration, literal, number } from "./text.js";
 import { client, failure, pager, table } from "./widgets.js";
 
 export const POOL_PAGE = 32;
@@ -23,7 +23,7 @@ function cellsOf(pool, { slot, item, holder, reservation }) {
   const numberedSize = pool.numbered ? pool.size : undefined;
   return [
     String(slot),
-    ...pool.numbered ? [] : [name === null ? el("span.quiet", "unknown") : el("code", foreign(name))],
+    ...pool.numbered ? [] : [name === null ? el("span.quiet", "unknown") : literal(name)],
     [holder !== null && el("span.state", "Held"), " ", state],
     [holder !== null && el("p", client({ ...holder, node: null }), el("small", `held for ${duration(holder.held_ms)}`)),
       reservation !== null && el("p", reasonOf(reservation))],

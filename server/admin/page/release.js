@@ -5,7 +5,7 @@ import { mayAdminister } from "./access.js";
 import { post } from "./api.js";
 import { ask } from "./dialog.js";
 import { el, set } from "./dom.js";
-import { count, duration, foreign } from "./text.js";
+import { count, duration, foreign, literal } from "./text.js";
 import { button, client, hasSlot, slotsOf } from "./widgets.js";
 
 /** @type {import("./dialog.js").Action["decision"]} */
@@ -25,7 +25,7 @@ function release(lock, holder) {
   ask({
     id: holder.token, title: "Force release", verb: "Release", hasReason: true, decision,
     facts: {
-      Key: el("code", foreign(lock.key)),
+      Key: literal(lock.key),
       Holder: client(holder),
       Token: el("code", holder.token),
       [holder.items ? "Item" : "Slot"]: hasSlot(holder) && slotsOf(holder),

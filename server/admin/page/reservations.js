@@ -4,7 +4,7 @@ import { mayAdminister } from "./access.js";
 import { post } from "./api.js";
 import { ask } from "./dialog.js";
 import { el, set } from "./dom.js";
-import { count, duration, foreign } from "./text.js";
+import { count, duration, foreign, literal, quote } from "./text.js";
 import { button } from "./widgets.js";
 
 /**
@@ -12,20 +12,26 @@ import { button } from "./widgets.js";
  * @property {string} key
  * @property {string | null} item null for the whole key
  * @property {number} [pool] the size of a pool without names, which the server forgets once it is unused
+ * @property {boolean} [isUnused] the key has no holder, waiter, pool or run, so the reader may mean other keys
  */
+
+const UNUSED = "No client is using this key. A key is not a pattern or prefix, so other keys and pools stay available, " +
+  "even if they start with it. Reserve each by name.";
 
 /** @param {Reservation} reservation */
 export const reasonOf = ({ reason, by, ago_ms: agoMs }) =>
-  [el("q", foreign(reason)), el("small", "reserved", by !== null && [" by ", foreign(by)], `, ${duration(agoMs)} ago`)];
+  [quote(reason), el("small", "reserved", by !== null && [" by ", foreign(by)], `, ${duration(agoMs)} ago`)];
 
-/** @param {any} body */
-function reserved({ result, holders, standalone }) {
+/** @param {any} body @param {Target} target */
+function reserved({ result, holders, standalone }, { isUnused }) {
+  const isIdle = isUnused && !holders;
   const sentences = [
     "Reserved.",
+    isIdle && UNUSED,
     holders > 0 && `It is still held by ${count(holders, "client")}.`,
     standalone && "This server runs in memory, and loses the reservation when it restarts.",
   ];
-  return result === "reserved" && { tone: "good", text: sentences.filter(Boolean).join(" ") };
+  return result === "reserved" && { tone: isIdle ? "warn" : "good", text: sentences.filter(Boolean).join(" ") };
 }
 
 /** @param {any} body */
@@ -46,14 +52,15 @@ function actionFor(verb, target, seen) {
   const effect = seen ? "Your reason replaces the one above." : "A current holder keeps it, and may renew it.";
   return {
     id: JSON.stringify([verb, key, item]), title: verb, verb: isReserve && seen ? "Replace reason" : verb, hasReason: isReserve,
-    facts: { Key: el("code", foreign(key)), Item: item !== null && el("code", foreign(item)), Reason: !!seen && reasonOf(seen) },
+    facts: { Key: literal(key), Item: item !== null && literal(item), Reason: !!seen && reasonOf(seen) },
     warning: isReserve
       ? `No client gets this ${item === null ? "key" : "item"} until someone lifts the reservation. ${effect}`
       : "A waiting client may get it at once.",
+    caution: !!target.isUnused && UNUSED,
     send: texts => post(`lock/${verb.toLowerCase()}`, { key }, { item: item === null ? undefined : item, pool, expected, ...texts }),
     decision(body, inDoubt) {
       if (body.error !== "changed") {
-        return isReserve ? reserved(body) : unreserved(body);
+        return isReserve ? reserved(body, target) : unreserved(body);
       }
       if (!body.reservation && !isReserve) {
         return { tone: "good", text: "The reservation was already lifted." };
@@ -89,7 +96,7 @@ export const RESERVATION_COLUMNS = { Reserved: "", Reason: "", Action: "action" 
 
 /** @param {string} key @param {Reservation} reservation */
 export const reservationCells = (key, reservation) => [
-  reservation.item === null ? el("span.state.bad", "Whole key") : ["Item ", el("code", foreign(reservation.item))],
+  reservation.item === null ? el("span.state.bad", "Whole key") : ["Item ", literal(reservation.item)],
   reasonOf(reservation),
   unreserveButton(key, reservation),
 ];

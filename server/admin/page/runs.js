@@ -3,12 +3,12 @@
 import { mayList } from "./access.js";
 import { Feed } from "./api.js";
 import { byId, el, field, render } from "./dom.js";
-import { count, date, duration, foreign, number } from "./text.js";
+import { count, date, duration, literal, number } from "./text.js";
 import { button, client, failure, keyLink, pager, table } from "./widgets.js";
 
 const PAGE = 20;
 const NAMED = 3;
-const COLUMNS = { State: "time", Launched: "time", Host: "", Attempts: "count", "Last success": "time" };
+const COLUMNS = { State: "time", Launched: "date", Host: "", Attempts: "count", "Last success": "date" };
 const TONES = { running: "", succeeded: "good", failed: "bad", lost: "bad", started: "" };
 const LOST = "“Lost” means that the job no longer holds its lock, and has reported no exit code. " +
   "It may have crashed, or be cut off and still running.";
@@ -64,7 +64,7 @@ function goToList() {
 function showAttention({ runs, attention }) {
   const named = runs.slice(0, attention).flatMap((run, at) => [at ? ", " : ": ", keyLink(run.key), ` (${run.state})`]);
   const text = el("span", el("b", `${count(attention, "run")} need${attention === 1 ? "s" : ""} attention`),
-    !!counted && [" under ", el("code", foreign(counted))], named, attention > NAMED && `, and ${number(attention - NAMED)} more`);
+    !!counted && [" under ", literal(counted)], named, attention > NAMED && `, and ${number(attention - NAMED)} more`);
   render("attention", attention > 0 && el("p.bad.bar", text, button("Show runs", goToList)));
 }
 
@@ -76,7 +76,7 @@ function showRuns({ runs, total }) {
   }
   const rows = runs.map(run => ({ id: run.key, cells: [keyLink(run.key), ...cellsOf(run)] }));
   show(explainLost(runs), table("Latest runs", { Key: "lead", ...COLUMNS }, rows) || el("p.quiet", "No more runs."),
-    !!listed && el("p.note", "Keys that start with ", el("code", foreign(listed)), "."),
+    !!listed && el("p.note", "Keys that start with ", literal(listed), "."),
     pager("Run list pages", { page, more: (page + 1) * PAGE < total }, wanted => {
       page = wanted;
       pollRuns(listed);

@@ -4,6 +4,8 @@ import { el } from "./dom.js";
 
 // What can't be seen, passes for a blank, or turns the text around.
 const UNSEEN = /([\p{C}\p{Default_Ignorable_Code_Point}]|(?! )\p{Z}|^ | $)/u;
+// The same without joiners and variation selectors.
+const UNSEEN_IN_PROSE = new RegExp(`(?![\\p{Join_Control}\\p{Variation_Selector}])${UNSEEN.source}`, "u");
 const WHOLE = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 const ROUGH = new Intl.NumberFormat("en", { maximumSignificantDigits: 2 });
 
@@ -11,12 +13,21 @@ const ROUGH = new Intl.NumberFormat("en", { maximumSignificantDigits: 2 });
 const codePoint = character => `U+${Number(character.codePointAt(0)).toString(16).toUpperCase().padStart(4, "0")}`;
 
 /**
- * A key, name or reason: all of it visible, and without effect on its neighbours.
+ * A key, name or value: all of it visible, and without effect on its neighbours.
  * @param {string} text
  */
-export function foreign(text) {
-  return el("bdi", text.split(UNSEEN).map((part, at) => at % 2 ? el("span.escape", codePoint(part)) : part));
+export function foreign(text, unseen = UNSEEN) {
+  return el("bdi", text.split(unseen).map((part, at) => at % 2 ? el("span.escape", codePoint(part)) : part));
 }
+
+/** @param {string} text a key, item or value */
+export const literal = text => el("code", foreign(text));
+
+/**
+ * A reason identifies nothing, and the server has kept only the invisible characters that its words are spelled with.
+ * @param {string} reason
+ */
+export const quote = reason => el("q", foreign(reason, UNSEEN_IN_PROSE));
 
 /** @param {number} value */
 export const number = value => (value < 10 ? ROUGH : WHOLE).format(value);
@@ -52,10 +63,10 @@ export function duration(ms) {
 }
 
 /**
- * The time of day in the reader's zone.
+ * The time of day in the reader's zone, as in "02:00:01 UTC+0100".
  * @param {number} wallMs
  */
-export const clock = wallMs => new Date(wallMs).toTimeString().slice(0, 8);
+export const clock = wallMs => new Date(wallMs).toTimeString().slice(0, 17).replace("GMT", "UTC");
 
 /**
  * The day, as in ISO 8601, and under it the time of day, in the reader's zone.

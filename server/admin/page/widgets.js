@@ -1,7 +1,7 @@
 // The pieces that several views are made of.
 
 import { el, set } from "./dom.js";
-import { clock, duration, foreign, number } from "./text.js";
+import { clock, duration, foreign, literal, number } from "./text.js";
 
 /** @typedef {import("./dom.js").Content} Content */
 
@@ -18,7 +18,7 @@ export const fragmentOf = place => `#${new URLSearchParams(place)}`.replace(/\+/
 export const placeOf = fragment => new URLSearchParams(fragment.slice(1).replace(/\+|&(?!(prefix|show)=)/g, encodeURIComponent));
 
 /** @param {string} key */
-export const keyLink = key => set(el("a", el("code", foreign(key))), { href: fragmentOf({ key }) });
+export const keyLink = key => set(el("a", literal(key)), { href: fragmentOf({ key }) });
 
 /**
  * What a client calls itself, and under it where it is.
@@ -38,7 +38,7 @@ export function client({ name, node, remote_address: remote }) {
  */
 export function valueOf({ value, value_base64: encoded }, max = Infinity) {
   const characters = [...value || encoded || ""];
-  const shown = el("code", foreign(characters.slice(0, max).join("")));
+  const shown = literal(characters.slice(0, max).join(""));
   return characters.length > 0 && el("small.value", encoded ? "value (base64): " : "value: ", shown, characters.length > max && "…");
 }
 
@@ -50,7 +50,7 @@ export const hasSlot = holder => holder.slot !== null;
  * @param {Slotted} who
  */
 export const slotsOf = ({ slots, items }) =>
-  items ? items.flatMap((item, at) => [at > 0 && ", ", el("code", foreign(item))]) : [(slots || []).join(", ")];
+  items ? items.flatMap((item, at) => [at > 0 && ", ", literal(item)]) : [(slots || []).join(", ")];
 
 /**
  * The same with a noun, or false without slots.

@@ -120,6 +120,55 @@ class Pools(PageCase):
         self.confirm(Keys.BACKSPACE)
         self.see("#reserved", "я" * 100, "ю" * 50)
 
+    def test_a_reason_keeps_its_spelling_but_hides_nothing(self):
+        spelled = "\u0645\u06cc\u200c\u0634\u0648\u062f PDF\u200c\u0647\u0627 \u2764\ufe0f\u200d\U0001f525"
+        self.open(self.node, "#key=a%E2%80%8C%D8%A8")
+        self.click("#reserve-key button")
+        self.browser.execute_cdp_cmd("Input.insertText", {"text": spelled + " o\u200dk\u202e"})
+        self.confirm(Keys.TAB + "\u0639\u200c\u0631")
+        self.see_all("#reserved q, #history q", [spelled + " o\ufffdk\ufffd"] * 2)
+        self.see("#reserved small", "\u0639\ufffd\u0631")
+        self.see_all("h1", ["aU+200C\u0628"])
+
+    def leave_idle(self, key):
+        owner = self.owner()
+        grant = self.job.take(key.encode(), owner, owner.to_bytes(16, "big"), [b"gpu0", b"gpu1"], lease_ms=LONG_MS)
+        self.job.release(key.encode(), grant.token)
+
+    def test_the_search_finds_idle_pools(self):
+        keys = [f"gpus/lab{n:02}" for n in range(12)]
+        self.open(self.node)
+        for key in (*keys[6:], "ports", *keys[5::-1]):
+            self.leave_idle(key)
+        self.take([b"gpu0"])
+        self.node.reserve(keys[0], item="gpu1", reason="fan")
+        self.node.reserve(keys[1], reason="move")
+        self.find("#prefix").send_keys("gpus")
+        self.see("#idle-pools", "first 10 of 12")
+        self.see_all("#idle-pools a", keys[:10])
+        self.assertEqual(self.texts("#idle-pools td[data-title=Reserved]")[:3], ["1", "2", "0"])
+        self.assertEqual(self.texts("#locks a"), ["gpus"])
+        self.assert_readable()
+        self.click("#idle-pools a")
+        self.see_all(STATES, ["Free", "Reserved"])
+
+    def test_reserving_an_unused_key_does_not_look_like_stopping_a_pool(self):
+        self.leave_idle("gpus/lab1")
+        for key in ("gpus", "gpus/*"):
+            self.open(self.node, f"#prefix={key}")
+            self.see_all("#locks a", [key])
+            self.click("#locks a")
+            self.click("#reserve-key button")
+            self.see("#caution", "No client is using this key", "not a pattern or prefix", "pools stay available")
+            self.confirm()
+            self.see("#outcome.warn", "No client is using this key", "pools stay available")
+            self.click("#cancel")
+        self.open(self.node, "#key=gpus/lab1")
+        self.click("#reserve-key button")
+        self.assertEqual(self.texts("#caution"), [""])
+        self.confirm()
+        self.see("#outcome.good", "Reserved.")
+
     def test_a_whole_key(self):
         self.open(self.node, "#key=deploy")
         self.click("#reserve-key button")

@@ -25,8 +25,8 @@ class Runs(PageCase):
         self.host.run("crashed", None)
         self.host.begin("working")
         self.host.run(HOSTILE)
-        self.see_all("#runs td a", ["crashed", "failing", HOSTILE.replace("\u202e", "U+202E"), "working"])
-        self.see_all("#runs .state", ["Lost", "Failed", "Succeeded", "Running"])
+        self.see_all("#runs td a", ["crashed", "failing", "working", HOSTILE.replace("\u202e", "U+202E")])
+        self.see_all("#runs .state", ["Lost", "Failed", "Running", "Succeeded"])
         self.assertEqual(self.texts("#runs img, #runs b"), [])
         self.see("#limits li", "Run records", "4 of 4,096")
         self.assert_readable()
@@ -57,6 +57,35 @@ class Runs(PageCase):
         for key in ("report", *failed):
             self.host.run(key)
         self.see_all("#attention p", [])
+
+    def test_running_jobs_come_before_the_successes_on_any_page(self):
+        done, running = [f"a/{n:02}" for n in range(3)], [f"b/{n:02}" for n in range(21)]
+        for key in done:
+            self.host.run(key)
+        for key in running:
+            self.host.begin(key)
+        self.host.run("c", 1)
+        self.open(self.node)
+        self.see("#attention", "1 run needs attention")
+        self.see_all("#runs td a", ["c", *running[:19]])
+        self.click("#runs button:last-child")
+        self.see_all("#runs td a", running[19:] + done)
+
+    def test_every_time_names_its_zone(self):
+        self.browser.execute_cdp_cmd("Emulation.setTimezoneOverride", {"timezoneId": "Asia/Tehran"})
+        self.host.run("job")
+        self.open(self.node, "#key=job")
+        self.see("#run", "2026-01-05\n05:30:01 UTC+0330")
+        self.see("#history", "Granted")
+        self.click("#pause")
+        self.see("#trouble", "Not refreshed since")
+        self.assertNotRegex(self.texts("body")[0], r"\d\d:\d\d:\d\d(?! UTC\+0330)")
+
+    def test_the_count_of_lost_locks_says_that_it_omits_a_lost_run(self):
+        self.host.run("crashed", None)
+        self.open(self.node)
+        self.see("#attention", "crashed (lost)")
+        self.see("#figures > :last-child", "lost by live holders\n0\n", "crashes are not counted")
 
     def test_a_run_of_shedlock_does_not_look_like_a_failure(self):
         self.enterContext(lqruns.Host(self.node.client, "web1 (ShedLock)")).run("job", None)

@@ -1,11 +1,12 @@
 """The page of a single server: finding locks, freeing them, and how it treats its reader and its server."""
 
 import struct
+import subprocess
 import time
 
 from tests.server.page.pagecase import LONG_MS, Keys, PageCase
 from tests.server.page.reverse_proxy import PATH, Proxy
-from tests.support import lqwire
+from tests.support import lqprograms, lqwire
 
 NEXT = "button:last-of-type"
 PREVIOUS = "button:first-of-type"
@@ -52,6 +53,17 @@ class Locks(SingleCase):
         self.see("#history tr", "Late release", "web-3", "lost the lock")
         self.click("#back")
         self.see_all("#figures > :last-child b", ["1"])
+
+    def test_a_long_lease_is_not_taken_for_its_first_minute(self):
+        command = [lqprograms.find("LOQUET"), "acquire", "--endpoints=%s:%d" % self.node.client, "--lease=5m", "--wait=200", "nightly"]
+        waiting = self.enterContext(subprocess.Popen(command, env={"LOQUET_CONFIG": "/dev/null"}, stdout=subprocess.DEVNULL))
+        self.addCleanup(waiting.kill)
+        self.open(self.node, "#key=nightly")
+        self.see("#queue", "first lease of 1\u00a0min", "extends it once granted")
+        self.holder.release(b"nightly", self.token)
+        self.waiter.release(b"nightly", self.granted(self.waiter))
+        self.see("#holders", "of 5\u00a0min")
+        self.see("#history tr", "Granted from queue", "first lease of 1\u00a0min")
 
     def test_the_events_of_claims_are_explained(self):
         def attempt(client, key, number):
