@@ -170,7 +170,7 @@ check_options() {
     local option output
     for option in "${options[@]}"; do
         case ${option%%=*} in
-        --node-id | --data-dir | --listen | --peer | --admin | --bootstrap | --initial-cluster)
+        --node-id | --data-dir | --listen | --peer | --admin | --initial-cluster)
             die "${option%%=*} is set by this script: use --port, --nodes and --dir instead"
             ;;
         esac

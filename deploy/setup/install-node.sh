@@ -257,7 +257,7 @@ build_configuration() {
     is_new_node=''
     [[ $(field "$installed" setup) == "$(field "$new" setup)" &&
         $(block_of "$etc/loquetd.conf" | grep -E "$identity") == "$(grep -E "$identity" "$new/loquetd.conf")" ]] || is_new_node=yes
-    unsafe=$(own_settings | names_among 'plain|bootstrap')
+    unsafe=$(own_settings | names_among plain)
     if [[ -n $is_new_node && -n $unsafe ]]; then refuse "$etc/loquetd.conf has unsafe settings. Remove these: $unsafe"; fi
     server_settings >"$work/block"
     compose loquetd.conf <"$work/block"

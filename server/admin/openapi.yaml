@@ -809,7 +809,7 @@ components:
           description: >-
             Each message gives its remedy. The codes are `no_tls`, `no_spare_voter`, `slow_disk`, `hung_disk`, `low_disk`,
             `data_in_memory`, `data_on_overlay`, `acl_mismatch`, `settings_mismatch`, `pending_restart`, `pending_reload`,
-            `no_recent_backup`, `backup_failed`, `address_mismatch`, `no_member_address`, `clock_differs` and `bootstrap`.
+            `no_recent_backup`, `backup_failed`, `address_mismatch`, `no_member_address` and `clock_differs`.
           items: {type: object, properties: {code: {type: string}, message: {type: string}}}
         table:
           type: object
@@ -895,7 +895,6 @@ components:
             election_ms: {type: integer, format: int64, description: The time that an election is currently given.}
             boot: {type: integer, format: int64, description: A number that increases with every start.}
             incarnation: {type: string, description: Identifies this run of the node in the cluster.}
-            bootstrap: {type: boolean, description: The `bootstrap` option is set.}
             durable: {type: boolean, description: The `durable` option is set.}
             alone: {type: boolean, description: The node is the only member and was set up as such.}
             restored: {type: boolean, description: The cluster began with a restore or a recovery.}
@@ -923,10 +922,8 @@ components:
               properties:
                 state:
                   type: string
-                  enum: [awaits_init, listening, forming, forbidden]
-                  description: >-
-                    A node with `bootstrap` is first `listening` for an existing cluster. Creation is `forbidden` once a peer has
-                    reported one.
+                  enum: [awaits_init, forming, forbidden]
+                  description: Creation is `forbidden` once a peer has reported that the cluster already exists.
                 initialized: {type: boolean}
                 members_hash: {type: [string, 'null'], description: A hash of the configured initial members and cluster name.}
                 listen_left_ms: {type: integer, format: int64}

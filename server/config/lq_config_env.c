@@ -126,8 +126,12 @@ static const struct lq_option *find_option(const struct variable *variable)
 static bool reject_variable(const char *name, struct lq_config_error *ret_error)
 {
     const char *word = name + sizeof PREFIX - 1;
+    const char *removal = lq_option_removal(word, strlen(word));
     char meant[LQ_OPTION_NAME_BYTES], advice[2 * LQ_OPTION_NAME_BYTES] = "see --help.";
 
+    if (removal != NULL) {
+        return lq_config_fail(ret_error, "%s: %s", name, removal);
+    }
     if (lq_option_nearest_key(word, strlen(word), meant)) {
         for (char *at = meant; *at != '\0'; at++) {
             *at = to_env_char(*at);

@@ -15,10 +15,14 @@ static bool on_setting(void *context, const struct lq_conf_setting *setting)
 {
     const struct reading *reading = context;
     const struct lq_option *option = lq_option_find(setting->name);
+    const char *removal = lq_option_removal(setting->name, strlen(setting->name));
     char where[2 * LQ_CONFIG_TEXT], meant[LQ_OPTION_NAME_BYTES];
 
     (void)snprintf(where, sizeof where, "%.200s:%u: %.200s", setting->path, setting->line,
                    setting->name);
+    if (removal != NULL) {
+        return lq_config_fail(reading->error, "%s: %s", where, removal);
+    }
     if (option == NULL && lq_option_nearest_key(setting->name, strlen(setting->name), meant)) {
         return lq_config_fail(reading->error, "%s: unknown key; did you mean %s?", where, meant);
     }

@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 bool lq_config_fail(struct lq_config_error *ret_error, const char *format, ...)
 {
@@ -27,6 +28,16 @@ bool lq_config_fail(struct lq_config_error *ret_error, const char *format, ...)
         }
     }
     return false;
+}
+
+const char *lq_option_removal(const char *word, size_t len)
+{
+    static const char name[] = "bootstrap";
+    if (len != sizeof name - 1 || strncasecmp(word, name, len) != 0) {
+        return NULL;
+    }
+    return "this option no longer exists: remove it. An existing cluster keeps its data and needs "
+           "nothing else. Create a new one with loquet cluster init";
 }
 
 bool lq_option_nearest_key(const char *word, size_t len, char ret_key[LQ_OPTION_NAME_BYTES])

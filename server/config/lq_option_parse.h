@@ -59,6 +59,10 @@ const struct lq_option *lq_option_find(const char *key);
  * if none is near. */
 bool lq_option_nearest_key(const char *word, size_t len, char ret_key[LQ_OPTION_NAME_BYTES]);
 
+/* Returns what to tell someone who still sets the removed option `word`, in any letter case, or
+ * NULL if there was no such option. */
+const char *lq_option_removal(const char *word, size_t len);
+
 /* Parses `value` and sets the option. `where` names the source in error messages, such as
  * "--sweep-ms" or "FILE:3: sweep_ms". */
 bool lq_option_set(struct lq_config *config, const struct lq_option *option, const char *value,

@@ -338,6 +338,7 @@ class Loquet(Cluster):
     def start(self, folder):
         self.cluster = lqcluster.Cluster(NODES, self.options, self.prepare, folder)
         self.launch(*self.cluster.nodes.values())
+        self.cluster.init()
         self.wait_ready()
 
     def prepare(self, node):

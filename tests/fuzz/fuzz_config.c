@@ -105,8 +105,8 @@ static void check_config(const struct lq_config *config)
     for (size_t i = 0; i < n; i++) {
         check_option(config, &options[i]);
     }
-    if (config->bootstrap && starts_server(config)) {
-        LQ_CHECK(config->node_id != 0 && config->initial_members.n > 0);
+    if (config->initial_members.n > 0 && starts_server(config)) {
+        LQ_CHECK(config->node_id != 0);
         LQ_CHECK(lq_config_members_hash(config) != 0);
     }
     if (starts_server(config) && !lq_config_is_offline(config)) {

@@ -161,13 +161,13 @@ static struct lq_replica_options options_of(struct sim_node *node)
     sim_random_options_vary(node->sim, &options);
     options.node = node->id;
     options.level_max = node->level;
-    /* Omit the initial member list (`options.bootstrap`) in the two cases in which an operator
+    /* Omit the initial member list (`options.initial_members`) in the two cases in which an operator
      * would:
      * - The node was added after the cluster was created.
      * - The cluster has a single initial member, and a disk has been lost. That member has no peer
      *   to ask whether the cluster already exists. */
-    if (node->is_added || (options.bootstrap.n == 1 && node->sim->faults.n_lost > 0)) {
-        options.bootstrap.n = 0;
+    if (node->is_added || (options.initial_members.n == 1 && node->sim->faults.n_lost > 0)) {
+        options.initial_members.n = 0;
     }
     options.seed = (uint32_t)lq_rand_next(&node->sim->rand);
     lq_rand_fill(&node->sim->rand, options.secret, sizeof options.secret);

@@ -51,7 +51,7 @@ void sim_random_options_init(struct sim *sim)
     for (unsigned id = 1; id <= sim->n_initial; id++) {
         char address[32];
         (void)snprintf(address, sizeof address, "node%u:1", id);
-        (void)lq_members_add(&options->bootstrap, id, address, LQ_ROLE_VOTER);
+        (void)lq_members_add(&options->initial_members, id, address, LQ_ROLE_VOTER);
     }
 }
 

@@ -24,9 +24,9 @@ STOP_SECONDS = 10.0
 # mean, so they are kept from them.
 extra_environment = {}
 
-# Makes a server a cluster of one, which accepts a client with several endpoints. Nobody dials its peer address.
-ONE_NODE = ("--node-id=1", "--bootstrap", "--create-delay-ms=0", "--initial-cluster=1=127.0.0.1:1", "--peer=127.0.0.1:1",
-            "--peer-listen=127.0.0.1:0")
+# Makes a server a cluster of one, which accepts a client with several endpoints. It begins as a single server, because that
+# needs no init. Nobody dials its peer address.
+ONE_NODE = ("--node-id=1", "--peer=127.0.0.1:1", "--peer-listen=127.0.0.1:0")
 
 started = []  # the servers whose logs the report of a failed test shows
 
@@ -80,10 +80,13 @@ class Server:
         self.program = None  # another one than LOQUETD
         self.options = ["--listen", listen] + [str(o) for o in options]
         names = {option.partition("=")[0] for option in self.options}
-        if names & {"--durable", "--bootstrap"} and "--data-dir" not in names:
+        self.is_one_node = set(ONE_NODE) <= set(self.options) and "--data-dir" not in names
+        if self.is_one_node or ("--durable" in names and "--data-dir" not in names):
             folder = tempfile.mkdtemp(prefix="lqserver-")
             weakref.finalize(self, shutil.rmtree, folder, True)
             self.options.append("--data-dir=" + folder)
+            if self.is_one_node:
+                Server("--admin=", "--data-dir=" + folder).start().kill()
         elif not names & {"--data-dir", "--node-id"}:
             self.options.append("--in-memory")
         self.process = None
@@ -132,8 +135,7 @@ class Server:
             if line is None:
                 raise ServerTrouble("no line msg=listening on stderr." + self.story())
             self.address = parse_address(line["address"])
-            is_one_node = set(ONE_NODE) <= set(self.options)
-            if is_one_node and not self.wait_for_log(lambda pairs: pairs.get("msg") == "serves clients", START_SECONDS):
+            if self.is_one_node and not self.wait_for_log(lambda pairs: pairs.get("msg") == "serves clients", START_SECONDS):
                 raise ServerTrouble("the node did not become ready." + self.story())
         except BaseException:
             self.kill()

@@ -154,12 +154,12 @@ static enum step refuse_different(struct round *round)
             return EXPLAIN(round, LQ_MEMBER_REFUSED,
                            DIFFERENT
                            "see loquet status. Keep the latest restore. Empty the data directories "
-                           "of the old nodes, and start them without cluster_id and bootstrap");
+                           "of the old nodes, and start them without cluster_id");
         }
     }
     return EXPLAIN(
         round, LQ_MEMBER_REFUSED,
-        DIFFERENT "see loquet status. Only empty nodes without bootstrap can join. Check the "
+        DIFFERENT "see loquet status. Only empty nodes can join. Check the "
                   "addresses, and find out which cluster has your locks before you empty any node");
 }
 

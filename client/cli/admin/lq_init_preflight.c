@@ -63,7 +63,7 @@ static bool check_empty(const struct lq_health_node *node, struct lq_init_plan *
     if (!is_initialized(node) && !lq_json_is_text(creation_of(node), "state", "awaits_init")) {
         return set_verdict(
             plan, LQ_INIT_REFUSE,
-            "node %" PRIu32 " at %s was started with bootstrap or cluster_id, and is bound "
+            "node %" PRIu32 " at %s was started with cluster_id, and is bound "
             "to cluster %s. Remove that option, empty its data directory and start it again",
             status->node, node->admin, status->cluster_id);
     }

@@ -70,8 +70,12 @@ const serve = (t, ...options) => serveAs(t, '--in-memory', ...options);
 
 /** Starts a cluster of one, which accepts a client with several endpoints. Nobody dials its peer address. */
 async function serveNode(t) {
-  const node = await serveAs(t, '--data-dir', folder(), '--node-id=1', '--bootstrap', '--create-delay-ms=0',
-    '--initial-cluster=1=127.0.0.1:1', '--peer=127.0.0.1:1', '--peer-listen=127.0.0.1:0');
+  const data = folder();
+  const single = start(t, findLoquetd(), ['--listen', '127.0.0.1:0', '--admin', '', '--data-dir', data]); // It needs no init.
+  await single.waitForOutput(/serves clients/);
+  single.kill('SIGTERM');
+  await single.succeeds();
+  const node = await serveAs(t, '--data-dir', data, '--node-id=1', '--peer=127.0.0.1:1', '--peer-listen=127.0.0.1:0');
   await node.server.waitForOutput(/serves clients/);
   return node;
 }

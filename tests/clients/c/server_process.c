@@ -33,7 +33,7 @@ static void read_address(struct server *server)
     }
 }
 
-void server_start(struct server *server)
+static void start_as(struct server *server, bool is_node)
 {
     const char *program = getenv("LOQUETD");
     const char *listen = server->endpoint[0] != '\0' ? server->endpoint : "127.0.0.1:0";
@@ -49,10 +49,12 @@ void server_start(struct server *server)
         if (server->data_dir[0] == '\0') {
             (void)execle(program, program, "--in-memory", "--listen", listen, (char *)NULL,
                          variables);
+        } else if (!is_node) {
+            (void)execle(program, program, "--data-dir", server->data_dir, "--listen", listen,
+                         "--admin=", (char *)NULL, variables);
         } else {
             (void)execle(program, program, "--data-dir", server->data_dir, "--listen", listen,
-                         "--admin=", "--node-id=1", "--bootstrap", "--create-delay-ms=0",
-                         "--initial-cluster=1=127.0.0.1:1", "--peer=127.0.0.1:1",
+                         "--admin=", "--node-id=1", "--peer=127.0.0.1:1",
                          "--peer-listen=127.0.0.1:0", (char *)NULL, variables);
         }
         _exit(127);
@@ -63,16 +65,32 @@ void server_start(struct server *server)
     read_address(server);
 }
 
-void server_start_node(struct server *server)
+void server_start(struct server *server)
 {
-    (void)snprintf(server->data_dir, sizeof server->data_dir, "/tmp/loquet-node-XXXXXX");
-    ck_assert_ptr_nonnull(mkdtemp(server->data_dir));
-    server_start(server);
+    start_as(server, true);
 }
 
 static void send_signal(const struct server *server, int number)
 {
     ck_assert_int_eq(kill(server->pid, number), 0);
+}
+
+static void end_process(struct server *server)
+{
+    send_signal(server, SIGKILL);
+    ck_assert_int_eq(waitpid(server->pid, NULL, 0), server->pid);
+    (void)close(server->log_fd);
+    server->pid = 0;
+}
+
+/* The node begins as a single server, because that needs no init. */
+void server_start_node(struct server *server)
+{
+    (void)snprintf(server->data_dir, sizeof server->data_dir, "/tmp/loquet-node-XXXXXX");
+    ck_assert_ptr_nonnull(mkdtemp(server->data_dir));
+    start_as(server, false);
+    end_process(server);
+    server_start(server);
 }
 
 void server_freeze(struct server *server)
@@ -100,10 +118,7 @@ static int remove_entry(const char *path, const struct stat *status, int type, s
 void server_kill(struct server *server)
 {
     if (server->pid > 0) {
-        send_signal(server, SIGKILL);
-        ck_assert_int_eq(waitpid(server->pid, NULL, 0), server->pid);
-        (void)close(server->log_fd);
-        server->pid = 0;
+        end_process(server);
     }
     if (server->data_dir[0] != '\0') {
         ck_assert_int_eq(nftw(server->data_dir, remove_entry, 4, FTW_DEPTH | FTW_PHYS), 0);

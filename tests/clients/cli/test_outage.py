@@ -66,10 +66,9 @@ class Outage(CliCase):
 
     def test_node_without_leader(self):
         port = free_port()
-        first = "1=127.0.0.1:%d,2=%s,3=%s" % (port, self.dead(), self.dead())
         with lqserver.Server(
             "--node-id", 1, "--data-dir", self.folder + "/node", "--peer", "127.0.0.1:%d" % port,
-            "--admin", self.dead(), "--bootstrap", "--initial-cluster", first,
+            "--admin", self.dead(), "--cluster-id", "00000000000000c1",
         ) as server:  # fmt: skip
             endpoint = "%s:%d" % server.address
             self.check(ACQUIRES + CHANGES, endpoint, 69, "no_leader", endpoint, "no leader", "loquet status")

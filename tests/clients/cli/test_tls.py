@@ -49,7 +49,9 @@ class TlsCase(CliCase):
 
     def protect_node(self):
         peer = free_endpoint()
-        self.protect("--node-id=1", "--data-dir", self.folder + "/data", "--peer", peer, "--bootstrap", "--initial-cluster=1=" + peer)
+        self.protect("--node-id=1", "--data-dir", self.folder + "/data", "--peer", peer, "--create-delay-ms=0",
+                     "--initial-cluster=1=" + peer)
+        self.assertEqual(self.loquet("cluster", "init", *self.boss.flags())[0], 0)
         self.until(lambda: self.loquet("status", *self.boss.flags())[0] == 0, "it is ready")
 
     def assertDenied(self, flags, said, commands=TRANSPORT_COMMANDS):

@@ -17,7 +17,7 @@ class WrongAddress(CliCase):
 
     def test_another_port(self):
         options = ("--node-id", 1, "--data-dir", self.folder + "/node", "--peer", PEER, "--admin", ADMIN, "--http", HTTP)
-        self.enterContext(lqserver.Server(*options, "--bootstrap", "--initial-cluster", "1=" + PEER, listen=CLIENT))
+        self.enterContext(lqserver.Server(*options, "--initial-cluster", "1=" + PEER, listen=CLIENT))
         for command in ("ping", "locks"):
             for address in (PEER, ADMIN, HTTP):
                 with self.subTest(command, endpoints=address):

@@ -152,8 +152,7 @@ class Running(DurableCase):
         self.restart().logged("the quarantine has ended")
 
     def test_options(self):
-        for option in ("--peer=127.0.0.1:1", "--peer-listen=127.0.0.1:1", initial_cluster(self.node), "--bootstrap",
-                       "--cluster-id=0123456789abcdef"):
+        for option in ("--peer=127.0.0.1:1", "--peer-listen=127.0.0.1:1", initial_cluster(self.node), "--cluster-id=0123456789abcdef"):
             status, said = self.run_offline(*self.node.options, option, "--check-config")
             self.assertEqual(status, 64)
             self.assertIn("only valid in cluster mode", said)

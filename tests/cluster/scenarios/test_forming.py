@@ -3,7 +3,7 @@
 import shutil
 
 from tests.support import lqcase
-from tests.support.lqcluster import Cluster
+from tests.support.lqcluster import CLUSTER_ID, Cluster
 from tests.support.lqwait import wait_until
 
 
@@ -20,15 +20,15 @@ class Forming(lqcase.LoquetCase):
 
     def test_who_is_missing(self):
         cluster = self.found()
-        cluster[1].start()
+        cluster[1].start().init()
         self.wait_for_status(cluster[1], lambda s: s["forming"][2]["reason"] != "not reached yet")
-        cluster[2].start()
+        cluster[2].start().init()
         status = self.wait_for_status(cluster[1], lambda s: [x["met"] for x in s["forming"]] == [True, True, False])
         self.assertEqual([x["node"] for x in status["forming"]], [1, 2, 3])
         self.assertEqual(status["forming"][2]["reason"], "Connection refused")
         self.assertFalse(status["ready"])
         self.assertIn("node 3 (Connection refused)", status["not_ready"])
-        cluster[3].start()
+        cluster[3].start().init()
         cluster.wait_ready()
         self.assertEqual(cluster[1].status()["forming"], [])
 
@@ -40,27 +40,26 @@ class Forming(lqcase.LoquetCase):
         self.assertIsNotNone(line, "%s %s: %s" % (msg, fields, server.story()))
         return line
 
-    def test_different_names_of_the_cluster(self):
+    def test_different_ids_of_the_cluster(self):
         cluster = self.found()
-        cluster[3].options.append("--cluster-name=other")
         for node in cluster.nodes.values():
-            node.start()
+            node.start().init("00000000000000c2" if node.id == 3 else CLUSTER_ID)
         for node, other in ((cluster[1], "3"), (cluster[3], "1")):
-            for msg in ("refused a node", "refused by a node"):
-                advice = self.wait_for_line(node, msg, node=other)["advice"]
-                self.assertIn("make cluster-name and initial-cluster identical", advice)
-            status = self.wait_for_status(node, lambda s: "refuses" in s["not_ready"])
-            self.assertIn("cluster-name", status["not_ready"])
+            self.assertIn("run loquet cluster init again", self.wait_for_line(node, "refused a node", node=other)["advice"])
+            self.assertIn("wrong cluster-id", self.wait_for_line(node, "refused by a node", node=other)["advice"])
+            self.assertIn("different clusters", self.wait_for_status(node, lambda s: "refuses" in s["not_ready"])["not_ready"])
+
+    def init_without_node_1(self, cluster, cluster_id):
+        """Two of three disks are emptied, to begin anew, while the node that was forgotten is down."""
+        cluster.stop()
+        for node in (cluster[2], cluster[3]):
+            shutil.rmtree(node.data_dir)
+            node.start().init(cluster_id)
+        cluster[1].start()
 
     def test_old_data_beside_empty_nodes(self):
-        """Two of three disks were emptied, to begin anew: each side names the node that was forgotten."""
-        cluster = self.found()
-        cluster.start()
-        cluster.stop()
-        for node in cluster.nodes.values():
-            if node.id != 1:
-                shutil.rmtree(node.data_dir)
-            node.start()
+        cluster = self.found().start()
+        self.init_without_node_1(cluster, cluster[1].status()["cluster_id"])
         for node, msg in ((cluster[1], "refused a node"), (cluster[2], "refused by a node")):
             advice = self.wait_for_line(node, msg)["advice"]
             self.assertIn("keep the data of node 1", advice)
@@ -68,14 +67,8 @@ class Forming(lqcase.LoquetCase):
         self.wait_for_status(cluster[2], lambda s: s["creation"]["state"] == "forbidden")
 
     def test_data_of_an_earlier_cluster(self):
-        cluster = self.found()
-        cluster.start()
-        cluster.stop()
-        for node in cluster.nodes.values():
-            if node.id != 1:
-                shutil.rmtree(node.data_dir)
-            node.options.append("--cluster-name=second")
-            node.start()
+        cluster = self.found().start()
+        self.init_without_node_1(cluster, CLUSTER_ID)
         for node in (cluster[1], cluster[2]):
             line = self.wait_for_line(node, "refused a node", node="2" if node.id == 1 else "1")
             self.assertIn("node 2 is new, and node 1 has the data of another cluster", line["advice"])
@@ -87,7 +80,7 @@ class Forming(lqcase.LoquetCase):
             swap = {cluster[2].peer_text: cluster[3].peer_text, cluster[3].peer_text: cluster[2].peer_text}
             if node.id != 1:
                 node.options.append("--peer-listen=" + swap[node.peer_text])
-            node.start()
+            node.start().init()
         line = self.wait_for_line(cluster[2], "refused a node", node="1")
         self.assertEqual(line["why"], "the peer expects node 3, but this is node 2")
         self.assertIn("this node's address for node 3", line["advice"])
@@ -99,7 +92,7 @@ class Forming(lqcase.LoquetCase):
         cluster.start()
         cluster[3].kill()
         shutil.rmtree(cluster[3].data_dir)
-        cluster[3].start()
+        cluster[3].configure("--cluster-id=" + cluster[1].status()["cluster_id"]).start()
 
         def count(node, *words):
             return sum(any(word in line for word in words) for line in node.lines)

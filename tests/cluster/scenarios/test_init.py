@@ -2,24 +2,20 @@
 
 import shutil
 import subprocess
-import time
 
 from tests.cluster.scenarios.operatorcase import OperatorCase
-from tests.support import lqprograms, lqwire
-from tests.support.lqcluster import NO_CREATE_DELAY, ON_DISK, Cluster
+from tests.support import lqprograms
+from tests.support.lqcluster import NO_CREATE_DELAY, ON_DISK
 from tests.support.lqwait import wait_until
 
 
 class Case(OperatorCase):
     """Base class with three nodes that have `initial_cluster` set and are not started."""
 
-    bootstrap = False
     parent = ON_DISK
 
     def start_cluster(self):
         self.first = list(self.cluster.nodes.values())
-        for node in self.first:
-            node.options = [option for option in node.options if self.bootstrap or option != "--bootstrap"]
 
     def init(self, nodes, *options, code=0):
         return self.loquet(nodes, "cluster", "init", *options, code=code)
@@ -186,44 +182,20 @@ class Init(Case):
         wait_until("node 1 says what to do", lambda: "replace this node" in self.first[0].status()["not_ready"])
         wait_until("node 4 says why", lambda: "directory is empty" in later[0].status()["peers"][0]["reason"])
 
-
-class Bootstrap(Case):
-    bootstrap = True
-
-    def test_initial_members_that_lost_their_disks_do_not_recreate_the_cluster(self):
-        self.cluster.start()
-        self.assertIn("remove bootstrap", self.loquet(self.first, "status")["notes"][0])
-        later = self.grow(4, 5)
-        self.lose_disks(self.first)
-        time.sleep(1.5)  # wait until the remaining nodes have reached their maximum reconnect backoff
+    def test_a_copy_from_before_the_creation_never_creates_the_cluster_again(self):
+        """The copy has the cluster's ID, so only a member with data can tell the node that the cluster exists."""
+        node = self.first[0].start().init("00000000000000ab")
+        node.stop()
+        shutil.copytree(node.data_dir, node.data_dir + "-copy")
         self.start(self.first)
-        self.assertStates(self.first, "forbidden")
-        for node in later + self.first:
-            node.kill()
-        self.start(self.first)
-        self.assertStates(self.first, "forbidden")
-
-    def test_no_cluster_is_created_while_old_locks_may_be_held(self):
-        for node in self.first:
-            node.options.remove(NO_CREATE_DELAY)
-        holder = self.first[2].start()
-        self.assertEqual(self.to(holder).prolong(key := self.key(), 12345), lqwire.not_done("L", 4, 12345, key))
-        self.start(self.first[:2])
-        self.assertStates(self.first[:2], "forming")
-        self.assertStates([holder], "listening")
-        self.assertIn("restart the nodes with --quarantine", holder.status()["not_ready"])
-        holder.wait_for_log(lambda line: "locks of an earlier cluster" in line["msg"], 30)
-
-    def test_a_sole_initial_member_that_lost_its_disk_does_not_recreate_it(self):
-        self.cluster.kill()
-        self.cluster = Cluster(1)
-        self.addCleanup(self.cluster.kill)
-        self.first = self.cluster.start().running()
-        self.grow(2, 3)
-        self.lose_disks(self.first)
-        self.start(self.first)
-        self.assertStates(self.first, "forbidden")
-        self.assertEqual(self.to(self.first[0]).acquire(key := self.key(), 1), lqwire.busy(key, 1))
+        self.init(self.first)
+        node.kill()
+        shutil.rmtree(node.data_dir)
+        shutil.move(node.data_dir + "-copy", node.data_dir)
+        self.assertStates([node.start()], "forbidden")
+        for each in self.first:
+            each.kill()
+        self.assertStates([node.start()], "forbidden")
 
     def test_backups_of_a_recreated_cluster_do_not_evict_older_backups(self):
         folder = self.cluster.folder + "/backups"

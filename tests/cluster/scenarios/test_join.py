@@ -12,7 +12,6 @@ class Join(OperatorCase):
     def start_empty(self, node):
         node.kill()
         shutil.rmtree(node.data_dir)
-        node.options = [option for option in node.options if option != "--bootstrap"]
         node.start()
 
     def test_empty_nodes_keep_their_ids_and_configurations(self):
@@ -42,7 +41,7 @@ class Join(OperatorCase):
         self.cluster.wait_ready()
 
     def test_the_advice_after_a_restore_on_two_machines(self):
-        """The third machine is empty, and still has `bootstrap`."""
+        """The third machine is empty."""
         nodes = first, second, third = list(self.cluster.nodes.values())
         saved = self.save(*nodes)
         for node in nodes:
@@ -54,10 +53,9 @@ class Join(OperatorCase):
             node.start()
         advice = "on the others, empty the data directory and add them with loquet cluster join"
         wait_until("they find each other", lambda: advice in str(self.loquet([first], "status", code=77)["notes"]))
-        advice = "empty this data directory, start this node without bootstrap, then run loquet cluster join"
+        advice = "restored from a backup: run loquet cluster join"
         self.assertTrue(third.start().wait_for_log(lambda pairs: advice in pairs.get("advice", ""), 20), third.story())
-        for node in (second, third):
-            self.start_empty(node)
+        self.start_empty(second)
         self.loquet(nodes, "cluster", "join")
         self.assertEqual([member["role"] for member in first.status()["members"]], ["voter"] * 3)
 

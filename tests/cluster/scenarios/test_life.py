@@ -102,12 +102,12 @@ class Refused(ClusterCase):
         node.wait_ready()  # a busy machine elects now and then
 
     def test_empty_directory_without_founding_or_joining(self):
-        self.start_refused(self.cluster.add_node(9).configure(), "--bootstrap", "--cluster-id")
+        self.start_refused(self.cluster.add_node(9).configure(), "loquet cluster init", "--cluster-id")
 
     def test_directory_of_another_node_or_cluster(self):
         node = self.cluster[1]
         node.stop()
-        node.options = [o for o in node.options if "bootstrap" not in o and "initial" not in o]
+        node.options = [o for o in node.options if "initial" not in o]
         node.options[0] = "--node-id=2"
         self.start_refused(node, "node 1")
         node.options[0] = "--node-id=1"
@@ -123,7 +123,7 @@ class Refused(ClusterCase):
         token = self.grant(self.to(self.cluster[1]), key, lease=200)
         node.kill()
         shutil.rmtree(node.data_dir)
-        node.start()
+        node.configure("--cluster-id=" + self.cluster[1].status()["cluster_id"]).start()
         line = node.wait_for_log(lambda pairs: "refused by a node" in pairs.get("msg", ""), 10)
         self.assertIsNotNone(line, node.story())
         self.assertIn("disk was lost", line["why"])
@@ -142,10 +142,10 @@ class Refused(ClusterCase):
         self.assertEqual(members, {1: "voter", 2: "voter", 4: "voter"})
 
     def test_other_first_members(self):
-        """A node whose list differs is of another cluster, and says so."""
+        """A node that was initialized for another cluster says so."""
         stray = self.cluster.add_node(8)
         founding = "--initial-cluster=8=%s,1=%s" % (stray.peer_text, self.cluster[1].peer_text)
-        stray.configure("--bootstrap", founding).start()
+        stray.configure(founding).start().init("00000000000000aa")
         line = stray.wait_for_log(lambda pairs: "refused by a node" in pairs.get("msg", ""), 10)
         self.assertIsNotNone(line, stray.story())
         self.assertIn("another cluster", line["why"])

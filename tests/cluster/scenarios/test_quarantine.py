@@ -97,18 +97,6 @@ class Others(OperatorCase):
         for node in nodes:
             self.wait_for_other(node)
 
-    def test_empty_nodes_with_bootstrap_remember_the_restored_cluster(self):
-        old = list(self.cluster.nodes.values())
-        saved = self.save(*old)
-        self.cluster.stop()
-        new = self.restore(saved, 4)[0].start().wait_ready()
-        shutil.rmtree(old[0].data_dir)
-        old[0].start()
-        wait_until("it will create no cluster", lambda: old[0].status()["creation"]["state"] == "forbidden")
-        new.stop()
-        old[0].stop()
-        self.assertEqual(old[0].start().status()["creation"]["state"], "forbidden")
-
     def test_the_other_machines_rejoin_under_their_ids(self):
         first, *others = nodes = list(self.cluster.nodes.values())
         saved = self.save(*nodes)

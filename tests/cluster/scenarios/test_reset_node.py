@@ -60,13 +60,13 @@ class Reset(DurableCase):
 
     def test_a_durable_server_may_have_leftover_creation_settings(self):
         self.save(self.restart(), name=self.backups / "a")
-        self.configure('bootstrap = true\n@include "more"\n# the end')
-        (self.etc / "more").write_text('\ufeffdurable = true; cluster_id = "0123456789abcdef";')
+        self.configure('cluster_id = "0123456789abcdef"\n@include "more"\n# the end')
+        (self.etc / "more").write_text('\ufeffdurable = true;')
         self.assertRestores("a")
 
     def test_only_the_creation_settings_are_removed(self):
-        kept = 'initial_cluster = "1=a:1," // durable = true\r\nname = "bootstrap = true;"\n@include "more"\n'
-        self.configure(kept + "bootstrap\t=\ntrue;\r\n")
+        kept = 'initial_cluster = "1=a:1," // durable = true\r\nname = "cluster_id = 1;"\n@include "more"\n'
+        self.configure(kept + 'cluster_id\t=\n"0123456789abcdef";\r\n')
         (self.etc / "more").write_text('node_id = 1; cluster_id = "01234567" "89abcdef"; # why\n')
         self.assertIn("waits for loquet-reset-node --restore", self.reset())
         self.assertEqual((self.etc / "loquetd.conf").read_bytes().decode("utf-8-sig"), self.head + kept)

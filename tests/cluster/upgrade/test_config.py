@@ -35,10 +35,12 @@ class ConfigFiles(UpgradeCase):
 
 
 class Options(ConfigFiles):
-    def test_no_option_is_removed(self):
+    def test_no_option_is_removed_without_a_cure(self):
         released = documented_options(RELEASE)
         self.assertGreater(len(released), 30)
-        self.assertEqual(released.keys() - documented_options(TODAY).keys(), set())
+        for name in released.keys() - documented_options(TODAY).keys():
+            said = subprocess.run([TODAY.loquetd, "--check-config", "--" + name], capture_output=True, text=True, check=False).stderr
+            self.assertIn("no longer exists: remove it", said)
 
     def test_file_that_spells_out_the_defaults(self):
         single_server_only = ("quarantine", "sweep-ms")

@@ -182,6 +182,9 @@ class Files(DataCase):
             self.assertTrue(facts["files"])
             for name in facts["files"]:
                 flags = self.security_flags(version, folder / name)
+                if "\nbootstrap = true;" in (text := (folder / name).read_text()):
+                    self.assertIn("no longer exists: remove it", lqserver.run_to_exit("--config", folder / name, "--check-config")[2])
+                    (folder / name).write_text(text.replace("bootstrap = true;", ""))
                 status, _, err = lqserver.run_to_exit("--config", folder / name, *flags, "--check-config")
                 self.assertEqual(status, 0, (version, name, err))
 

@@ -56,7 +56,7 @@ class Release:
     def prepare(self, node):
         fixture.fix_peer_address(node)
         node.program, node.tls = self.loquetd, self.tls
-        node.extra += self.server_flags
+        node.extra += self.server_flags + ([] if self.since("0.3.0") else ["--bootstrap"])  # which have no init
         node.unknown_options = [] if "--create-delay-ms" in self.options else [NO_CREATE_DELAY]
 
     def command(self, node, *words):

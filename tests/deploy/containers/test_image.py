@@ -123,21 +123,6 @@ class Compose(Case):
         engine.type(f"loquet release {ENDPOINTS} kept {token}")
 
     @isolated
-    def test_volumes_of_a_file_with_bootstrap(self):
-        engine = built(self)
-        engine.type(lqmanual.commands_under(PAGE, "Compose")[0])
-        for name, service in engine.services().items():
-            service["environment"] = service["environment"] | {"LOQUETD_BOOTSTRAP": "true", "LOQUETD_CREATE_DELAY_MS": "0"}
-            engine.start_service(name, service)
-        engine.until("docker compose exec node1 loquet status")
-        token = engine.type(f"loquet acquire {ENDPOINTS} --wait 60 --lease 10m kept")
-        engine.type("docker compose up --wait")
-        engine.until("docker compose exec node1 loquet status")
-        self.assertNotIn("bootstrap", engine.type("docker compose exec node1 loquet status"))
-        engine.type("docker compose exec node1 loquet cluster init", status=78)
-        engine.type(f"loquet release {ENDPOINTS} kept {token}")
-
-    @isolated
     def test_disasters(self):
         engine = built(self)
         engine.block("Compose", "export COMPOSE_FILE")

@@ -14,7 +14,7 @@ if LONG:
     MOMENTS += [("/^rename", "/usr/bin/loquetd.dpkg-new"), ("execve", "/var/lib/dpkg/info/loquetd.postinst"),
                 ("execve", "/usr/bin/deb-systemd-helper"), ("execve", "/usr/bin/systemd-sysusers")]
 
-ALONE = 'node_id = 1; data_dir = "/var/lib/loquet"; peer = "127.0.0.1:7312"; bootstrap = true; initial_cluster = "1=127.0.0.1:7312";'
+ALONE = 'node_id = 1; data_dir = "/var/lib/loquet"; peer = "127.0.0.1:7312"; initial_cluster = "1=127.0.0.1:7312";'
 
 
 class Power(PackageCase):
@@ -53,6 +53,7 @@ class Power(PackageCase):
         """Uses a single-node cluster, so that a surviving lock can only have come from this machine's disk."""
         machine, = self.installed([1], "released")
         machine.sh("echo '%s' >>/etc/loquet/loquetd.conf && systemctl restart loquetd" % ALONE)
+        machine.sh("loquet cluster init")
         machine.until("loquet status")
         renew = "loquet renew --lease 255 held " + machine.sh("loquet acquire --wait 60 --lease 255 held 2>/dev/null")
         machine.offer("new")

@@ -21,6 +21,7 @@ class Upgrade(PackageCase):
         first.until("loquet status")
         first.sh("systemd-run --unit holder loquet run --wait 60 --lease 30 held -- sh -c 'touch /run/held && sleep infinity'")
         first.until("[ -e /run/held ]")
+        self.remove_bootstrap(first)
         token, files = self.token(first), first.sh("cat /etc/loquet/loquet{,d}.conf")
         self.upgrade()
         self.go_back(first)
@@ -32,13 +33,19 @@ class Upgrade(PackageCase):
         self.assertEqual(self.own_status(first)["level"]["active"], 7)
         self.assertGreater(self.token(first), token)
         self.assertEqual(first.sh("cat /etc/loquet/loquet{,d}.conf"), files)
-        self.assertIn("remove bootstrap", first.sh("loquet status"))
-        at_once(lambda node: follow(node, "Remove bootstrap"), self.nodes)
-        self.assertNotIn("bootstrap", first.sh("loquet status"))
         self.assertEqual(first.show("ActiveState", "holder"), "active")
         first.sh("loquet acquire --lease 30 --wait 0 held", 75)
         first.sh("loquet member demote 3")
         self.assertIn("fewer than three voters", first.sh("loquet-restart", 1))
+
+    def remove_bootstrap(self, node):
+        """The new release refuses the option, so the upgrade says so, and leaves the node running."""
+        pid = node.show("MainPID")
+        node.offer("new")
+        self.assertRegex(node.sh("dpkg --install loquetd_*.deb", 1), "would fail to start: .*bootstrap: this option no longer exists")
+        self.assertEqual(node.show("MainPID"), pid)
+        node.sh("dpkg --install /srv/released/loquetd_*.deb")
+        at_once(lambda each: follow(each, "Remove bootstrap"), self.nodes)
 
     def upgrade(self):
         """Upgrades all nodes at once. Startup is slowed down so that uncoordinated restarts would overlap. The

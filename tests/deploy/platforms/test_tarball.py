@@ -16,11 +16,12 @@ ROOTS = lqprograms.BUILD / "roots"
 CLUSTER = """
 tar -xf loquet-*.tar.gz && mv loquet-*/ 'a folder' && ln -s "$PWD/a folder"/bin/* .
 for n in 1 2 3; do
-    ./loquetd --node-id $n --data-dir data$n --listen localhost:70${n}1 --peer localhost:70${n}2 --admin localhost:70${n}3 --bootstrap \\
+    ./loquetd --node-id $n --data-dir data$n --listen localhost:70${n}1 --peer localhost:70${n}2 --admin localhost:70${n}3 \\
         --initial-cluster 1=localhost:7012,2=localhost:7022,3=localhost:7032 \\
         --cert certificates/node/cert.pem --key certificates/node/key.pem --ca certificates/node/ca.pem &
 done
 export LOQUET_TLS_CERT=certificates/ops/cert.pem LOQUET_TLS_KEY=certificates/ops/key.pem LOQUET_TLS_CA=certificates/ops/ca.pem
+./loquet cluster init --admin localhost:7013,localhost:7023,localhost:7033
 ./loquet run --endpoints localhost:7011 --wait 30 --name from-the-tarball key -- ./loquet locks --endpoints localhost:7011 \\
     --admin localhost:7013,localhost:7023,localhost:7033
 """

@@ -314,7 +314,8 @@ class Configuration(AdviceCase):
         self.prepare()
         self.shell.type("export LOQUET_ADMIN=" + ",".join(LOOPBACK))
         for node in (1, 2, 3):
-            self.launch(node, "--bootstrap")
+            self.launch(node, "")
+        self.shell.type("loquet cluster init")
         self.shell.until("loquet status")
         self.cluster = json.loads(self.shell.type("loquet status --json"))["nodes"][0]["status"]["cluster_id"]
 

@@ -38,7 +38,6 @@ class ClusterScript(Case):
         shell = Shell()
         self.assertIn("node 2 is not running", shell.type(f"{CLUSTER} start 1", status=1))
         shell.type(f"{CLUSTER} start && eval \"$({CLUSTER} env)\"")
-        self.assertNotIn("bootstrap", shell.type("loquet status"))
         shell.type(f"{CLUSTER} kill 1 2 3 && rm -r 'my cluster'/node?/data")
         # 3 s is longer than create_delay_ms, so the empty nodes would have had time to create a cluster.
         shell.type(f"timeout 3 {CLUSTER} start", status=124)

@@ -38,5 +38,5 @@ class Refused(LoquetCase):
         for first_failure in (1, 2, 3):
             folder = self.enterContext(tempfile.TemporaryDirectory())
             server = self.without("clone,clone3", f"EAGAIN:when={first_failure}+", "--node-id=1", f"--data-dir={folder}",
-                                  "--peer=127.0.0.1:1", "--bootstrap", "--initial-cluster=1=127.0.0.1:1")
+                                  "--peer=127.0.0.1:1", "--initial-cluster=1=127.0.0.1:1")
             self.assertRefused(server, "cannot start a disk thread")

@@ -9,6 +9,7 @@ import tempfile
 
 from tests.support import lqprograms, lqserver, lqwire
 from tests.support.lqcase import LoquetCase
+from tests.support.lqprocess import run
 
 NOBODY = pwd.getpwnam("nobody")
 
@@ -91,14 +92,17 @@ class UserTest(LoquetCase):
             listener.close()
         return (
             "--node-id=1", "--data-dir=" + data_dir, "--peer=127.0.0.1:%d" % ports[0], "--admin=127.0.0.1:%d" % ports[1],
-            "--bootstrap", "--initial-cluster=1=127.0.0.1:%d" % ports[0], *options,
+            "--create-delay-ms=0", "--initial-cluster=1=127.0.0.1:%d" % ports[0], *options,
         )  # fmt: skip
 
     def test_a_node_keeps_its_data_as_that_user(self):
         data = os.path.join(self.folder(), "data")
         options = self.node(data, "--user=nobody")
-        for _ in range(2):  # made, and found again
+        admin = next(option for option in options if option.startswith("--admin="))
+        for is_new in (True, False):
             server = self.start(*options)
+            if is_new:
+                run(lqprograms.find("LOQUET"), "--config=/dev/null", "cluster", "init", admin)
             self.is_nobody(server)
             server.wait_for_log(lambda pairs: pairs.get("msg") == "serves clients", 20)
             self.serves(server)

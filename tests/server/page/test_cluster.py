@@ -13,7 +13,6 @@ class NewCluster(PageCase):
         cluster = Cluster(1, options=["--create-delay-ms=0"])
         self.addCleanup(cluster.__exit__)
         node = cluster[1]
-        node.options.remove("--bootstrap")
         self.open(node.start())
         self.see("#health", "No cluster")
         self.see("[role=alert]", "loquet cluster init")
@@ -125,7 +124,7 @@ class Nodes(PageCase):
     def test_the_header_warns_while_a_voter_is_down(self):
         self.open(self.node, "")
         self.see("#health.good", "Ready")
-        self.see("#warnings", "no backup", "remove bootstrap")
+        self.see("#warnings", "no backup")
         self.other.kill()
         self.see("#health.warn", "No spare voter")
         self.see("#warnings", f"node {self.other.id} is unreachable")

@@ -166,7 +166,7 @@ class SwitchedLinks(AutomaticCase):
         self.link_files("..data")
         stolen = self.ca.client()
         peer = f"127.0.0.1:{lqports.free_port()}"
-        options = (f"--data-dir={self.folder / 'data'}", "--node-id=1", f"--peer={peer}", f"--initial-cluster=1={peer}", "--bootstrap")
+        options = (f"--data-dir={self.folder / 'data'}", "--node-id=1", f"--peer={peer}", f"--initial-cluster=1={peer}")
         for valid, unusable in (("# None.\n", text_of(stolen.cert)[:200]), (text_of(stolen.cert), text_of(self.ca.path))):
             self.switch(revoked=valid)
             server, new = self.single(*options), self.ca.node()
@@ -225,7 +225,7 @@ class Expiry(AutomaticCase):
         for node in cluster.nodes.values():
             node.start()
         self.install(self.ca.node())
-        nodes = cluster.wait_ready().running()
+        nodes = cluster.init().wait_ready().running()
         term = cluster.wait_for_leader().see("status")["term"]
         holder, waiter = self.to(nodes[0], self.ops), self.to(nodes[1], self.worker)
         token = self.grant(holder, b"k", wait=10, lease=200)

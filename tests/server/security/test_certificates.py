@@ -139,7 +139,7 @@ class Peers(SecureCase):
             return test_peer_port.REFUSAL.unpack(sock.recv(4096))[3]
 
     def test_which_certificates_authenticate_a_peer(self):
-        node = self.cluster()[1].start()
+        node = self.cluster()[1].start().init()
         self.assertEqual(self.refusal(node, None), NEEDS_TLS)
         self.assertLogged(node, REFUSED, "did not use TLS", port="peer")
         self.assertEqual(self.refusal(node, self.ca.node(hosts=("elsewhere.example",))), WRONG_HOST)
@@ -154,7 +154,7 @@ class Peers(SecureCase):
         cluster = self.cluster()
         with socket.create_server(cluster[2].peer) as ear:
             ear.settimeout(lqwire.PATIENCE)
-            node = cluster[1].start()
+            node = cluster[1].start().init()
             for files, alert, why in cases:
                 with self.subTest(why):
                     with ear.accept()[0] as sock, self.assertRaisesRegex(ssl.SSLError, alert):
@@ -164,9 +164,11 @@ class Peers(SecureCase):
     def test_mismatched_nodes_both_log_the_reason(self):
         cluster = self.cluster(flags=[])
         cluster[1].options += self.flags
-        cluster[2].options += lqpki.Authority(self.folder, "other").node().flags()
+        other = lqpki.Authority(self.folder, "other")
+        cluster[2].options += other.node().flags()
+        cluster[2].tls, cluster[3].tls = other.client("ops").context(), None
         for node in cluster.nodes.values():
-            node.start()
+            node.start().init()
         self.assertLogged(cluster[1], "cannot reach a node", "CA that is not trusted", node="2")
         self.assertLogged(cluster[2], REFUSED, "rejected this server's certificate as from a CA")
         self.assertLogged(cluster[1], "cannot reach a node", "has no certificate", node="3")

@@ -63,20 +63,20 @@ class Strangers(PeerCase):
                 self.assertEqual(self.response(node, files, 9, cluster=7), WRONG_CLUSTER)
                 self.assertEqual(self.response(node, files, node.id % 3 + 1), WRONG_HOST)
 
-        check(self.nodes[1].start())
+        check(self.nodes[1].start().init())
         self.assertLogged(self.nodes[1], REFUSED, "node 9 is not a member", port="peer")
-        self.nodes[2].start()
-        self.nodes[3].start()
+        self.nodes[2].start().init()
+        self.nodes[3].start().init()
         for node in self.nodes.wait_ready().running():
             check(node)
 
     def test_a_stranger_cannot_stop_the_creation_of_the_cluster(self):
-        node = self.nodes[1].start()
+        node = self.nodes[1].start().init()
         for files in self.workloads:
             self.assertEqual(self.response(node, files, 9), WRONG_NODE)
             wait_until("it responds to the probe", lambda: self.response(node, files, PROBE_NODE, PROBE, cluster=7) is None)
-        self.nodes[2].start()
-        self.nodes[3].start()
+        self.nodes[2].start().init()
+        self.nodes[3].start().init()
         self.nodes.wait_ready()
         for files in self.workloads:
             self.assertIsNone(self.response(node, files, PROBE_NODE, PROBE, cluster=7))

@@ -36,7 +36,6 @@ class Warnings(SecureCase):
     def test_two_voters_have_no_spare(self):
         cluster = self.cluster(2).start()
         wait_until("both are connected", lambda: "with 2 voters" in (self.warnings(cluster[1]) or {}).get("no_spare_voter", ""))
-        self.wait_for(cluster.running(), "bootstrap")
 
     def test_acls_that_differ(self):
         cluster = self.cluster().start()

@@ -51,7 +51,7 @@ class FloodCase(SecureCase):
         self.client_files = self.ops if tls else None
         node = self.cluster(1, [*(self.flags if tls else []), *options])[1]
         node.prefix, node.tls = FEW_DESCRIPTORS, self.ops.context() if tls else None
-        return node.start().wait_ready()
+        return node.start().init().wait_ready()
 
     def limited(self, descriptors, *options):
         server = lqadmin.Single(*options)

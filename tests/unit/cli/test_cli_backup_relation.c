@@ -12,7 +12,7 @@ static const struct {
     {2, 'a', 'b', 1, 200, LQ_BACKUP_SAME_CLUSTER}, /* upgraded */
     {5, 'b', 'b', 3, 200, LQ_BACKUP_MAY_SUCCEED},
     {2, 'b', 'c', 3, 200, LQ_BACKUP_MAY_SUCCEED}, /* restored, and then upgraded */
-    {5, 'a', 'b', 9, 200, LQ_BACKUP_UNRELATED},   /* bootstrapped again */
+    {5, 'a', 'b', 9, 200, LQ_BACKUP_UNRELATED},   /* created again */
     {5, 'b', 'b', 2, 200, LQ_BACKUP_UNRELATED},   /* created empty */
     {5, 'b', 'b', 3, 99, LQ_BACKUP_UNRELATED},    /* older */
 };

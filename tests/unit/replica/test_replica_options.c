@@ -32,14 +32,14 @@ static void unknown_level(struct lq_replica_options *options)
 
 static void not_an_initial_member(struct lq_replica_options *options)
 {
-    ck_assert(lq_members_add(&options->bootstrap, 1, "node1:1", LQ_ROLE_VOTER));
-    ck_assert(lq_members_add(&options->bootstrap, 3, "node3:1", LQ_ROLE_VOTER));
+    ck_assert(lq_members_add(&options->initial_members, 1, "node1:1", LQ_ROLE_VOTER));
+    ck_assert(lq_members_add(&options->initial_members, 3, "node3:1", LQ_ROLE_VOTER));
 }
 
 static void begins_as_a_standby(struct lq_replica_options *options)
 {
-    ck_assert(lq_members_add(&options->bootstrap, 1, "node1:1", LQ_ROLE_VOTER));
-    ck_assert(lq_members_add(&options->bootstrap, 2, "node2:1", LQ_ROLE_STANDBY));
+    ck_assert(lq_members_add(&options->initial_members, 1, "node1:1", LQ_ROLE_VOTER));
+    ck_assert(lq_members_add(&options->initial_members, 2, "node2:1", LQ_ROLE_STANDBY));
 }
 
 static void no_heartbeat(struct lq_replica_options *options)
@@ -134,8 +134,8 @@ LQ_TEST(the_defaults_are_valid)
     struct lq_replica_options options = valid_options();
     /* With no initial members, the options describe a node that joins later. */
     ck_assert_ptr_null(lq_replica_options_error(&options));
-    ck_assert(lq_members_add(&options.bootstrap, 1, "node1:1", LQ_ROLE_VOTER));
-    ck_assert(lq_members_add(&options.bootstrap, 2, "node2:1", LQ_ROLE_VOTER));
+    ck_assert(lq_members_add(&options.initial_members, 1, "node1:1", LQ_ROLE_VOTER));
+    ck_assert(lq_members_add(&options.initial_members, 2, "node2:1", LQ_ROLE_VOTER));
     ck_assert_ptr_null(lq_replica_options_error(&options));
 }
 

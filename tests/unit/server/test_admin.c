@@ -160,7 +160,7 @@ LQ_TEST(status_reports_every_field)
         "'pending_restart': [], 'instance_id': null, 'replaced_by': null, "
         "'restored': false, 'drill': false, 'warnings': [], 'drift': [], 'backup_ago_ms': null, "
         "'backup_failed_ago_ms': null, "
-        "'bootstrap': false, 'durable': false, 'alone': false, 'creation': null, "
+        "'durable': false, 'alone': false, 'creation': null, "
         "'peer': '', 'address_mismatch': false, 'empty': false, 'replaces': null, "
         "'next_node': null, "
         "'quarantine': {'active': false, 'left_ms': 0, 'former_members': 0, 'other_instance': "

@@ -28,7 +28,7 @@ static void refuse(enum lq_link_verdict verdict, bool is_new, bool is_other_new)
 LQ_TEST(different_clusters)
 {
     refuse(LQ_LINK_WRONG_CLUSTER, true, true);
-    assert_text("another cluster", "cluster-name and initial-cluster identical");
+    assert_text("another cluster", "different cluster ids");
     refuse(LQ_LINK_WRONG_CLUSTER, true, false);
     assert_text("another cluster", "node 1 is new, and node 2 has the data of another cluster");
     assert_text("", "it needs cluster-id 00000000000000a2");

@@ -56,7 +56,7 @@ void lq_nodes_init(struct lq_nodes *nodes, unsigned n)
         lq_list_init(&nodes->nodes[id].inbox);
         (void)snprintf(address, sizeof address, "node%u:1", id);
         if (id <= n) {
-            LQ_CHECK(lq_members_add(&nodes->options.bootstrap, id, address, LQ_ROLE_VOTER));
+            LQ_CHECK(lq_members_add(&nodes->options.initial_members, id, address, LQ_ROLE_VOTER));
         }
     }
 }
@@ -426,8 +426,9 @@ void lq_nodes_start(struct lq_nodes *nodes, uint32_t id)
     recovery = lq_nodes_recover(node, options.cluster, options.level_max, secret);
     options.node = id;
     options.seed = (uint32_t)lq_test_seed() + 1000 * id + (uint32_t)nodes->now_ms;
-    if (lq_members_find(&options.bootstrap, id) == NULL) {
-        options.bootstrap.n = 0; /* not an initial member, so it waits to be added to the cluster */
+    if (lq_members_find(&options.initial_members, id) == NULL) {
+        options.initial_members.n =
+            0; /* not an initial member, so it waits to be added to the cluster */
     }
     node->replica = lq_replica_new(&options, recovery, lq_nodes_local_ms(nodes, id));
     lq_recovery_free(recovery);

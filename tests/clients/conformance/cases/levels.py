@@ -153,6 +153,7 @@ async def real_cluster(s):
         need(call.word is None, f"acquire gave {call.word} without a leader: {call.text!r}")
         for node in others:
             await asyncio.to_thread(node.start)
+        await asyncio.to_thread(cluster.init)
         await asyncio.to_thread(cluster.wait_ready)
 
     cluster = Cluster()

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.net.HttpURLConnection;
 import java.net.InetAddress;
 import java.net.Proxy;
 import java.net.ServerSocket;
@@ -24,14 +25,37 @@ final class Cluster implements AutoCloseable {
     private final List<String> addresses = freeAddresses(3 * NODES);
     private final List<Process> nodes = new ArrayList<>();
 
-    Cluster(Path folder) throws IOException {
+    Cluster(Path folder) throws Exception {
         String members = "1=%s,2=%s,3=%s".formatted(addresses.subList(NODES, 2 * NODES).toArray());
         for (int i = 0; i < NODES; i++) {
             nodes.add(Support.process(List.of(Support.findLoquetd(),
                     "--node-id", String.valueOf(i + 1), "--data-dir", folder.resolve("node" + i).toString(), "--listen", addresses.get(i),
                     "--peer", addresses.get(NODES + i), "--admin", addresses.get(2 * NODES + i), "--initial-cluster", members,
-                    "--bootstrap", "--create-delay-ms", "100"), folder.resolve("node" + i + ".log")).start());
+                    "--create-delay-ms", "0"), folder.resolve("node" + i + ".log")).start());
         }
+        for (int i = 0; i < NODES; i++) {
+            int node = i;
+            Support.eventually("init of node " + (node + 1), () -> init(node));
+        }
+    }
+
+    /** Sends the request of {@code loquet cluster init}. Returns false if the node has not accepted it. */
+    private boolean init(int node) {
+        try {
+            HttpURLConnection request = open(node, "/v1/cluster/init");
+            request.setDoOutput(true);
+            request.setRequestProperty("Content-Type", "application/json");
+            request.getOutputStream().write("{\"cluster_id\": \"00000000000000c1\"}".getBytes(UTF_8));
+            return request.getResponseCode() == HttpURLConnection.HTTP_OK;
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
+    private HttpURLConnection open(int node, String path) throws IOException {
+        URLConnection request = URI.create("http://" + addresses.get(2 * NODES + node) + path).toURL().openConnection(Proxy.NO_PROXY);
+        request.setReadTimeout(5000);
+        return (HttpURLConnection) request;
     }
 
     private static List<String> freeAddresses(int count) throws IOException {
@@ -64,13 +88,8 @@ final class Cluster implements AutoCloseable {
 
     /** Returns an empty text if the node does not respond. */
     private String status(int node) {
-        try {
-            URLConnection request = URI.create("http://" + addresses.get(2 * NODES + node) + "/v1/status").toURL()
-                    .openConnection(Proxy.NO_PROXY);
-            request.setReadTimeout(5000);
-            try (InputStream body = request.getInputStream()) {
-                return new String(body.readAllBytes(), UTF_8);
-            }
+        try (InputStream body = open(node, "/v1/status").getInputStream()) {
+            return new String(body.readAllBytes(), UTF_8);
         } catch (IOException e) {
             return "";
         }
