@@ -101,6 +101,9 @@ bool sim_node_must_serve(const struct sim *sim, uint32_t node);
  * corruption and stop. Until then, the checks must ignore its state. */
 bool sim_node_is_corrupted(const struct sim *sim, uint32_t node);
 
+/* Returns whether the node has reported itself as ready without a cluster, to draw out renewals. */
+bool sim_node_has_solicited(const struct sim *sim, uint32_t node);
+
 /* Returns whether an injected fault or a graceful stop affects the running node right now. */
 bool sim_node_is_impaired(const struct sim *sim, uint32_t node);
 

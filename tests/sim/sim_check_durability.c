@@ -91,9 +91,12 @@ static void check_recovery(const struct sim_node *node, const struct sim_raft_st
     bool is_replaced =
         recovery->needs_restart &&
         sim_hash_table_get(&node->sim->invariants.entry_terms, stored.index) != stored.term;
+    /* Each initial member writes the same first entry, and counts it as stored at once. It sends
+     * nothing that depends on it until its first term, which precedes it, is on disk. */
+    bool is_rewritten = stored.index == 1 && before->disk_term == 0;
     if (!is_on_disk(sim_invariants_state(node), before->disk_term, before->disk_vote)) {
         sim_fail(node->sim, "recovery: the term or vote of node %u is lost", node->id);
-    } else if (!sim_log_covers(&recovery->log, stored) && !is_replaced) {
+    } else if (!sim_log_covers(&recovery->log, stored) && !is_replaced && !is_rewritten) {
         sim_fail(node->sim, "recovery: the durable entry %" PRIu64 " of node %u is lost",
                  stored.index, node->id);
     }

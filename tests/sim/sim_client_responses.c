@@ -85,7 +85,8 @@ static void check_level(struct sim_link *link, uint8_t level)
         sim_fail(link->sim,
                  "frames: node %u reports level %u to a client that supports only level 2",
                  link->node, level);
-    } else if (link->has_probed_3 && (level > 2 ? link->instance == 0 : !link->has_instance)) {
+    } else if (link->has_probed_3 && (level > 2 ? link->instance == 0 : !link->has_instance) &&
+               !sim_node_has_solicited(link->sim, link->node)) {
         sim_fail(link->sim, "instance: node %u reports level %u before its instance id", link->node,
                  level);
     }

@@ -41,8 +41,15 @@ struct sim_io_worker {
     uint64_t event; /* the simulator event that will complete the first of `ops`; 0 if idle */
 };
 
+/* What loquetd keeps in the files `identity` and `creation`. */
+struct sim_identity {
+    uint64_t cluster; /* 0 in an empty directory */
+    enum lq_creation_record record;
+};
+
 struct sim_disk {
     struct sim_node *node;
+    struct sim_identity identity, saved_identity;
     struct sim_file *files;
     size_t n_files, cap_files;
     struct sim_file *saved; /* the copy made by sim_disk_save */

@@ -65,6 +65,7 @@ void sim_file_resize(struct sim_file *file, size_t len)
 
 void sim_disk_wipe(struct sim_disk *disk)
 {
+    disk->identity = (struct sim_identity){0};
     while (disk->n_files > 0) {
         sim_disk_remove(disk, &disk->files[disk->n_files - 1]);
     }
@@ -73,6 +74,7 @@ void sim_disk_wipe(struct sim_disk *disk)
 void sim_disk_save(struct sim_disk *disk)
 {
     sim_disk_drop_saved(disk);
+    disk->saved_identity = disk->identity;
     disk->saved = lq_calloc(disk->n_files + 1, sizeof *disk->saved);
     for (; disk->n_saved < disk->n_files; disk->n_saved++) {
         const struct sim_file *file = &disk->files[disk->n_saved];
@@ -90,6 +92,7 @@ void sim_disk_restore(struct sim_disk *disk)
 {
     sim_disk_wipe(disk);
     lq_free(disk->files);
+    disk->identity = disk->saved_identity;
     disk->files = disk->saved;
     disk->n_files = disk->cap_files = disk->n_saved;
     disk->saved = NULL;
@@ -156,8 +159,7 @@ static const struct sim_file *next_file(const struct sim_disk *disk, enum sim_fi
 struct lq_recovery *sim_disk_recover(struct sim_disk *disk, const uint8_t secret[16],
                                      enum lq_recovery_verdict *ret_verdict)
 {
-    struct lq_recovery *recovery =
-        lq_recovery_new(disk->node->sim->replica.cluster, disk->node->id, secret);
+    struct lq_recovery *recovery = lq_recovery_new(disk->identity.cluster, disk->node->id, secret);
     const struct sim_file *file = NULL;
     lq_recovery_limit(recovery, disk->node->level);
     remove_temporary(disk);

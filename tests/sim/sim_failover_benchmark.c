@@ -115,10 +115,8 @@ static struct sim *new_world(uint64_t seed, bool is_verbose)
                                   .is_uniform = true};
     struct sim *sim = sim_new(&options);
     struct lq_members members = sim->replica.initial_members;
-    uint64_t cluster = sim->replica.cluster;
     lq_replica_defaults(&sim->replica);
     sim->replica.initial_members = members;
-    sim->replica.cluster = cluster;
     sim->network.jitter_us = 0;
     for (uint32_t a = 1; a <= NODES; a++) {
         sim->nodes[a].disk.latency_us = DISK_US;

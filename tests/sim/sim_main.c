@@ -37,7 +37,7 @@ static const char *const usage =
     "  --quick           do not print the timelines of failures\n"
     "  --nodes N         cluster size, 1 to 7 (default: random)\n"
     "  --seconds N       simulated seconds of fault injection (default 60)\n"
-    "  --profile NAME    faults to inject (default: random): none, mix, or one of\n"
+    "  --profile NAME    faults to inject (default: random): none, mix, init, or one of\n"
     "                   ";
 
 static const char *const usage_scenario =

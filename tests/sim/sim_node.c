@@ -124,6 +124,7 @@ static void end_process(struct sim_node *node, enum sim_death death)
     node->is_silent = death == SIM_DEATH_MACHINE;
     node->effects_until_crash = 0;
     node->crashes_while_writing = node->has_met_survivor = false;
+    sim->creation.has_restarted |= sim->creation.has_id;
     sim_disk_crash(&node->disk);
     sim_conn_node_died(node, death);
     sim_network_died(sim, node->id, death);
@@ -161,12 +162,12 @@ static struct lq_replica_options options_of(struct sim_node *node)
     sim_random_options_vary(node->sim, &options);
     options.node = node->id;
     options.level_max = node->level;
-    /* Omit the initial member list (`options.initial_members`) in the two cases in which an operator
-     * would:
-     * - The node was added after the cluster was created.
-     * - The cluster has a single initial member, and a disk has been lost. That member has no peer
-     *   to ask whether the cluster already exists. */
-    if (node->is_added || (options.initial_members.n == 1 && node->sim->faults.n_lost > 0)) {
+    if (node->is_added) { /* it is configured with the cluster's id */
+        node->disk.identity.cluster = options.cluster;
+    }
+    options.cluster = node->disk.identity.cluster;
+    options.creation_record = node->disk.identity.record;
+    if (options.cluster != 0 && options.creation_record == LQ_CREATION_UNRECORDED) {
         options.initial_members.n = 0;
     }
     options.seed = (uint32_t)lq_rand_next(&node->sim->rand);
@@ -366,6 +367,11 @@ bool sim_node_is_paused(const struct sim *sim, uint32_t node)
     return sim->nodes[node].is_paused;
 }
 
+bool sim_node_has_solicited(const struct sim *sim, uint32_t node)
+{
+    return sim->nodes[node].has_solicited;
+}
+
 bool sim_node_is_corrupted(const struct sim *sim, uint32_t node)
 {
     return sim->nodes[node].is_corrupted;
@@ -378,6 +384,9 @@ bool sim_node_is_impaired(const struct sim *sim, uint32_t node)
         if (sim->nodes[id].is_up && lq_replica_peer_level(sim->nodes[id].replica) > it->level) {
             return true; /* its release is too old for the cluster */
         }
+    }
+    if (it->is_up && lq_replica_creation(it->replica).state != LQ_CREATION_NONE) {
+        return true; /* it needs all initial members, not just a quorum */
     }
     return it->is_paused || it->is_leaving || it->restarts_left > 0 || it->is_wiped ||
            it->is_corrupted || it->has_flipped_bit || sim_disk_is_impaired(&it->disk);

@@ -150,6 +150,13 @@ static void handle_input(struct sim_node *node, const struct sim_input *input)
     case SIM_INPUT_DISK:
         handle_disk(node, input);
         break;
+    case SIM_INPUT_HELLO:
+        (void)lq_replica_observe_hello(node->replica, &input->hello);
+        sim_lost_disks_heard(node, &input->hello);
+        break;
+    case SIM_INPUT_INIT:
+        sim_creation_handle_init(node, input);
+        break;
     case SIM_INPUT_CHANGE:
         handle_change(node, input);
         break;
@@ -208,6 +215,7 @@ static void trace_note(struct sim_node *node, const struct lq_effect *effect)
         [LQ_NOTE_DISK_SPEED] = {"disk speed changed", false},
         [LQ_NOTE_DISK_HAS_SPACE] = {"disk has space again", false},
         [LQ_NOTE_FAST_ELECTION] = {"no leader: skips the election timeout", false},
+        [LQ_NOTE_CREATION_FORBIDDEN] = {"must not create the cluster, says node", true},
     };
     sim_add_to_hash(node->sim, (uint64_t)effect->note << 32 ^ effect->a << 8 ^ effect->b);
     if ((size_t)effect->note >= sizeof notes / sizeof notes[0] ||
@@ -305,6 +313,8 @@ static bool execute(struct sim_node *node, const struct lq_effect *effect)
         trace_note(node, effect);
         if (effect->note == LQ_NOTE_INSTALLED && node->sim->jobs != NULL) {
             sim_job_run_installed(node->sim->jobs, node);
+        } else if (effect->note == LQ_NOTE_CREATION_FORBIDDEN) {
+            sim_creation_forbidden(node);
         }
         break;
     case LQ_EFFECT_STOP:
@@ -390,6 +400,7 @@ void sim_node_iterate(struct sim_node *node, uint64_t now_ms)
         return;
     }
     sim_conn_serve_all(node);
+    sim_creation_iterated(node);
     sim_upgrade_check_state(node->sim, node);
     if (node->sim->checks != NULL) {
         sim_checks_node_iterated(node->sim->checks, node->id);

@@ -31,7 +31,6 @@ void sim_random_options_init(struct sim *sim)
 {
     struct lq_replica_options *options = &sim->replica;
     lq_replica_defaults(options);
-    options->cluster = lq_rand_next(&sim->rand) | 1;
     options->segment_bytes = UINT64_C(16) * 1024 << sim_between(sim, 0, 5);
     if (sim_percent(sim, 85)) {
         options->snapshot_entries = UINT64_C(16) << sim_between(sim, 0, 5);
@@ -43,7 +42,7 @@ void sim_random_options_init(struct sim *sim)
     options->limits.lease_ms = LQ_LEASE_DEFAULT_MS;
     sim->config.varies_max_lease = !sim->options.is_uniform && sim_percent(sim, MAX_LEASE_PERCENT);
     sim->config.is_extreme = !sim->options.is_uniform && sim_percent(sim, EXTREME_PERCENT);
-    sim->config.has_quotas = !sim->options.is_uniform && options->cluster / 2 % 100 < QUOTA_PERCENT;
+    sim->config.has_quotas = !sim->options.is_uniform && sim_percent(sim, QUOTA_PERCENT);
     if (sim->config.is_extreme) {
         sim->config.is_mixed = sim_percent(sim, 50);
         draw_extreme_sizes(sim, options);

@@ -1,7 +1,7 @@
 /* The empty-disk scenario (--profile founders). Several or all initial members start on empty
- * directories with `bootstrap` still set, as if their volumes were not mounted. Members that joined
- * later (the survivors) keep running with their state. The initial members must not create a second
- * cluster. After a while, the operator mounts the real disks again.
+ * directories, as if their volumes were not mounted, or on copies from just after init. Members
+ * that joined later (the survivors) keep running with their state. The initial members must not
+ * create a second cluster, even if an operator runs init again. Later, the real disks return.
  *
  * An empty node learns of the existing cluster only from a survivor. The network therefore lets a
  * survivor reach one or all of the empty nodes before they can all connect to each other. */
@@ -25,6 +25,15 @@ bool sim_lost_disks_may_link(const struct sim_node *a, const struct sim_node *b)
            (!b->is_unmounted || b->is_in_survivors_reach);
 }
 
+/* The operator's init arrives just after a survivor's HELLO, so the node must refuse it. */
+void sim_lost_disks_heard(struct sim_node *node, const struct lq_hello *hello)
+{
+    const struct sim_input init = {.from = SIM_INIT_UNAWAITED, .number = hello->cluster + 2};
+    if (node->is_unmounted && !hello->is_blank && !hello->is_fresh) {
+        sim_creation_handle_init(node, &init);
+    }
+}
+
 /* ---- Stages of the scenario. */
 
 static void unmount(struct sim *sim, struct sim_node *node, bool is_in_survivors_reach)
@@ -33,6 +42,9 @@ static void unmount(struct sim *sim, struct sim_node *node, bool is_in_survivors
     sim_node_crash(node, SIM_DEATH_PROCESS);
     sim_disk_save(&node->disk);
     sim_disk_wipe(&node->disk);
+    if (sim->scenarios.is_rewound) {
+        sim_creation_rewind(node);
+    }
     node->is_unmounted = node->is_wiped = true;
     node->is_in_survivors_reach = is_in_survivors_reach;
     sim_node_start_at(node, sim->now_us + sim_between(sim, 1, 1000) * SIM_MS);
@@ -50,7 +62,7 @@ static void mount(struct sim *sim, struct sim_node *node)
 static void check_no_second_cluster(const struct sim_node *node)
 {
     if (node->is_unmounted && node->is_up && !lq_replica_hello(node->replica, 0).is_blank) {
-        sim_fail(node->sim, "bootstrap: node %u created a second cluster on an empty disk",
+        sim_fail(node->sim, "creation: node %u created a second cluster on an empty disk",
                  node->id);
     }
 }
@@ -115,6 +127,7 @@ void sim_lost_disks_inject(struct sim *sim)
     }
     sim->scenarios = (struct sim_scenarios){
         .is_running = true, .mount_us = sim->now_us + sim_between(sim, 1500, 5000) * SIM_MS};
+    sim->scenarios.is_rewound = sim_percent(sim, 70);
     for (uint32_t id = 1; id <= sim->n_initial; id++) {
         if (id == first || are_all_empty || sim_percent(sim, 50)) {
             unmount(sim, &sim->nodes[id], id == first || are_all_reached);

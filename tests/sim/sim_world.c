@@ -143,6 +143,7 @@ struct sim *sim_new(const struct sim_options *options)
         sim_node_init(&sim->nodes[id], sim, id);
         sim_node_start_at(&sim->nodes[id], sim_between(sim, 0, 300) * SIM_MS);
     }
+    sim_creation_start(sim);
     return sim;
 }
 

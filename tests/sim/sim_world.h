@@ -5,6 +5,7 @@
 #include "lq_list.h"
 #include "sim.h"
 #include "sim_check_jobs.h"
+#include "sim_creation.h"
 #include "sim_disk.h"
 #include "sim_event_queue.h"
 #include "sim_faults.h"
@@ -46,6 +47,7 @@ struct sim {
     unsigned n_nodes, n_initial; /* nodes created so far, and initial members */
     struct sim_node nodes[SIM_NODES_MAX + 1]; /* indexed by node id */
     struct sim_network network;
+    struct sim_creation creation;
     struct sim_faults faults;
     struct sim_scenarios scenarios;
     struct sim_upgrade upgrade;
