@@ -104,7 +104,7 @@ build() {
         done
         ;;
     fuzz) targets=(--target lq_fuzz) ;;
-    planted) targets=(--target loquetd lq_users lqfaults) ;;
+    planted) targets=(--target loquetd loquet lq_users lqfaults) ;;
     *mutants) targets=(--target loquet_sim test_table_model test_engine_early_commit test_client_random) ;;
     esac
     # A new directory gets Ninja and lld, which are cheaper for hundreds of small programs. The release build stays as users make it.

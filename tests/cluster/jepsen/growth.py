@@ -16,12 +16,16 @@ def crash(strike, places):
         kill_at_once(places)
 
 
+def command_line(places, *words):
+    return ["env", "LOQUET_ENDPOINTS=" + ",".join("%s:%d" % place.client for place in places),
+            "LOQUET_ADMIN=" + ",".join("%s:%d" % place.admin for place in places),
+            lqprograms.find("LOQUET"), "--config=/dev/null", *map(str, words), *([] if "--no-wait" in words else ["--wait=60"])]
+
+
 def run_interrupted(strike, n_crashes, *words):
     """Repeats a command, and crashes some nodes just after each attempt has changed the members. The last attempt must succeed."""
     places = strike.world.voters()
-    command = ["env", "LOQUET_ENDPOINTS=" + ",".join("%s:%d" % place.client for place in places),
-               "LOQUET_ADMIN=" + ",".join("%s:%d" % place.admin for place in places),
-               lqprograms.find("LOQUET"), "--config=/dev/null", *words, "--wait=60"]
+    command = command_line(places, *words)
     for _ in range(n_crashes):
         before = places[0].see("status")["members"]
         victims = strike.random.sample(places, strike.random.randint(1, len(places)))

@@ -12,7 +12,7 @@ one for the clients. Elsewhere, or with --loopback, nodes are processes on loopb
 
 Binary and HTTP clients contend for the same keys, and HTTP is recorded as the equivalent frames. A run detects only what
 its clients observed. All nodes share one kernel and one disk, so power failures are simulated. Start reading a failure with
-timeline.svg. nemeses.py explains how to add a fault, and elections.py what a run must exercise to pass.
+timeline.svg. nemeses.py explains how to add a fault, creation.py how a run begins, and elections.py what it must exercise to pass.
 """
 
 import argparse
@@ -29,7 +29,7 @@ import threading
 import time
 import traceback
 
-from tests.cluster.jepsen import clocks, elections, growth, net as network, timeline
+from tests.cluster.jepsen import clocks, creation, elections, growth, net as network, timeline
 from tests.cluster.jepsen.clients import KEY_PREFIX, Clients, Trouble
 from tests.cluster.jepsen.nemeses import NEMESES
 from tests.cluster.jepsen.schedule import Schedule, Strike
@@ -250,6 +250,8 @@ class Run:
         if self.options.durable:
             self.world.places[1].configure_durable(*log).start().wait_ready(READY_S)
             self.growing = self.schedule.faults.begin("growing", self.world.voters(), self.world.voters()) if n > 1 else None
+        elif self.nemeses:
+            creation.create(Strike(self.schedule, -1, None))
         else:
             self.world.start()
         for place in list(self.world.places.values()):
