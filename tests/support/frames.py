@@ -8,7 +8,7 @@ PROBE = int.from_bytes(b"loquet?2", "big")
 PROBE_3 = int.from_bytes(b"loquet?3", "big")
 PROBE_LIST = int.from_bytes(b"loquet?+", "big")
 NO_RIGHT, RANGE, LEVEL, NO_LEADER, STOPPING, QUARANTINE = range(1, 7)  # reasons in a FAILED frame
-MAX_WATCHES, SUPERSEDED, SILENT, OTHER_POOL, NEEDS_LIST = 13, 14, 15, 16, 17  # more such reasons
+MAX_WATCHES, SUPERSEDED, SILENT, OTHER_POOL, NEEDS_LIST, NOT_LINKED = range(13, 19)  # more such reasons
 EVERY_CHANGE, FORCED_RELEASES, ONCE = range(3)  # modes of a watch
 VALUE_MAX, LIST_MAX = 1024, 16384
 SHUTTING_DOWN, NEEDS_TLS, CERTIFICATE, SINGLE_SERVER = 6, 10, 11, 14  # codes in an ERROR frame
@@ -22,6 +22,7 @@ HEADERS = {
     "Q": (">IIHQ16sIQH", "wait lease limit number claim attempt pool value_len"), "Z": (">Q16sI", "number claim attempt"),
     "H": (">QQ", "token number"), "r": (">QQH", "token number value_len"), "Y": (">BH", "of_reservation number"),
     "J": (">IIHQ16sIQBBHH", "wait lease limit number claim attempt pool count has_list list_len value_len"),
+    "n": (">IHQ16sIHH", "lease limit number claim attempt previous_len value_len"),
 }
 
 
@@ -55,6 +56,7 @@ class Request:
     count: int = 1
     has_list: int = 0
     list: bytes = b""  # as sent: each item is followed by a line feed
+    previous: bytes = b""  # the key that a link follows
     of_reservation: int = 0  # the `kind` of a Y
     conn: object = None
     at: float = 0
@@ -68,9 +70,13 @@ class Request:
         return len(self.list)
 
     @property
+    def previous_len(self):
+        return len(self.previous)
+
+    @property
     def kind(self):
         """The opcode with variants folded together: "A" for any acquire (A, S, V, Q, J), "K" for any renewal (K, L, X)
-        and "W" for any holder query (W, Y).
+        and "W" for any holder query (W, Y). A link (n) is a kind of its own.
         """
         return {"S": "A", "V": "A", "Q": "A", "J": "A", "L": "K", "X": "K", "Y": "W"}.get(self.op, self.op)
 
@@ -93,16 +99,18 @@ def take(buffer):
     if len(buffer) < size:
         return None
     fields = dict(zip(names.split(), struct.unpack_from(layout, buffer, 1)))
-    value_at = size + fields.pop("list_len", 0)
+    part = "previous" if op == "n" else "list"  # what precedes the value
+    value_at = size + fields.pop(f"{part}_len", 0)
     key_at = value_at + fields.pop("value_len", 0)
-    need(value_at - size <= LIST_MAX, f"a list of {value_at - size} bytes")
+    need(value_at - size <= LIST_MAX, f"{value_at - size} bytes of {part}")
     need(key_at - value_at <= VALUE_MAX, f"a value of {key_at - value_at} bytes")
     end = buffer.find(b"\n", key_at)
     if end < 0:
         return None
-    request = Request(op, bytes(buffer[key_at:end]), list=bytes(buffer[size:value_at]), value=bytes(buffer[value_at:key_at]), **fields)
+    fields[part] = bytes(buffer[size:value_at])
+    request = Request(op, bytes(buffer[key_at:end]), value=bytes(buffer[value_at:key_at]), **fields)
     del buffer[:end + 1]
-    if op in "SVQJLX":
+    if op in "SVQJLXn":
         request.wait, request.lease = request.wait / 1000, request.lease / 1000
     _check(request)
     return request
@@ -117,7 +125,7 @@ def _check(request):
     if request.op == "J":
         need(request.pool and 1 <= request.count <= min(64, request.limit), f"a field is out of range: {request}")
         need(request.has_list == 1 or not (request.has_list or request.list), f"a field is out of range: {request}")
-    if request.op in "QJZ":
+    if request.op in "QJZn":
         need(any(request.claim) and request.attempt, f"a field is out of range: {request}")
     if request.op != "I":
         try:

@@ -10,11 +10,15 @@ class ClaimLedger:
 
     def __init__(self):
         self.requests = collections.defaultdict(list)  # claim -> its Q, J and Z requests
+        self.linkable = set()  # the claims that may have had links, even if none has arrived
 
-    def enter(self, request):
+    def enter(self, request, may_link):
         earlier = self.requests[request.claim]
         attempts = [each for each in earlier if each.op != "Z"]
-        need(all(each.key == request.key for each in earlier), f"a claim was used for two keys: {request}")
+        if may_link:
+            self.linkable.add(request.claim)
+        keys = {each.key for each in [*earlier, request] if each.op != "Z" or request.claim not in self.linkable}
+        need(len(keys) <= 1, f"a claim was used for two keys: {request}")
         need(all(each.number != request.number for each in attempts), f"the owner of an attempt was used again: {request}")
         if request.op != "Z":
             need(all(each.attempt != request.attempt for each in attempts), f"an attempt of a claim was sent twice: {request}")
