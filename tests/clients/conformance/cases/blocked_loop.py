@@ -3,23 +3,25 @@
 import asyncio
 
 from .leases import counts_from, lost, still_held
+from .links import require_links
 from .stalls import stall
 from .tls import serving
 
 from tests.clients.conformance.case_fixture import SLACK, Skipped, case, until
 from tests.clients.conformance.driver_process import Late, need
+from tests.clients.conformance.scripted_server import LEVEL, LEVEL_LINKS
 from tests.support import frames, lqpki
 
 LEASE = 4  # seconds
 STEP = 5
 
 
-async def start(s, count=1, addresses=None, tls=None, **options):
+async def start(s, count=1, addresses=None, tls=None, level=LEVEL, **options):
     if not s.program.driver.entry.get("event_loop"):
         raise Skipped("the client does not renew in the application's event loop")
     s.serve("AKR")
     s.refuse_watches()
-    await s.listen(count, tls=tls)
+    await s.listen(count, tls=tls, level=level)
     return await s.isolated_client(addresses=addresses and addresses(), **options)
 
 
@@ -55,6 +57,16 @@ async def kept(s, kind):
     released = client.block(lock, time=2, step=2)
     await released
     need(not renewals_in(s, released), "a released lock was renewed")
+
+
+@case("The thread renews linked keys too")
+async def with_links(s):
+    client = await start(s, level=LEVEL_LINKS)
+    require_links(s)
+    s.serve("n")
+    lock = await client.acquire_all(["a", "b", "c"], lease=LEASE, keep=1).gives("ok")
+    await survives(client, lock, step := block(client, lock))
+    need(len(s.seen("n")) == 2 and len({each.key for each in renewals_in(s, step)}) == 3, "a key was not linked, or not renewed")
 
 
 @case("While the event loop runs, the thread does not connect, even if a renewal is overdue")
