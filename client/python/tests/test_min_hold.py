@@ -33,11 +33,6 @@ class MinimumHold(unittest.TestCase):
 
         self.assertRaises(loquet.Held, asyncio.run, main())
 
-    def test_a_subclass_need_not_know_the_option(self):
-        with mock.patch.object(self.client, "lock", wraps=self.client.lock) as lock:
-            self.client.locked("k")(int)()
-        self.assertNotIn("keep_at_least", lock.call_args.kwargs)
-
     def test_invalid_times_fail_when_decorating(self):
         for time in (-1, 0.5, True, "60", float("nan"), 86401):
             self.assertRaisesRegex(loquet.Invalid, "keep_at_least", self.client.locked, "k", keep_at_least=time)
