@@ -66,6 +66,32 @@ class Sets(unittest.TestCase):
         asyncio.run(main())
 
 
+class Linked(Case):
+    """Only a real server has links."""
+
+    def test_every_key_has_its_value_and_its_events(self):
+        events = []
+        with self.open(on_event=events.append).lock_all(["c", "a", "b"], value="v") as locks:
+            self.assertEqual([self.other.election(key).leader().leader.text for key in "abc"], ["v"] * 3)
+        until(lambda: len(events) >= 6)
+        for kind in ("acquired", "released"):
+            self.assertEqual({(each.key, each.token, each.server) for each in events if each.kind == kind},
+                             {(key, token, self.endpoint) for key, token in locks.tokens.items()})
+
+    def test_a_forked_child_leaves_the_keys_to_its_parent(self):
+        self.finish(self.start("""
+            import os, loquet
+            client = loquet.Client()
+            with client.lock_all(["a", "b", "c"]) as locks:
+                if os.fork() == 0:
+                    client.lock_all(["d", "e"]).release()
+                    client.close()
+                    os._exit(locks.held)
+                assert os.wait()[1] == 0
+                locks.renew()
+        """))
+
+
 class Contention(Case):
     def test_opposite_orders_do_not_deadlock(self):
         def work(keys):
