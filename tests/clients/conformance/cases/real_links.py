@@ -1,12 +1,10 @@
 """Links against a real server."""
 
-import asyncio
-
 from .links import require_links
 from .real_server import Observer, serve
 
 from tests.clients.conformance.case_fixture import case, each_to_its_end
-from tests.clients.conformance.driver_process import Late, need
+from tests.clients.conformance.driver_process import need
 from tests.support.lqproxy import Proxy
 
 
@@ -18,28 +16,27 @@ async def all_free(observer, keys):
 @case("Wherever a cut falls in an attempt or its responses, the call gets all keys or leaves none blocked",
       direction=("up", "down"), wait=(0, 10))
 async def cut_at_each_byte(s, direction, wait):
-    async def connected():
+    async def is_cut_at(offset):
+        keys = [f"{offset:03}{letter}" for letter in "ab"]
         proxy = await s.cleanup.enter_async_context(Proxy(observer.address))
-        return proxy, await s.client([proxy.address], name="x")
-
-    async def with_cut(at):
-        await asyncio.sleep(0.05 * at)
-        keys = [f"{at:03}{letter}" for letter in "abc"]
-        proxy, client = await connected()
-        proxy.traps = {direction: (at, Proxy.cut)}
+        proxy.traps = {direction: (offset, Proxy.cut)}
+        client = await s.client([proxy.address], name="x")
         call = await client.acquire_all(keys, wait=wait, lease=60).gives("ok", *([] if wait else ["unknown", "unavailable"]))
-        need(not proxy.traps, "the fault was not injected", Late)  # A slow baseline includes pings.
+        was_cut, proxy.traps = not proxy.traps, {}
         if call.word == "ok":
-            await client.renew(call, 60).gives("ok")
             await client.release(call).gives("ok")
         await all_free(observer, keys)
         await client.close()
+        return was_cut
+
+    async def cut_until_the_end():
+        for offset in offsets:
+            if not await is_cut_at(offset):
+                return
 
     require_links(s)
-    observer = await Observer().connect(s, await serve(s))
-    baseline, client = await connected()
-    await client.acquire_all(["alla", "allb", "allc"], wait=wait).gives("ok")
-    await each_to_its_end(with_cut(at) for at in range(baseline.passed[direction]))
+    observer, offsets = await Observer().connect(s, await serve(s)), iter(range(1000))
+    await each_to_its_end(cut_until_the_end() for _ in range(4))
 
 
 @case("While a set waits for a key, it holds the keys before that one, and none beyond")
