@@ -13,7 +13,7 @@
  * In a cluster, the Raft log decides whether a grant or its cancel came first, so RESPONDING takes
  * one or two commits. If a client's requests are not resolved within RESPOND_MS, its connection is
  * closed without the ERROR frame. The missing frame tells the client that the outcomes are unknown.
- * A standalone server skips the cluster phases and has all responses immediately. A failed node is
+ * An in-memory server skips the cluster phases and has all responses immediately. A failed node is
  * closed immediately, in any phase. */
 #include "lq_clock.h"
 #include "lq_libc.h"
@@ -27,7 +27,7 @@
  * lq_hub_extra_ms. */
 #define RESPOND_MS 2000
 
-/* Time for clients to read their last responses. The value is small, so that a standalone server
+/* Time for clients to read their last responses. The value is small, so that an in-memory server
  * stops within a second. */
 #define FLUSH_MS 300
 

@@ -14,7 +14,7 @@ import (
 
 // An origin identifies the cluster instance that granted a lock. Tokens of another instance are unrelated.
 type origin struct {
-	instance uint64 // 0 for a standalone server
+	instance uint64 // 0 for an in-memory server
 	isKnown  bool   // not set for a request that any instance may get
 }
 

@@ -1,5 +1,5 @@
 /* The interface between client sessions and the lock table. There are two implementations: one
- * applies requests immediately (lq_local_backend.h, standalone mode), the other goes through the
+ * applies requests immediately (lq_in_memory_backend.h, in-memory mode), the other goes through the
  * Raft log (cluster mode). In each event loop iteration the hub calls `begin`, then `submit` and
  * `cancel` as needed, then `end`. After each call it collects the available results with `take`. */
 #ifndef LQ_BACKEND_H
@@ -54,7 +54,7 @@ struct lq_answer {
     };
 };
 
-/* This server's copy of the lock table, as of the end of a log entry or standalone command. */
+/* This server's copy of the lock table, as of the end of a log entry or in-memory command. */
 struct lq_applied {
     struct lq_table *table; /* replaced when a node installs a snapshot */
     uint64_t instance;      /* identifies the history in which `revision` is a position */

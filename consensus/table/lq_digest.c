@@ -293,7 +293,7 @@ static uint64_t finish(const struct lq_table *table, uint64_t sum)
 
 uint64_t lq_table_digest(const struct lq_table *table)
 {
-    return table->is_standalone
+    return table->is_in_memory
                ? lq_table_digest_recomputed(table)
                : finish(table, table->digest + table->records.digest + table->revocations_digest +
                                    table->pools_digest + table->runs.digest);

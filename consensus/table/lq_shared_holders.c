@@ -118,12 +118,12 @@ void lq_shared_holders_end_up_to(struct lq_table *table, struct lq_lock *lock, u
     if (lq_lock_pool(table, lock) != NULL) {
         vacate_up_to(table, shared, time_ms);
     }
-    table->digest -= table->is_standalone ? 0 : lq_digest_shared_lock(lock);
+    table->digest -= table->is_in_memory ? 0 : lq_digest_shared_lock(lock);
     table->n_ended -= count_ended(shared);
     shared->ended_ms = time_ms;
     recount(shared);
     table->n_ended += count_ended(shared);
-    table->digest += table->is_standalone ? 0 : lq_digest_shared_lock(lock);
+    table->digest += table->is_in_memory ? 0 : lq_digest_shared_lock(lock);
 }
 
 uint32_t lq_shared_holders_expired(const struct lq_shared_holders *shared, uint64_t time_ms)
@@ -155,7 +155,7 @@ void lq_shared_holders_add(struct lq_table *table, struct lq_sharer *sharer)
         shared->limit = (uint16_t)lq_earlier(shared->limit, limit_on_others(grant));
     }
     lq_map_insert(&table->by_token, &sharer->by_token, lq_map_hash_u64(grant->token));
-    if (!table->is_standalone) {
+    if (!table->is_in_memory) {
         lq_map_insert(&table->by_command, &sharer->by_command,
                       hash_command(grant->node, grant->seq));
     }
@@ -173,7 +173,7 @@ void lq_shared_holders_remove(struct lq_table *table, struct lq_sharer *sharer)
     lq_claims_remove_grant(table, &sharer->grant);
     table->state_bytes -= LQ_SHARER_BYTES + (uint64_t)LQ_SLOT_BYTES * count_slots(&sharer->grant);
     lq_name_uncount_slots(table, sharer->name, count_slots(&sharer->grant));
-    if (!table->is_standalone) {
+    if (!table->is_in_memory) {
         lq_map_remove(&table->by_command, &sharer->by_command);
     }
     lq_map_remove(&table->by_token, &sharer->by_token);

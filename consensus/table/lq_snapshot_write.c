@@ -227,7 +227,7 @@ static bool write_item(const struct lq_snapshot *snapshot, struct lq_snapshot_li
 struct lq_snapshot *lq_snapshot_begin(struct lq_table *table, struct lq_buffer *out)
 {
     struct lq_snapshot *snapshot = lq_calloc(1, sizeof *snapshot);
-    LQ_CHECK(table->snapshot == NULL && !table->is_standalone);
+    LQ_CHECK(table->snapshot == NULL && !table->is_in_memory);
     snapshot->table = table;
     snapshot->next = table->in_order.next;
     snapshot->level = table->level;

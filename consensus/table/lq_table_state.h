@@ -233,8 +233,8 @@ struct lq_table {
     struct lq_map locks;    /* struct lq_lock, by key */
     struct lq_map waiters;  /* struct lq_waiter, by submitting node and sequence number */
     struct lq_map by_token; /* struct lq_sharer, by token */
-    /* Every struct lq_sharer, keyed by the submitting node and the acquire's sequence number. A
-     * standalone server does not use this map. */
+    /* Every struct lq_sharer, keyed by the submitting node and the acquire's sequence number. An
+     * in-memory server does not use this map. */
     struct lq_map by_command;
     struct lq_map claimed_sharers, claimed_waiters; /* those with a claim, by lock and claim */
     struct lq_claim_records records;
@@ -264,7 +264,7 @@ struct lq_table {
     uint64_t revocations_digest; /* see lq_digest_revocations */
     uint8_t *former_members;     /* owned storage for instance.former_members */
     uint8_t level;
-    bool is_standalone;           /* the table belongs to a standalone (unreplicated) server */
+    bool is_in_memory;            /* the table belongs to an in-memory (unreplicated) server */
     struct lq_snapshot *snapshot; /* the snapshot in progress, or NULL */
     uint32_t n_snapshots;         /* number of snapshots started; not replicated */
     uint64_t extra_work;          /* see lq_table_extra_work; not replicated */

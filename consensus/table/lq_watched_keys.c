@@ -70,7 +70,7 @@ struct lq_holder lq_watched_key_state(const struct lq_table *table,
     return holder;
 }
 
-/* ---- Expiry in standalone mode. A deadline only moves earlier until it is due, so a release or a
+/* ---- Expiry in in-memory mode. A deadline only moves earlier until it is due, so a release or a
  * renewal that extends the lease costs nothing. */
 
 static void expire_by(struct lq_watched_keys *set, struct lq_watched_key *key, uint64_t end_ms)
@@ -153,7 +153,7 @@ static struct lq_watched_key *add(struct lq_table *table, const uint8_t *bytes, 
     }
     lq_map_insert(&set->by_key, &key->by_key, hash);
     lq_list_append(&set->quiet, &key->in_set);
-    if (table->is_standalone) {
+    if (table->is_in_memory) {
         expire_by(set, key, next_end_ms(table, key, table->time_ms));
     }
     return key;
@@ -244,7 +244,7 @@ void lq_watched_keys_on_grant(const struct lq_apply *apply, const struct lq_gran
                               enum lq_grant_step step)
 {
     struct lq_watched_key *key;
-    bool needs_expiry = apply->table->is_standalone && step != LQ_GRANT_ENDS;
+    bool needs_expiry = apply->table->is_in_memory && step != LQ_GRANT_ENDS;
     if (step == LQ_GRANT_RENEWED && !needs_expiry) {
         return;
     }

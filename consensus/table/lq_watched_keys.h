@@ -30,7 +30,7 @@ struct lq_watched_key {
     uint64_t settled_at;                      /* `clock` when the key last entered `quiet` */
     uint64_t hash;                            /* lq_key_hash */
     uint64_t n_references;
-    /* Standalone tables only: in `expiries`, no later than the key's next lease expiry. */
+    /* In-memory tables only: in `expiries`, no later than the key's next lease expiry. */
     struct lq_heap_node by_expiry;
     uint64_t expiry_ms;
     uint16_t len;
@@ -83,7 +83,7 @@ void lq_watched_keys_settle(struct lq_watched_keys *set, struct lq_watched_key *
 struct lq_holder lq_watched_key_state(const struct lq_table *table,
                                       const struct lq_watched_key *key);
 
-/* ---- A standalone server expires most locks lazily, but watched locks on time. */
+/* ---- An in-memory server expires most locks lazily, but watched locks on time. */
 
 /* Returns the time at which to call lq_table_watched_due, or LQ_NEVER. */
 uint64_t lq_table_watched_deadline(const struct lq_table *table);

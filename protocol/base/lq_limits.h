@@ -297,7 +297,7 @@
 
 /* ---- Time. */
 
-/* Interval at which a standalone server sweeps expired keys (docs/internals/protocol.md, "Expiry"). */
+/* Interval at which an in-memory server sweeps expired keys (docs/internals/protocol.md, "Expiry"). */
 #define LQ_SWEEP_MS_DEFAULT 5000
 
 /* A connection is closed after the server sends an ERROR frame or the client's input ends. The

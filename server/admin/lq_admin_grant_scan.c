@@ -43,11 +43,11 @@ static void parse_cursor(struct lq_admin_query *query, struct lq_grant_cursor *c
     }
 }
 
-/* The nodes of a cluster share one table. A standalone server starts a new table on each boot. */
+/* The nodes of a cluster share one table. An in-memory server starts a new table on each boot. */
 static void format_table_id(const struct lq_node_view *view, char ret_id[TABLE_ID_SIZE])
 {
     (void)snprintf(ret_id, TABLE_ID_SIZE, "%016" PRIx64,
-                   lq_admin_is_standalone(view) ? view->started_wall_us : view->cluster);
+                   lq_admin_is_in_memory(view) ? view->started_wall_us : view->cluster);
 }
 
 static void check_table_id(struct lq_admin_query *query)

@@ -28,7 +28,7 @@ void lq_admin_set_node(json_t *object, const char *name, uint32_t node)
 
 void lq_admin_set_client_node(json_t *object, const struct lq_node_view *view, uint32_t node)
 {
-    lq_admin_set_node(object, "node", lq_admin_is_standalone(view) ? 0 : node);
+    lq_admin_set_node(object, "node", lq_admin_is_in_memory(view) ? 0 : node);
 }
 
 void lq_admin_set_bytes(json_t *object, const char *name, const uint8_t *bytes, size_t len)

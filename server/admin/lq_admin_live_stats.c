@@ -37,12 +37,11 @@ static json_t *histogram_of(const struct lq_histogram *histogram)
 static json_t *latency_of(const struct lq_node_view *view)
 {
     json_t *object = json_object();
-    bool is_standalone = lq_admin_is_standalone(view);
+    bool is_in_memory = lq_admin_is_in_memory(view);
     lq_json_set(object, "bounds_us", numbers_of(lq_histogram_bounds_us, LQ_HISTOGRAM_BOUNDS));
     lq_json_set(object, "wait", histogram_of(&view->hub.until_granted));
-    lq_json_set(object, "commit",
-                is_standalone ? json_null() : histogram_of(&view->record.commits));
-    lq_json_set(object, "journal", is_standalone ? json_null() : histogram_of(&view->disk.times));
+    lq_json_set(object, "commit", is_in_memory ? json_null() : histogram_of(&view->record.commits));
+    lq_json_set(object, "journal", is_in_memory ? json_null() : histogram_of(&view->disk.times));
     return object;
 }
 

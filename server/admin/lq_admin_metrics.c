@@ -337,7 +337,7 @@ struct lq_admin_response lq_admin_metrics(const struct lq_admin_request *request
     if (view->security != NULL) {
         expose_security(&out, view);
     }
-    if (!lq_admin_is_standalone(view)) {
+    if (!lq_admin_is_in_memory(view)) {
         expose_cluster(&out, view);
         expose_log(&out, &view->replica);
         expose_peers(&out, view);

@@ -139,7 +139,7 @@ static struct lq_admin_response call(const struct route *route,
         return lq_admin_error(LQ_STATUS_UNSUPPORTED_MEDIA_TYPE, "content_type",
                               "a POST needs the header Content-Type: application/json");
     }
-    if (route->where == CLUSTER && lq_admin_is_standalone(request->view)) {
+    if (route->where == CLUSTER && lq_admin_is_in_memory(request->view)) {
         return lq_admin_error(LQ_STATUS_BAD_REQUEST, "single",
                               "this is an in-memory server, not a cluster node");
     }

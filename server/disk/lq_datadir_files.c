@@ -19,7 +19,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define REVOCATIONS "revocations" /* see lq_revocation_record.h and lq_standalone_datadir.h */
+#define REVOCATIONS "revocations" /* see lq_revocation_record.h and lq_in_memory_datadir.h */
 #define SEGMENT     "segment-"
 #define SNAPSHOT    "snapshot-"
 #define DIGITS      20 /* width of a number in a file name */

@@ -67,7 +67,7 @@ struct lq_trust_store {
     struct lq_bearer_tokens *http_tokens;    /* NULL without the file */
     struct lq_expiry expiry;                 /* of this server's certificate and its chain */
     char names[LQ_CERTIFICATE_NAMES_SIZE];   /* in this server's certificate */
-    struct lq_identity *own;                 /* as peers see it; NULL on a standalone server */
+    struct lq_identity *own;                 /* as peers see it; NULL on an in-memory server */
     struct lq_cert_id digests[LQ_TLS_FILES]; /* of the files' contents */
 };
 

@@ -19,7 +19,7 @@ MOST_ITERATION_MS = 10
 TIMEOUT_S = 30
 LEASE_MS = 600_000
 KEY = "leader"
-SYSTEMS = {"standalone": "Standalone", "loquet": "Through a follower"}
+SYSTEMS = {"standalone": "In-memory", "loquet": "Through a follower"}
 
 
 def need(holds: object, problem: str) -> None:

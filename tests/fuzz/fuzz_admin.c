@@ -10,7 +10,7 @@
 #include "lq_admin_impl.h"
 #include "lq_check.h"
 #include "lq_heap.h"
-#include "lq_local_backend.h"
+#include "lq_in_memory_backend.h"
 #include "lq_log.h"
 #include "lq_mem.h"
 #include "lq_table_runs.h"
@@ -156,7 +156,7 @@ static struct lq_admin_response respond_with_locks(const struct lq_admin_request
 {
     static const uint8_t acquire[] = "A\x09\x09owner-idk\n";
     struct lq_monitor monitor;
-    struct lq_local_options options = {
+    struct lq_in_memory_options options = {
         .limits = {.keys = 9, .waiters_per_key = 9, .waiters = 9, .state_bytes = 9999},
         .sweep_ms = 1,
         .first_token = 1,
@@ -165,9 +165,9 @@ static struct lq_admin_response respond_with_locks(const struct lq_admin_request
     struct lq_admin_response response;
     struct lq_admin_job *job;
     lq_monitor_init(&monitor, LQ_HISTORY_BYTES_MIN);
-    backend = lq_local_new(&options, 0);
+    backend = lq_in_memory_new(&options, 0);
     view.monitor = &monitor;
-    view.locks = lq_local_table(backend);
+    view.locks = lq_in_memory_table(backend);
     view.sessions = lq_hub_new(
         &(struct lq_hub_options){
             .requests_max = 9, .unread_max = 999, .unread_total_max = 999, .wall_ms = wall_ms},
@@ -192,7 +192,7 @@ static struct lq_admin_response respond_with_locks(const struct lq_admin_request
         lq_admin_job_free(job);
     }
     lq_hub_free(view.sessions);
-    lq_local_free(backend);
+    lq_in_memory_free(backend);
     lq_monitor_done(&monitor);
     return response;
 }

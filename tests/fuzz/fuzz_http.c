@@ -1,4 +1,4 @@
-/* Fuzzes an HTTP connection on a standalone backend, and the parser of token files. The first byte
+/* Fuzzes an HTTP connection on an in-memory backend, and the parser of token files. The first byte
  * selects the transport and the size of reads. The rest is the client's input, in which the bytes 1
  * to 6 also trigger events. The output must be ASCII, and no grant may outlive the connection
  * unless a response was started. */
@@ -6,8 +6,8 @@
 #include "lq_check.h"
 #include "lq_heap.h"
 #include "lq_http_api.h"
+#include "lq_in_memory_backend.h"
 #include "lq_limits.h"
-#include "lq_local_backend.h"
 #include "lq_web_guard.h"
 
 #include <string.h>
@@ -148,14 +148,14 @@ static void play(struct input *input, size_t read_len)
 
 static void start(bool is_encrypted)
 {
-    struct lq_local_options local = {.limits = {.keys = 3,
-                                                .waiters_per_key = 1,
-                                                .waiters = 1,
-                                                .state_bytes = 100000,
-                                                .lease_ms = 60000},
-                                     .sweep_ms = 5000,
-                                     .first_token = 1,
-                                     .instance = 7};
+    struct lq_in_memory_options local = {.limits = {.keys = 3,
+                                                    .waiters_per_key = 1,
+                                                    .waiters = 1,
+                                                    .state_bytes = 100000,
+                                                    .lease_ms = 60000},
+                                         .sweep_ms = 5000,
+                                         .first_token = 1,
+                                         .instance = 7};
     struct lq_hub_options options = {.requests_max = 1,
                                      .unread_max = 4096,
                                      .unread_total_max = 4096,
@@ -166,7 +166,7 @@ static void start(bool is_encrypted)
     now_ms = 1;
     n_grants_started = n_claims = 0;
     is_reading = true;
-    backend = lq_local_new(&local, now_ms);
+    backend = lq_in_memory_new(&local, now_ms);
     hub = lq_hub_new(&options, backend);
     http = lq_http_new(&(struct lq_http_options){.max_lease_ms = 60000,
                                                  .unread_timeout_ms = 30000,
@@ -198,10 +198,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     lq_http_conn_closed(conn);
     run();
     LQ_CHECK(lq_hub_is_empty(hub) && lq_http_counters(http).watches == 0);
-    LQ_CHECK(lq_table_counts(lq_local_table(backend)).keys <= n_grants_started);
+    LQ_CHECK(lq_table_counts(lq_in_memory_table(backend)).keys <= n_grants_started);
     lq_http_free(http);
     lq_hub_free(hub);
-    lq_local_free(backend);
+    lq_in_memory_free(backend);
     lq_bearer_tokens_free(tokens);
     return 0;
 }

@@ -1,4 +1,4 @@
-/* Fuzzes the decoders for revocations as stored in the log, in snapshots and by a standalone server.
+/* Fuzzes the decoders for revocations as stored in the log, in snapshots and by an in-memory server.
  * What they accept must encode to the same bytes, and every subject of a set must be found. */
 #include "lq_check.h"
 #include "lq_revocation.h"

@@ -38,8 +38,7 @@ static void try_cluster(const json_t *json)
         next = json_array_get(json_object_get(json, "others"), n);
     }
     health = lq_health_of(nodes, n);
-    LQ_CHECK(health.leader != 0 || health.n_standalone == n ||
-             json_array_size(health.problems) > 0);
+    LQ_CHECK(health.leader != 0 || health.n_in_memory == n || json_array_size(health.problems) > 0);
     json_decref(health.problems);
     json_decref(health.notes);
     lq_init_plan(nodes, n, 0, &plan);
@@ -54,7 +53,7 @@ static void try_status(const json_t *json)
     struct lq_reply_status status;
     (void)lq_reply_most_caught_up(json);
     if (lq_reply_status(json, &status)) {
-        LQ_CHECK((status.node == 0) == status.is_standalone);
+        LQ_CHECK((status.node == 0) == status.is_in_memory);
         LQ_CHECK(status.role != NULL && status.cluster_id != NULL && status.name != NULL);
         LQ_CHECK(status.is_ready || status.not_ready != NULL);
         (void)lq_reply_is_leader(&status);

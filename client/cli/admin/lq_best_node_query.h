@@ -35,8 +35,8 @@ enum lq_reply_force lq_best_node_query_post(const struct lq_sources *sources,
                                             struct lq_source *source, const char *path,
                                             json_t *fields);
 
-/* Returns true if both servers responded but cannot be in the same cluster, because one is a
- * standalone server. */
+/* Returns true if both servers responded but cannot be in the same cluster, because one is an
+ * in-memory server. */
 bool lq_best_node_query_are_unrelated(const struct lq_source *one, const struct lq_source *other);
 
 #endif

@@ -16,7 +16,7 @@ struct lq_health_node {
 
 struct lq_health {
     size_t n_answered;
-    size_t n_standalone; /* how many of the responders are standalone servers */
+    size_t n_in_memory; /* how many of the responders are in-memory servers */
     uint64_t term;
     uint32_t leader;         /* leader in the highest reported term, or 0 if unknown */
     const char *cluster_id;  /* NULL if the nodes disagree or none has an ID */

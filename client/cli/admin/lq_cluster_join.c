@@ -177,7 +177,7 @@ static enum step run_round(struct round *round)
                            "%s returned no status: %s", poll->admins[i], poll->nodes[i].reason);
         }
     }
-    if (poll->health.n_standalone > 0) {
+    if (poll->health.n_in_memory > 0) {
         return EXPLAIN(round, LQ_MEMBER_REFUSED, "an in-memory server has no members");
     }
     if (poll->health.second_cluster != NULL) {

@@ -42,7 +42,7 @@ static bool check_empty(const struct lq_health_node *node, struct lq_init_plan *
 {
     const struct lq_reply_status *status = &node->status;
     const char *existing = lq_json_text(creation_of(node), "existing_cluster");
-    if (status->is_standalone) {
+    if (status->is_in_memory) {
         return set_verdict(
             plan, LQ_INIT_REFUSE,
             "%s is an in-memory server: configure node_id, peer, data_dir and initial_cluster",

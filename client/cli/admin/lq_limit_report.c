@@ -88,7 +88,7 @@ static struct lq_format identity_of(const json_t *user, size_t width)
 static struct lq_format where(const struct limit *limit, struct reading reading)
 {
     struct lq_format text = {""};
-    if (limit->is_per_node && !reading.node->status.is_standalone) {
+    if (limit->is_per_node && !reading.node->status.is_in_memory) {
         APPEND(&text, " on node %" PRIu32, reading.node->status.node);
     }
     return text;

@@ -152,7 +152,7 @@ static enum step explain_no_leader(const struct lq_status_poll *poll, uint64_t w
                           "%s: %s", poll->admins[0], poll->nodes[0].reason);
         return STEP_FAILED;
     }
-    if (poll->health.n_standalone == poll->health.n_answered) {
+    if (poll->health.n_in_memory == poll->health.n_answered) {
         lq_member_explain(outcome, LQ_MEMBER_REFUSED,
                           "this is an in-memory server, which has no members");
         return STEP_FAILED;

@@ -24,7 +24,7 @@ struct lq_reply_status {
     /* "" if unknown; `cluster_id` is also "" before `loquet cluster init` */
     const char *instance_id;
     bool is_ready;
-    bool is_standalone; /* a standalone server; the cluster fields are 0 or "" */
+    bool is_in_memory; /* an in-memory server; the cluster fields are 0 or "" */
     uint64_t term, last_index, commit_index, applied_index;
     uint64_t keys, waiters, connections;
     size_t n_members;

@@ -41,7 +41,7 @@ static const struct lq_column columns[N_COLUMNS] = {
     [CONNECTIONS] = {"CONNECTIONS", true},
 };
 
-/* The columns that do not apply to a standalone server. */
+/* The columns that do not apply to an in-memory server. */
 static const enum column cluster_only_columns[] = {NODE, TERM, LEADER, COMMIT, APPLIED, MEMBERS};
 
 static enum lq_exit code_of(const struct lq_status_poll *view)
@@ -79,7 +79,7 @@ static void fill_row(const struct lq_health_node *node, struct lq_row *row)
     lq_columns_set(row->cells[WAITERS], "%" PRIu64, status->waiters);
     lq_columns_set(row->cells[CONNECTIONS], "%" PRIu64, status->connections);
     for (size_t i = 0;
-         status->is_standalone && i < sizeof cluster_only_columns / sizeof *cluster_only_columns;
+         status->is_in_memory && i < sizeof cluster_only_columns / sizeof *cluster_only_columns;
          i++) {
         lq_columns_set(row->cells[cluster_only_columns[i]], "-");
     }
@@ -123,9 +123,9 @@ static enum lq_exit print_text(const struct lq_status_poll *view)
     if (health->leader != 0) {
         lq_out_line("node %" PRIu32 " leads in term %" PRIu64 "; %zu of %zu answered",
                     health->leader, health->term, health->n_answered, view->n);
-    } else if (health->n_standalone > 0 && health->n_standalone == health->n_answered) {
+    } else if (health->n_in_memory > 0 && health->n_in_memory == health->n_answered) {
         lq_out_line("%s, no cluster; %zu of %zu answered",
-                    health->n_standalone == 1 ? "an in-memory server" : "in-memory servers",
+                    health->n_in_memory == 1 ? "an in-memory server" : "in-memory servers",
                     health->n_answered, view->n);
     } else {
         lq_out_line("no leader is known; %zu of %zu answered", health->n_answered, view->n);

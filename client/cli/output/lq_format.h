@@ -54,7 +54,7 @@ struct lq_format lq_format_client(const char *name, const char *unknown);
 /* Like lq_format_client, and adds `address` unless it is empty: "deploy (worker at 10.0.0.3)". */
 struct lq_format lq_format_client_at(const char *name, const char *address, const char *unknown);
 
-/* Names the responding server: "node 2", or "the server" in standalone mode. */
+/* Names the responding server: "node 2", or "the server" in in-memory mode. */
 struct lq_format lq_format_node(const struct lq_locks_json_as_of *as_of);
 
 /* Formats the source of a response: "as of index 4711 on node 2 (leader) at ADDRESS". */

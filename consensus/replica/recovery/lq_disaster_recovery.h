@@ -108,7 +108,7 @@ bool lq_disaster_recovery_restore(const uint8_t *bytes, size_t len,
                                   const struct lq_disaster_recovery_options *options,
                                   struct lq_disaster_recovery *ret);
 
-/* Like lq_disaster_recovery_recover, but from the state that a standalone server stores, which has
+/* Like lq_disaster_recovery_recover, but from the state that an in-memory server stores, which has
  * no locks. The quarantine is exactly options->quarantine_ms. */
 bool lq_disaster_recovery_create(uint64_t last_token, const struct lq_revocations *revocations,
                                  const struct lq_disaster_recovery_options *options,

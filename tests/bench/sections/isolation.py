@@ -17,7 +17,7 @@ from tests.support.lqprocess import memory_bytes
 FLOODS = (32, 320)  # connections
 FLOOD_DEPTH = 16_000
 QUIET_RATE = 200
-MODES = {"standalone": "Standalone", "loquet": "Cluster"}
+MODES = {"standalone": "In-memory", "loquet": "Cluster"}
 MOST_SLOWDOWN = 25  # of the quiet client's median beside the smaller flood
 
 # For each quiet client: its index into the addresses, and its source address. The flood goes from 127.0.0.1 to the leader.

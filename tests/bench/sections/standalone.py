@@ -1,4 +1,4 @@
-"""A standalone server against Redis."""
+"""An in-memory server against Redis."""
 
 from tests.bench.goals import Goals
 from tests.bench.harness import Harness, Shape

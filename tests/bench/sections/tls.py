@@ -7,7 +7,7 @@ from tests.bench.harness import Harness
 from tests.bench.reports import cell, figure, ratio, runs_of, table
 from tests.bench.servers import lqwire
 
-TITLES = {"single": "Standalone", "cluster": "Cluster"}
+TITLES = {"single": "In-memory", "cluster": "Cluster"}
 CONNECTIONS = 1000
 
 

@@ -1,4 +1,4 @@
-"""What a value adds to the memory of a lock, on a standalone server."""
+"""What a value adds to the memory of a lock, on an in-memory server."""
 
 from tests.bench.goals import Goals
 from tests.bench.harness import Harness

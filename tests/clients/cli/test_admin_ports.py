@@ -48,7 +48,7 @@ ROWS = [
     Row("a balancer and a configured node", "lb", {"lb": "n2"}, NODES, "a", configured="a"),
     # Shown to be another.
     Row("another cluster here", "lb", {"lb": "n1"}, {"here": "x1"}, UNAVAILABLE),
-    Row("a standalone server here", "lb", {"lb": "n1"}, {"here": "memory"}, UNAVAILABLE),
+    Row("an in-memory server here", "lb", {"lb": "n1"}, {"here": "memory"}, UNAVAILABLE),
     Row("a durable server on the endpoint's host", "a", {"a": "n1"}, {"a": "durable"}, OTHER_SERVER),
     Row("the endpoint is standalone", "here", {"here": "memory"}, {"here": "n1"}, OTHER_SERVER),
     Row("another cluster is configured", "lb", {"lb": "n1"}, {"a": "x1"}, OTHER_SERVER, configured="a"),
@@ -62,7 +62,7 @@ ROWS = [
     Row("a member here", "lb", {}, {"here": "n1"}, "here", is_unchecked=True),
     Row("the host of an unusual port", "a:9311", {}, {"a": "n1"}, UNAVAILABLE),
     Row("only a durable server here", "lb", {}, {"here": "durable"}, UNAVAILABLE),
-    Row("only a standalone server here", "lb", {}, {"here": "memory"}, UNAVAILABLE),
+    Row("only an in-memory server here", "lb", {}, {"here": "memory"}, UNAVAILABLE),
 ]
 
 

@@ -1,4 +1,4 @@
-"""Tests inspecting and force-releasing locks against a real standalone server and a real cluster."""
+"""Tests inspecting and force-releasing locks against a real in-memory server and a real cluster."""
 
 import subprocess
 

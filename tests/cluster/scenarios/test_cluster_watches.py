@@ -1,4 +1,4 @@
-"""Watches in a cluster. tests/server/integration/test_watch.py has what also holds for a standalone server."""
+"""Watches in a cluster. tests/server/integration/test_watch.py has what also holds for an in-memory server."""
 
 import time
 

@@ -1,4 +1,4 @@
-"""Converts the directory of a standalone server, which releases up to 0.12.0 ran by default."""
+"""Converts the directory of an in-memory server, which releases up to 0.12.0 ran by default."""
 
 import fcntl
 
@@ -18,7 +18,7 @@ class Conversion(test_durable.CrashCase):
 
         facts = fixture.unpack("0.12.0", "standalone", self.cluster.folder)
         with open(self.data / "lock", "rb") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)  # as the standalone server does while it runs
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)  # as the in-memory server does while it runs
             self.assertIn("in use by", self.refusal(self.node))
         ca = lqpki.Authority(self.cluster.folder)
         flags = ca.node().flags()

@@ -16,7 +16,7 @@ SECTIONS = [
     *sections("docs/operate/certificates.md", "Renew certificates", "Hand out new files", "Rotate the CA", "Back up the setup directory",
               "Restore the setup directory", "If the setup directory has no backup"),
     *sections("docs/operate/backup.md", "Schedule backups", "Manage a node's backups"),
-    *sections("docs/operate/disaster-recovery.md", "Rebuild the cluster", "Quarantine", "A single server"),
+    *sections("docs/operate/disaster-recovery.md", "Rebuild the cluster", "Quarantine", "Your only server"),
     *sections("docs/CHANGELOG.md", "Remove bootstrap", "Roll back to 0.12.0"),
 ]
 assert len({each.heading for each in SECTIONS}) == len(SECTIONS), "the tests name a section by its heading alone"

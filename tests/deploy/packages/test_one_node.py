@@ -56,7 +56,7 @@ class OneNode(PackageCase):
         self.held = first.sh("loquet acquire --wait 60 --lease 1h held 2>/dev/null")
         self.assertEqual(first.show("ActiveState", "loquet-backup.timer"), "active")
         first.sh("systemctl start loquet-backup && systemctl stop loquetd")
-        steps = Procedure(first, "A single server")
+        steps = Procedure(first, "Your only server")
         steps.step()
         first.sh("systemctl stop loquetd")
         steps.step()

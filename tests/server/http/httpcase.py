@@ -148,7 +148,7 @@ class Standalone(lqadmin.Single):
 
 
 class HttpCase(Clients, lqcase.LoquetCase):
-    """Each test has a standalone server with `options`."""
+    """Each test has an in-memory server with `options`."""
 
     starts_server = False
 

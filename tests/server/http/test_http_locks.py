@@ -1,4 +1,4 @@
-"""Locks and watches over HTTP on a standalone server."""
+"""Locks and watches over HTTP on an in-memory server."""
 import base64
 import signal
 import socket

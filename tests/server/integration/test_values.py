@@ -1,4 +1,4 @@
-"""Values on a standalone server: the V frame, the memory limit, and the admin API."""
+"""Values on an in-memory server: the V frame, the memory limit, and the admin API."""
 
 import base64
 

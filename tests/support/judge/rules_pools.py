@@ -111,7 +111,7 @@ def _check_reservations(case, key):
 
 def _check_results(case, hold, checks, latest_end):
     acquire = hold.acquire
-    # A standalone server may confirm the release of a lease that has expired.
+    # An in-memory server may confirm the release of a lease that has expired.
     earliest_end = hold.earliest_end if case.limits.exact else hold.earliest_lease_end
     held = [check for check in checks if check.answer["held"]]
     proofs = [acquire, *held, *(each for each in hold.renewals if each.outcome == "K")]

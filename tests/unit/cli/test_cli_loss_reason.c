@@ -160,7 +160,7 @@ LQ_TEST(a_later_expiry_does_not_hide_a_confirmed_loss)
     ck_assert_ptr_null(strstr(explain(LQ_LOSS_REASON_EXPIRED), "confirmed"));
 }
 
-/* A standalone server accepts a release until it has swept the expired grant. */
+/* An in-memory server accepts a release until it has swept the expired grant. */
 LQ_TEST(a_late_release_without_an_expiry)
 {
     struct lq_locks_json_event *late = add(LQ_LOCKS_JSON_LATE_RELEASE, 7, 60000);

@@ -1,4 +1,4 @@
-/* Tests each request and its responses from a client's point of view, using the standalone backend.
+/* Tests each request and its responses from a client's point of view, using the in-memory backend.
  * support/session_frame_notation.h describes the frame notation. test_session_*.c cover specific topics. */
 #include "lq_limits.h"
 #include "lq_test.h"

@@ -1,4 +1,4 @@
-/* Tests sessions whose requests wait in the scheduler. The standalone backend's limit on grants per
+/* Tests sessions whose requests wait in the scheduler. The in-memory backend's limit on grants per
  * millisecond causes the overload, so that a test controls it with the clock. */
 #include "lq_limits.h"
 #include "lq_test.h"

@@ -1,6 +1,6 @@
 #include "admin_rig.h"
 
-#include "lq_local_backend.h"
+#include "lq_in_memory_backend.h"
 
 /* ---- The fake node. */
 
@@ -61,8 +61,9 @@ void rig_open_at(struct rig *rig, const char *address)
                                       .members = &rig->members,
                                       .replica = {.role = LQ_REPLICA_LEADER, .leader = 1},
                                       .is_ready = true};
-    rig->backend = lq_local_new(&(struct lq_local_options){.sweep_ms = 1, .first_token = 1}, 0);
-    rig->view.locks = lq_local_table(rig->backend);
+    rig->backend =
+        lq_in_memory_new(&(struct lq_in_memory_options){.sweep_ms = 1, .first_token = 1}, 0);
+    rig->view.locks = lq_in_memory_table(rig->backend);
     rig->view.sessions = lq_hub_new(
         &(struct lq_hub_options){.requests_max = 9, .unread_max = 999, .unread_total_max = 999},
         rig->backend);
@@ -86,7 +87,7 @@ void rig_close(struct rig *rig)
     ck_assert_int_eq(uv_run(&rig->loop, UV_RUN_DEFAULT), 0);
     ck_assert_int_eq(uv_loop_close(&rig->loop), 0);
     lq_hub_free(rig->view.sessions);
-    lq_local_free(rig->backend);
+    lq_in_memory_free(rig->backend);
 }
 
 void rig_iterate(struct rig *rig)

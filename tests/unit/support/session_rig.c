@@ -56,7 +56,7 @@ struct lq_rig *lq_rig_new(const struct lq_rig_options *options)
         options = &defaults;
     }
     *rig = (struct lq_rig){.now_ms = LQ_RIG_START_MS};
-    rig->backend = lq_local_new(&options->local, rig->now_ms);
+    rig->backend = lq_in_memory_new(&options->local, rig->now_ms);
     rig->hub = lq_hub_new(&options->hub, rig->backend);
     return rig;
 }
@@ -64,7 +64,7 @@ struct lq_rig *lq_rig_new(const struct lq_rig_options *options)
 void lq_rig_free(struct lq_rig *rig)
 {
     lq_hub_free(rig->hub);
-    lq_local_free(rig->backend);
+    lq_in_memory_free(rig->backend);
     for (size_t i = 0; i < rig->n_clients; i++) {
         free(rig->clients[i]->requests.at);
         free(rig->clients[i]->answers.at);
@@ -280,13 +280,13 @@ void lq_rig_advance(struct lq_rig *rig, uint64_t ms)
 
 struct lq_table_counts lq_rig_counts(const struct lq_rig *rig)
 {
-    return lq_table_counts(lq_local_table(rig->backend));
+    return lq_table_counts(lq_in_memory_table(rig->backend));
 }
 
 uint64_t lq_rig_holder(const struct lq_rig *rig, const void *key, size_t key_len)
 {
     struct lq_command expire;
-    return lq_table_key_due(lq_local_table(rig->backend), key, key_len, UINT64_MAX, &expire)
+    return lq_table_key_due(lq_in_memory_table(rig->backend), key, key_len, UINT64_MAX, &expire)
                ? expire.token
                : 0;
 }

@@ -1,11 +1,11 @@
-/* A test fixture that runs a hub and the standalone backend with virtual time and in-memory
+/* A test fixture that runs a hub and the in-memory backend with virtual time and in-memory
  * connections. A client's input is delivered when its session wants input, and its responses drain
  * as a simulated send window allows. The fixture checks nothing itself: see session_frame_notation.h for
  * scripted tests and session_checker.h for randomized ones. */
 #ifndef LQ_SESSION_RIG_H
 #define LQ_SESSION_RIG_H
 
-#include "lq_local_backend.h"
+#include "lq_in_memory_backend.h"
 #include "lq_session_hub.h"
 
 #include <stdbool.h>
@@ -23,7 +23,7 @@
 
 struct lq_rig_options {
     struct lq_hub_options hub;
-    struct lq_local_options local;
+    struct lq_in_memory_options local;
 };
 
 enum lq_rig_end {

@@ -52,7 +52,7 @@ static uint64_t script_deadline(const struct lq_backend *backend)
     return lq_script.n_taken < lq_script.n_answers ? 0 : LQ_NEVER;
 }
 
-/* Watches see the table of the rig's standalone backend, which is otherwise unused. */
+/* Watches see the table of the rig's in-memory backend, which is otherwise unused. */
 static struct lq_applied script_applied(const struct lq_backend *backend)
 {
     (void)backend;

@@ -109,7 +109,7 @@ static const char *check_current(struct lq_tracked_watch *watch, const struct lq
     uint64_t tokens = 0;
     uint16_t n_holders = 0, value_len = 0;
     for (size_t i = 0;
-         lq_table_holder(lq_local_table(rig->backend), watch->key, watch->key_len, i, &holder);
+         lq_table_holder(lq_in_memory_table(rig->backend), watch->key, watch->key_len, i, &holder);
          i++) {
         if (holder.end_ms > rig->now_ms) {
             value_len = n_holders++ == 0 ? holder.value_len : value_len;

@@ -129,15 +129,15 @@ LQ_TEST(expired_shared_grants_end_together)
     ck_assert_uint_eq(holder(0).n_holders, 1);
 }
 
-/* In standalone mode, each EXPIRE command ends just one grant. The server can therefore stop
+/* In in-memory mode, each EXPIRE command ends just one grant. The server can therefore stop
  * between grants when it reaches its work limit for one event loop iteration. */
-LQ_TEST(a_standalone_table_expires_shared_grants_singly)
+LQ_TEST(an_in_memory_table_expires_shared_grants_singly)
 {
     static const uint8_t secret[16] = {1};
     struct lq_command expire;
     int n = 0;
     lq_table_free(rig.table);
-    rig.table = lq_table_new_standalone(secret, 1);
+    rig.table = lq_table_new_in_memory(secret, 1);
     DO("O 1; S 1 0 2000 9 1 k; S 1 0 1500 9 2 k; S 1 0 1000 9 3 k",
        "1/0 opened; 1/1 granted 1; 1/2 granted 2; 1/3 granted 3");
     rig.stamp.time_ms += 1600;

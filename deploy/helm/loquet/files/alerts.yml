@@ -74,7 +74,7 @@ groups:
           description: >-
             If you have restored or recovered it, silence this alert for an hour. Otherwise its data directory was empty
             or missing, so it has forgotten its locks, runs, reservations and revocations, and grants locks that are still
-            held. Stop it, check that its volume is mounted, and see "A single server" in docs/operate/disaster-recovery.md.
+            held. Stop it, check that its volume is mounted, and see "Your only server" in docs/operate/disaster-recovery.md.
 
       - alert: LoquetNotScraped
         # Kubernetes removes the target of a pod that has no address, so such a cluster has no series at all.

@@ -101,7 +101,7 @@ async def election(s):
         need([value for _, value in sorted(dict(states).items())] == [None, *values, None] and len(states) == 5, f"reported {states}")
 
 
-@case("When a standalone server is replaced, observers report a reset and the candidate wins again")
+@case("When an in-memory server is replaced, observers report a reset and the candidate wins again")
 async def replaced_server(s):
     proxy = await s.cleanup.enter_async_context(Proxy(await serve(s)))
     client = await s.client([proxy.address])

@@ -1,8 +1,8 @@
-/* The backend for standalone mode: an in-process lock table that applies each request immediately.
+/* The backend for in-memory mode: an in-process lock table that applies each request immediately.
  * Expiry is lazy. An expired lock is taken over by the next acquire or removed by a periodic sweep;
  * only a lock with waiters or watches expires exactly on time (docs/internals/protocol.md, "Expiry"). */
-#ifndef LQ_LOCAL_BACKEND_H
-#define LQ_LOCAL_BACKEND_H
+#ifndef LQ_IN_MEMORY_BACKEND_H
+#define LQ_IN_MEMORY_BACKEND_H
 
 #include "lq_backend.h"
 #include "lq_table.h"
@@ -10,7 +10,7 @@
 
 #include <stdint.h>
 
-struct lq_local_options {
+struct lq_in_memory_options {
     struct lq_table_limits limits;
     uint64_t sweep_ms;    /* interval between expiry sweeps; at least 1 */
     uint64_t first_token; /* at least 1, and greater than every token of an earlier run */
@@ -20,14 +20,14 @@ struct lq_local_options {
     struct lq_monitor *monitor; /* owned by the caller; may be NULL */
 };
 
-/* Creates a backend whose clock starts at `now_ms`. Free it with lq_local_free after all requests
+/* Creates a backend whose clock starts at `now_ms`. Free it with lq_in_memory_free after all requests
  * have been answered or dropped. */
-struct lq_backend *lq_local_new(const struct lq_local_options *options, uint64_t now_ms);
+struct lq_backend *lq_in_memory_new(const struct lq_in_memory_options *options, uint64_t now_ms);
 
 /* Frees the backend, but not the requests that it still holds. Accepts NULL. */
-void lq_local_free(struct lq_backend *backend);
+void lq_in_memory_free(struct lq_backend *backend);
 
 /* Returns the backend's lock table, for queries and listings. */
-struct lq_table *lq_local_table(const struct lq_backend *backend);
+struct lq_table *lq_in_memory_table(const struct lq_backend *backend);
 
 #endif

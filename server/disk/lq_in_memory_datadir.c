@@ -1,4 +1,4 @@
-#include "lq_standalone_datadir.h"
+#include "lq_in_memory_datadir.h"
 
 #include "lq_datadir_impl.h"
 #include "lq_file.h"
@@ -9,7 +9,7 @@
 #include <xxhash.h>
 
 /* An unreadable file must not be treated as missing, or tokens could be issued twice. */
-bool lq_standalone_datadir_read(struct lq_datadir *dir, struct lq_tokens *ret_tokens)
+bool lq_in_memory_datadir_read(struct lq_datadir *dir, struct lq_tokens *ret_tokens)
 {
     char text[LQ_TOKENS_TEXT_SIZE] = "";
     size_t len = 0;
@@ -31,7 +31,7 @@ bool lq_standalone_datadir_read(struct lq_datadir *dir, struct lq_tokens *ret_to
                            dir->path);
 }
 
-bool lq_standalone_datadir_write(struct lq_datadir *dir, const struct lq_tokens *tokens)
+bool lq_in_memory_datadir_write(struct lq_datadir *dir, const struct lq_tokens *tokens)
 {
     char text[LQ_TOKENS_TEXT_SIZE];
     lq_tokens_format(tokens, text);
@@ -50,14 +50,14 @@ static bool decode(const struct lq_buffer *bytes, struct lq_revocations *set)
            lq_read_u64(&reader) == XXH3_64bits(bytes->bytes, bytes->len - sizeof(uint64_t));
 }
 
-int lq_standalone_revocations_read(const char *data_dir, struct lq_revocations *set)
+int lq_in_memory_revocations_read(const char *data_dir, struct lq_revocations *set)
 {
     struct lq_buffer bytes = {0};
     int fd = -1, error, dir_fd = open(data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (dir_fd < 0) {
         return errno;
     }
-    error = lq_file_open(dir_fd, LQ_STANDALONE_REVOCATIONS, O_RDONLY | O_NONBLOCK, &fd);
+    error = lq_file_open(dir_fd, LQ_IN_MEMORY_REVOCATIONS, O_RDONLY | O_NONBLOCK, &fd);
     if (error == 0) {
         error = lq_file_read_all(fd, FILE_MAX, &bytes);
     }
