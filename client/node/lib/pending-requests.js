@@ -30,11 +30,12 @@ class PendingRequests {
     return this.#byId.get(id)?.some(({ frame }) => frame?.op === op) ?? false;
   }
 
-  /** @param {Response} response Removes and returns the oldest request that it answers, if any. */
+  /** @param {Response} response Returns the oldest request that it answers, and removes that unless it awaits more. */
   take(response) {
     const same = this.#byId.get(response.id) ?? [];
-    const index = same.findIndex(({ frame }) => frame && isResponseTo(response, frame));
+    const index = same.findIndex(({ frame, chain }) => chain?.accept(response) ?? (frame && isResponseTo(response, frame)));
     if (index < 0) return undefined;
+    if (same[index].chain && !same[index].chain.response) return same[index];
     const [request] = same.splice(index, 1);
     if (same.length === 0) this.#byId.delete(response.id);
     this.awaited.delete(request);

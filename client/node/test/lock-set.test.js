@@ -5,7 +5,7 @@ const assert = require('node:assert/strict');
 const test = require('node:test');
 const { setImmediate: turn } = require('node:timers/promises');
 const { FakeServer } = require('../testing');
-const { until } = require('./helpers');
+const { open, serve, until } = require('./helpers');
 
 const wait = 60_000;
 
@@ -68,4 +68,17 @@ test('the loss of one key is the loss of the set, and the others stay held until
   await assert.rejects(set[Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose')](), { code: 'LOQUET_LOST', key: 'b' });
   await assert.rejects(set.release(), { code: 'LOQUET_LOST', key: 'b' });
   assert.deepEqual(heldKeys(), []);
+});
+
+test('linked keys have their own events and tokens, and a failure names its key', async (t) => {
+  const { client: other, endpoints } = await serve(t);
+  const events = [];
+  const client = open(t, { endpoints, onEvent: ({ kind, key, token }) => key && events.push([kind, key, token]) });
+  const { tokens } = await client.lockAll(['a', 'b', 'c']);
+  assert.deepEqual(events.splice(0), [...tokens].map((entry) => ['acquired', ...entry]));
+  await other.acquire('y');
+  await assert.rejects(client.lockAll(['w', 'x', 'y', 'z']), { code: 'LOQUET_HELD', key: 'y' });
+  await until(() => events.length === 5);
+  assert.deepEqual(events.map(([kind, key]) => `${kind} ${key}`),
+    ['acquired w', 'acquired x', 'acquire_failed y', 'released w', 'released x']);
 });

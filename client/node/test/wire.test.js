@@ -56,7 +56,7 @@ test('the digests of pools', () => {
   for (const { name, limit, items, pool } of pools) assert.equal(digestOf(limit, items), BigInt(`0x${pool}`), name);
 });
 
-for (const suffix of ['', '_probe', '_shared', '_level_3', '_watch', '_claims', '_pools', '_lists']) {
+for (const suffix of ['', '_probe', '_shared', '_level_3', '_watch', '_claims', '_pools', '_lists', '_links']) {
   test(`requests${suffix}.json`, () => {
     const vectors = require(`${ROOT}/tests/unit/golden/requests${suffix}.json`).vectors.filter(({ frame }) => frame);
     assert.ok(vectors.length > 0);
