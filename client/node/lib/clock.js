@@ -2,11 +2,15 @@
 //
 // Leases and deadlines use now(). Timeouts that judge a server use runningTime(), which stops while this process is
 // stalled: blocked by synchronous code, stopped by a signal, or suspended.
+//
+// All alarms and the heartbeat share one timer of Node.js. Nearly every alarm is cleared before the next heartbeat, and so
+// never touches that timer. The timer stops during a suspend, but the heartbeat soon finds the alarms that have become due.
 'use strict';
 
 const { os, perfHooks: { performance } } = require('./builtins').builtins();
+const { Entry, Heap } = require('./heap');
 const { BACKOFF_MAX_MS, BACKOFF_MIN_MS, DAY_MS, STALL_MIN_MS } = require('./limits');
-const { after, immediately } = require('./real-timers');
+const { after, immediately, startTimer } = require('./real-timers');
 
 /** Bound now, so that a later mock of performance.now has no effect. */
 const monotonic = performance.now.bind(performance);
@@ -55,9 +59,16 @@ function now() {
 /** Returns what a thread must add to its performance.now() to get now(), if its timeOrigin is the same. */
 const clockBase = () => ({ timeOrigin: performance.timeOrigin, offset: slept });
 
+/** @type {Heap<Alarm>} those that wait for their time */
+const alarms = new Heap();
+/** This includes the alarms that are about to fire. */
 let alarmsSet = 0;
-/** @type {(() => void) | undefined} set while the heartbeat runs */
-let cancelBeat;
+/** The number of those that keep the process alive. */
+let keepers = 0;
+/** @type {import('./real-timers').Timer | undefined} */
+let timer;
+let timerAt = Infinity;
+let isBeating = false;
 let beatAt = 0;
 let stalled = 0;
 let lastStep = 0;
@@ -65,7 +76,7 @@ let lastStep = 0;
 const beatListeners = new Set();
 
 /** @param {number} time */
-const lateness = (time) => (cancelBeat ? Math.max(0, time - beatAt - BEAT_MS - STALL_MIN_MS) : 0);
+const lateness = (time) => (isBeating ? Math.max(0, time - beatAt - BEAT_MS - STALL_MIN_MS) : 0);
 
 /** Returns the total length of all stalls so far, including one that is in progress. */
 const stalledTime = (time = now()) => stalled + lateness(time);
@@ -82,9 +93,29 @@ function beat() {
   stalled += late;
   lastStep = late > 0 ? time - beatAt : 0;
   beatAt = time;
-  cancelBeat?.();
-  cancelBeat = alarmsSet > 0 ? after(beat, BEAT_MS, false) : undefined;
+  isBeating = alarmsSet > 0;
+  if (isBeating) advanceTimer();
   for (const listener of beatListeners) listener(late > 0);
+}
+
+/** Has the timer fire for the next heartbeat or alarm. Postponing it could let a further stall go first. */
+function advanceTimer() {
+  const time = now();
+  const at = Math.max(time + 1, Math.min(beatAt + BEAT_MS, alarms.first?.at ?? Infinity));
+  if (at >= timerAt) return;
+  timerAt = at;
+  timer?.cancel();
+  timer = startTimer(onTimer, Math.ceil(at - time));
+  timer.keepProcess(keepers > 0);
+}
+
+function onTimer() {
+  const time = now();
+  timer = undefined;
+  timerAt = Infinity;
+  for (let due; (due = alarms.first) && due.at <= time;) due.item.fireAfterPoll(time);
+  if (time >= beatAt + BEAT_MS) beat();
+  else advanceTimer();
 }
 
 /** Runs the heartbeat now if it is late. */
@@ -97,9 +128,11 @@ function checkForStall() {
  * loop, a plain timer would report a timeout even though the response had long since arrived.
  */
 class Alarm {
-  keepsProcess = false;
+  isSet = false;
+  #keepsProcess = false;
   #callback;
-  /** @type {(() => void) | undefined} */ #cancel;
+  /** @type {Entry<Alarm>} */ #entry = new Entry(this);
+  /** @type {(() => void) | undefined} */ #cancelFiring;
 
   /**
    * @param {(readAt: number) => void} callback `readAt` is a time after which the sockets were read. It can be long
@@ -109,30 +142,35 @@ class Alarm {
     this.#callback = callback;
   }
 
-  get isSet() {
-    return this.#cancel !== undefined;
-  }
-
-  /** @param {number} at when to fire, on the scale of now() */
-  set(at) {
+  /** @param {number} at when to fire, on the scale of now() @param {boolean} keepsProcess until then */
+  set(at, keepsProcess = false) {
     this.clear();
+    this.isSet = true;
+    this.#keepsProcess = keepsProcess;
     alarmsSet++;
-    if (!cancelBeat) beat();
-    this.#cancel = after(() => {
-      const readAt = now();
-      this.#cancel = immediately(() => {
-        this.clear();
-        if (readAt < at) this.set(at);
-        else this.#callback(readAt);
-      });
-    }, Math.max(1, Math.ceil(at - now())), this.keepsProcess);
+    alarms.set(this.#entry, at);
+    if (keepsProcess && keepers++ === 0) timer?.keepProcess(true);
+    if (!isBeating) beat();
+    else if (at < timerAt) advanceTimer();
   }
 
   clear() {
-    if (!this.#cancel) return;
-    this.#cancel();
-    this.#cancel = undefined;
+    if (!this.isSet) return;
+    this.isSet = false;
     alarmsSet--;
+    alarms.delete(this.#entry);
+    this.#cancelFiring?.();
+    this.#cancelFiring = undefined;
+    if (this.#keepsProcess && --keepers === 0) timer?.keepProcess(false);
+  }
+
+  /** @param {number} readAt */
+  fireAfterPoll(readAt) {
+    alarms.delete(this.#entry);
+    this.#cancelFiring = immediately(() => {
+      this.clear();
+      this.#callback(readAt);
+    });
   }
 }
 

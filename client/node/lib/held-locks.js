@@ -3,7 +3,6 @@
 
 const { Alarm, beatListeners, checkForStall, lastStall, now, onAbort } = require('./clock');
 const { Heap } = require('./heap');
-const { TIMER_DELAY_MAX_MS } = require('./limits');
 const { immediately } = require('./real-timers');
 
 /**
@@ -79,9 +78,8 @@ class HeldLocks {
 
   #setAlarm() {
     const { first } = this.#timers;
-    this.#alarmAt = first ? Math.min(first.at, now() + TIMER_DELAY_MAX_MS) : Infinity;
-    this.#alarm.keepsProcess = this.#attended.size > 0;
-    if (first) this.#alarm.set(this.#alarmAt);
+    this.#alarmAt = first?.at ?? Infinity;
+    if (first) this.#alarm.set(first.at, this.#attended.size > 0);
     else this.#alarm.clear();
   }
 

@@ -6,9 +6,9 @@ const { net, timers, util, workerThreads } = require('./builtins').builtins();
 const { withoutContext } = require('./context');
 
 /**
+ * @typedef {{cancel: () => void, keepProcess: (keeps: boolean) => void}} Timer
  * @typedef {object} Timers
- * @property {(callback: () => void, ms: number, keepsProcess: boolean) => () => void} after
- *   Calls `callback` after `ms`. Returns a function that cancels the call.
+ * @property {(callback: () => void, ms: number) => Timer} start Calls `callback` after `ms`. Call `keepProcess` next.
  * @property {(callback: () => void) => () => void} immediately Like setImmediate. Returns a function that cancels the call.
  */
 
@@ -16,10 +16,9 @@ const { setTimeout, clearTimeout, setImmediate, clearImmediate } = timers;
 
 /** @type {Timers} the functions of node:timers as they were when the package was loaded */
 const captured = {
-  after(callback, ms, keepsProcess) {
+  start(callback, ms) {
     const timer = setTimeout(callback, ms);
-    if (!keepsProcess) timer.unref();
-    return () => clearTimeout(timer);
+    return { cancel: () => clearTimeout(timer), keepProcess: (keeps) => (keeps ? timer.ref() : timer.unref()) };
   },
   immediately(callback) {
     const immediate = setImmediate(callback);
@@ -33,21 +32,25 @@ const captured = {
  * @type {Timers}
  */
 const fallback = {
-  after(callback, ms, keepsProcess) {
+  start(callback, ms) {
     const socket = new net.Socket();
-    const port = keepsProcess ? new workerThreads.MessageChannel().port1 : undefined;
+    /** @type {import('node:worker_threads').MessagePort | undefined} */
+    let port;
     const cancel = () => {
       socket.setTimeout(0);
       port?.close();
     };
-    port?.ref();
+    const keepProcess = (/** @type {boolean} */ keeps) => {
+      if (keeps) (port ??= withoutContext(() => new workerThreads.MessageChannel().port1)).ref();
+      else port?.unref();
+    };
     socket.setTimeout(ms, () => {
       cancel();
       callback();
     });
-    return cancel;
+    return { cancel, keepProcess };
   },
-  immediately: (callback) => fallback.after(callback, 1, true),
+  immediately: (callback) => after(callback, 1, true),
 };
 
 /** @param {Function} timer The fakes of sinon and vitest have a `clock`; other fakes cannot be promisified. */
@@ -55,8 +58,20 @@ const isReal = (timer) => util.promisify.custom in timer && !('clock' in timer);
 
 const real = isReal(setTimeout) && isReal(setImmediate) ? captured : fallback;
 
-/** @type {Timers['after']} */
-const after = (callback, ms, keepsProcess) => withoutContext(() => real.after(callback, ms, keepsProcess));
+/** @type {Timers['start']} */
+const startTimer = (callback, ms) => withoutContext(() => real.start(callback, ms));
+
+/**
+ * Calls `callback` after `ms`. Returns a function that cancels the call.
+ * @param {() => void} callback
+ * @param {number} ms
+ * @param {boolean} keepsProcess
+ */
+function after(callback, ms, keepsProcess) {
+  const timer = startTimer(callback, ms);
+  timer.keepProcess(keepsProcess);
+  return timer.cancel;
+}
 
 /** @type {Timers['immediately']} */
 const immediately = (callback) => withoutContext(() => real.immediately(callback));
@@ -84,4 +99,4 @@ function withRealTicks(action) {
   }
 }
 
-module.exports = { after, immediately, soon, withRealTicks, isReal };
+module.exports = { startTimer, after, immediately, soon, withRealTicks, isReal };

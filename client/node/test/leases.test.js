@@ -14,6 +14,7 @@ const os = require('node:os');
 const test = require('node:test');
 const { setTimeout } = require('node:timers');
 const { Client } = require('..');
+const { Alarm, now } = require('../lib/clock');
 const { asyncDispose } = require('../lib/lease');
 const { Op, PROBE, REQUESTS, RESPONSES, Reason, encode } = require('../lib/wire');
 
@@ -132,6 +133,22 @@ test('a loss during a suspend is signaled within a second, although timers have 
   suspend(30_000);
   await run(1000);
   assert.ok(signal.aborted);
+});
+
+test('alarms fire on time, in whatever order they are set, moved and cleared', async () => {
+  const start = now();
+  const fired = [];
+  const alarms = [250, 30, 100, 5, 60, 30].map((ms) => {
+    const alarm = new Alarm(() => fired.push(now() - start));
+    alarm.set(start + ms);
+    return alarm;
+  });
+  alarms[3].clear();
+  await run(10);
+  alarms[4].set(start + 170);
+  alarms[3].set(start + 12);
+  await run(300);
+  assert.deepEqual(fired, [12, 30, 30, 100, 170, 250]);
 });
 
 test('an unanswered automatic renewal cannot shorten a later one', async (t) => {

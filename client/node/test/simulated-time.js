@@ -16,7 +16,7 @@ os.uptime = () => clocks.uptime / 1000;
 Date.now = () => clocks.wall;
 
 function set(callback, ms = 0) {
-  const timer = { callback, at: clocks.monotonic + ms, unref() {} };
+  const timer = { callback, at: clocks.monotonic + ms, ref() {}, unref() {} };
   pending.add(timer);
   return timer;
 }
