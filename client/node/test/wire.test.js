@@ -4,7 +4,7 @@
 const assert = require('node:assert/strict');
 const test = require('node:test');
 const { digestOf } = require('../lib/pool');
-const { RESPONSES, decode, encode } = require('../lib/wire');
+const { RESPONSES, decode, encode, encodeAll } = require('../lib/wire');
 const { ROOT, seededRandom } = require('./helpers');
 
 const NAMES = {
@@ -156,6 +156,12 @@ test('random valid frames round-trip, in any chunks', (t) => {
     const frames = Array.from({ length: 3 }, () => randomFrame(random));
     assert.deepEqual(receiveInAnyChunks(random, Buffer.concat(frames.map(encodeResponse))), [...frames, 0]);
   }
+});
+
+test('a batch of any size is encoded like its frames', (t) => {
+  const random = seededRandom(t);
+  const frames = Array.from({ length: 2000 }, () => randomFrame(random));
+  assert.ok(encodeAll(frames, RESPONSES).equals(Buffer.concat(frames.map((frame) => encode(frame, RESPONSES)))));
 });
 
 test('random and mutated bytes give frames or are malformed, in any chunks', (t) => {
