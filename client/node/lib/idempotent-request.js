@@ -6,7 +6,7 @@ const { UnavailableError, UnknownError } = require('./errors');
 const failures = require('./failures');
 const { Hedge } = require('./hedge');
 const { checkInstances } = require('./instance-conflict');
-const { REQUEST_TIMEOUT_MS } = require('./limits');
+const { REQUEST_TIMEOUT_MS, RESPONSE_TIMEOUT_MIN_MS } = require('./limits');
 const { Request } = require('./request');
 const { Op, extendFrame } = require('./wire');
 
@@ -110,8 +110,8 @@ function resultOf(hedge, latest, failure) {
 const renewalFrame = ({ key, token, lease }) => ({ op: Op.EXTEND_ONLY, text: key, id: token, lease });
 
 /**
- * The first attempt of an automatic renewal, without a promise or a timer. Nearly all of them are confirmed at once, and
- * a process may send 10,000 a second. `renew` continues from the others.
+ * The first attempt of a release or an automatic renewal, without the means to retry. Nearly all of them have a response
+ * at once, and a process may send 10,000 a second. `sendIdempotent` must continue from the others by `continueAt`.
  *
  * As an object literal, V8 would allocate this in the old generation, where it keeps its request alive for long.
  */
@@ -119,10 +119,21 @@ class FirstAttempt {
   startedAt = now();
   startedAtRunning = runningTime(this.startedAt);
 
-  /** @param {Terms} terms @param {number} deadline */
-  constructor(terms, deadline) {
-    this.request = new Request(() => renewalFrame(terms), deadline, 'persistent', 'renewal');
+  /** @param {() => Frame} render @param {number} deadline @param {'renewal'} [purpose] */
+  constructor(render, deadline, purpose) {
+    this.request = new Request(render, deadline, 'persistent', purpose);
     this.request.wantedBy = Math.min(deadline, this.startedAt + REQUEST_TIMEOUT_MS);
+  }
+
+  get continueAt() {
+    return Math.min(this.request.deadline, this.startedAt + RESPONSE_TIMEOUT_MIN_MS);
+  }
+
+  /** @returns {Result | undefined} set if it has a response */
+  get result() {
+    const { outcome, sentAt, connection } = this.request;
+    const response = outcome?.response;
+    return response && { response, sentAt, connection, server: connection?.label, uncertain: false, mayShorten: false };
   }
 }
 
@@ -160,4 +171,4 @@ function errorOf(key, done, { failure: { type: Type, text, cause }, uncertain })
   return new Type(`'${key}' was not ${done}: ${text}`, { key, cause });
 }
 
-module.exports = { FirstAttempt, sendIdempotent, errorOf, renew, retryPolicy, unansweredRenewalError };
+module.exports = { FirstAttempt, sendIdempotent, errorOf, renew, renewalFrame, retryPolicy, unansweredRenewalError };
