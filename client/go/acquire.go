@@ -47,6 +47,7 @@ type acquisition struct {
 	server      *server   // the server to which the last attempt went; nil if none
 	claim       claim
 	pauses      backoff // see pauseAfter
+	linked      []*Lock // the later keys of claim.set that were granted together with the first
 }
 
 // call validates the arguments, acquires the lock and reports the outcome.
@@ -57,7 +58,10 @@ func (a *acquisition) call(ctx context.Context, key string, options []Option) (l
 		lock, err = a.run(ctx)
 	}
 	if a.events != nil {
-		a.reportAcquire(ctx, newEvent(EventAcquireFailed, key, a.server, err), began, lock)
+		a.reportAcquire(ctx, newEvent(EventAcquireFailed, a.key, a.server, err), began, lock)
+		for _, l := range a.linked {
+			a.reportAcquire(ctx, newEvent(EventAcquired, l.key, a.server, nil), began, l)
+		}
 	}
 	return lock, err
 }
@@ -117,11 +121,14 @@ func (a *acquisition) run(ctx context.Context) (*Lock, *Error) {
 	r := a.sendAttempts(ctx)
 	switch a.server = r.server(); {
 	case r.response.isGrant():
+		if a.claim.hasStrayAttempt() { // A link that was refused, or not sent, may have superseded nothing.
+			a.abandonKeys(r)
+		}
 		return a.accept(ctx, r)
 	case a.claim.unknown != nil:
 		return nil, withContextErr(ctx, a.abandon(ctx, r))
 	case a.claim.isContinued:
-		a.router.abandonInBackground(&a.claim, a.key, r.lease, a.newOwner())
+		a.abandonKeys(r)
 	}
 	return nil, withContextErr(ctx, a.explain(ctx, r))
 }
@@ -223,7 +230,7 @@ func (a *acquisition) abandon(ctx context.Context, r *request) *Error {
 	case !r.sent:
 		why.text += ", and then " + r.err.text
 	}
-	if a.router.abandonInBackground(&a.claim, a.key, r.lease, a.newOwner()) {
+	if a.abandonKeys(r) {
 		why.text += "; the client is abandoning the attempt"
 	}
 	if ctx.Err() == context.Canceled && (r.err == nil || !r.sent) {
@@ -266,49 +273,63 @@ func (a *acquisition) unknown(why *Error) *Error {
 	return err
 }
 
-// accept turns a grant into a Lock, or releases it if it came too late (the "release a late grant" rule).
-func (a *acquisition) accept(ctx context.Context, r *request) (*Lock, *Error) {
-	t, why := a.confirm(ctx, r)
+// accept turns the grants of r into locks, or releases them if they came too late (the "release a late grant" rule).
+func (a *acquisition) accept(ctx context.Context, r *request) (lock *Lock, why *Error) {
+	if r.chain == nil {
+		lock, why = a.take(ctx, r, a.key, r.response.token, a.needsConfirmation(r))
+	} else {
+		lock, why = a.takeChain(ctx, r)
+	}
 	if why == nil {
-		if !a.isOver(ctx) {
-			g := grant{r.response.token, a.pool.assign(r.response.slots), r.origin}
-			if lock := a.hold(ctx, &a.acquireParams, g, t); lock.checkGrant() == nil {
-				return lock, nil
-			}
-		}
-		why = fail(ErrUnknown, "it was granted too late and is being released")
+		return lock, nil
 	}
 	a.router.mu.Lock()
-	a.router.releaseInBackground(a.key, r.response.token, a.lease, r.origin)
+	a.router.releaseGrants(r, r.response.token, a.lease, r.origin)
 	a.router.unlock()
 	return nil, withContextErr(ctx, a.unknown(why))
 }
 
-// confirm determines how long a grant is valid. It first renews the grant in either of two cases:
-//   - The requested lease is long, so the acquire asked only for a short one.
-//   - The wait took more than half of the lease.
-func (a *acquisition) confirm(ctx context.Context, r *request) (leaseValidity, *Error) {
-	t, maximum := newLeaseValidity(r.lease, r.sentAt), requestTimeout
-	if a.isOver(ctx) || !a.needsConfirmation(r) {
-		return t, nil
+// take turns one grant of r into a Lock, or says why that is impossible.
+func (a *acquisition) take(ctx context.Context, r *request, key string, token uint64, confirms bool) (*Lock, *Error) {
+	t := newLeaseValidity(r.lease, r.sentAt)
+	if confirms && !a.isOver(ctx) {
+		if why := a.confirm(ctx, extension(key, token, a.lease), r.lease, &t); why != nil {
+			return nil, why
+		}
 	}
+	if !a.isOver(ctx) {
+		o := a.acquireParams
+		o.key = key
+		if lock := a.hold(ctx, &o, grant{token, a.pool.assign(r.response.slots), r.origin}, t); lock.checkGrant() == nil {
+			return lock, nil
+		}
+	}
+	return nil, fail(ErrUnknown, "it was granted too late and is being released")
+}
+
+// confirm sends the renewal of a new grant that has the given lease, and records the outcome in t.
+func (a *acquisition) confirm(ctx context.Context, renewal requestFrame, lease time.Duration, t *leaseValidity) *Error {
+	maximum := requestTimeout
 	if !a.isLong() {
 		maximum = deadlineMargin
 	}
-	maximum = max(maximum, min(r.lease/3, time.Until(a.deadline)-deliveryMargin)) // It may be as slow as the later renewals.
-	q := request{requestFrame: extension(a.key, r.response.token, a.lease), deadline: a.deadline, timeout: maximum}
+	maximum = max(maximum, min(lease/3, time.Until(a.deadline)-deliveryMargin)) // It may be as slow as the later renewals.
+	q := request{requestFrame: renewal, deadline: a.deadline, timeout: maximum}
 	got := a.router.retryIdempotent(ctx, &q)
 	if got.op == opNotHeld {
-		return t, fail(ErrUnknown, "the lock was lost before the grant could be confirmed")
+		return fail(ErrUnknown, "the lock was lost before the grant could be confirmed")
 	}
 	// The renewal failed, so the grant still has only its initial one-minute lease, not the requested lease.
 	if got.err != nil && a.isLong() {
-		return t, got.err
+		return got.err
 	}
 	t.recordRenewal(a.lease, &got)
-	return t, nil
+	return nil
 }
 
+// needsConfirmation reports whether a grant must first be renewed. There are two cases:
+//   - The requested lease is long, so the acquire asked only for a short one.
+//   - The wait took more than half of the lease.
 func (a *acquisition) needsConfirmation(r *request) bool {
 	return a.isLong() || a.router.leaseClock()-r.sentAt > a.lease/2
 }

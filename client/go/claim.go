@@ -15,13 +15,16 @@ import (
 	"time"
 )
 
-// A claim identifies one acquisition of one key. While a request refers to it, router.mu guards its fields.
+// A claim identifies one acquisition of one key, and of the keys that are linked to it. While a request refers to it,
+// router.mu guards its fields.
 type claim struct {
 	id       [16]byte // a secret, like a token
 	attempts uint32   // the number of the last attempt that may have been sent
 	unknown  *Error   // why the outcome of an attempt is unknown; nil if all outcomes are known
 	instance uint64   // the cluster instance that received that attempt, or the one that was continued
+	set      []string // the sorted keys that a set still lacks, beginning with that of the acquisition; nil for a single key
 
+	hasLinks    bool // an attempt has asked for all keys in set
 	isContinued bool // an attempt was given up in favor of the next; see continueIfDue
 }
 
@@ -38,9 +41,12 @@ func (k *claim) nextAttempt(q *requestFrame) {
 	q.claimID, q.attempt = &k.id, k.attempts
 }
 
-// admits reports whether the server of c can end any attempt that was given up, and may still hold the key or wait for it.
+// hasStrayAttempt reports whether an attempt was given up, and may still hold a key or wait for it.
+func (k *claim) hasStrayAttempt() bool { return k.unknown != nil || k.isContinued }
+
+// admits reports whether the server of c can end any stray attempt.
 func (k *claim) admits(c *connection) bool {
-	return k.unknown == nil && !k.isContinued || c.instance == k.instance
+	return !k.hasStrayAttempt() || c.instance == k.instance
 }
 
 // recordOutcome notes whether r, a completed acquire, is an unknown attempt of its claim.
@@ -72,7 +78,27 @@ func (rt *router) continueIfDue(r *request) time.Duration {
 	return 0
 }
 
-// abandonInBackground ends whatever the attempts of k have left on the servers, and tries for as long as a release. It
+// abandonKeys abandons the keys that the attempts have asked for, except for those that the last one, r, was granted.
+// It returns false if it had no room for all of them.
+func (a *acquisition) abandonKeys(r *request) bool {
+	keys, granted := []string{a.key}, 0
+	if a.claim.hasLinks {
+		keys = a.claim.set
+	}
+	if r.response.isGrant() {
+		if granted = 1; r.chain != nil {
+			granted = r.chain.granted()
+		}
+	}
+	for _, key := range keys[granted:] {
+		if !a.router.abandonInBackground(&a.claim, key, r.lease, a.newOwner()) {
+			return false
+		}
+	}
+	return true
+}
+
+// abandonInBackground ends whatever the attempts of k have left on key, and tries for as long as a release. It
 // returns false if too many abandons are pending. The calling goroutine must have entered the router.
 func (rt *router) abandonInBackground(k *claim, key string, lease time.Duration, owner uint64) bool {
 	q := requestFrame{op: opAbandon, number: owner, key: key, claimID: &k.id, attempt: k.attempts}

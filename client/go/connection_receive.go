@@ -81,6 +81,8 @@ func (c *connection) handle(a *response) {
 		c.resume()
 	case a.isForWatch():
 		c.handleWatch(a)
+	case a.isForChain() && c.chains[a.number] != nil:
+		c.collect(c.chains[a.number], a)
 	default:
 		c.handleResponse(a)
 	}
@@ -122,7 +124,7 @@ func (c *connection) handleResponse(a *response) {
 		c.closeFailed(c.mismatchError())
 	case r.givenUp && r.mayLeaveGrant():
 		if a.isGrant() {
-			c.router.releaseInBackground(r.key, a.token, r.lease, c.origin())
+			c.router.releaseGrants(r, a.token, r.lease, c.origin())
 		}
 		c.router.ended()
 	case r.givenUp:
@@ -178,7 +180,7 @@ func (c *connection) handleError(a *response) {
 	for _, requests := range c.open {
 		for _, r := range requests {
 			// Before a server sends ERROR, it responds to every request that it executed.
-			if !r.givenUp {
+			if !r.givenUp && !r.chain.mayHoldKey() {
 				r.sent = false
 			}
 		}

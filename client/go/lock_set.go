@@ -67,29 +67,35 @@ func (c *Client) LockAll(ctx context.Context, keys []string, options ...Option) 
 	return s, nil
 }
 
-// acquire adds the keys to s, one at a time. It renews them regardless of o, because the wait may outlast their leases.
+// acquire adds the keys to s, in order. Each turn acquires the first missing key, and the free ones after it that the server
+// links to it. It renews them regardless of o, because the wait may outlast their leases.
 func (s *LockSet) acquire(ctx context.Context, c *Client, keys []string, o acquireParams) error {
 	waiting, stopWaiting := context.WithCancelCause(ctx)
 	defer stopWaiting(nil)
 	deadline := time.Now().Add(o.wait)
 	cancelSet := s.cancel // The locks must not refer to s; see stopper.
 	o.manual, o.maxHold, o.minHold, o.provisional = false, 0, minHold{}, true
-	for _, o.key = range keys {
-		if !o.endless {
+	onEnd := func(cause error) {
+		cancelSet(cause)
+		stopWaiting(cause)
+	}
+	for len(s.locks) < len(keys) {
+		missing := keys[len(s.locks):]
+		if o.key = missing[0]; !o.endless {
 			o.wait = max(time.Until(deadline), 0)
 		}
-		lock, err := c.Acquire(waiting, o.key, func(each *acquireParams) { *each = o })
+		a := acquisition{Client: c, wantsHolder: true, claim: claim{set: missing}}
+		lock, err := a.call(waiting, o.key, []Option{func(each *acquireParams) { *each = o }})
 		if err != nil {
 			if loss := s.interruption(o.key); loss != nil && contextErr(ctx) == nil {
 				return loss
 			}
-			return naming(err.(*Error))
+			return naming(err.withKey(a.key).(*Error))
 		}
-		s.locks = append(s.locks, lock)
-		lock.cancelOnEnd(func(cause error) {
-			cancelSet(cause)
-			stopWaiting(cause)
-		})
+		s.locks = append(append(s.locks, lock), a.linked...)
+		for _, l := range s.locks[len(keys)-len(missing):] {
+			l.cancelOnEnd(onEnd)
+		}
 	}
 	for _, l := range s.locks {
 		l.provisional.Store(false)

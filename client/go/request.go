@@ -32,6 +32,7 @@ type request struct {
 	noResend bool
 	watch    *watch // set if the request starts a watch; it is then done only when that watch is interrupted
 	claim    *claim // set for an acquire or abandon
+	chain    *chain // set for an acquire that was sent with links
 	// The cluster instance that responded. If it is set beforehand, the request is not sent to any other.
 	origin origin
 	tries  int // number of earlier attempts in the same call
@@ -143,7 +144,7 @@ func (rt *router) submit(r *request) time.Duration {
 			rt.resetBackoff()
 		}
 		rt.queues[r.kind()].push(r)
-	case c.isQuiet():
+	case c.isQuiet() && !c.sendsLinks(r): // Links may exceed the socket's buffer.
 		c.flush(r)
 	default:
 		// A request that has to borrow a connection from waits is not delayed, but later ones get their own.

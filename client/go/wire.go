@@ -32,12 +32,14 @@ const (
 	opExtendOnly = 'X'
 	opDetails    = 'Y'
 	opAbandon    = 'Z'
+	opLink       = 'n'
 	opRun        = 'r'
 )
 
 const (
-	minLevel = 5 // the lowest feature level that the client works with
-	runLevel = 6
+	minLevel  = 5 // the lowest feature level that the client works with
+	runLevel  = 6
+	linkLevel = 7
 )
 
 // Modes of a watch.
@@ -119,13 +121,13 @@ type requestFrame struct {
 	wait, lease time.Duration
 	limit       uint16
 	mode        byte      // opWatch; for opDetails, the kind
-	value       string    // opClaim and opPool; for opRun, the step
-	claimID     *[16]byte // opClaim, opPool and opAbandon
+	value       string    // opClaim, opPool and opLink; for opRun, the step
+	claimID     *[16]byte // opClaim, opPool, opLink and opAbandon
 	attempt     uint32    // likewise
 	digest      uint64    // the pool of an acquire, or 0
 	count       byte      // the number of slots that it asks for
 	hasList     bool      // the server may ask for the pool's list
-	list        string    // that list, once a server has asked for it
+	list        string    // that list, once a server has asked for it; for opLink, the previous key
 	token       uint64    // opCheck and opRun
 	// minHold applies only to releases. While it lasts, the release is sent as a renewal for its rest.
 	minHold *minHold
@@ -153,6 +155,11 @@ func (a *response) isGrant() bool { return a.op == opGranted || a.op == opPool }
 
 func (a *response) isHeld() bool { return a.code != 0 } // opCheck
 
+// isForChain reports whether a can be the response to an acquire without a pool, or to a link.
+func (a *response) isForChain() bool {
+	return a.op == opGranted || a.op == opTimeout || a.op == opBusy || a.op == opFailed && (a.failed == opClaim || a.failed == opLink)
+}
+
 func (a *response) isForWatch() bool {
 	return a.op == opWatch || a.op == opFailed && a.failed == opWatch
 }
@@ -175,6 +182,8 @@ func (q *requestFrame) appendTo(b []byte) []byte {
 		b = wire.AppendUint64(b, q.token)
 	case opClaim, opPool:
 		b = wire.AppendUint32(b, milliseconds(q.wait))
+		fallthrough
+	case opLink:
 		b = wire.AppendUint32(b, milliseconds(q.lease))
 		b = wire.AppendUint16(b, q.limit)
 	case opExtend, opExtendOnly:
@@ -185,7 +194,7 @@ func (q *requestFrame) appendTo(b []byte) []byte {
 	} else if q.op != opInfo {
 		b = wire.AppendUint64(b, q.number)
 	}
-	if q.acquires() || q.op == opAbandon {
+	if q.acquires() || q.op == opLink || q.op == opAbandon {
 		b = wire.AppendUint32(append(b, q.claimID[:]...), q.attempt)
 	}
 	if q.acquires() {
@@ -196,7 +205,10 @@ func (q *requestFrame) appendTo(b []byte) []byte {
 		if q.hasList {
 			hasList = 1
 		}
-		b = wire.AppendUint16(append(b, q.count, hasList), uint16(len(q.list)))
+		b = append(b, q.count, hasList)
+	}
+	if q.op == opPool || q.op == opLink {
+		b = wire.AppendUint16(b, uint16(len(q.list)))
 		b = append(append(wire.AppendUint16(b, uint16(len(q.value))), q.list...), q.value...)
 	} else if q.op == opClaim || q.op == opRun {
 		b = append(wire.AppendUint16(b, uint16(len(q.value))), q.value...)
@@ -240,8 +252,8 @@ func (q *requestFrame) matches(a *response) bool {
 		return q.op == opPool && len(a.slots) == int(q.count) && ascendBelow(a.slots, int(q.limit))
 	case a.op == opMismatch:
 		return q.op == opPool
-	case q.acquires():
-		return a.op == opGranted && q.op == opClaim || a.op == opTimeout || a.op == opBusy
+	case q.acquires() || q.op == opLink:
+		return a.op == opGranted && q.op != opPool || a.op == opTimeout || a.op == opBusy
 	case q.op == opExtend:
 		return a.op == opRenewed || a.op == opNotHeld
 	case q.op == opExtendOnly:

@@ -27,7 +27,7 @@ type vector struct {
 
 type goldenFrame struct {
 	Op, Failed, Owner, Token, Nonce, Number, Instance, Held, Name, Key, Text string
-	ID, Revision, Value, Claim, Pool, List, Reservation                      string
+	ID, Revision, Value, Claim, Pool, List, Previous, Reservation            string
 
 	Code, Level, Ready, Reason, Mode, Kind, Count byte
 	Limit, Index, Holders, Waiters                int
@@ -131,7 +131,7 @@ func TestGoldenRequests(t *testing.T) {
 				wait: f.Wait * time.Millisecond, lease: f.Lease * time.Millisecond,
 			}
 			q.claimID, q.attempt, q.digest, q.token = new([16]byte), f.Attempt, u64(f.Pool), u64(f.Token)
-			q.count, q.hasList, q.list = f.Count, f.HasList == 1, f.List
+			q.count, q.hasList, q.list = f.Count, f.HasList == 1, f.List+f.Previous
 			_, err := hex.Decode(q.claimID[:], []byte(f.Claim))
 			ok(t, err)
 			if got := hex.EncodeToString(q.appendTo(nil)); got != v.Hex {
