@@ -171,6 +171,8 @@ func (a *acquisition) isOver(ctx context.Context) bool {
 func (a *acquisition) send(ctx context.Context, tries int) *request {
 	rt := a.router
 	r := &request{requestFrame: a.acquireFrame(a.newOwner()), claim: &a.claim, deadline: a.deadline, once: a.wait == 0, tries: tries}
+	r.sharesWrite = true
+	defer rt.stopWaiting(r)
 	if rt.submit(r); a.await(ctx, r) {
 		return r
 	}

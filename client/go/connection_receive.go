@@ -148,6 +148,7 @@ func (c *connection) complete(r *request, a *response) {
 	c.callers--
 	c.answered, c.server.backoff = true, 0
 	r.response, r.origin = *a, c.origin()
+	c.expectCaller(r)
 	r.finish(nil)
 }
 

@@ -73,7 +73,11 @@ func (rt *router) retryIdempotent(ctx context.Context, q *request) outcome {
 func (rt *router) attemptIdempotent(ctx context.Context, q *request, h *hedge, got *outcome) bool {
 	latest := *q
 	defer func() { q.beganRun, q.timeout = latest.beganRun, latest.timeout }()
+	latest.sharesWrite = q.op == opRelease
 	r := h.await(ctx, &latest, rt.submit(&latest), got)
+	if q.op == opRelease {
+		rt.stopWaiting(&latest)
+	}
 	if r == nil {
 		return true
 	}

@@ -54,6 +54,8 @@ type request struct {
 	previous, next *request      // neighbors in a sendQueue
 
 	isContinued bool // it was given up in favor of the next attempt of its claim
+	sharesWrite bool // it is an acquire or release for which a caller is waiting; see shared_write.go
+	isResuming  bool // it has counted in connection.resuming
 
 	response response
 	err      *Error // set if there was no response, or the response was FAILED
