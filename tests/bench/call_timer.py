@@ -1,11 +1,13 @@
 """Builds and runs the programs in callers/, each of which times the public calls of one library.
 
-A program reads lines of `CALL CALLERS SECONDS MOST PREFIX`. Its callers then share one client, and each repeats the call, at least once,
-until SECONDS have passed or it has made its share of MOST calls. The program answers with the number of calls, and the seconds until the
-last one ended. It exits if a call fails or skips its job, and at the end of its input.
+A program reads lines of `CALL KEYS CALLERS SPINNERS SECONDS MOST PREFIX`. Its callers then share one client, and each repeats the call, at
+least once, until SECONDS have passed or it has made its share of MOST calls. Meanwhile SPINNERS further threads or tasks compute, and a
+task yields to its event loop every millisecond. The program answers with the number of calls, and the seconds until the last one ended.
+It exits if a call fails or skips its job, and at the end of its input.
 
     lock        takes and releases the key PREFIX + CALLER + "/0"
-    set         takes and releases the eight keys PREFIX + CALLER + "/0" to "/7"
+    contended   waits for the key PREFIX + "0/0", and releases it
+    set         takes and releases KEYS keys: PREFIX + CALLER + "/0", "/1" and so on
     scheduled   runs an empty job once per second, on the key PREFIX + the number of the call, so that no key repeats
 """
 
@@ -18,6 +20,7 @@ import signal
 import subprocess
 import tempfile
 from collections.abc import Iterator
+from typing import NamedTuple
 
 from tests.bench import lqbench
 from tests.bench.harness import RUN_TIMEOUT_S
@@ -55,15 +58,22 @@ def build(client: str, baseline: pathlib.Path | None) -> None:
             raise lqbench.BenchTrouble("cannot build the callers for %s:\n%s" % (client, done.stdout + done.stderr))
 
 
+class Work(NamedTuple):
+    call: str
+    keys: int = 1
+    callers: int = 1
+    spinners: int = 0
+
+
 class Timer:
     """One running program."""
 
     def __init__(self, process: subprocess.Popen, log: pathlib.Path) -> None:
         self.process, self.log = process, log
 
-    def time(self, call: str, callers: int, seconds: float, most: int, prefix: str) -> dict:
+    def time(self, work: Work, seconds: float, most: int, prefix: str) -> dict:
         with contextlib.suppress(BrokenPipeError):  # the missing answer reports it
-            self.process.stdin.write(("%s %d %f %d %s\n" % (call, callers, seconds, most, prefix)).encode())
+            self.process.stdin.write(("%s %d %d %d %f %d %s\n" % (*work, seconds, most, prefix)).encode())
         if not select.select([self.process.stdout], [], [], seconds + RUN_TIMEOUT_S)[0]:
             raise subprocess.TimeoutExpired(self.process.args, seconds + RUN_TIMEOUT_S)
         if not (answer := self.process.stdout.readline().split()):

@@ -455,8 +455,11 @@ class LoquetHttp(Loquet):
 class Standalone(Loquet):
     """One loquetd, which runs in memory unless it has a data directory."""
 
+    host = "127.0.0.1"
+
     def start(self, folder):
         node = lqcluster.Node(1, None)
+        node.client = (self.host, node.client[1])
         node.program, node.options = self.program, ["--listen=%s:%d" % node.client, "--admin=%s:%d" % node.admin, *self.options]
         if not any(option.startswith("--data-dir") for option in self.options):
             node.options.append("--in-memory")
@@ -468,21 +471,42 @@ class Standalone(Loquet):
         self.addresses, self.leader_admin = self.clients, self.admins[0]
 
 
+class RemoteLoquet(Standalone):
+    """One durable server whose clients are at the other end of the link. Only for use within slow_link.call()."""
+
+    host = slow_link.NEAR
+
+    def __init__(self, folder):
+        super().__init__(folder, "--data-dir=%s/loquet/data" % folder, "--insecure")
+
+    def wait_ready(self):
+        super().wait_ready()
+        self.addresses = [self.clients[0].replace(slow_link.NEAR, slow_link.FAR)]
+
+
 class Redis(Cluster):
     """One Redis server without persistence."""
 
     name = "redis"
-    persistence = ["--appendonly", "no"]
+    hosts = ("127.0.0.1", "127.0.0.1")  # where it listens, and where its clients dial it
+    options = ["--appendonly", "no"]
 
     def start(self, folder):
         port = free_port()
-        self.addresses = ["127.0.0.1:%d" % port]
+        self.addresses = ["%s:%d" % (self.hosts[1], port)]
         self.spawn(os.path.join(folder, "log"),
-                   ["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--save", "", *self.persistence, "--dir", folder])
+                   ["redis-server", "--port", str(port), "--bind", self.hosts[0], "--save", "", *self.options, "--dir", folder])
         self.wait_for_line("Ready to accept connections")
 
 
 class DurableRedis(Redis):
     """One Redis server that syncs every write before it responds."""
 
-    persistence = ["--appendonly", "yes", "--appendfsync", "always"]
+    options = ["--appendonly", "yes", "--appendfsync", "always"]
+
+
+class RemoteRedis(DurableRedis):
+    """Its clients are at the other end of the link. Only for use within slow_link.call()."""
+
+    hosts = (slow_link.NEAR, slow_link.FAR)
+    options = [*DurableRedis.options, "--protected-mode", "no"]

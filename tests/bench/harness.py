@@ -118,7 +118,7 @@ class Harness:
             "etcd-durable": lambda folder: clusters.Etcd(folder, self.options.etcd, size=1), "redis-durable": clusters.DurableRedis,
             "loquet-distant": clusters.DistantLoquet, "etcd-distant": lambda folder: clusters.DistantEtcd(folder, self.options.etcd),
             "baseline-distant": lambda folder: clusters.DistantLoquet(folder, program=self.options.baseline),
-            "with_runs": clusters.LoquetWithRuns,
+            "with_runs": clusters.LoquetWithRuns, "loquet-remote": clusters.RemoteLoquet, "redis-remote": clusters.RemoteRedis,
         }[system]  # fmt: skip
         with self.folder() as folder, create(folder, *options) as cluster:
             yield cluster

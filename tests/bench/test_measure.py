@@ -71,10 +71,11 @@ class Measure(unittest.TestCase):
         done = run("--only", "calls", "--rounds", 1, "--time-factor", 0.01, "--baseline", own_baseline(root), "--out", root / "out")
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         compared = r"\| [\d,.]+: \*\*[\d.]+×\*\* \([\d.–]+\) "
-        for sides, ending, rows in ((2, r"\| [Rr]ed", 30), (0, r"(?:\|  ){3}\|", 6)):
+        for sides, ending, rows in ((2, r"\| [Rr]ed", 30), (1, r"\| [Rr]ed", 5), (0, r"(?:\|  ){3}\|", 6)):
             found = re.findall(r"\| (?:1|64) \| [\d,.]+ (?:%s){%d}%s" % (compared, sides, ending), done.stdout)
             self.assertEqual(len(found), rows, done.stdout)
-        self.assertEqual(len(re.findall(r"at once: (?:plain locks|sets) over \d", done.stdout)), 24, done.stdout)
+        self.assertEqual(len(re.findall(r"at once: [\w ]+ over \d", done.stdout)), 39, done.stdout)
+        self.assertEqual(len(re.findall(r"at once: [\w ]+ over durable Redis", done.stdout)), 8, done.stdout)
 
     def test_a_lock_without_a_value_meets_its_memory_goal(self):
         """This runs at full scale, because memory does not depend on the machine's load."""

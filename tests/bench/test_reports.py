@@ -236,6 +236,16 @@ class Docs(unittest.TestCase):
         self.assertIn("| Go | 1 | 200 |  | 400: **0.50×** (0.25–2.00) | redsync 4 |", text)
         self.assertIn("Loquet is a cluster of three nodes", text)
 
+    def test_calls_under_contention_or_in_a_busy_process_are_judged_but_not_published(self):
+        def timed(calls):
+            return series({"calls": calls, "seconds": 1}) | {"nodes": 1, "rounds": 1, "seconds": 1, "baseline": "0.1.0", "rival": ""}
+
+        data = {"loquet/go/contended/64": timed(777), "baseline/go/contended/64": timed(777),
+                "loquet/go/busy/64": timed(777), "baseline/go/busy/64": timed(999)}  # fmt: skip
+        measure.SECTIONS["calls"].judge(data, goals := Goals())
+        self.assertEqual([(good, value) for good, _, value, _ in goals.rows], [(True, "1.000"), (False, "0.778")])
+        self.assertNotIn("777", measure.SECTIONS["calls"].render(data))
+
     def test_the_manual_has_every_mark(self):
         for name, path in {**measure.PAGES, "summary": "README.md"}.items():
             if not path:

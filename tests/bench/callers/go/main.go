@@ -45,6 +45,7 @@ func loquetCalls(address string) calls {
 	client := must(loquet.New(loquet.Config{Endpoints: address}))
 	return calls{
 		"lock":      func(keys []string) { check(must(client.Acquire(ctx, keys[0])).Release()) },
+		"contended": func(keys []string) { check(must(client.Acquire(ctx, keys[0], loquet.Wait(30*time.Second))).Release()) },
 		"set":       func(keys []string) { check(must(client.LockAll(ctx, keys)).Release()) },
 		"scheduled": func(keys []string) { scheduled(client, keys[0]) },
 	}
@@ -64,18 +65,18 @@ func redisCalls(address string) calls {
 }
 
 type run struct {
-	name, prefix  string
-	callers, most int
-	seconds       float64
+	name, prefix                  string
+	keys, callers, spinners, most int
+	seconds                       float64
 }
 
 func (r run) repeat(call func([]string), caller int, began time.Time) (count int64) {
-	keys := make([]string, 1, 8)
-	if r.name == "set" {
-		keys = keys[:8]
+	keys, owner := make([]string, r.keys), caller
+	if r.name == "contended" {
+		owner = 0
 	}
 	for i := range keys {
-		keys[i] = fmt.Sprintf("%s%d/%d", r.prefix, caller, i)
+		keys[i] = fmt.Sprintf("%s%d/%d", r.prefix, owner, i)
 	}
 	for n := caller; n < r.most && (count == 0 || time.Since(began).Seconds() < r.seconds); n += r.callers {
 		if r.name == "scheduled" {
@@ -91,11 +92,18 @@ func main() {
 	side := map[string]func(string) calls{"loquet": loquetCalls, "redis": redisCalls}[os.Args[1]](os.Args[2])
 	for {
 		var r run
-		if _, err := fmt.Scanln(&r.name, &r.callers, &r.seconds, &r.most, &r.prefix); err != nil {
+		if _, err := fmt.Scanln(&r.name, &r.keys, &r.callers, &r.spinners, &r.seconds, &r.most, &r.prefix); err != nil {
 			return
 		}
 		var group sync.WaitGroup
 		var count atomic.Int64
+		var isOver atomic.Bool
+		for range r.spinners {
+			go func() {
+				for !isOver.Load() {
+				}
+			}()
+		}
 		began := time.Now()
 		for caller := range r.callers {
 			group.Add(1)
@@ -105,6 +113,7 @@ func main() {
 			}()
 		}
 		group.Wait()
+		isOver.Store(true)
 		fmt.Println(count.Load(), time.Since(began).Seconds())
 	}
 }

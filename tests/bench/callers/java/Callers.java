@@ -6,6 +6,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import loquet.LockOptions;
 import loquet.LoquetClient;
@@ -24,13 +25,14 @@ public final class Callers {
         void on(List<String> keys) throws InterruptedException;
     }
 
-    private record Timing(String name, int callers, double seconds, int most, String prefix, long began) {
+    private record Timing(String name, int keys, int callers, int spinners, double seconds, int most, String prefix, long began) {
         double elapsed() {
             return (System.nanoTime() - began) / 1e9;
         }
 
         int repeat(Call call, int caller) throws InterruptedException {
-            List<String> own = IntStream.range(0, name.equals("set") ? 8 : 1).mapToObj(i -> prefix + caller + "/" + i).toList();
+            int owner = name.equals("contended") ? 0 : caller;
+            List<String> own = IntStream.range(0, keys).mapToObj(i -> prefix + owner + "/" + i).toList();
             int count = 0;
             for (int n = caller; n < most && (count == 0 || elapsed() < seconds); n += callers) {
                 call.on(name.equals("scheduled") ? List.of(prefix + n) : own);
@@ -44,6 +46,7 @@ public final class Callers {
         LoquetClient client = LoquetClient.builder().endpoints(address).build();
         return Map.of(
             "lock", keys -> client.lock(keys.get(0)).close(),
+            "contended", keys -> client.lock(keys.get(0), LockOptions.defaults().withWait(Duration.ofSeconds(30))).close(),
             "set", keys -> client.lockAll(keys, LockOptions.defaults()).close(),
             "scheduled", keys -> {
                 ScheduleOptions options = ScheduleOptions.defaults().withWait(Duration.ofSeconds(30));
@@ -70,14 +73,21 @@ public final class Callers {
     private static void serve(Map<String, Call> calls) throws Exception {
         ExecutorService threads = Executors.newCachedThreadPool();
         for (Scanner input = new Scanner(System.in); input.hasNext();) {
-            Timing timing = new Timing(
-                input.next(), input.nextInt(), Double.parseDouble(input.next()), input.nextInt(), input.next(), System.nanoTime());
+            Timing timing = new Timing(input.next(), input.nextInt(), input.nextInt(), input.nextInt(),
+                Double.parseDouble(input.next()), input.nextInt(), input.next(), System.nanoTime());
+            AtomicBoolean isOver = new AtomicBoolean();
+            for (int i = 0; i < timing.spinners(); i++) {
+                threads.execute(() -> {
+                    while (!isOver.get()) { }
+                });
+            }
             Call call = calls.get(timing.name());
             int count = 0;
             for (Future<Integer> each : threads.invokeAll(
                     IntStream.range(0, timing.callers()).<Callable<Integer>>mapToObj(i -> () -> timing.repeat(call, i)).toList())) {
                 count += each.get();
             }
+            isOver.set(true);
             System.out.println(count + " " + timing.elapsed());
         }
     }

@@ -9,6 +9,7 @@ function loquetCalls(address, folder) {
   const client = new (require(folder).Client)(address);
   return {
     lock: async (keys) => (await client.acquire(keys[0])).release(),
+    contended: async (keys) => (await client.acquire(keys[0], { wait: 30_000 })).release(),
     set: async (keys) => (await client.lockAll(keys)).release(),
     scheduled: async (keys) => {
       if (!(await client.scheduled(keys[0], { oncePer: 1000, wait: 30_000 }, () => true))) throw new Error('the job was skipped');
@@ -25,19 +26,26 @@ function redisCalls(address) {
 
 async function timeCalls(calls, line) {
   const words = line.split(' ');
-  const [name, prefix] = [words[0], words[4]];
-  const [callers, seconds, most] = words.slice(1, 4).map(Number);
+  const [name, prefix] = [words[0], words[6]];
+  const [keys, callers, spinners, seconds, most] = words.slice(1, 6).map(Number);
   const [call, began] = [calls[name], performance.now()];
   const elapsed = () => (performance.now() - began) / 1000;
-  let count = 0;
+  let [count, isOver] = [0, false];
+  const spin = () => {
+    if (isOver) return;
+    for (const end = performance.now() + 1; performance.now() < end;);
+    setImmediate(spin);
+  };
+  for (let i = 0; i < spinners; i++) setImmediate(spin);
   await Promise.all(Array.from({ length: callers }, async (_, caller) => {
-    const own = Array.from({ length: name === 'set' ? 8 : 1 }, (_, i) => `${prefix}${caller}/${i}`);
+    const own = Array.from({ length: keys }, (_, i) => `${prefix}${name === 'contended' ? 0 : caller}/${i}`);
     for (let n = caller; n < most; n += callers) {
       await call(name === 'scheduled' ? [prefix + n] : own);
       count++;
       if (elapsed() >= seconds) break;
     }
   }));
+  isOver = true;
   console.log(`${count} ${elapsed()}`);
 }
 

@@ -5,6 +5,7 @@ usage: with_asyncio.py loquet|redis ADDRESS
 
 import asyncio
 import contextlib
+import json
 import sys
 import time
 from collections.abc import Awaitable, Callable
@@ -21,6 +22,10 @@ def loquet_calls(address: str) -> Calls:
         async with client.lock(keys[0]):
             pass
 
+    async def contended(keys: list[str]) -> None:
+        async with client.lock(keys[0], wait=30):
+            pass
+
     async def lock_all(keys: list[str]) -> None:
         async with client.lock_all(keys):
             pass
@@ -32,7 +37,7 @@ def loquet_calls(address: str) -> Calls:
         if not await client.scheduled(keys[0], once_per=1, wait=30)(job)():
             raise RuntimeError("the job was skipped")
 
-    return {"lock": lock, "set": lock_all, "scheduled": scheduled}
+    return {"lock": lock, "contended": contended, "set": lock_all, "scheduled": scheduled}
 
 
 def redis_calls(address: str) -> Calls:
@@ -52,11 +57,22 @@ def redis_calls(address: str) -> Calls:
     return {"lock": lock, "set": lock_all}
 
 
-async def time_calls(calls: Calls, name: str, callers: int, seconds: float, most: int, prefix: str) -> tuple[int, float]:
+async def spin() -> None:
+    while True:
+        end = time.monotonic() + 0.001
+        while time.monotonic() < end:
+            pass
+        await asyncio.sleep(0)
+
+
+async def time_calls(calls: Calls, line: str) -> tuple[int, float]:
+    name, *numbers, prefix = line.split()
+    keys, callers, spinners, seconds, most = map(json.loads, numbers)
+    spinning = [asyncio.create_task(spin()) for _ in range(spinners)]
     call, began = calls[name], time.monotonic()
 
     async def repeat(caller: int) -> int:
-        own, count = [f"{prefix}{caller}/{i}" for i in range(8 if name == "set" else 1)], 0
+        own, count = [f"{prefix}{0 if name == 'contended' else caller}/{i}" for i in range(keys)], 0
         for n in range(caller, most, callers):
             await call([f"{prefix}{n}"] if name == "scheduled" else own)
             count += 1
@@ -64,14 +80,16 @@ async def time_calls(calls: Calls, name: str, callers: int, seconds: float, most
                 break
         return count
 
-    return sum(await asyncio.gather(*map(repeat, range(callers)))), time.monotonic() - began
+    counts = await asyncio.gather(*map(repeat, range(callers)))
+    for task in spinning:
+        task.cancel()
+    return sum(counts), time.monotonic() - began
 
 
 async def main() -> None:
     calls = {"loquet": loquet_calls, "redis": redis_calls}[sys.argv[1]](sys.argv[2])
     while line := await asyncio.to_thread(sys.stdin.readline):
-        name, callers, seconds, most, prefix = line.split()
-        print(*await time_calls(calls, name, int(callers), float(seconds), int(most), prefix), flush=True)
+        print(*await time_calls(calls, line), flush=True)
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@ usage: with_threads.py loquet|redis ADDRESS, or with_threads.py command ADDRESS 
 """
 
 import contextlib
+import json
 import subprocess
 import sys
 import threading
@@ -23,6 +24,10 @@ def loquet_calls(address: str) -> Calls:
         with client.lock(keys[0]):
             pass
 
+    def contended(keys: list[str]) -> None:
+        with client.lock(keys[0], wait=30):
+            pass
+
     def lock_all(keys: list[str]) -> None:
         with client.lock_all(keys):
             pass
@@ -31,7 +36,7 @@ def loquet_calls(address: str) -> Calls:
         if not client.scheduled(keys[0], once_per=1, wait=30)(lambda: True)():
             raise RuntimeError("the job was skipped")
 
-    return {"lock": lock, "set": lock_all, "scheduled": scheduled}
+    return {"lock": lock, "contended": contended, "set": lock_all, "scheduled": scheduled}
 
 
 def redis_calls(address: str) -> Calls:
@@ -60,12 +65,19 @@ def command_calls(address: str, program: str) -> Calls:
     return {"lock": run, "set": run, "scheduled": lambda keys: run(keys, "--once-per=1s", "--wait=1")}
 
 
-def time_calls(calls: Calls, name: str, callers: int, seconds: float, most: int, prefix: str) -> tuple[int, float]:
-    call, began = calls[name], []
-    barrier = threading.Barrier(callers, lambda: began.append(time.monotonic()))
+def time_calls(calls: Calls, line: str) -> tuple[int, float]:
+    name, *numbers, prefix = line.split()
+    keys, callers, spinners, seconds, most = map(json.loads, numbers)
+    call, began, is_over = calls[name], [], threading.Event()
+    barrier = threading.Barrier(callers + spinners, lambda: began.append(time.monotonic()))
+
+    def spin() -> None:
+        barrier.wait()
+        while not is_over.is_set():
+            pass
 
     def repeat(caller: int) -> int:
-        own, count = [f"{prefix}{caller}/{i}" for i in range(8 if name == "set" else 1)], 0
+        own, count = [f"{prefix}{0 if name == 'contended' else caller}/{i}" for i in range(keys)], 0
         barrier.wait()
         for n in range(caller, most, callers):
             call([f"{prefix}{n}"] if name == "scheduled" else own)
@@ -74,14 +86,19 @@ def time_calls(calls: Calls, name: str, callers: int, seconds: float, most: int,
                 break
         return count
 
-    with ThreadPoolExecutor(callers) as pool:
-        return sum(pool.map(repeat, range(callers))), time.monotonic() - began[0]
+    with ThreadPoolExecutor(callers + spinners) as pool:
+        for _ in range(spinners):
+            pool.submit(spin)
+        try:
+            return sum(pool.map(repeat, range(callers))), time.monotonic() - began[0]
+        finally:
+            is_over.set()
 
 
 def main() -> None:
     calls = {"loquet": loquet_calls, "redis": redis_calls, "command": command_calls}[sys.argv[1]](*sys.argv[2:])
-    for name, callers, seconds, most, prefix in map(str.split, sys.stdin):
-        print(*time_calls(calls, name, int(callers), float(seconds), int(most), prefix), flush=True)
+    for line in sys.stdin:
+        print(*time_calls(calls, line), flush=True)
 
 
 if __name__ == "__main__":
