@@ -108,6 +108,7 @@ final class Session {
         }
         switch (request.op()) {
             case Op.CLAIM, Op.POOL -> acquire(request, id);
+            case Op.LINK -> refuse(request, Reason.LEVEL);
             case Op.ABANDON -> {
                 service.failing.remove(claimOf(request));
                 service.claims.abandon(claimOf(request), request.attempt());

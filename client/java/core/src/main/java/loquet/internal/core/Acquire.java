@@ -1,5 +1,7 @@
 package loquet.internal.core;
 
+import java.util.ArrayList;
+import java.util.List;
 import java.util.function.Consumer;
 import loquet.HolderDetails;
 import loquet.internal.core.Failure.Kind;
@@ -9,7 +11,8 @@ import loquet.internal.wire.Protocol;
 import loquet.internal.wire.Text;
 
 /**
- * Acquires one key. The result is a monitored lease.
+ * Acquires one key. The result is a monitored lease. For a set, each attempt also asks for the later keys, and gets those that are free
+ * up to the first one that is not.
  *
  * <pre>
  * [check a long lease] --&gt; attempt --&gt; [cancel at the deadline] --grant--&gt; [confirm] --&gt; deliver
@@ -19,7 +22,7 @@ import loquet.internal.wire.Text;
  *
  * <p>An unlimited wait supersedes each attempt halfway through its wait, and so keeps its position (the "campaign until canceled" rule).
  *
- * <p>Every failure withdraws the request, releases the lock if it was granted, or abandons the claim if it may have been.
+ * <p>Every failure withdraws the request, releases what was granted, and abandons what may have been.
  */
 public final class Acquire extends Operation<Lease> {
     /** The longest wait of one request, in seconds. */
@@ -27,11 +30,15 @@ public final class Acquire extends Operation<Lease> {
 
     private final Terms terms;
     private final Claim claim = new Claim();
-    private final Lease lease;
+    private final Consumer<Failure> onLoss;
+    /** Empty until the grant. */
+    private final List<Lease> leases = new ArrayList<>(1);
     private final boolean waits;
     private final Request.Retry retry;
     /** One deadline covers the whole call. */
     private double deadline;
+    /** The lease that the attempts ask for. */
+    private long leaseMs;
     private Request request;
     private Request holderQuery;
     /** Null until a ready server has refused an attempt. */
@@ -40,11 +47,13 @@ public final class Acquire extends Operation<Lease> {
     private boolean sendsList;
     private boolean undone;
     private String label = "";
+    private List<String> later = List.of();
 
     public Acquire(Core core, String key, Terms terms, Consumer<Failure> onLoss) {
         super(core, key);
         this.terms = terms;
-        lease = new Lease(core, key, terms, onLoss);
+        this.onLoss = onLoss;
+        leaseMs = terms.leaseMs();
         waits = terms.waitMs() > 0;
         retry = waits ? Request.Retry.UNLESS_DENIED : Request.Retry.ONE_ROUND;
     }
@@ -53,6 +62,17 @@ public final class Acquire extends Operation<Lease> {
     public Acquire labeled(String text) {
         label = text;
         return this;
+    }
+
+    /** Sets the keys that follow this one in its set, before the start. */
+    Acquire followedBy(List<String> keys) {
+        later = keys;
+        return this;
+    }
+
+    /** After a success, returns the result and then the leases of the later keys that came with it. */
+    List<Lease> leases() {
+        return leases;
     }
 
     @Override
@@ -69,7 +89,7 @@ public final class Acquire extends Operation<Lease> {
             return;
         }
         // The lease will be acquired in two steps (the "start with a short lease" rule). Renewing token 0 shows whether it is allowed.
-        lease.leaseMs = Limits.FIRST_LEASE_MS;
+        leaseMs = Limits.FIRST_LEASE_MS;
         IdempotentRequest check = new IdempotentRequest(core, Op.EXTEND, 0, key, deadline - scheduler.now);
         check.leaseMs = terms.leaseMs();
         check.retry = retry;
@@ -95,7 +115,8 @@ public final class Acquire extends Operation<Lease> {
         request = new Request(this, terms.pool().isPresent() ? Op.POOL : Op.CLAIM, core.nextId(), deadline);
         request.claim = claim;
         request.retry = retry;
-        request.leaseMs = lease.leaseMs;
+        request.later = later;
+        request.leaseMs = leaseMs;
         request.limit = terms.limit();
         request.pool = terms.pool();
         request.sendsList = sendsList;
@@ -234,42 +255,61 @@ public final class Acquire extends Operation<Lease> {
         fail(new Failure(Kind.HELD, text, true, key, holder));
     }
 
-    /** Renews a new lock if its lease is shorter than wanted, or if a long wait has left the start of the lease unclear. */
+    /** Takes charge of what the last attempt was granted. For the other keys, it may not have superseded an unknown attempt. */
+    private void takeGrants() {
+        for (Frame grant : request.grants()) {
+            Lease lease = new Lease(core, grant.key(), terms, onLoss);
+            lease.grantedBy(request, grant);
+            lease.countFrom(request);
+            leases.add(lease);
+        }
+        core.releases.abandonIfUnknown(request);
+    }
+
+    /**
+     * Renews the new locks if their leases are shorter than wanted, or if a long wait has left the start of the leases unclear. In turn,
+     * the last ones would expire first.
+     */
     private void confirm() {
-        lease.grantedBy(request);
-        lease.countFrom(request);
-        boolean isLong = terms.leaseMs() > lease.leaseMs;
+        takeGrants();
+        boolean isLong = terms.leaseMs() > leaseMs;
         double left = deadline - scheduler.now;
-        boolean needsNoRenewal = !isLong && scheduler.now - request.sentAt <= lease.leaseMs / 2000.0;
+        boolean needsNoRenewal = !isLong && scheduler.now - request.sentAt <= leaseMs / 2000.0;
         if (left <= 0 || needsNoRenewal) {
             deliver();
             return;
         }
         double least = Math.min(left, isLong ? Limits.REQUEST_TIMEOUT : Limits.DEADLINE_MARGIN);
         // It may be as slow as the later renewals.
-        double timeout = Math.max(least, Math.min(lease.leaseMs / 3000.0, left - Limits.DELIVERY_MARGIN));
-        Extension extension = new Extension(lease, terms.leaseMs(), timeout);
-        extension.call.deadline = deadline;
-        call(extension, () -> {
-            Failure failure = extension.failure();
-            if (failure != null && (isLong || lease.check() != null)) {
-                fail(Failure.of(failure.isFinal() ? failure.kind() : Kind.UNKNOWN,
-                        Text.quoted(key) + " was granted, but its lease could not be confirmed: " + failure.text()));
-            } else {
-                deliver();
+        double timeout = Math.max(least, Math.min(leaseMs / 3000.0, left - Limits.DELIVERY_MARGIN));
+        List<Extension> extensions = leases.stream().map(lease -> new Extension(lease, terms.leaseMs(), timeout)).toList();
+        extensions.forEach(each -> each.call.deadline = deadline);
+        call(new Parallel(core, extensions), () -> {
+            for (Extension each : extensions) {
+                Failure failure = each.failure();
+                if (failure != null && (isLong || each.lease.check() != null)) {
+                    String text = Text.quoted(each.key) + " was granted, but its lease could not be confirmed: " + failure.text();
+                    fail(Failure.of(failure.isFinal() ? failure.kind() : Kind.UNKNOWN, text).about(each.key));
+                    return;
+                }
             }
+            deliver();
         });
     }
 
     private void deliver() {
-        if (scheduler.now >= deadline || lease.check() != null) { // the "release a late grant" rule
-            fail(Failure.of(Kind.UNKNOWN, Text.quoted(key) + " was granted too late and is being released"));
-        } else {
+        for (Lease lease : leases) {
+            if (scheduler.now >= deadline || lease.check() != null) { // the "release a late grant" rule
+                fail(Failure.of(Kind.UNKNOWN, Text.quoted(lease.key) + " was granted too late and is being released").about(lease.key));
+                return;
+            }
+        }
+        for (Lease lease : leases) {
             lease.limitHold(terms.maxHoldMs());
             lease.minHold = terms.minHold().beginAt(scheduler.now);
             lease.monitor();
-            succeed(lease);
         }
+        succeed(leases.get(0));
     }
 
     @Override
@@ -290,9 +330,11 @@ public final class Acquire extends Operation<Lease> {
         undone = true;
         request.unwanted = true;
         if (request.isGranted()) {
-            lease.grantedBy(request);
-            lease.dropMinHold();
-            lease.releaseInBackground();
+            if (leases.isEmpty()) {
+                takeGrants();
+            }
+            leases.forEach(Lease::dropMinHold);
+            leases.forEach(Lease::releaseInBackground);
         } else if (request.connection != null && request.isOpen()) {
             new Withdrawal(core, request).detach();
         } else {

@@ -46,20 +46,21 @@ public final class AcquireAll extends Operation<LeaseSet> {
     }
 
     private void acquireNext() {
-        String next = keys.get(set.members.size());
+        int next = set.members.size();
         long leftMs = Math.max(0, Math.round((deadline - scheduler.now) * 1000));
-        Acquire acquire = new Acquire(core, next, terms.forMember(leftMs), this::lose);
+        Acquire acquire = new Acquire(core, keys.get(next), terms.forMember(leftMs), this::lose)
+                .followedBy(keys.subList(next + 1, keys.size()));
         call(acquire, () -> {
             if (acquire.failure() != null) {
                 giveUp(acquire.failure());
             } else {
-                add(acquire.result());
+                add(acquire.leases());
             }
         });
     }
 
-    private void add(Lease lease) {
-        set.members.add(lease);
+    private void add(List<Lease> leases) {
+        set.members.addAll(leases);
         Failure loss = set.check();
         if (loss != null) {
             fail(loss);
@@ -73,7 +74,7 @@ public final class AcquireAll extends Operation<LeaseSet> {
             if (terms.minHold().keepMs() > 0) {
                 set.members.forEach(each -> each.minHold = terms.minHold().beginAt(scheduler.now));
                 // The earlier leases began before the hold.
-                set.members.subList(0, keys.size() - 1).forEach(each -> Renewal.requested(each, 0).detach());
+                set.members.subList(0, keys.size() - leases.size()).forEach(each -> Renewal.requested(each, 0).detach());
             }
             succeed(set);
         }

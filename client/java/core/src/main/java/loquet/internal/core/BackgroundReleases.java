@@ -48,7 +48,10 @@ final class BackgroundReleases {
         lane.wake();
     }
 
-    /** Starts an abandon if the claim of this acquire has an unknown attempt. Nobody may be waiting for the acquire's response. */
+    /**
+     * If the claim of this acquire has an unknown attempt, starts an abandon for each of its keys that the acquire was not granted. Nobody
+     * may be waiting for the acquire's response.
+     */
     void abandonIfUnknown(Request last) {
         if (last.failure != null) {
             last.claim.giveUp(last, last.failure);
@@ -56,12 +59,17 @@ final class BackgroundReleases {
         if (!last.claim.isUnknown() || core.router.isClosed()) {
             return;
         }
+        List<String> keys = new ArrayList<>(List.of(last.key));
+        keys.addAll(last.claim.hasLinks ? last.later : List.of());
+        keys.stream().skip(last.grants().size()).forEach(key -> addAbandon(Grant.unseen(last, key, core.scheduler.now)));
+    }
+
+    private void addAbandon(Grant grant) {
         if (abandons.size() >= Limits.ABANDONS_MAX) {
             Grant oldest = abandons.iterator().next();
             abandons.remove(oldest);
             lanes.get(Route.of(oldest)).waiting.remove(oldest);
         }
-        Grant grant = Grant.unseen(last, core.scheduler.now);
         abandons.add(grant);
         add(grant);
     }

@@ -6,7 +6,7 @@ import loquet.internal.core.Failure.Kind;
 import loquet.internal.wire.Text;
 
 /**
- * The attempts of one acquisition of one key (the "claim each acquisition" rule). Its bits are a secret, so it has no text form.
+ * The attempts of one acquisition (the "claim each acquisition" rule). Its bits are a secret, so it has no text form.
  *
  * <p>An attempt is unknown if it was given up without a definite response. It may then hold the key, until a later attempt supersedes it or
  * an abandon ends it.
@@ -18,6 +18,8 @@ final class Claim {
     long attempt;
     /** The cluster instance that received the latest unknown attempt. */
     long instance;
+    /** Whether an attempt had links, and so may hold their keys too. */
+    boolean hasLinks;
 
     /** Why the latest unknown attempt was given up, or null if there was none. */
     private Failure unknown;

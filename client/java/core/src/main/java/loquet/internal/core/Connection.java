@@ -272,7 +272,7 @@ public final class Connection {
             return;
         }
         if (request.isAcquire()) {
-            request.claim.advance(core.entropy);
+            request.beginAttempt(this);
         }
         if (load == 0) {
             liveness.silentSince = scheduler.running;
@@ -447,13 +447,15 @@ public final class Connection {
 
     private void handleResponse(Frame frame) throws ProtocolException {
         Request request = pending.match(frame);
-        boolean failed = frame.op() == Op.FAILED;
-        if (request == null) {
-            if ((failed ? frame.failedOp() : frame.op()) == Op.WATCH) {
-                return; // The watch was ended while this frame was on its way.
-            }
+        if (request != null) {
+            request.collect(frame).ifPresent(response -> conclude(request, response));
+        } else if ((frame.op() == Op.FAILED ? frame.failedOp() : frame.op()) != Op.WATCH) { // A watch may have been ended meanwhile.
             throw new ProtocolException("a response that matches no request");
         }
+    }
+
+    private void conclude(Request request, Frame frame) {
+        boolean failed = frame.op() == Op.FAILED;
         boolean wasSilent = failed && request.isAcquire() && frame.reason() == Reason.SILENT;
         if (wasSilent && scheduler.now >= request.deadline) {
             // No time is left for another attempt, and the key was held for as long as this one waited.
@@ -481,9 +483,6 @@ public final class Connection {
         double took = scheduler.running - request.sentRunning;
         server.responseTime = request.waits ? Math.min(server.responseTime, took) : took;
         request.complete(frame);
-        if (request.unwanted && request.isGranted()) {
-            core.releases.add(Grant.of(request.key, frame.token(), instance, request.leaseMs, scheduler.now));
-        }
     }
 
     private void handleFailed(Request request, int reason) {

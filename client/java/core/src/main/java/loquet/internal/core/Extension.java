@@ -11,8 +11,8 @@ import loquet.internal.wire.Op;
 final class Extension extends Operation<Void> {
     /** The creator may set its parameters before the start. */
     final IdempotentRequest call;
+    final Lease lease;
 
-    private final Lease lease;
     private final long leaseMs;
     private double untilBefore;
 

@@ -13,9 +13,9 @@ public record Grant(String key, long token, Claim claim, long instance, double g
         return new Grant(key, token, null, instance, goneAt(leaseMs, now));
     }
 
-    /** Returns the grant that an unknown attempt of this acquire may have. */
-    static Grant unseen(Request last, double now) {
-        return new Grant(last.key, 0, last.claim, last.claim.instance, goneAt(last.leaseMs, now));
+    /** Returns the grant that an unknown attempt of this acquire may have for one of its keys. */
+    static Grant unseen(Request last, String key, double now) {
+        return new Grant(key, 0, last.claim, last.claim.instance, goneAt(last.leaseMs, now));
     }
 
     private static double goneAt(long leaseMs, double now) {

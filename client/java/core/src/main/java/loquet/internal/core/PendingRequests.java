@@ -22,9 +22,14 @@ final class PendingRequests {
     }
 
     private final Map<Slot, List<Request>> slots = new HashMap<>();
+    /** Those with links, by their owner. */
+    private final Map<Long, Request> linked = new HashMap<>();
 
     void add(Request request) {
         slots.computeIfAbsent(new Slot(request.number, request.key), slot -> new ArrayList<>(1)).add(request);
+        if (request.chain != null) {
+            linked.put(request.number, request);
+        }
     }
 
     void remove(Request request) {
@@ -32,6 +37,9 @@ final class PendingRequests {
             requests.remove(request);
             return requests.isEmpty() ? null : requests;
         });
+        if (request.chain != null) {
+            linked.remove(request.number);
+        }
     }
 
     /** Returns the oldest request that the response can belong to, or null. */
@@ -41,7 +49,8 @@ final class PendingRequests {
                 return request;
             }
         }
-        return null;
+        Request request = linked.get(response.number());
+        return request != null && request.chain.accepts(response) ? request : null;
     }
 
     List<Request> snapshot() {
@@ -50,5 +59,6 @@ final class PendingRequests {
 
     void clear() {
         slots.clear();
+        linked.clear();
     }
 }

@@ -4,7 +4,7 @@ import loquet.internal.wire.Frame;
 import loquet.internal.wire.Op;
 
 /**
- * Cancels a sent acquire whose caller has gone. The connection releases the lock if a grant arrives. A claim is abandoned if any of its
+ * Cancels a sent acquire whose caller has gone. Its grants are released if they arrive. A claim is abandoned if any of its
  * attempts stays unknown.
  */
 final class Withdrawal extends Operation<Void> {
@@ -40,9 +40,7 @@ final class Withdrawal extends Operation<Void> {
         if (request.isOpen()) {
             stopWaiting();
         }
-        if (!request.isGranted()) {
-            core.releases.abandonIfUnknown(request);
-        }
+        core.releases.abandonIfUnknown(request);
         succeed(null);
     }
 

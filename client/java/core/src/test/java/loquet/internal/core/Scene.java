@@ -23,7 +23,7 @@ final class Scene {
     record Sent(Connection connection, Frame frame) {
         /** Returns the number that the response repeats. */
         long number() {
-            return frame.op() == 'Q' ? frame.field(3) : frame.op() == 'Z' ? frame.field(0) : frame.lastField();
+            return frame.requestNumber();
         }
     }
 

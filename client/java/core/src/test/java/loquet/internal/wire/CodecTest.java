@@ -61,7 +61,7 @@ class CodecTest {
         long[] fields = WIRE_ORDER.stream().filter(json::has).flatMapToLong(name -> numbers(json, name)).toArray();
         char op = json.getString("op").charAt(0);
         byte[] value = json.has("slots") ? assignmentOf(json).encode(op) : HEX.parseHex(json.optString("value"));
-        String text = op == 'M' ? json.getString("text") : json.optString("list", json.optString("reservation"));
+        String text = op == 'M' ? json.getString("text") : json.optString(op == 'n' ? "previous" : "list", json.optString("reservation"));
         return Frame.of(op, json.optString("key", json.optString("text")), fields).with(json.optString("name"), value).withText(text);
     }
 
@@ -121,7 +121,8 @@ class CodecTest {
 
     private static void checkAccessors(Codec codec, Frame frame, JSONObject json) {
         for (String name : WIRE_ORDER) {
-            LongStream actual = json.has(name) ? access(codec, frame, name) : null;
+            boolean isRead = frame.op() != 'n' || name.equals("owner"); // The test double refuses links.
+            LongStream actual = json.has(name) && isRead ? access(codec, frame, name) : null;
             if (actual != null) {
                 assertEquals(numbers(json, name).boxed().toList(), actual.boxed().toList(), name + " of " + json);
             }
@@ -160,7 +161,7 @@ class CodecTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "_probe", "_shared", "_level_3", "_watch", "_claims", "_pools", "_lists"})
+    @ValueSource(strings = {"", "_probe", "_shared", "_level_3", "_watch", "_claims", "_pools", "_lists", "_links"})
     void requests(String suffix) throws IOException {
         for (JSONObject vector : vectors(Codec.REQUESTS, load("requests" + suffix)).values()) {
             if (vector.has("frame")) {
@@ -170,7 +171,7 @@ class CodecTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "_probe", "_shared", "_level_3", "_watch", "_claims", "_pools", "_lists"})
+    @ValueSource(strings = {"", "_probe", "_shared", "_level_3", "_watch", "_claims", "_pools", "_lists", "_links"})
     void responses(String suffix) throws IOException {
         JSONObject file = load("answers" + suffix);
         Map<String, JSONObject> vectors = vectors(Codec.RESPONSES, file);
