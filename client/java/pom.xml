@@ -82,6 +82,10 @@
           <configuration>
             <!-- Applies only to the tests, which use modules that the libraries do not require. -->
             <useModulePath>false</useModulePath>
+            <compilerArgs>
+              <!-- Otherwise a new process generates code for each kind of string concatenation, which delays its first lock. -->
+              <arg>-XDstringConcat=inline</arg>
+            </compilerArgs>
           </configuration>
         </plugin>
         <plugin>
@@ -193,7 +197,7 @@
             <artifactId>maven-compiler-plugin</artifactId>
             <configuration>
               <showWarnings>true</showWarnings>
-              <compilerArgs>
+              <compilerArgs combine.children="append">
                 <arg>-Xlint:all</arg>
                 <arg>-Werror</arg>
               </compilerArgs>

@@ -12,6 +12,6 @@ checksum=$(cat "${sources[@]}" | sha256sum)
 [ ! -f "$out/driver.jar" ] || [ "$checksum" != "$(cat "$out/checksum")" ] || exit 0
 
 rm -rf "$out/classes" "$out/driver.jar"
-javac -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC --release 17 -encoding UTF-8 -d "$out/classes" "${sources[@]}"
+javac -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC --release 17 -XDstringConcat=inline -encoding UTF-8 -d "$out/classes" "${sources[@]}"
 echo "$checksum" >"$out/checksum"
 jar --create --no-compress --file "$out/driver.jar" -C "$out/classes" .
