@@ -10,6 +10,12 @@
     <Class name="loquet.internal.core.Lease"/>
     <Bug pattern="AT_NONATOMIC_64BIT_PRIMITIVE,AT_NONATOMIC_OPERATIONS_ON_SHARED_VARIABLE,AT_STALE_THREAD_WRITE_OF_PRIMITIVE"/>
   </Match>
+  <!-- It guards this field too. -->
+  <Match>
+    <Class name="loquet.internal.io.Network"/>
+    <Field name="interestChanged"/>
+    <Bug pattern="AT_STALE_THREAD_WRITE_OF_PRIMITIVE"/>
+  </Match>
   <!-- This field only keeps an object reachable. -->
   <Match>
     <Class name="loquet.internal.core.Lease"/>

@@ -1,8 +1,11 @@
 package loquet;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -18,6 +21,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.logging.Level;
 import java.util.logging.Logger;
+import java.util.stream.IntStream;
 import loquet.internal.io.Driver;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -122,6 +126,28 @@ class ProcessIT {
         }
     }
 
+    /** Prints the system calls that write, per request of many concurrent callers. */
+    static final class Crowded {
+        private static final int CALLERS = 64;
+        private static final int PAIRS = 100;
+
+        public static void main(String[] arguments) throws Exception {
+            LoquetClient client = LoquetClient.create();
+            CompletableFuture.allOf(IntStream.range(0, CALLERS).mapToObj(caller -> repeat(client, "job" + caller, PAIRS))
+                    .toArray(CompletableFuture[]::new)).get();
+            System.out.print(writes() / (2.0 * CALLERS * PAIRS));
+        }
+
+        private static CompletableFuture<Void> repeat(LoquetClient client, String key, int times) {
+            return times == 0 ? CompletableFuture.completedFuture(null) : client.lockAsync(key, LockOptions.defaults())
+                    .thenCompose(LoquetLock::releaseAsync).thenCompose(unused -> repeat(client, key, times - 1));
+        }
+
+        private static long writes() throws IOException {
+            return Long.parseLong(Files.readString(Path.of("/proc/self/io")).replaceFirst("(?s).*syscw: (\\d+).*", "$1"));
+        }
+    }
+
     /** Keeps the heap full until the selector thread has run out of memory, and then frees it. */
     static final class Exhausted {
         private static Object[] ballast;
@@ -184,6 +210,12 @@ class ProcessIT {
         // The JDK wraps the error if it occurs while a lambda is being linked.
         String output = run(Support.JAVA, Exhausted.class).replace("java.lang.InternalError: ", "");
         assertEquals(reason + ": Java heap space\n1\n", output);
+    }
+
+    @Test
+    void concurrentCallersShareWrites() throws Exception {
+        double writes = Double.parseDouble(run(Support.JAVA, Crowded.class));
+        assertTrue(writes < 0.75, writes + " writes per request");
     }
 
     @Test

@@ -24,8 +24,8 @@ public final class Support {
     public static final String JAVA = Path.of(System.getProperty("java.home"), "bin", "java").toString();
 
     /** A call in a thread of its own. */
-    record Background<T>(Thread thread, FutureTask<T> result) {
-        static <T> Background<T> start(Callable<T> call) {
+    public record Background<T>(Thread thread, FutureTask<T> result) {
+        public static <T> Background<T> start(Callable<T> call) {
             FutureTask<T> result = new FutureTask<>(call);
             Thread thread = new Thread(result);
             thread.start();

@@ -27,6 +27,10 @@ import loquet.internal.core.Operation;
  *
  * <p>Passing a response from one thread to another can take a good part of a round trip. So after waking the only caller, the selector
  * thread rests for a moment. A caller that returns meanwhile is the <i>poller</i> for a moment, and reads its own response.
+ *
+ * <p>A write costs more than the rest of a call. While several callers are waking up, their next requests are about to follow, and there is
+ * a <i>crowd</i>. A caller then leaves its write to the poller, and wakes it. A blocking call also leaves it the start of its operation,
+ * and so does not queue for the mutex. Nobody waits for more requests: each iteration of the poller sends all that there are.
  */
 public final class Driver implements Executor {
     /** The drivers that are running. Only the test double looks them up. */
@@ -37,11 +41,17 @@ public final class Driver implements Executor {
     private static final int HEADROOM_BYTES = 1 << 20;
     /** How long the selector thread rests, and a caller polls. It bounds the delay of a timer or event, so it is far below a stall. */
     private static final double MOMENT = 0.005;
+    /** Waking the poller costs as much as a write, so it pays only if this many further requests are about to follow. */
+    private static final int CROWD = 2;
+
+    /** The number of finished operations whose caller or future has yet to continue. */
+    final AtomicInteger waking = new AtomicInteger();
 
     private final Mutex mutex = new Mutex();
     private final Workers workers;
     /** The callers to wake once the mutex is free. */
     private final Queue<Thread> finished = new ConcurrentLinkedQueue<>();
+    private final Starts starts = new Starts();
     private final Supervisor supervisor;
     private final Reporter reporter;
     private final Leaks leaks;
@@ -119,8 +129,12 @@ public final class Driver implements Executor {
         try {
             core.advance(Clock.now());
             action.run();
-            settle();
-            wakes = network.takeInterestChange() | core.due() < sleepsUntil;
+            core.runReady();
+            boolean leavesOutput = isCrowded();
+            if (!leavesOutput) {
+                settle();
+            }
+            wakes = network.takeInterestChange() | core.due() < sleepsUntil | leavesOutput;
             sleepsUntil = Math.min(sleepsUntil, core.due());
         } catch (RuntimeException | Error e) {
             abort(e);
@@ -150,12 +164,18 @@ public final class Driver implements Executor {
             throw new InterruptedException();
         }
         startForCaller(operation);
-        while (!operation.isDone()) {
+        boolean interrupted = false;
+        while (!operation.isDone() && !interrupted) {
             LockSupport.park(this);
-            if (Thread.interrupted()) {
-                run(operation::abandon);
-                throw new InterruptedException();
-            }
+            interrupted = Thread.interrupted();
+        }
+        waking.decrementAndGet();
+        if (interrupted) {
+            run(() -> {
+                starts.run(core); // Only an operation that has started can be abandoned.
+                operation.abandon();
+            });
+            throw new InterruptedException();
         }
     }
 
@@ -167,6 +187,7 @@ public final class Driver implements Executor {
             LockSupport.park(this);
             interrupted |= Thread.interrupted();
         }
+        waking.decrementAndGet();
         if (interrupted) {
             Thread.currentThread().interrupt();
         }
@@ -174,7 +195,10 @@ public final class Driver implements Executor {
 
     /** Starts an operation, and runs {@code onDone} in a worker thread when it has finished. */
     public void submit(Operation<?> operation, Runnable onDone) {
-        run(() -> startAwaited(operation, () -> workers.add(onDone)));
+        run(prepare(operation, () -> workers.add(() -> {
+            waking.decrementAndGet();
+            onDone.run();
+        })));
     }
 
     /** Ends the selector thread. The core must be closed. */
@@ -193,24 +217,35 @@ public final class Driver implements Executor {
         return grants;
     }
 
-    private void startAwaited(Operation<?> operation, Runnable onDone) {
+    /** Counts an operation as awaited, and returns the action that starts it. */
+    private Runnable prepare(Operation<?> operation, Runnable onDone) {
         awaited.incrementAndGet();
-        operation.start(() -> {
-            awaited.decrementAndGet();
-            onDone.run();
-        });
+        return () -> {
+            if (!operation.isDone()) { // If an earlier try has thrown, the failure of the core may have ended it.
+                operation.start(() -> {
+                    awaited.decrementAndGet();
+                    waking.incrementAndGet();
+                    onDone.run();
+                });
+            }
+        };
+    }
+
+    /** Returns whether this thread should leave its work to the poller. Unless an operation is awaited, the poller may be resting. */
+    private boolean isCrowded() {
+        return waking.get() >= CROWD && awaited.get() > 0 && !stopped && poller.get() != Thread.currentThread();
     }
 
     private void startForCaller(Operation<?> operation) {
         Thread caller = Thread.currentThread();
-        Runnable start = () -> startAwaited(operation, () -> {
+        Runnable start = prepare(operation, () -> {
             if (caller != Thread.currentThread()) {
                 finished.add(caller);
             }
         });
         // A virtual thread would block its carrier in the selector.
         if (Workers.isVirtual(caller) || !poller.compareAndSet(null, caller)) {
-            run(start);
+            startOrLeave(start);
             return;
         }
         try {
@@ -218,6 +253,17 @@ public final class Driver implements Executor {
             pollFor(operation);
         } finally {
             resignAsPoller();
+        }
+    }
+
+    private void startOrLeave(Runnable start) {
+        if (!isCrowded() || !starts.offer(start)) {
+            run(start);
+        } else if (stopped) { // The selector thread's last iteration may be over.
+            run(() -> starts.run(core));
+        } else {
+            network.wakeUp();
+            ensurePoller();
         }
     }
 
@@ -344,6 +390,7 @@ public final class Driver implements Executor {
     }
 
     private void settle() {
+        starts.run(core);
         do {
             core.runReady();
             network.sync();

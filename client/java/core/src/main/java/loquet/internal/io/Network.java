@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import loquet.internal.core.Connection;
 import loquet.internal.core.Core;
@@ -31,6 +32,8 @@ final class Network {
     /** Belongs to the poller. */
     private final List<Transport> selected = new ArrayList<>();
     private final Consumer<SelectionKey> onSelected = key -> selected.add((Transport) key.attachment());
+    /** Whether a thread has asked the current or the next wait to end. */
+    private final AtomicBoolean isWaking = new AtomicBoolean();
     private boolean interestChanged;
 
     Network(Driver driver, Core core, Credentials credentials) throws IOException {
@@ -52,11 +55,15 @@ final class Network {
         } else {
             selector.select(onSelected, seconds < Limits.NEVER ? (long) Math.ceil(seconds * 1000) : 0);
         }
+        isWaking.set(false);
     }
 
     /** Ends the wait of {@link #select}. Needs no mutex. */
     void wakeUp() {
-        selector.wakeup();
+        // The selector has a monitor, which the poller needs too. It must not queue there behind a virtual thread without a carrier.
+        if (isWaking.compareAndSet(false, true)) {
+            selector.wakeup();
+        }
     }
 
     void serviceSelected() {
