@@ -151,14 +151,15 @@ static size_t ending_len(const uint8_t *text, size_t len)
 }
 
 /* Like put, but cuts before a short last word, if some of the text before it fits too. */
-static size_t put_claim(const uint8_t *claim, size_t claim_len, uint8_t *ret_bytes, size_t room)
+static size_t put_claim(const uint8_t *claim, size_t claim_len, enum kind kind, uint8_t *ret_bytes,
+                        size_t room)
 {
     size_t end_len = ending_len(claim, claim_len), len = 0;
     if (end_len > 0 && end_len < room) {
-        len = put(claim, claim_len - end_len, NAME, ret_bytes, room - end_len);
+        len = put(claim, claim_len - end_len, kind, ret_bytes, room - end_len);
     }
     if (len == 0) {
-        return put(claim, claim_len, NAME, ret_bytes, room);
+        return put(claim, claim_len, kind, ret_bytes, room);
     }
     memcpy(ret_bytes + len, claim + claim_len - end_len, end_len);
     return len + end_len;
@@ -167,10 +168,11 @@ static size_t put_claim(const uint8_t *claim, size_t claim_len, uint8_t *ret_byt
 /* Writes a space and `claim` after the first word of `name`, which has `known_len` bytes. `claim` may lie
  * in `name`. Returns the name's length, which is at most `cap` unless nothing was added. */
 static size_t set_claim(uint8_t name[LQ_NAME_MAX], size_t known_len, const uint8_t *claim,
-                        size_t claim_len, size_t cap)
+                        size_t claim_len, size_t cap, enum kind kind)
 {
     uint8_t text[LQ_NAME_MAX];
-    size_t len = put_claim(claim, claim_len, text, known_len + 1 < cap ? cap - known_len - 1 : 0);
+    size_t len =
+        put_claim(claim, claim_len, kind, text, known_len + 1 < cap ? cap - known_len - 1 : 0);
     if (len == 0) {
         return known_len;
     }
@@ -179,8 +181,8 @@ static size_t set_claim(uint8_t name[LQ_NAME_MAX], size_t known_len, const uint8
     return known_len + 1 + len;
 }
 
-size_t lq_name_make(const uint8_t *known, size_t known_len, const uint8_t *claim, size_t claim_len,
-                    uint8_t ret_name[LQ_NAME_MAX])
+static size_t make(const uint8_t *known, size_t known_len, const uint8_t *claim, size_t claim_len,
+                   enum kind kind, uint8_t ret_name[LQ_NAME_MAX])
 {
     size_t len = put(known, known_len, NAME, ret_name, LQ_NAME_MAX);
     for (size_t i = 0; i < len; i++) {
@@ -188,13 +190,25 @@ size_t lq_name_make(const uint8_t *known, size_t known_len, const uint8_t *claim
         ret_name[i] = ret_name[i] == ' ' ? '_' : ret_name[i];
     }
     if (len > 0) {
-        return set_claim(ret_name, len, claim, claim_len, LQ_NAME_MAX);
+        return set_claim(ret_name, len, claim, claim_len, LQ_NAME_MAX, kind);
     }
     /* The first word of the name, which the server supplies, is empty. Write a placeholder, so that
      * the client's own text cannot become the first word. */
     ret_name[0] = '?';
-    len = set_claim(ret_name, 1, claim, claim_len, LQ_NAME_MAX);
+    len = set_claim(ret_name, 1, claim, claim_len, LQ_NAME_MAX, kind);
     return len > 1 ? len : 0;
+}
+
+size_t lq_name_make(const uint8_t *known, size_t known_len, const uint8_t *claim, size_t claim_len,
+                    uint8_t ret_name[LQ_NAME_MAX])
+{
+    return make(known, known_len, claim, claim_len, NAME, ret_name);
+}
+
+size_t lq_name_make_with_reason(const uint8_t *known, size_t known_len, const uint8_t *claim,
+                                size_t claim_len, uint8_t ret_name[LQ_NAME_MAX])
+{
+    return make(known, known_len, claim, claim_len, REASON, ret_name);
 }
 
 size_t lq_name_add_address(uint8_t name[LQ_NAME_MAX], size_t len, const uint8_t *address,
@@ -205,8 +219,8 @@ size_t lq_name_add_address(uint8_t name[LQ_NAME_MAX], size_t len, const uint8_t 
         return len;
     }
     if (len + suffix_len > LQ_NAME_MAX) {
-        len =
-            set_claim(name, known_len, name + known_len, len - known_len, LQ_NAME_MAX - suffix_len);
+        len = set_claim(name, known_len, name + known_len, len - known_len,
+                        LQ_NAME_MAX - suffix_len, NAME);
     }
     memset(name + len, ' ', SEPARATOR_LEN);
     memcpy(name + len + SEPARATOR_LEN, address, address_len);

@@ -96,6 +96,11 @@ LQ_TABLE_TEST(a_reason_keeps_only_its_spelling, reasons)
     size_t len = lq_name_sanitize_reason((const uint8_t *)text, strlen(text), name);
     ck_assert_uint_eq(len, strlen(stored));
     ck_assert_mem_eq(name, stored, len);
+    /* Clients look for the reason in the name of its reservation. */
+    ck_assert_uint_eq(
+        lq_name_make_with_reason((const uint8_t *)"a", 1, (const uint8_t *)stored, len, name),
+        len == 0 ? 1 : len + 2);
+    ck_assert_mem_eq(name + 2, stored, len);
 }
 
 /* A truncated name always ends with a complete character. */
