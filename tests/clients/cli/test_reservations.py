@@ -199,6 +199,7 @@ class Mistakes(ScriptCase):
             self.assertIn("not a pattern", self.ask("reserve", key, "--reason", "audit", code=64)["message"])
         self.assertEqual(self.ask("locks")["reservations"], [])
         self.assertEqual(self.ask("reserve", "--yes", "host[12]", "--reason", "audit")["reserved"], 1)
+        self.follow(self.loquet("reserve", "--yes", "host[12]", "--reason", "other"), "replaces the reservation")
         self.assertEqual(self.ask("unreserve", "host[12]")["reserved"], 0)
 
 
