@@ -16,6 +16,8 @@
 /* Where loquet-setup and the container image keep the data. */
 #define USUAL_DATA_DIR "/var/lib/loquet"
 
+#define STATE_IN_HOME "/.local/state"
+
 #define DEFAULT_PORT 7311
 
 #define ASK_FOR_CHOICE                                                                             \
@@ -47,7 +49,7 @@ static bool find_default(const struct lq_config *config, bool has_file,
     }
     return base != NULL && config->user[0] == '\0' &&
            snprintf(ret_path, LQ_CONFIG_TEXT, "%s%s/loquet", base,
-                    state != NULL ? "" : "/.local/state") < LQ_CONFIG_TEXT;
+                    state != NULL ? "" : STATE_IN_HOME) < LQ_CONFIG_TEXT;
 }
 
 /* A server on another port is usually a test's, which must not inherit an earlier test's locks. */
@@ -71,6 +73,12 @@ bool lq_config_find_other_data_dir(const struct lq_config *config, bool (*has_da
 {
     bool has_file = config->config[0] != '\0';
     if (find_default(config, !has_file, ret_path) && has_data(ret_path)) {
+        return true;
+    }
+    const char *home = absolute_path_in(config, "HOME"); /* for a shell without XDG_STATE_HOME */
+    if (home != NULL &&
+        snprintf(ret_path, LQ_CONFIG_TEXT, "%s" STATE_IN_HOME "/loquet", home) < LQ_CONFIG_TEXT &&
+        has_data(ret_path)) {
         return true;
     }
     memcpy(ret_path, USUAL_DATA_DIR, sizeof USUAL_DATA_DIR);

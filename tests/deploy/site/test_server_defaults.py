@@ -41,6 +41,7 @@ class Defaults(Case):
     def test_a_start_in_another_way_is_refused(self):
         self.begin()
         for first, second, directory in ((SERVICE, "loquetd", "/var/lib/loquet-default"), ("loquetd", SERVICE, ".local/state/loquet"),
+                                         ("loquetd", "XDG_STATE_HOME=$PWD/elsewhere loquetd", ".local/state/loquet"),
                                          ("loquetd --data-dir /var/lib/loquet", "loquetd", "/var/lib/loquet")):
             self.shell.type(f"{first} & loquet run --wait 60 k -- true && kill $! && wait $!")
             self.assertRegex(self.shell.type(second, 1), f"keeps its locks in \\S*{directory},.*--in-memory")
