@@ -20,6 +20,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/stat.h>
 
 #define LQ_DATADIR_TEXT 1024 /* buffer size for an error message */
 #define LQ_DATADIR_NAME 64   /* buffer size for a file name */
@@ -29,8 +30,9 @@
 
 struct lq_datadir {
     char path[256];
-    int fd;      /* the directory itself */
-    int lock_fd; /* -1 if opened read-only */
+    int fd;             /* the directory itself */
+    int lock_fd;        /* -1 if opened read-only */
+    struct stat opened; /* of `fd`, when it was opened */
     bool has_identity;
     uint64_t cluster; /* from the identity file; 0 if there is none yet */
     uint32_t node;
@@ -51,8 +53,8 @@ bool lq_datadir_open_read_only(struct lq_datadir *dir, const char *path);
 /* Writes the identity file, which must not exist yet, and syncs the file and the directory. */
 bool lq_datadir_write_identity(struct lq_datadir *dir, uint64_t cluster, uint32_t node);
 
-/* Returns whether the identity file is missing at the directory's path, so that the next start
- * would not find what is written now. Any thread may call this. */
+/* Returns whether the identity file is missing, or the path no longer leads to this directory.
+ * The next start would then not find what is written now. Any thread may call this. */
 bool lq_datadir_is_lost(const struct lq_datadir *dir);
 
 /* Durably marks the directory as rolled back (restored from an old copy). `reason` is for the

@@ -196,8 +196,11 @@ bool lq_datadir_mark_rolled_back(struct lq_datadir *dir, const char *reason)
 bool lq_datadir_is_lost(const struct lq_datadir *dir)
 {
     char path[sizeof dir->path + sizeof "/" LQ_DATADIR_IDENTITY];
+    struct stat now;
     (void)snprintf(path, sizeof path, "%s/" LQ_DATADIR_IDENTITY, dir->path);
-    return access(path, F_OK) != 0 && errno == ENOENT;
+    bool is_replaced = stat(dir->path, &now) == 0 &&
+                       (now.st_dev != dir->opened.st_dev || now.st_ino != dir->opened.st_ino);
+    return is_replaced || (access(path, F_OK) != 0 && errno == ENOENT);
 }
 
 bool lq_datadir_is_rolled_back(struct lq_datadir *dir)

@@ -120,6 +120,12 @@ class Running(DurableCase):
         self.assertIn("data directory was deleted", str(node.status()))
         self.run_cli("--endpoints=%s:%d" % node.client, "acquire", "--lease=60", "new", code=70)
         self.assertEqual([lock["key"] for lock in self.loquet([node], "locks")["locks"]], ["held"])
+        self.assertNotIn("is hung", str(node.status()["warnings"]) + node.story())
+        node = self.restart()
+        copy = shutil.copytree(self.data, f"{self.data}.copy", ignore=shutil.ignore_patterns("*.tmp"))
+        os.rename(self.data, f"{self.data}.old")
+        os.rename(copy, self.data)
+        wait_until("the server has noticed the copy", lambda: not node.is_ready())
         node.kill()
 
     def test_it_stops_without_waiting_for_a_successor(self):
