@@ -10,7 +10,7 @@
 #   --soak MINUTES  failover tests, the simulator and the fuzzers on fresh seeds, for about that long. Builds and
 #                   each part's first round always finish. A part stops at its first failure.
 #   --only NAME     only this part or group, and its dependencies; NAME may be a pattern such as 'static-*'
-#   --resume        leave out the parts that have passed on the same source tree, with the same variables
+#   --resume        leave out the parts that have passed on the same source tree and variables, with any seed
 #   --serial        run one part at a time
 #   --strict        fail on any skip that tests/skips.txt does not list; a part that --only names exactly
 #                   always fails if it is skipped as a whole

@@ -95,7 +95,7 @@ def passed_earlier(parts: list[Part], settings: Settings, source: str) -> dict[P
 
 
 def run(parts: list[Part], settings: Settings) -> dict[Part, Result]:
-    source = settings.fingerprint()
+    source, is_unchanged = settings.fingerprint(), True
     done = passed_earlier(parts, settings, source) if settings.resumes else {}
     waiting = [part for part in parts if part not in done]
     jobs: list[Job] = []
@@ -118,7 +118,8 @@ def run(parts: list[Part], settings: Settings) -> dict[Part, Result]:
                 if result := job.poll():
                     jobs.remove(job)
                     done[job.part] = check_skips(job.part, result, settings)
-                    if result.did_run and not result.problem and settings.fingerprint() == source:
+                    is_unchanged = is_unchanged and settings.fingerprint() == source  # A build may keep an edit that is undone.
+                    if result.did_run and not result.problem and is_unchanged:
                         passes.record(job.part, settings.logs, source)
                     report(job, result)
                     printed = time.monotonic()

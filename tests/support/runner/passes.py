@@ -3,6 +3,7 @@ when the part starts again."""
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import os
 import pathlib
@@ -19,8 +20,10 @@ IGNORED = ("LQ_SEED", "LQ_JOBS", "LQ_ONLY")
 def fingerprint() -> str:
     """Identifies the source tree, with its uncommitted changes, and the settings."""
     settings = sorted(item for item in os.environ.items() if item[0].startswith(VARIABLES) and item[0] not in IGNORED)
-    files = [(str(path), os.access(tree.ROOT / path, os.X_OK), hashlib.sha256((tree.ROOT / path).read_bytes()).digest())
-             for path in tree.files()]
+    files = []
+    for path in tree.files():
+        with contextlib.suppress(FileNotFoundError):  # such as an editor's temporary file
+            files.append((str(path), os.access(tree.ROOT / path, os.X_OK), hashlib.sha256((tree.ROOT / path).read_bytes()).digest()))
     return hashlib.sha256(repr((settings, files)).encode()).hexdigest()
 
 

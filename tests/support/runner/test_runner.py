@@ -127,7 +127,7 @@ def test_a_resumed_run_repeats_only_what_has_not_passed_on_this_tree(run):
     assert ran() == ("abcd", 1)
     pathlib.Path("mended").touch()
     assert [ran(), ran(), ran(resumes=False)] == [("ac", 2), ("", 2), ("abcd", 2)]
-    edits = iter(["new", *"later"])  # The tree changes while the first part runs.
+    edits = iter(["new", "edited", *["new"] * 3])  # The tree is different while the first part runs.
     assert [ran(fingerprint=lambda: next(edits)), ran(fingerprint=lambda: "new")] == [("abcd", 2)] * 2
 
 
