@@ -44,7 +44,8 @@ struct loquet_client *loquet_fake_open(struct loquet_fake *fake, const char *nam
 struct loquet_transport *loquet_fake_transport(struct loquet_fake *fake);
 
 /* Acquires an exclusive lock as another client, named "other". Returns its token, or 0 if the key is
- * held or invalid. */
+ * held or invalid. The lease is at most a day. A hold below the shortest lease, 1 s, is reported as that
+ * lease, and ends on time even if it is renewed. */
 uint64_t loquet_fake_hold(struct loquet_fake *fake, const char *key, uint32_t lease_ms);
 
 /* Like loquet_fake_hold, for the lowest free slot of a pool. The pool is described as in struct
@@ -84,7 +85,7 @@ void loquet_fake_lose_next_response(struct loquet_fake *fake);
 /* One holder of a lock. */
 struct loquet_fake_holder {
     uint64_t token;
-    uint32_t left_ms;                 /* time left on the lease */
+    uint32_t left_ms;                 /* of the lease, which a server may round up */
     char name[256];                   /* the client's name */
     char value[LOQUET_VALUE_MAX + 1]; /* followed by a NUL */
     size_t value_len;
