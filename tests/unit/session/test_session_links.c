@@ -70,16 +70,17 @@ LQ_TEST(a_link_that_no_leader_saw_does_not_count_as_busy)
     ck_assert_uint_eq(lq_hub_counters(rig->hub).busy, 0);
 }
 
-static void set_up_with_one_request(void)
+static void set_up_with_four_requests(void)
 {
-    lq_script_setup_with_limit(1);
+    lq_script_setup_with_limit(4);
     lq_script.backend.level = 7;
 }
 
-LQ_FIXTURE(.setup = set_up_with_one_request, .teardown = lq_script_teardown);
+LQ_FIXTURE(.setup = set_up_with_four_requests, .teardown = lq_script_teardown);
 
-LQ_TEST(a_link_beyond_the_pending_requests_is_not_linked)
+LQ_TEST(links_leave_half_of_the_pending_requests_to_others)
 {
-    ask(a, "Q 0 5000 1 7 a1 j; n 5000 1 7 a1 j k", "F n 18 7 k");
+    ask(a, "Q 0 5000 1 7 a1 j; n 5000 1 7 a1 j k; n 5000 1 7 a1 k l; Q 0 5000 1 8 b1 m",
+        "F n 18 7 l");
     ck_assert_uint_eq(lq_hub_counters(rig->hub).busy, 0);
 }
