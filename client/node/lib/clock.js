@@ -103,9 +103,10 @@ function advanceTimer() {
   const time = now();
   const at = Math.max(time + 1, Math.min(beatAt + BEAT_MS, alarms.first?.at ?? Infinity));
   if (at >= timerAt) return;
+  const previous = timer;
+  timer = startTimer(onTimer, Math.ceil(at - time)); // first, because it can throw at the limit of the stack
   timerAt = at;
-  timer?.cancel();
-  timer = startTimer(onTimer, Math.ceil(at - time));
+  previous?.cancel();
   timer.keepProcess(keepers > 0);
 }
 

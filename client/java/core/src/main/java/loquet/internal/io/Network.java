@@ -62,7 +62,12 @@ final class Network {
     void wakeUp() {
         // The selector has a monitor, which the poller needs too. It must not queue there behind a virtual thread without a carrier.
         if (isWaking.compareAndSet(false, true)) {
-            selector.wakeup();
+            try {
+                selector.wakeup();
+            } catch (StackOverflowError e) { // Otherwise no other thread would try.
+                isWaking.set(false);
+                throw e;
+            }
         }
     }
 
