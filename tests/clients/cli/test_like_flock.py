@@ -219,6 +219,7 @@ class OnTerminal(Comparison, TerminalSession):
         self.differs("Exit codes", self.while_held, self.output_of, "$LOCK -n k true 2>/dev/null; echo $?", flock="1", loquet="75")
         self.differs("Exit codes", self.output_of, "$LOCK k ./missing 2>/dev/null; echo $?", flock="69", loquet="127")
         self.differs("Messages", self.output_of, "$LOCK k $LOCK -w 0.9 k true 2>&1 | grep -c reentrant", flock="0", loquet="1")
+        self.differs("What is locked", self.output_of, "$LOCK k $LOCK -n ./k true 2>/dev/null; echo $?", flock="1", loquet="0")
         self.differs("File descriptors", self.output_of, "$LOCK 9 9>k 2>/dev/null; echo $?", flock="0", loquet="64")
         self.differs("Process group", self.output_of, "$LOCK k sh -c \"ps -o pgid= -p \\$\\$ | grep -cw $$\"", flock="1", loquet="0")
 
