@@ -52,7 +52,7 @@ class Stalls(OverloadCase):
     def test_in_a_cluster(self):
         self.server = self.cluster(1, [HTTP])[1]
         self.server.tls = None
-        self.server.start().wait_ready()
+        self.server.start().init().wait_ready()
         self.check(self.http)
 
 
