@@ -317,7 +317,19 @@ func (a *acquisition) confirm(ctx context.Context, renewal requestFrame, lease t
 	}
 	maximum = max(maximum, min(lease/3, time.Until(a.deadline)-deliveryMargin)) // It may be as slow as the later renewals.
 	q := request{requestFrame: renewal, deadline: a.deadline, timeout: maximum}
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	go func() { // Close must have time left to release the grant.
+		select {
+		case <-a.router.closing:
+			stop()
+		case <-ctx.Done():
+		}
+	}()
 	got := a.router.retryIdempotent(ctx, &q)
+	if a.router.isClosing() {
+		return closedError()
+	}
 	if got.op == opNotHeld {
 		return fail(ErrUnknown, "the lock was lost before the grant could be confirmed")
 	}
