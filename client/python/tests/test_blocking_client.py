@@ -34,6 +34,9 @@ class Threads(Case):
         driver._leaving.update(dict.fromkeys(callers))
         driver._wake_leaving()
         self.assertEqual((gate.release.call_count, list(driver._leaving)), (2, callers[1:]))
+        driver._leaving = dict.fromkeys(callers[:64])  # A few must not take turns with a thread that computes.
+        driver._wake_leaving()
+        self.assertEqual((gate.release.call_count, driver._leaving), (2 + 64, {}))
 
     def test_mutual_exclusion_among_threads(self):
         def work(_):

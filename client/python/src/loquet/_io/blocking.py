@@ -51,6 +51,7 @@ _RECHECK = 1.0  # how often a sleeping caller checks for a fork, for signals, an
 # The checks per second of all sleeping callers together. A thread that awaits the GIL wakes every 5 ms, so thousands of them
 # leave no CPU time for the one that has it.
 _RECHECKS_MAX = 100
+_WAKE_MAX = 256  # the most callers that are woken at once, for the same reason
 
 
 class BlockingDriver(Driver):
@@ -254,11 +255,15 @@ class BlockingDriver(Driver):
                 self._hand_over(me)
 
     def _wake_leaving(self) -> None:
-        """Stops waiting for the first caller to leave, and wakes the next. Waking all would make them fight for the GIL."""
-        for caller in list(self._leaving)[:1]:
+        """Stops waiting for callers to leave one after another, which is slow beside a thread that computes.
+
+        A crowd would fight for the GIL, so then it only gives up on the first caller, and wakes the next.
+        """
+        leaving = list(self._leaving)
+        for caller in leaving if len(leaving) <= _WAKE_MAX else leaving[:1]:
             open_gate(caller[1])
             self._leaving.pop(caller, None)
-            _wake_first(self._leaving)
+        _wake_first(self._leaving)
 
     def _resign(self, me: Caller) -> None:
         if self._runner.get(0) is me:
