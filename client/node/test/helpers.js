@@ -71,7 +71,8 @@ const serve = (t, ...options) => serveAs(t, '--in-memory', ...options);
 /** Starts a cluster of one, which accepts a client with several endpoints. Nobody dials its peer address. */
 async function serveNode(t) {
   const data = folder();
-  const single = start(t, findLoquetd(), ['--listen', '127.0.0.1:0', '--admin', '', '--data-dir', data]); // It needs no init.
+  // A single server needs no init.
+  const single = start(t, findLoquetd(), ['--listen', '127.0.0.1:0', '--admin', '', '--data-dir', data]);
   await single.waitForOutput(/serves clients/);
   single.kill('SIGTERM');
   await single.succeeds();
