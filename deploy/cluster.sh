@@ -18,8 +18,8 @@
 #   page [NODE...]    print the web UI address of nodes (default: all)
 #   pid NODE          print the process ID of a node
 #   env               print the environment variables for `loquet`: eval "$(deploy/cluster.sh env)"
-#                     Unless the nodes have --cert or --config, the shell then
-#                     ignores your loquet.conf and forgets LOQUET_TLS*.
+#                     That puts the built `loquet` into PATH. Unless the nodes have --cert or --config, the shell
+#                     then ignores your loquet.conf and forgets LOQUET_TLS*.
 #                     To undo the rest: unset LOQUET_CONFIG LOQUET_ENDPOINTS LOQUET_ADMIN
 #   logs [NODE]       print the log of a node (default: all)
 #   destroy           kill all nodes and delete their files, and also DIR if it is then empty
@@ -100,9 +100,11 @@ has_tls() {
 }
 
 # Prints the commands that point loquet at this cluster. Only one with TLS can have a use for the user's own settings.
+# shellcheck disable=SC2016 # the caller's shell expands PATH
 print_environment() {
     echo "export LOQUET_ENDPOINTS=$(list_of 2)"
     echo "export LOQUET_ADMIN=$(list_of 4)"
+    [[ -n ${LOQUET:-} || :$PATH == ":${loquet%/*}:"* ]] || printf 'export PATH=%q:"$PATH"\n' "${loquet%/*}"
     has_tls || printf '%s\n' "export LOQUET_CONFIG=/dev/null" "unset LOQUET_TLS LOQUET_TLS_CA LOQUET_TLS_CERT LOQUET_TLS_KEY"
 }
 

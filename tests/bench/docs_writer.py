@@ -8,18 +8,19 @@ import functools
 import pathlib
 import re
 import statistics
+from collections.abc import Callable
 
-from tests.bench.harness import CONNECTED, PIPELINED
+from tests.bench.harness import CONNECTED
 from tests.bench.reports import NAMES, cell, figure, rate, runs_of, table
+from tests.bench.sections import calls
 from tests.bench.sections.throughput import TUNED
 
 BLOCK = re.compile(r"<!-- measured: (\w+) -->((?:(?!<!--).)*)<!-- end -->", flags=re.DOTALL)
 COMMON, CAPTION = "Unless noted, figures were measured with ", "\n\nMeasured with "
 
-IN_FLIGHT = PIPELINED.connections * PIPELINED.depth
+# Only loads that are the same for every system. Each one pipelines at the depth that suits it.
 SUMMARY_ROWS = {
     **{load: load for load in CONNECTED},
-    "Pipelined": f"Pipelined, {IN_FLIGHT:,} in flight",
     "2 ms, 64 connections, leader": "64 connections, 2 ms round trip between nodes",
     "30 ms, 64 connections, all nodes": "64 connections on all nodes, 30 ms round trip",
 }
@@ -63,19 +64,29 @@ def two_digits(value: float) -> str:
     return format(rounded, ".0f" if rounded >= 10 else "#.2g")
 
 
+def beside(ours: list[dict], measure: Callable[[dict], float], theirs: list[dict]) -> str:
+    """Returns a rival's median and Loquet's multiple of it. That divides the medians as they are printed, so that a reader can check it."""
+    if not ours or theirs is ours:
+        return figure(theirs, measure)
+    dividend, divisor = (float(figure(each, measure).replace(",", "")) for each in (ours, theirs))
+    return "%s (%s×)" % (figure(theirs, measure), two_digits(dividend / divisor))
+
+
 def summary(data: dict) -> str:
-    """Returns the README's table. Its ratios divide the medians as they are printed, so that a reader can check them."""
-
-    def text(system: str, load: str, runs: list[dict]) -> str:
-        shown, ours = figure(runs, rate), runs_of(data, "loquet/" + load)
-        if load == "Pipelined" and (in_flight := runs[0]["shape"]["connections"] * runs[0]["shape"]["depth"]) != IN_FLIGHT:
-            shown += f" with {in_flight:,} in flight"
-        if system == "loquet" or not ours:
-            return shown
-        dividend, divisor = (float(figure(each, rate).replace(",", "")) for each in (ours, runs))
-        return "%s (%s×)" % (shown, two_digits(dividend / divisor))
-
+    """Returns the README's table of servers."""
     systems = ("loquet", *TUNED)
-    rows = [[title, *(cell(data, "%s/%s" % (system, load), functools.partial(text, system, load)) for system in systems)]
-            for load, title in SUMMARY_ROWS.items()]  # fmt: skip
-    return table(["Pairs/s", *(NAMES[system] for system in systems)], rows)
+    return table(["Pairs/s", *(NAMES[system] for system in systems)], [
+        [title, *(cell(data, f"{system}/{load}", functools.partial(beside, runs_of(data, "loquet/" + load), rate)) for system in systems)]
+        for load, title in SUMMARY_ROWS.items()
+    ])  # fmt: skip
+
+
+def libraries(data: dict) -> str:
+    """Returns the README's table of libraries, or "" unless they were measured against one server."""
+    rows = []
+    for client in ("python", "node", "go", "java"):
+        ours, theirs = (f"{side}/{client}/lock/{calls.CROWD}" for side in ("loquet", "redis-durable"))
+        if ours in data and data[ours]["nodes"] == 1:
+            text = functools.partial(beside, runs_of(data, ours), calls.rate)
+            rows.append([calls.CLIENTS[client], cell(data, ours, text), cell(data, theirs, text), data[ours]["rival"]])
+    return table(["Pairs/s", "Loquet", "Redis", "Redis library"], rows) if rows else ""

@@ -163,6 +163,8 @@ def report(options: argparse.Namespace, failed: set[str]) -> int:
                 write_docs(options.write_docs, name, stored["data"], stored["origin"])
                 if name in SUMMARIZED:
                     write_summary(options.write_docs, paths, stored["origin"])
+                if name == "calls" and (text := docs_writer.libraries(stored["data"])):
+                    docs_writer.replace_block(options.write_docs / "README.md", "libraries", text, stored["origin"], keeps_rows=True)
     goals.show()
     sys.stdout.flush()
     if goals.violations:

@@ -41,7 +41,7 @@ class Measure(unittest.TestCase):
         for page in pages:
             names = (name for name in measure.PAGES if measure.PAGES[name] == page)
             (root / page).write_text("".join("<!-- measured: %s -->\nold\n<!-- end -->\n" % name for name in names))
-        readme.write_text("<!-- measured: summary -->\nold\n<!-- end -->\n")
+        readme.write_text("<!-- measured: summary -->\nold\n<!-- end -->\n<!-- measured: libraries -->\n<!-- end -->\n")
         options = (*TINY, "--baseline", own_baseline(root), "--out", out, "--dir", root / "data", "--write-docs", root)
 
         done = run(*options)
@@ -50,7 +50,7 @@ class Measure(unittest.TestCase):
         self.assertEqual(os.listdir(root / "data"), [], "server data was left behind")
         text = "".join((root / page).read_text() for page in pages)
         self.assertNotIn("\nold\n", text + readme.read_text())
-        self.assertRegex(readme.read_text(), r"\| Pipelined, 8,192 in flight \| [\d,]+ \| failed \|  \| failed \|")
+        self.assertRegex(readme.read_text(), r"\| 64 connections \| [\d,]+ \| failed \|  \| failed \|")
         self.assertRegex(readme.read_text(), r" 2 ms round trip between nodes \| [\d,]+ \| failed \|")
         self.assertRegex(text, r"\| 1 client, follower (\| [\d.]+ / failed ){3}\|\n")
         self.assertRegex(text, r"\| Python \| [\d,.]+ / [\d,.]+ \|  \| [\d,.]+ / [\d,.]+ \| \d+ \| 1 / 1 \|")

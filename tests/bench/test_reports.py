@@ -247,7 +247,7 @@ class Docs(unittest.TestCase):
         self.assertNotIn("777", measure.SECTIONS["calls"].render(data))
 
     def test_the_manual_has_every_mark(self):
-        for name, path in {**measure.PAGES, "summary": "README.md"}.items():
+        for name, path in {**measure.PAGES, "summary": "README.md", "libraries": "README.md"}.items():
             if not path:
                 continue
             self.page.write_text(pathlib.Path(lqbench.ROOT, path).read_text())
@@ -269,13 +269,19 @@ class Docs(unittest.TestCase):
                 self.assertEqual(measure.report(argparse.Namespace(out=root, write_docs=root, only=[name]), set()), 0)
             self.assertEqual(re.findall(r"\d00", readme.read_text()), expected.split())
 
-    def test_the_summary_has_the_medians_their_ratio_and_the_requests_in_flight(self):
+    def test_the_summary_has_the_medians_and_their_ratio_at_equal_loads(self):
         def pipelined(depth, *rates):
             return series(*(run(rate, shape={"connections": 16, "depth": depth}) for rate in rates))
 
         data = {"loquet/Pipelined": pipelined(512, 900, 1000, 500), "etcd/Pipelined": pipelined(64, 100, 120, 130),
                 "nats/Pipelined": series(failures=["broken"])}
-        self.assertIn("| Pipelined, 8,192 in flight | 900 | 120 with 1,024 in flight (7.5×) |  | failed |", docs_writer.summary(data))
+        connected = {key.replace("Pipelined", "64 connections"): each for key, each in data.items()}
+        self.assertIn("| 64 connections | 900 | 120 (7.5×) |  | failed |", docs_writer.summary(connected))
+        self.assertNotIn("900", docs_writer.summary(data))
+        for nodes, row in ((1, "| Go | 900 | 120 (7.5×) | redsync 4 |"), (3, "")):
+            calls = {f"{side}/go/lock/64": series({"calls": n, "seconds": 1}) | {"nodes": nodes, "rival": "redsync 4"}
+                     for side, n in (("loquet", 900), ("redis-durable", 120), ("redis", 5000))}
+            self.assertEqual(docs_writer.libraries(calls).rpartition("\n")[2], row)
         distant = {measure.SECTIONS["delay"].key("loquet", 30, "64 connections", "all nodes"): series(run(700))}
         self.assertIn("on all nodes, 30 ms round trip | 700 |", docs_writer.summary(distant))
         self.assertIn("| Loquet |  |  | 900 (500–1,000) |", measure.SECTIONS["throughput"].render(data))

@@ -6,7 +6,7 @@ from tests.bench.reports import (
     NAMES, cell, cpu_without_client, figure, figure_and_range, latency_ms, median, rate, ratio, runs_of, server_cpu, table,
 )  # fmt: skip
 
-HEADLINE = {**CONNECTED, "Pipelined": PIPELINED}  # the loads of the README, which get most of the time
+HEADLINE = {**CONNECTED, "Pipelined": PIPELINED}  # the loads that get most of the time
 LOADS = {**HEADLINE, "1 client": Shape(1), "256 connections": Shape(256), "Contended": Shape(16)}
 TUNED = (*RIVALS, "nats")
 SYSTEMS = ("loquet", "spread", "floor", *TUNED)

@@ -5,7 +5,6 @@ import pathlib
 import re
 import shutil
 import socket
-import sys
 
 from tests.deploy.site.lqshell import Case, Shell, isolated, own_cluster_configured, run
 from tests.support import lqmanual
@@ -54,24 +53,21 @@ def at_the_top_of_the_source(page):
     return shell
 
 
+def assert_shown(case, shown, said):
+    """In `shown`, a line "..." stands for any lines, and a token for any token."""
+    pattern = re.sub(r"\d{16}", r"\\d{16}", r"(.*\n)*".join(map(re.escape, (shown.rstrip("\n") + "\n").split("...\n"))))
+    case.assertRegex(said, rf"\A{pattern}\Z")
+
+
 def run_the_example(case, shell):
-    *settings, server, client, curl, stop, undo = lqmanual.commands_under(PAGE, "Example")
-    shell.filled["$PWD/build"] = f"'{BUILD}'"
-    for command in settings:
-        shell.type(command)
-    shell.filled["loquetd --in"] = "sleep 1 && exec loquetd --in"  # When both are pasted, the client may start first.
-    shell.type(server)
-    case.assertIn("one at a time\n", shell.type(client))
-    program = lqmanual.block(PAGE, "Example", "import loquet").text
-    output = run(sys.executable, "-B", "-c", program, env={**shell.variables(), "PYTHONPATH": str(ROOT / "client/python/src")})
-    case.assertRegex(output, r"^working with fencing token \d+\n$")
-    shell.type("loquet who inventory", status=76)
-    shell.type("loquet status")
-    for _ in range(2):
-        case.assertRegex(shell.type(curl), r'\{"token":"\d+","key":"deploy"}')
-    shell.type(stop)
-    shell.type("test ! -e ~/.local/state/loquet")
-    shell.type(undo)
+    (block,) = lqmanual.section(PAGE, "Example").blocks
+    shell.type("path=$PATH")
+    said = "".join(f"$ {command}\n{shell.type(command)}" for command in block.commands)
+    assert_shown(case, block.text, said)
+    first, second = re.findall(r"\d{16}", said)
+    case.assertLess(int(first), int(second))
+    shell.type("test ! -e ~/.local/state/loquet && test ! -e build/cluster && PATH=$path")
+    shell.type(said.rpartition("forget the cluster: ")[2])
     case.assertNotIn("LOQUET_CONFIG", shell.variables())
 
 
@@ -90,10 +86,8 @@ class Readme(Case):
         shell.filled["./tests/run.sh"] = "./tests/run.sh --list"
         with own_cluster_configured(shell):
             self.take_the_tour(shell)
-        shell.type("path=$PATH")
         with own_cluster_configured(shell):
             run_the_example(self, shell)
-        shell.type("PATH=$path")
         for command in lqmanual.commands_under(BUILDING, "Build from source"):
             shell.type(command, seconds=500)
         shell.type("loquetd &")
@@ -104,6 +98,7 @@ class Readme(Case):
         said = "".join(shell.type(command, seconds=500) for command in lqmanual.commands_under(PAGE, "Quick start"))
         self.assertRegex(said, r"(?s)http://127\.0\.0\.1:\d+/.*\$ loquet locks\n.*web-1.*\$ loquet who .*\n.*web-2"
                                r".*Running the backup with token")
+        assert_shown(self, "...\n" + lqmanual.block(PAGE, "Quick start", "Now kill").text, said)
         self.assertLess(said.partition("Start a three-node")[2].partition("paste this")[0].count("\n"), 60)
         start, stop = re.search(r"paste this:\n\n(.*?)\n\n.*?\n\n(.*?)\n\n", said, re.S).groups()
         with socket.create_server(("127.0.0.1", 7311)):

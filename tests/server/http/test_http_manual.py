@@ -39,7 +39,6 @@ READS = """\
 curl -sS --fail-with-body '127.0.0.1:7314/v1/holders?key=job'
 curl -sSN --max-time 1 '127.0.0.1:7314/v1/watch?key=job' || true
 """
-README = lqmanual.block("README.md", "Example", "grant=").text
 EXAMPLES = {"locks": LOCKS, "curl --json": LOCKS.replace(" -d ", " --json "), "claims": CLAIMS}
 SHELLS = (["bash", "-c"], ["bash", "-ec"], ["bash", "-euo", "pipefail", "-c"])
 
@@ -93,9 +92,6 @@ class Manual(HttpCase):
         self.assertStopped(self.runs(self.node), '"error":"held"')
         self.assertEqual(self.shell(READS, self.node).stdout.count('"value":"other"'), 2)
         self.assertEqual(c.post("release", key="job", token=token).status, 200)
-        self.assertEqual([self.shell(README, self.node).returncode for _ in range(2)], [0, 0])
-        c.hold("deploy")
-        self.assertEqual(self.shell(README, self.node).returncode, 22)
 
     def test_a_pool(self):
         c = self.http()
