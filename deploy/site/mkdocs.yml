@@ -77,6 +77,7 @@ nav:
           - api/loquet_set.md
           - api/loquet_testing.md
       - CHANGELOG.md
+      - CHANGELOG-earlier.md
   - Internals:
       - CONTRIBUTING.md
       - internals/architecture.md

@@ -216,7 +216,7 @@ class Scripts(ScriptCase):
         self.assertSays(self.cron().end(), 70, "is unfinished")
 
     def test_hosts_at_adjacent_steps_of_the_conversion_run_the_job_once(self):
-        """The changelog converts a line with a minimum hold in two steps."""
+        """docs/CHANGELOG-earlier.md converts a line with a minimum hold in two steps."""
         old = CRON_LINE.replace("--once-per 1d --at 02:00", "--quiet -E 0 --wait 0.2s --keep-at-least 10m")
         halfway = old.replace(" run ", " run --once-per 1d ")
         self.script("nightly", "echo ran")

@@ -131,7 +131,7 @@ class Membership(AdviceCase):
 
     @isolated
     def test_a_node_whose_id_was_changed_by_hand(self):
-        """Releases up to 0.5.0 advised this. The upgrade notes of 0.6.0 have the way back."""
+        """Releases up to 0.5.0 advised this."""
         self.create()
         self.stop(HOST)
         said = self.shell.type(f"loquet member remove 2 && loquet member add 4 {HOST}:7312")

@@ -97,15 +97,15 @@ class Access(RunningCase):
         self.assertEqual(self.shell.type(CURL.format(PKI + "/billing", HOSTS[0])), "200")
         self.assertLockedOut("billing")
 
-    @lqmanual.covers("docs/CHANGELOG.md", "Repair credentials")
+    @lqmanual.covers("docs/CHANGELOG-earlier.md", "Repair credentials")
     @isolated
     def test_the_repairs_of_the_upgrade_note(self):
         self.create("--token 'billing=billing/*' --client 'wide=*'")
-        rules = self.shell.type(lqmanual.block("docs/CHANGELOG.md", "Repair credentials", "grep").commands[0])
+        rules = self.shell.type(lqmanual.block("docs/CHANGELOG-earlier.md", "Repair credentials", "grep").commands[0])
         self.assertIn("wide", rules)
         self.assertNotIn("billing", rules)
         self.shell.type(f"cp -r {PKI}/billing . && name=billing subject=mistaken && loquet revoke $subject")
-        repair = lqmanual.block("docs/CHANGELOG.md", "Repair credentials", "loquet-setup")
+        repair = lqmanual.block("docs/CHANGELOG-earlier.md", "Repair credentials", "loquet-setup")
         for command in repair.commands:
             self.shell.type(command)
         self.reload()
