@@ -12,13 +12,14 @@ from tests.deploy.site.lqshell import LOQUET, LOQUETD, Case, isolated, run
 from tests.support import lqmanual, lqprograms
 from tests.support.lqmanual import covers
 
-PAGE = "docs/install/packages.md"
+PAGE, COMPOSE = "docs/install/packages.md", "deploy/container/README.md"
 ENDPOINTS = "--endpoints 127.0.0.1:7311,127.0.0.1:7321,127.0.0.1:7331"
 
 
-def built(case):
+def built(case, page=PAGE):
     case.addCleanup(show_logs)
     engine = Engine()
+    engine.page = page
     engine.type(lqmanual.block(PAGE, "The image").commands[0])
     return engine
 
@@ -108,8 +109,8 @@ class Image(Case):
 class Compose(Case):
     @isolated
     def test_late_names_and_new_addresses(self):
-        engine = built(self)
-        engine.type(lqmanual.commands_under(PAGE, "Compose")[0])
+        engine = built(self, COMPOSE)
+        engine.type(lqmanual.commands_under(COMPOSE, "Compose")[0])
         service = engine.services()["node1"]
         engine.start_service("node1", service)
         engine.wait_until_healthy("node1", engine.images[service["image"]].health)
@@ -124,7 +125,7 @@ class Compose(Case):
 
     @isolated
     def test_disasters(self):
-        engine = built(self)
+        engine = built(self, COMPOSE)
         engine.block("Compose", "export COMPOSE_FILE")
         drill = recovery_drill.Drill(self, engine, recovery_drill.COMPOSE, "docker compose exec node1 loquet")
         drill.hold("saved")
@@ -140,10 +141,10 @@ class Compose(Case):
 
 @unittest.skipUnless(HAS_TOOLS, "needs micromamba in PATH")
 class ComposeWithTls(Case):
-    @covers(PAGE, "Compose")
+    @covers(COMPOSE, "Compose")
     @isolated
     def test_page(self):
-        engine = built(self)
+        engine = built(self, COMPOSE)
         os.remove("bin/loquet")  # macOS and Windows have none
         self.assertEqual(engine.section("Compose").count("one at a time\n"), 2)
         engine.until("docker compose run --rm operator loquet status")

@@ -1,4 +1,4 @@
-"""Runs "Docker" in docs/install/packages.md from top to bottom on Docker and Compose, on a machine without `loquet`."""
+"""Runs "Docker" in docs/install/packages.md and then deploy/container/README.md, from top to bottom, on a machine without `loquet`."""
 
 import json
 import re
@@ -9,7 +9,8 @@ from tests.deploy.containers.runtime import HAS_TOOLS, TOOLS
 from tests.deploy.guest.guest import GuestCase
 from tests.support import lqmanual
 
-SECTIONS = lqmanual.sections("docs/install/packages.md", "Docker", "The image", "Keep locks in a volume", "Compose")
+SECTIONS = [*lqmanual.sections("docs/install/packages.md", "Docker", "The image", "Keep locks in a volume"),
+            lqmanual.section("deploy/container/README.md", "Compose")]
 # Under emulation, a health check can take seconds, and frequent ones would starve the servers.
 SLOW_NODE = {"healthcheck": {"interval": "20s", "timeout": "120s", "start_period": "600s"},
              "environment": {"LOQUETD_ELECTION_MS": "5000", "LOQUETD_HEARTBEAT_MS": "500", "LOQUETD_ORIGIN_TIMEOUT_MS": "30000"}}
