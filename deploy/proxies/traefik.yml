@@ -1,5 +1,5 @@
 # Traefik 3.7, for its file provider.
-# Serves the HTTP API of a cluster that has TLS and bearer tokens. See "Use a reverse proxy" in docs/programs/http.md.
+# Serves the HTTP API of a cluster that has TLS and bearer tokens. See README.md beside this file.
 tls:
   certificates:
     - {certFile: /etc/traefik/loquet/cert.pem, keyFile: /etc/traefik/loquet/key.pem}
