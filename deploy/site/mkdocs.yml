@@ -48,12 +48,15 @@ nav:
       - programs/http.md
       - programs/protect-data.md
       - programs/web-apps.md
+      - source/deploy/examples/http/index.md
   - Install:
       - install/packages.md
       - install/servers.md
       - install/kubernetes.md
       - install/by-hand.md
       - source/deploy/kubernetes/index.md
+      - source/deploy/container/index.md
+      - source/deploy/proxies/index.md
   - Operate:
       - operate/access.md
       - operate/certificates.md
