@@ -28,13 +28,13 @@ REFUSED = 'loquet_refused_connections_total{port="client"}'
 class Setup:
     def __init__(self, folder: str) -> None:
         self.ca = lqpki.Authority(folder)
-        self.client = self.ca.client("worker")
+        self.client, self.operator = self.ca.client("worker"), self.ca.client("operator")
         rights = pathlib.Path(folder, "rights")
-        rights.write_text("".join(f"lock other-{number} theirs/*\n" for number in range(100)) + "lock worker *\n")
+        rights.write_text("".join(f"lock other-{number} theirs/*\n" for number in range(99)) + "admin operator *\nlock worker *\n")
         self.flags = [*self.ca.node().flags(), f"--rights={rights}"]
 
     def started(self, mode: str) -> contextlib.AbstractContextManager[list[servers.Server]]:
-        return servers.started(mode, self.flags, tls=self.client.context())
+        return servers.started(mode, self.flags, tls=self.operator.context())
 
 
 def load(nodes: list[servers.Server], variables: dict[str, str], duration_s: float) -> dict:
