@@ -44,10 +44,11 @@ static void aim_fault(struct sim_node *node, unsigned percent)
 
 /* Once an empty node has accepted all its peers, they can create the cluster and elect a leader
  * before it hears from them again. */
-void sim_creation_linked(struct sim_node *node)
+void sim_creation_linked(struct sim_node *node, const struct lq_hello *hello)
 {
     struct sim *sim = node->sim;
     unsigned n_linked = 0;
+    sim->creation.has_seen_empty[node->id][hello->from] |= hello->is_blank;
     if (sim->creation.faults_left == 0 ||
         lq_replica_creation(node->replica).state != LQ_CREATION_FORMING) {
         return;
@@ -190,7 +191,7 @@ void sim_creation_handle_init(struct sim_node *node, const struct sim_input *inp
     }
 }
 
-void sim_creation_forbidden(struct sim_node *node)
+void sim_creation_forbidden(struct sim_node *node, uint64_t reporter)
 {
     struct sim *sim = node->sim;
     node->disk.identity.record = LQ_CREATION_WAS_FORBIDDEN;
@@ -198,7 +199,9 @@ void sim_creation_forbidden(struct sim_node *node)
         return;
     }
     /* It fell behind while the others created the cluster. Only their processes know that. */
-    if (!sim->creation.has_restarted && sim->n_nodes == sim->n_initial) {
+    bool has_missed_hello =
+        reporter <= SIM_NODES_MAX && !sim->creation.has_seen_empty[node->id][reporter];
+    if (!sim->creation.has_restarted && sim->n_nodes == sim->n_initial && !has_missed_hello) {
         sim_fail(sim, "creation: node %u is locked out, although no node has restarted or joined",
                  node->id);
     }

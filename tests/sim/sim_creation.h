@@ -21,6 +21,8 @@ struct sim_creation {
     unsigned faults_left; /* to aim at the creation */
     bool has_id;          /* a node has stored the id, which is in sim->replica.cluster */
     bool has_restarted;   /* a process has ended since then */
+    /* By the ids of a node and its peer: the node has accepted a HELLO of the still empty peer. */
+    bool has_seen_empty[SIM_NODES_MAX + 1][SIM_NODES_MAX + 1];
 };
 
 /* Schedules the first operator's command. */
@@ -34,10 +36,10 @@ void sim_creation_roughen(struct sim *sim);
 void sim_creation_handle_init(struct sim_node *node, const struct sim_input *input);
 
 /* Called when the node has accepted a peer's HELLO. */
-void sim_creation_linked(struct sim_node *node);
+void sim_creation_linked(struct sim_node *node, const struct lq_hello *hello);
 
 /* Handles LQ_NOTE_CREATION_FORBIDDEN. */
-void sim_creation_forbidden(struct sim_node *node);
+void sim_creation_forbidden(struct sim_node *node, uint64_t reporter);
 
 /* Called after each event loop iteration. Fails the run if the node belongs to a second cluster. */
 void sim_creation_iterated(struct sim_node *node);

@@ -314,7 +314,7 @@ static bool execute(struct sim_node *node, const struct lq_effect *effect)
         if (effect->note == LQ_NOTE_INSTALLED && node->sim->jobs != NULL) {
             sim_job_run_installed(node->sim->jobs, node);
         } else if (effect->note == LQ_NOTE_CREATION_FORBIDDEN) {
-            sim_creation_forbidden(node);
+            sim_creation_forbidden(node, effect->a);
         }
         break;
     case LQ_EFFECT_STOP:
