@@ -247,6 +247,7 @@ void sim_requests_fact(struct sim_checks *checks, const struct sim_fact *fact)
 
 uint64_t sim_checks_sent(struct sim_checks *checks, const struct sim_request *request)
 {
+    struct lq_replica *replica = checks->nodes[request->node].replica;
     struct sim_request *stored;
     if (checks->n_requests == checks->cap_requests) {
         checks->cap_requests = 2 * checks->cap_requests + 512;
@@ -260,6 +261,7 @@ uint64_t sim_checks_sent(struct sim_checks *checks, const struct sim_request *re
     *stored = *request;
     stored->id = ++checks->n_requests;
     stored->sent_us = sim_now(checks->sim);
+    stored->level = replica == NULL ? 0 : lq_table_level(lq_replica_table(replica));
     if (stored->op == LQ_OP_ACQUIRE) {
         LQ_CHECK(sim_requests_of_owner(checks, stored->owner) == NULL);
         sim_hash_table_put(&checks->by_owner, stored->owner, (uint32_t)(stored->id - 1));

@@ -144,6 +144,7 @@ struct sim_request {
     bool is_recoverable;
     /* The remaining fields are set by the checker. */
     uint64_t frozen_until_us; /* see sim_checks_frozen */
+    uint8_t level;            /* its node's feature level at the sending; 0 if it was down */
     uint8_t response;         /* opcode of the response; 0 if none yet */
     bool is_unanswered;
     uint64_t responded_us;
