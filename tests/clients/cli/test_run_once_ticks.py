@@ -3,7 +3,7 @@
 import pathlib
 import socket
 
-from tests.clients.cli.clicase import zone_at
+from tests.clients.cli.clicase import zone_at, zones_at
 from tests.clients.cli.oncecase import OnceCase
 from tests.support import lqmanual
 
@@ -58,14 +58,16 @@ class Ticks(OnceCase):
             self.assertEqual(self.call(name, network=network).end(), SILENT)
             self.assertSays(self.call(name).end(), 0, "already done", " on #")
 
-    def call_five_hours_ago(self, host, hour):
-        self.set_local_time(hour + 5, 0)
-        return self.call(host, network=self.earlier(5 * HOUR))
+    def call_five_hours_ago(self, host, hours_east):
+        """Later calls come from a zone in which it is 02:00 now, and this one from that many hours east of it."""
+        self.environment["TZ"], own = zones_at(2, 0, hours_east, 0)
+        run = self.call(host, network=self.earlier(5 * HOUR))
+        self.environment["TZ"] = own
+        return run
 
     def test_same_schedule_in_another_zone_is_refused(self):
         self.let_exit()
-        self.assertEqual(self.call_five_hours_ago("x" * 200, 2).end(), SILENT)
-        self.set_local_time(2, 0)
+        self.assertEqual(self.call_five_hours_ago("x" * 200, 5).end(), SILENT)
         words = lqmanual.span("docs/operate/troubleshooting.md", "A scheduled job did not run", "in another")
         self.assertSays(self.call("b").end(), 78, words, "loquet forget")
         self.assertEqual((self.report("--take-over", code=78)["result"], len(self.starts())), ("time_zone", 1))
@@ -73,9 +75,8 @@ class Ticks(OnceCase):
     def test_zones_are_compared_under_the_lock_too(self):
         self.let_exit()
         connection, token = self.take("job")
-        first = self.call_five_hours_ago("a", 2)
+        first = self.call_five_hours_ago("a", 5)
         self.until_queued(1)
-        self.set_local_time(2, 0)
         second = self.call("b", "--take-over")
         self.until_queued(2)
         connection.release(b"job", token)
@@ -83,8 +84,7 @@ class Ticks(OnceCase):
 
     def test_run_by_hand_in_another_zone_does_not_cancel_the_next_tick(self):
         self.let_exit()
-        self.assertEqual(self.call_five_hours_ago("a", 15).end(), SILENT)
-        self.set_local_time(2, 0)
+        self.assertEqual(self.call_five_hours_ago("a", -6).end(), SILENT)
         self.assertEqual((self.call("b").end(), self.starts()), (SILENT, ["a", "b"]))
 
     def test_second_job_on_a_copied_key_is_not_skipped_in_silence(self):
