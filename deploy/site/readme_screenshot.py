@@ -41,10 +41,9 @@ def start_cluster(folder: str, cleanup: contextlib.ExitStack) -> str:
     os.environ["LOQUET_CLUSTER_DIR"] = f"{folder}/cluster"
     cleanup.callback(run, script, "destroy")
     run(script, "start")
-    for line in run(script, "env").splitlines():
-        for word in line.split()[1:]:  # after export or unset; loquet treats an empty variable as unset
-            name, _, value = word.partition("=")
-            os.environ[name] = value
+    variables = run("bash", "-c", 'eval "$("$0" env)" && env -0', script).split("\0")[:-1]
+    os.environ.clear()
+    os.environ.update(variable.partition("=")[::2] for variable in variables)
     return run(script, "page", run(script, "leader"))
 
 

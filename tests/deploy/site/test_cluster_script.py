@@ -1,8 +1,10 @@
 """Tests deploy/cluster.sh, including its port and option handling."""
 
+import contextlib
 import os
 import socket
 
+from deploy.site import readme_screenshot
 from tests.deploy.site.lqshell import LOQUET, LOQUETD, Case, Shell, isolated, own_cluster_configured
 from tests.support.lqprograms import ROOT
 
@@ -54,6 +56,15 @@ class ClusterScript(Case):
                              r"\ALOQUET_CLUSTER_DIR=.*\nLOQUET_CLUSTER_OPTIONS=.*\nLOQUET_CONFIG=/dev/null\n\Z")
             self.assertNotIn("unset", shell.type("LOQUET_CLUSTER_OPTIONS='--cert node.pem' deploy/cluster.sh env"))
             self.assertIn("unset LOQUET_CONFIG", shell.type('eval "$(deploy/cluster.sh env)" && deploy/cluster.sh destroy'))
+
+    @isolated
+    def test_the_screenshot_script_takes_its_variables(self):
+        del os.environ["LOQUET"]  # so that `env` also prints a PATH
+        os.environ["LQ_BUILD"] = os.path.abspath("made")
+        Shell().type(f"install -D '{LOQUET}' made/quick/client/cli/loquet")
+        with contextlib.ExitStack() as cleanup:
+            readme_screenshot.start_cluster(os.getcwd(), cleanup)
+            self.assertEqual(readme_screenshot.run("loquet", "run", "key", "--", "echo", "held"), "held")
 
     @isolated
     def test_stale_builds(self):
