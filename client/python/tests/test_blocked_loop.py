@@ -58,6 +58,16 @@ class BlockedLoop(Case):
         self.assertRaisesRegex(loquet.Lost, f"in time .{self.endpoint} is unreachable", lock.check)
 
     @in_a_loop
+    async def test_the_thread_leaves_a_loop_alone_that_is_catching_up(self, client):
+        """With many locks, its help would take the GIL from the loop, whose next iteration would then be longer still."""
+        async with client.lock("k", lease=30):
+            with mock.patch.object(Overdue, "collect") as collect:
+                client._driver.run(lambda: time.sleep(3))  # a long iteration, after which the next one is late already
+                time.sleep(0.3)
+                await asyncio.sleep(0.2)
+            collect.assert_not_called()
+
+    @in_a_loop
     async def test_without_a_thread_the_client_says_so_once(self, client):
         with mock.patch("loquet._io.stand_in._Thread.add", return_value=False), self.assertLogs("loquet") as logs:
             locks = [await client.lock(key, lease=1) for key in "ab"]

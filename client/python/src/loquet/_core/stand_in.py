@@ -10,6 +10,7 @@ from __future__ import annotations
 import itertools
 from collections.abc import Callable
 from heapq import heapify, heappop, heappush
+from operator import attrgetter
 from typing import TYPE_CHECKING
 
 from .. import _limits as limits
@@ -24,15 +25,24 @@ if TYPE_CHECKING:
     from .core import Core
 
 
-def overdue_at(lease: Lease) -> float:
-    """Returns when to stand in. Until then, a loop that is merely busy may still get its own renewal confirmed."""
-    def after(sent_at: float, lease_ms: int) -> float:
-        return sent_at + renewal_interval(lease_ms) + min(lease_ms / 10_000, limits.STAND_IN_GRACE_MAX)
+def _grace(lease_ms: int) -> float:
+    """Returns how late a renewal may be. Until then, a loop that is merely busy may still get its own confirmed."""
+    return min(lease_ms / 10_000, limits.STAND_IN_GRACE_MAX)
 
-    cover, request = lease.cover or Cover(), lease.confirmed_by
-    # The thread's own lease may be the shorter one, as a minimum hold runs out.
-    return max(after(request.sent_at if request else 0, lease.assured_ms), after(cover.sent_at, min(cover.lease_ms, lease.assured_ms)),
-               cover.retry_at)
+
+def shortest_grace(core: Core) -> float:
+    """Returns how long a loop may be late before its leases need a closer look, which costs far more than this."""
+    return _grace(min(map(attrgetter("assured_ms"), list(core.covered)), default=0))
+
+
+def overdue_at(lease: Lease) -> float:
+    """Returns when to stand in."""
+    cover, request, lease_ms = lease.cover, lease.confirmed_by, lease.assured_ms
+    when = (request.sent_at if request else 0) + renewal_interval(lease_ms) + _grace(lease_ms)
+    if not cover:
+        return when
+    lease_ms = min(cover.lease_ms, lease_ms)  # The thread's own lease may be the shorter one, as a minimum hold runs out.
+    return max(when, cover.sent_at + renewal_interval(lease_ms) + _grace(lease_ms), cover.retry_at)
 
 
 def _is_wanted(lease: Lease) -> bool:

@@ -43,7 +43,7 @@ class AsyncDriver(Driver):
         self._timer: asyncio.TimerHandle | None = None
         self._timer_due = inf
         self._is_running = self._is_flush_pending = self._damaged = False
-        self._stand_in = StandIn(self, settings, network, self.loop.is_closed)
+        self._stand_in = StandIn(self, settings, network, self.loop.is_closed, lambda: self._is_running)
         self.network.on_resolved = self._share_addresses
         for endpoint, addresses in self._slowly_resolved.copy().items():
             self.core.router.assume_addresses(endpoint, addresses)

@@ -21,7 +21,7 @@ from .._arguments import Settings
 from .._clock import now
 from .._core.lease import Lease
 from .._core.router import Router
-from .._core.stand_in import Overdue
+from .._core.stand_in import Overdue, shortest_grace
 from .._reporter import Reporter
 from . import native, uwsgi
 from .driver import Driver, NetworkFactory
@@ -66,10 +66,12 @@ class _ThreadDriver(Driver):
 class StandIn:
     """Stands in for one event loop. Only `enlist` is called by the loop, and the rest by the thread."""
 
-    def __init__(self, driver: Driver, settings: Settings, network: NetworkFactory, is_closed: Callable[[], bool]) -> None:
+    def __init__(self, driver: Driver, settings: Settings, network: NetworkFactory, is_closed: Callable[[], bool],
+                 is_iterating: Callable[[], bool]) -> None:
         self.is_enlisted = False
         self.has_thread = True
         self._loop, self._settings, self._network, self._is_closed = driver, settings, network, is_closed
+        self._is_iterating = is_iterating
         self._driver: _ThreadDriver | None = None
         self._overdue = Overdue()
         self._missed, self._blocked_at = -inf, inf  # when an iteration was due that has not come, and when that counts as blocked
@@ -101,11 +103,14 @@ class StandIn:
         def lose(lease: Lease) -> None:
             loop.post(lease.fire)
 
-        due, overdue = loop.core.scheduler.due, self._overdue
+        # A loop that is inside a long iteration is catching up, and this thread would only take the GIL from it.
+        due, overdue = inf if self._is_iterating() else loop.core.scheduler.due, self._overdue
         if due != self._missed:
             overdue.forget()
-            # If the whole process was paused, the loop gets another tick to catch up.
-            self._missed, self._blocked_at = due if time > due + limits.STALL_MIN else -inf, time + limits.STALL_MIN
+            self._missed = -inf
+            if time > due + limits.STALL_MIN:
+                # Count from now, because the whole process may have been paused, or the latest iteration may have been long.
+                self._missed, self._blocked_at = due, time + max(limits.STALL_MIN, shortest_grace(loop.core) - _TICK)
         elif time >= self._blocked_at:
             overdue.collect(loop.core)
         if overdue.running or overdue.has_due(time):
