@@ -11,7 +11,7 @@ from loquet._core.core import Core
 from loquet._core.lease import Cover
 from loquet._core.release import Release
 from loquet._core.renewal import Renewal
-from loquet._core.stand_in import Overdue
+from loquet._core.stand_in import Overdue, patience
 from loquet.testing import FakeServer
 from support import Case, until
 from test_asyncio import in_a_loop
@@ -129,6 +129,10 @@ class Counting(World):
         self.assertIsNone(self.lease.why_not_held(self.now))
         self.run_until(124)
         self.assertRegex(self.lease.loss, "s0:1 did not respond")
+
+    def test_the_wait_for_a_late_loop_shrinks_with_what_is_left_of_the_lease(self):
+        for left, seconds in (25, 2), (10, 1), (0.2, 0.05), (-1, 0.05):
+            self.assertAlmostEqual(patience(self.core, self.lease.until - left), seconds)
 
     def test_a_renewal_that_awaits_a_connection_is_dropped_at_the_release(self):
         own, overdue = Core(self.router.config, 12, 0.98), Overdue()

@@ -30,9 +30,10 @@ def _grace(lease_ms: int) -> float:
     return min(lease_ms / 10_000, limits.STAND_IN_GRACE_MAX)
 
 
-def shortest_grace(core: Core) -> float:
-    """Returns how long a loop may be late before its leases need a closer look, which costs far more than this."""
-    return _grace(min(map(attrgetter("assured_ms"), list(core.covered)), default=0))
+def patience(core: Core, now: float) -> float:
+    """Returns how long to wait for a late loop before `Overdue.collect`, which costs far more than this."""
+    left = min(map(attrgetter("until"), list(core.covered)), default=now) - now
+    return min(max(left / 10, limits.STALL_MIN), limits.STAND_IN_PATIENCE_MAX)
 
 
 def overdue_at(lease: Lease) -> float:

@@ -21,7 +21,7 @@ from .._arguments import Settings
 from .._clock import now
 from .._core.lease import Lease
 from .._core.router import Router
-from .._core.stand_in import Overdue, shortest_grace
+from .._core.stand_in import Overdue, patience
 from .._reporter import Reporter
 from . import native, uwsgi
 from .driver import Driver, NetworkFactory
@@ -110,7 +110,7 @@ class StandIn:
             self._missed = -inf
             if time > due + limits.STALL_MIN:
                 # Count from now, because the whole process may have been paused, or the latest iteration may have been long.
-                self._missed, self._blocked_at = due, time + max(limits.STALL_MIN, shortest_grace(loop.core) - _TICK)
+                self._missed, self._blocked_at = due, time + patience(loop.core, time)
         elif time >= self._blocked_at:
             overdue.collect(loop.core)
         if overdue.running or overdue.has_due(time):
