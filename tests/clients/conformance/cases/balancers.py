@@ -120,7 +120,10 @@ async def slow_handshakes(s):
 @case("After losing a TLS connection, each dial gets half of the time left, so that a reconnect storm does not multiply", stops=(0, 1))
 async def storm(s, stops):
     client, node = await behind_balancers(s, "b" * 99, tls=1)
-    lock = await s.hold(client, lease=14, keep=1)
+    # If an event loop pauses briefly, a thread dials too, except for a leader's lock.
+    lock = client.campaign(lease=14) if s.program.driver.entry.get("event_loop") else client.acquire(lease=14, keep=1)
+    s.grant(await s.next("A"))
+    await lock.gives("ok")
     renewal = await s.next("K")  # The first event of the lock's watch causes it.
     node.reads_after, before = 60, len(s.connections)
     if stops:
