@@ -25,25 +25,24 @@ if TYPE_CHECKING:
     from .core import Core
 
 
-def _grace(lease_ms: int) -> float:
-    """Returns how late a renewal may be. Until then, a loop that is merely busy may still get its own confirmed."""
-    return min(lease_ms / 10_000, limits.STAND_IN_GRACE_MAX)
-
-
 def patience(core: Core, now: float) -> float:
     """Returns how long to wait for a late loop before `Overdue.collect`, which costs far more than this."""
     left = min(map(attrgetter("until"), list(core.covered)), default=now) - now
     return min(max(left / 10, limits.STALL_MIN), limits.STAND_IN_PATIENCE_MAX)
 
 
+def _overdue_after(sent_at: float, lease_ms: int) -> float:
+    return sent_at + renewal_interval(lease_ms) + min(lease_ms / 10_000, limits.STAND_IN_GRACE_MAX)
+
+
 def overdue_at(lease: Lease) -> float:
-    """Returns when to stand in."""
-    cover, request, lease_ms = lease.cover, lease.confirmed_by, lease.assured_ms
-    when = (request.sent_at if request else 0) + renewal_interval(lease_ms) + _grace(lease_ms)
+    """Returns when to stand in. Until then, a loop that is merely busy may still get its own renewal confirmed."""
+    cover, request = lease.cover, lease.confirmed_by
+    when = _overdue_after(request.sent_at if request else 0, lease.assured_ms)
     if not cover:
         return when
-    lease_ms = min(cover.lease_ms, lease_ms)  # The thread's own lease may be the shorter one, as a minimum hold runs out.
-    return max(when, cover.sent_at + renewal_interval(lease_ms) + _grace(lease_ms), cover.retry_at)
+    # The thread's own lease may be the shorter one, as a minimum hold runs out.
+    return max(when, _overdue_after(cover.sent_at, min(cover.lease_ms, lease.assured_ms)), cover.retry_at)
 
 
 def _is_wanted(lease: Lease) -> bool:
