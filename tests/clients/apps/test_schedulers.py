@@ -14,7 +14,7 @@ from tests.clients.apps.schedulercase import Job, SchedulerCase, Service, apsche
 from tests.support import lqadmin, lqmanual, lqprograms
 from tests.support.lqports import free_port
 
-(RULE,) = yaml.safe_load(lqmanual.block("docs/jobs/scheduled.md", "Alert on a missing run").text)["groups"][0]["rules"]
+(RULE,) = yaml.safe_load(lqmanual.block("docs/jobs/scheduled.md", "Get alerts").text)["groups"][0]["rules"]
 PERIOD, THRESHOLD, FOR = 2, 10, 2  # seconds
 
 

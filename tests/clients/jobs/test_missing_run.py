@@ -13,8 +13,8 @@ from tests.deploy.site.lqshell import Case, isolated, run, until
 from tests.support import lqadmin, lqcluster, lqmanual, lqprograms, lqruns
 
 PAGE = "docs/jobs/scheduled.md"
-QUERY = lqmanual.span(PAGE, "Alert on a missing run", "loquet_run_")
-(RULES,) = lqmanual.recipes(PAGE, "Alert on a missing run")
+QUERY = lqmanual.span(PAGE, "Get alerts", "loquet_run_")
+(RULES,) = lqmanual.recipes(PAGE, "Get alerts")
 (RULE,) = yaml.safe_load(RULES)["groups"][0]["rules"]
 THRESHOLD_S, FOR_S = 40, 2
 ODD_KEY = 'a"b\\n\r\x1b\u2028'.ljust(1000, "\\")
