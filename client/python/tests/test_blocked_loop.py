@@ -24,7 +24,7 @@ STEP = LEASE + 0.2
 class BlockedLoop(Case):
     @in_a_loop
     async def test_locks_sets_and_scheduled_jobs_are_kept(self, client):
-        @client.scheduled("job", once_per=3600, lease=LEASE)
+        @client.scheduled("job", once_per=3600, at="any", lease=LEASE)
         async def job():
             time.sleep(STEP)
             return [self.other.status(key).holders for key in ("job", "k", "a", "b")], [each.remaining > 0 for each in (lock, locks, faked)]

@@ -119,6 +119,26 @@ class Controls(unittest.TestCase):
         self.client.close()
         self.assertEqual((self.server.holders("k"), self.server.hold("k").token), ([], 4))
 
+    def test_a_set_holds_no_key_behind_one_that_it_waits_for(self):
+        with ThreadPoolExecutor() as pool, self.server.hold("b") as hold:
+            call = pool.submit(self.client.lock_all, "a b c".split(), wait=TIMEOUT)
+            until(lambda: self.server.waiters("b"))
+            self.assertEqual([len(self.server.holders(key)) for key in "ac"], [1, 0])
+            hold.release()
+            call.result().release()
+
+    def test_faults_leave_no_key_of_a_set_blocked(self):
+        self.server.lose_next_response()
+        with self.client.lock_all(["a", "b"], wait=TIMEOUT, lease=200) as locks:
+            self.assertEqual([each.token for each in self.server.holders("b")], [locks.tokens["b"]])
+        for error in loquet.Busy, loquet.Unknown:
+            self.server.fail_next_acquire(error)
+            self.assertRaises(error, self.client.lock_all, ["a", "b"], lease=200)
+        self.server.lose_next_response()
+        self.assertRaises(loquet.Unknown, self.client.lock_all, ["a", "b"], lease=200)
+        self.client.close()
+        self.assertEqual(self.server.holders("a") + self.server.holders("b"), [])
+
 
 class Attaching(Case):
     def test_a_client_in_use_returns_to_its_own_server(self):

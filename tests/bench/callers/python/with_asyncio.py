@@ -34,7 +34,7 @@ def loquet_calls(address: str) -> Calls:
         return True
 
     async def scheduled(keys: list[str]) -> None:
-        if not await client.scheduled(keys[0], once_per=1, wait=30)(job)():
+        if not await client.scheduled(keys[0], once_per=1, at="any", wait=30)(job)():
             raise RuntimeError("the job was skipped")
 
     return {"lock": lock, "contended": contended, "set": lock_all, "scheduled": scheduled}

@@ -33,7 +33,7 @@ def loquet_calls(address: str) -> Calls:
             pass
 
     def scheduled(keys: list[str]) -> None:
-        if not client.scheduled(keys[0], once_per=1, wait=30)(lambda: True)():
+        if not client.scheduled(keys[0], once_per=1, at="any", wait=30)(lambda: True)():
             raise RuntimeError("the job was skipped")
 
     return {"lock": lock, "contended": contended, "set": lock_all, "scheduled": scheduled}
@@ -62,7 +62,7 @@ def command_calls(address: str, program: str) -> Calls:
         if subprocess.check_output([program, "run", "--endpoints", address, *options, *also, keys[0], "/bin/echo"]) != b"\n":
             raise RuntimeError("the job was skipped")
 
-    return {"lock": run, "set": run, "scheduled": lambda keys: run(keys, "--once-per=1s", "--wait=1")}
+    return {"lock": run, "set": run, "scheduled": lambda keys: run(keys, "--once-per=1s", "--at=any", "--wait=1")}
 
 
 def time_calls(calls: Calls, line: str) -> tuple[int, float]:

@@ -139,6 +139,13 @@ class Table:
         self.entry(key, now)
         return waits or new.token > 0
 
+    def link(self, key: bytes, new: Acquisition, previous: bytes, now: float) -> bool:
+        """Grants the key if it is free and the same attempt holds `previous`. Ends the claim's earlier attempts in any case."""
+        if any((each.claim, each.attempt) == (new.claim, new.attempt) for each in self.entry(previous, now).holders):
+            return self.acquire(key, new, False, now)
+        self.abandon(key, new.claim, new.attempt, now)
+        return False
+
     def abandon(self, key: bytes, claim: bytes, attempt: int, now: float) -> None:
         if attempt >= self.latest_attempt(key, claim, now):
             self._remember(key, claim, attempt, 0, now)
