@@ -49,7 +49,7 @@ public final class Callers {
             "contended", keys -> client.lock(keys.get(0), LockOptions.defaults().withWait(Duration.ofSeconds(30))).close(),
             "set", keys -> client.lockAll(keys, LockOptions.defaults()).close(),
             "scheduled", keys -> {
-                ScheduleOptions options = ScheduleOptions.defaults().withWait(Duration.ofSeconds(30));
+                ScheduleOptions options = ScheduleOptions.defaults().withAt("any").withWait(Duration.ofSeconds(30));
                 if (!client.scheduled(keys.get(0), Duration.ofSeconds(1), options, run -> { })) {
                     throw new IllegalStateException("the job was skipped");
                 }

@@ -56,6 +56,10 @@ final class Jobs {
     private static ScheduleOptions options(Line line) {
         ScheduleOptions options = ScheduleOptions.defaults().withTakeOver("1".equals(line.text("take_over")));
         options = line.text("at") == null ? options : options.withAt(line.text("at"));
+        if (line.text("overdue_after") != null) {
+            options = line.text("overdue_after").equals("never") ? options.withNeverOverdue()
+                    : options.withOverdueAfter(line.time("overdue_after"));
+        }
         options = line.text("wait") == null ? options : options.withWait(line.time("wait"));
         options = line.text("lease") == null ? options : options.withLease(line.time("lease"));
         return line.text("max_hold") == null ? options : options.withMaxHold(line.time("max_hold"));

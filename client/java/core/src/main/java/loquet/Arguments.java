@@ -75,10 +75,17 @@ final class Arguments {
     }
 
     static long oncePerMs(Duration time) {
-        if (time.compareTo(Duration.ofSeconds(1)) < 0 || time.compareTo(YEAR) > 0) {
-            throw invalid("oncePer must be from 1 s to 366 days, not " + time);
+        if (time.compareTo(Duration.ofSeconds(1)) < 0 || time.compareTo(YEAR) > 0 || time.getNano() != 0) {
+            throw invalid("oncePer must be whole seconds, from 1 s to 366 days, not " + time);
         }
-        return roundUp(time);
+        return time.toMillis();
+    }
+
+    static int overdueAfterSeconds(Duration time) {
+        if (time.compareTo(Duration.ofSeconds(1)) < 0 || time.compareTo(YEAR) > 0) {
+            throw invalid("overdueAfter must be from 1 s to 366 days, not " + time + ". For no limit, use withNeverOverdue()");
+        }
+        return (int) ((roundUp(time) + 999) / 1000);
     }
 
     /** A time that is too long to matter is shortened, so that it cannot overflow. */

@@ -1,9 +1,6 @@
 package loquet;
 
-/**
- * A scheduled job was not started: this run has begun before without succeeding, a later run has begun, or without
- * {@link ScheduleOptions#withAt} the call is late.
- */
+/** A scheduled job was not started: this run has begun before without succeeding, or a later run has begun. */
 public final class UnfinishedException extends LoquetException {
     private static final long serialVersionUID = 1;
 

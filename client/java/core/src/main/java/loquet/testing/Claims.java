@@ -66,6 +66,16 @@ final class Claims {
         return table.acquire(claim.key, attempt, waits);
     }
 
+    /** Grants the attempt only if the same one holds the previous key. Either way, it ends the earlier attempts. */
+    boolean link(Attempt attempt, String previous) {
+        Id before = new Id(previous, attempt.claim.high, attempt.claim.low);
+        if (attempts(before).anyMatch(each -> each.number == attempt.number && each.token != 0)) {
+            return acquire(attempt, false);
+        }
+        abandon(attempt.claim, attempt.number);
+        return false;
+    }
+
     void abandon(Id claim, long number) {
         if (!hasHad(claim, number + 1)) {
             remember(claim, number, 0);

@@ -76,7 +76,7 @@ final class Session {
     /** Reports the server's readiness. An outage ends all waits and watches. */
     void reportReadiness() {
         if (probed) {
-            output.accept(Frame.of(Op.INFO, "fake", Protocol.LEVEL_RUNS, service.available ? Protocol.READY : Protocol.NOT_READY));
+            output.accept(Frame.of(Op.INFO, "fake", Protocol.LEVEL_SCHEDULES, service.available ? Protocol.READY : Protocol.NOT_READY));
         }
         if (!service.available) {
             watches.keySet().forEach(id -> output.accept(Frame.of(Op.FAILED, id.key, Op.WATCH, Reason.NO_LEADER, id.number)));
@@ -108,7 +108,7 @@ final class Session {
         }
         switch (request.op()) {
             case Op.CLAIM, Op.POOL -> acquire(request, id);
-            case Op.LINK -> refuse(request, Reason.LEVEL);
+            case Op.LINK -> link(request, id);
             case Op.ABANDON -> {
                 service.failing.remove(claimOf(request));
                 service.claims.abandon(claimOf(request), request.attempt());
@@ -153,6 +153,21 @@ final class Session {
                 waits.remove(id);
                 conclude(id, grantOf(request.op(), id, granted));
             }), request.waitMs());
+        }
+    }
+
+    /** A fault applies to the first key of a set, and so to its links. */
+    private void link(Frame request, Id id) {
+        Attempt attempt = new Attempt(name, request.limit(), request.leaseMs() / 1000.0, request.value(),
+                granted -> conclude(id, grantOf(Op.LINK, id, granted)));
+        attempt.claim = claimOf(request);
+        attempt.number = request.attempt();
+        if (service.claims.hasHad(attempt.claim, attempt.number)) {
+            refuse(request, Reason.SUPERSEDED);
+        } else if (request.leaseMs() > service.maxLeaseMs) {
+            refuse(request, Reason.RANGE);
+        } else if (!service.claims.link(attempt, request.text())) {
+            refuse(request, Reason.NOT_LINKED);
         }
     }
 
@@ -254,7 +269,8 @@ final class Session {
         boolean isExclusive = holder != null && holder.limit == 1 && holder.slots.isEmpty();
         RunAnswer.Verdict verdict = service.runs.apply(id.key, step, token, isExclusive ? nameOf(holder) : null);
         Runs.Entry run = service.runs.get(id.key);
-        RunAnswer answer = new RunAnswer(verdict, service.instance, run.name(), 0, run.launched(), run.attempts(), run.status());
+        RunAnswer answer = new RunAnswer(verdict, service.instance, run.name(), System.currentTimeMillis(), run.launched(), run.attempts(),
+                run.status());
         output.accept(answer.toFrame(id.key, id.number));
     }
 

@@ -84,7 +84,7 @@ class DifferentialIT {
             Duration lease = Duration.ofSeconds(List.of(200, 400, 1000, 4000).get(random.nextInt(4)));
             LockOptions options = anyLimitOrPool(random, key)
                     .withValue("v".repeat(random.nextInt(3))).withLease(Duration.ofSeconds(200)).withAutoRenew(false);
-            int action = random.nextInt(7);
+            int action = random.nextInt(8);
             if (action == 0) {
                 locks.add(client.lock(key, options.withLease(lease)));
             } else if (action == 1) {
@@ -95,7 +95,9 @@ class DifferentialIT {
                 locks.get(random.nextInt(locks.size())).renew(lease);
             } else if (action == 4) {
                 client.adopt(key, Long.MAX_VALUE, options);
-            } else if (action > 4 && !locks.isEmpty()) {
+            } else if (action == 5) {
+                client.lockAll(KEYS, LockOptions.defaults().withLimit(random.nextInt(1, 4))).release();
+            } else if (action > 5 && !locks.isEmpty()) {
                 locks.remove(random.nextInt(locks.size())).release();
             }
             return "action " + action;

@@ -16,6 +16,7 @@ import java.util.concurrent.CompletableFuture;
 import loquet.InvalidRequestException;
 import loquet.LockHeldException;
 import loquet.LockOptions;
+import loquet.LockSet;
 import loquet.LoquetClient;
 import loquet.LoquetLock;
 import loquet.Observation;
@@ -51,6 +52,19 @@ class FakeServerTest {
     void aLongNameKeepsItsLastWord() throws Exception {
         server.hold("job", "a".repeat(190) + " UTC+0100", 1, "");
         assertEquals("a".repeat(181) + " UTC+0100", client.who("job").orElseThrow().name());
+    }
+
+    @Test
+    void aSetTakesNoKeyBehindAHeldOneAndSurvivesALostResponse() throws Exception {
+        List<String> keys = List.of("a", "b", "c");
+        FakeServer.Hold hold = server.hold("b");
+        server.failNextAcquire(FakeServer.Fault.LOST_RESPONSE);
+        CompletableFuture<LockSet> set = client.lockAllAsync(keys, PATIENT);
+        eventually("the waiter", () -> server.waiters("b") == 1);
+        assertEquals(List.of(1, 1, 0), keys.stream().map(key -> server.holders(key).size()).toList());
+        hold.close();
+        set.get().release();
+        assertEquals(List.of(0, 0, 0), keys.stream().map(key -> server.holders(key).size()).toList());
     }
 
     @Test

@@ -17,6 +17,7 @@ import java.time.Duration;
 import loquet.LockOptions;
 import loquet.LoquetClient;
 import loquet.RealServer;
+import loquet.ScheduleOptions;
 import loquet.ServerBusyException;
 import loquet.UnfinishedException;
 import net.javacrumbs.shedlock.core.SimpleLock;
@@ -26,6 +27,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests a lockAtLeastFor above max_lease against a real server. */
 class DeploymentIT {
+    private static final ScheduleOptions ANY = ScheduleOptions.defaults().withAt("any");
+
     private static boolean runs(LoquetClient client, Duration least) {
         return new LoquetLockProvider(client).lock(job(least, least)).map(lock -> {
             lock.unlock();
@@ -55,7 +58,7 @@ class DeploymentIT {
             LoquetClient client = server.client("app");
             assertThrows(ServerBusyException.class, () -> {
                 for (int i = 0; i <= 4096; i++) {
-                    client.scheduled("filler/" + i, ofHours(1), run -> { });
+                    client.scheduled("filler/" + i, ofHours(1), ANY, run -> { });
                 }
             });
             assertTrue(runs(client, ofHours(23)));
@@ -78,7 +81,8 @@ class DeploymentIT {
             assertEquals(usual, client.who("short/job").orElseThrow().name());
             assertTrue(client.who(KEY).orElseThrow().name().endsWith(" (ShedLock)"));
             client.adopt(KEY, token, LockOptions.defaults()).release();
-            String refusal = assertThrows(UnfinishedException.class, () -> client.scheduled(KEY, ofHours(24), run -> { })).getMessage();
+            String refusal = assertThrows(UnfinishedException.class, () -> client.scheduled(KEY, ofHours(24), ANY, run -> { }))
+                    .getMessage();
             assertContains(" (ShedLock) lost its lock", refusal);
             lock.unlock();
         }

@@ -20,6 +20,7 @@ public final class Reason {
     public static final int SILENT = 15;
     public static final int OTHER_POOL = 16;
     public static final int NEEDS_LIST = 17;
+    public static final int NOT_LINKED = 18;
 
     private Reason() {
     }

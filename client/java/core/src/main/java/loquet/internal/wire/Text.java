@@ -45,6 +45,17 @@ public final class Text {
         return BigDecimal.valueOf(milliseconds, 3).stripTrailingZeros().toPlainString() + " s";
     }
 
+    /** Returns a time in the largest unit that divides it, such as "90 min". */
+    public static String duration(long milliseconds) {
+        if (milliseconds % Protocol.DAY_MS == 0) {
+            return milliseconds / Protocol.DAY_MS + " d";
+        }
+        if (milliseconds % 3_600_000 == 0) {
+            return milliseconds / 3_600_000 + " h";
+        }
+        return milliseconds % 60_000 == 0 ? milliseconds / 60_000 + " min" : seconds(milliseconds);
+    }
+
     private static boolean isPrintable(int codePoint) {
         return switch (Character.getType(codePoint)) {
             case Character.CONTROL, Character.FORMAT, Character.SURROGATE, Character.PRIVATE_USE, Character.UNASSIGNED,

@@ -13,7 +13,7 @@ import loquet.internal.wire.Reason;
 import loquet.internal.wire.RunStep;
 import org.junit.jupiter.api.Test;
 
-/** Tests the refusal of servers below feature level 5. */
+/** Tests what the client sends to servers at lower feature levels. */
 class LevelTest {
     private final Scene scene = new Scene();
     private final Core core = scene.core;
@@ -61,6 +61,20 @@ class LevelTest {
         assertContains("is below feature level 6, which scheduled runs need", failure.text());
         assertEquals("", scene.ops());
         scene.hold(30_000, false);
+    }
+
+    @Test
+    void eachResendOfAStepIsCutForItsOwnConnection() {
+        RunStep step = RunStep.around(1000, 750).with(new RunStep.Schedule(4000, 7200, -3600));
+        scene.level = 8;
+        scene.start(Query.run(core, "job", 0, step, 60));
+        for (int level : List.of(7, 8, 6, 8)) {
+            Sent sent = scene.take('r');
+            assertEquals(scene.level == 8 ? step : step.with(null), RunStep.of(sent.frame()));
+            scene.level = level;
+            scene.run(() -> sent.connection().lost("reset"));
+            scene.pass(1);
+        }
     }
 
     @Test

@@ -18,8 +18,6 @@ import org.junit.jupiter.api.Test;
 
 /** Tests what the conformance suite cannot arrange for links, because it needs a fake clock or an exact order of events. */
 class LinkTest {
-    private static final int NOT_LINKED = 18;
-
     private final Scene scene = new Scene(2);
 
     @BeforeEach
@@ -85,7 +83,7 @@ class LinkTest {
         Sent unknown = takeChain().get(0);
         scene.run(() -> unknown.connection().lost("reset"));
         List<Sent> chain = takeChain();
-        scene.refuse(chain.get(2), NOT_LINKED);
+        scene.refuse(chain.get(2), Reason.NOT_LINKED);
         scene.grant(chain.get(1));
         scene.core.scheduler.post(all::abandon); // It runs between the last response and the step that the response wakes.
         scene.grant(chain.get(0));
@@ -125,7 +123,7 @@ class LinkTest {
         AcquireAll all = acquire(new Terms(60_000, 30_000, 1, true, new byte[0], false, 0, Pool.NONE, MinHold.of(20_000, 30_000)));
         List<Sent> chain = takeChain();
         scene.grant(chain.get(0));
-        chain.subList(1, 3).forEach(link -> scene.refuse(link, NOT_LINKED));
+        chain.subList(1, 3).forEach(link -> scene.refuse(link, Reason.NOT_LINKED));
         take("Q b", "n c").forEach(scene::grant);
         assertNotNull(all.result());
         take("X a");
