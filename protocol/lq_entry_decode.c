@@ -242,6 +242,7 @@ static bool read_command_as(uint8_t type, struct lq_commands *commands, struct l
         lq_reader_of(commands->reader.at, (size_t)(commands->end - commands->reader.at));
     bool is_long = (type & LONG) != 0;
     const char *fields = layout_of(type);
+    uint8_t level;
     *command = (struct lq_command){.type = plain_type_of(type)};
     if (fields == NULL || !matches_kind(command->type, segment->kind)) {
         return false;
@@ -266,7 +267,8 @@ static bool read_command_as(uint8_t type, struct lq_commands *commands, struct l
          * one valid encoding. */
         return false;
     }
-    commands->level = level_of(type) > commands->level ? level_of(type) : commands->level;
+    level = level_of(type, command);
+    commands->level = level > commands->level ? level : commands->level;
     (void)lq_read_bytes(&commands->reader, (size_t)(reader.at - commands->reader.at));
     return true;
 }

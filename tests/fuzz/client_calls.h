@@ -20,7 +20,7 @@ struct call {
     struct lq_pool_request pool;
     struct lq_holder holder;
     struct lq_key_state state;
-    uint8_t step[LQ_RUN_STEP_BYTES];
+    uint8_t step[LQ_RUN_LONG_STEP_BYTES];
     struct lq_client_watch *observer; /* of the call's key, or NULL */
     struct lq_key_state observed;
     struct lq_operation *request; /* NULL once the outcome has been collected */
@@ -86,7 +86,7 @@ static inline void vary(struct call *call, uint8_t variant)
             &(struct lq_run_step){.kind = LQ_STEP_BEGIN, .to_ms = 2, .launched_ms = 1}, call->step);
         params->goal = LQ_GOAL_RUN;
         params->value = call->step;
-        params->value_len = sizeof call->step;
+        params->value_len = LQ_RUN_SHORT_STEP_BYTES;
         params->state = &call->state;
     } else if (params->goal == LQ_GOAL_WHO && variant == 2) {
         params->goal = LQ_GOAL_WATCH;

@@ -128,11 +128,11 @@ static struct lq_admin admin = {.user = {.conns_max = 1,
 /* Begins a run of key "k" with token 1, in the window from 1 to 2 ms. */
 static void begin_run(void)
 {
-    uint8_t step[LQ_RUN_STEP_BYTES], bytes[64];
+    uint8_t step[LQ_RUN_LONG_STEP_BYTES], bytes[64];
     struct lq_frame frame = {.op = LQ_OP_RUN,
                              .token = 1,
                              .value = step,
-                             .value_len = sizeof step,
+                             .value_len = LQ_RUN_SHORT_STEP_BYTES,
                              .key = (const uint8_t *)"k",
                              .key_len = 1};
     lq_run_step_encode(

@@ -13,13 +13,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 
 static void try_run_value(const uint8_t *value, size_t len)
 {
-    uint8_t again[LQ_RUN_ANSWER_BYTES];
+    uint8_t again[LQ_RUN_LONG_STEP_BYTES];
     struct lq_run_answer answer;
     struct lq_run_step step;
 
     if (lq_run_step_decode(value, len, &step)) {
-        lq_run_step_encode(&step, again);
-        LQ_CHECK(len == LQ_RUN_STEP_BYTES && memcmp(again, value, len) == 0);
+        LQ_CHECK(lq_run_step_encode(&step, again) == len && memcmp(again, value, len) == 0);
     }
     if (lq_run_answer_decode(value, len, &answer)) {
         lq_run_answer_encode(&answer, again);

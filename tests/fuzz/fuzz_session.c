@@ -179,7 +179,7 @@ static void send_pool(struct input *input, struct lq_rig_client *client)
 static void send_run(struct input *input, struct lq_rig_client *client)
 {
     static const uint64_t ahead_ms[] = {0, 1000, LQ_RUN_SKEW_MS, LQ_RUN_SKEW_MS + 1000};
-    uint8_t bytes[LQ_SHORT_FRAME_MAX], value[LQ_RUN_STEP_BYTES];
+    uint8_t bytes[LQ_SHORT_FRAME_MAX], value[LQ_RUN_LONG_STEP_BYTES];
     uint8_t kind = take(input), terms = take(input), number = take(input), damage = take(input);
     const char *key = kind >= 128 ? "key of another length" : "k";
     struct lq_run_step step = {.kind = LQ_STEP_BEGIN + kind % 4};
@@ -187,7 +187,7 @@ static void send_run(struct input *input, struct lq_rig_client *client)
                              .owner = number,
                              .token = number,
                              .value = value,
-                             .value_len = sizeof value,
+                             .value_len = LQ_RUN_SHORT_STEP_BYTES,
                              .key = (const uint8_t *)key,
                              .key_len = (uint16_t)strlen(key)};
     if (step.kind != LQ_STEP_FORGET) {
@@ -200,9 +200,9 @@ static void send_run(struct input *input, struct lq_rig_client *client)
     }
     lq_run_step_encode(&step, value);
     if (damage >= 224) {
-        frame.value_len = (uint16_t)(damage % sizeof value);
+        frame.value_len = (uint16_t)(damage % LQ_RUN_SHORT_STEP_BYTES);
     } else if (damage >= 128) {
-        value[damage % sizeof value] ^= number;
+        value[damage % LQ_RUN_SHORT_STEP_BYTES] ^= number;
     }
     lq_rig_send(client, bytes, lq_request_encode(&frame, bytes, sizeof bytes));
 }

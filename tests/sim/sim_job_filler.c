@@ -21,12 +21,12 @@ static void begin(struct sim_job_filler *filler, const struct lq_frame *grant)
 {
     struct sim_job_run *run = filler->link.run;
     const struct lq_run_step step = {.kind = LQ_STEP_BEGIN, .to_ms = 2, .launched_ms = 1};
-    uint8_t bytes[LQ_RUN_STEP_BYTES];
+    uint8_t bytes[LQ_RUN_LONG_STEP_BYTES];
     lq_run_step_encode(&step, bytes);
     sim_job_link_send(&filler->link, &(struct lq_frame){.op = LQ_OP_RUN,
                                                         .token = grant->token,
                                                         .value = bytes,
-                                                        .value_len = sizeof bytes,
+                                                        .value_len = LQ_RUN_SHORT_STEP_BYTES,
                                                         .key = grant->key,
                                                         .key_len = grant->key_len});
     run->checks.may_be_full = ++filler->n_begins + run->n_hosts >= LQ_RUNS_MAX;

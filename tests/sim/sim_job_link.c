@@ -117,7 +117,7 @@ void sim_job_link_send(struct sim_job_link *link, const struct lq_frame *frame)
 void sim_job_link_send_step(struct sim_job_link *link, struct sim_job_request request)
 {
     struct sim *sim = link->run->sim;
-    uint8_t key[SIM_KEY_NAME], step[LQ_RUN_STEP_BYTES];
+    uint8_t key[SIM_KEY_NAME], step[LQ_RUN_LONG_STEP_BYTES];
     request.node = link->node;
     request.wall_ms = sim_node_wall_ms(&sim->nodes[link->node]);
     link->pending = 1 + sim_job_checks_sent(&link->run->checks, &request);
@@ -132,7 +132,7 @@ void sim_job_link_send_step(struct sim_job_link *link, struct sim_job_request re
                                          .owner = link->pending,
                                          .token = request.token,
                                          .value = step,
-                                         .value_len = sizeof step,
+                                         .value_len = LQ_RUN_SHORT_STEP_BYTES,
                                          .key = key,
                                          .key_len = (uint16_t)sim_key_name(request.key, key)});
 }

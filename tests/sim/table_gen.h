@@ -26,11 +26,11 @@ struct table_gen {
     /* In this episode, most acquires are exclusive, and many commands are RUN. */
     bool is_scheduled;
     uint16_t runs_limit;
-    uint64_t wall_ms;                /* the true Unix time */
-    uint8_t step[LQ_RUN_STEP_BYTES]; /* of the latest RUN */
-    enum sim_pool_kind pool_kind;    /* the usual one */
-    char name[32];                   /* client name of the latest command */
-    struct sim_item item;            /* its item */
+    uint64_t wall_ms;                     /* the true Unix time */
+    uint8_t step[LQ_RUN_LONG_STEP_BYTES]; /* of the latest RUN */
+    enum sim_pool_kind pool_kind;         /* the usual one */
+    char name[32];                        /* client name of the latest command */
+    struct sim_item item;                 /* its item */
 };
 
 /* Initializes the generator with an empty model at feature level 1. */

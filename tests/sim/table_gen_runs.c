@@ -80,7 +80,7 @@ void table_gen_run(struct table_gen *gen, struct lq_command *command,
     }
     lq_run_step_encode(&step, gen->step);
     command->value = gen->step;
-    command->value_len = sizeof gen->step;
+    command->value_len = LQ_RUN_SHORT_STEP_BYTES;
     command->limit = gen->runs_limit;
     gen->wall_ms += table_gen_chance(gen, 5) ? below(gen, PERIOD_MS) : 0;
     if (below(gen, 200) == 0) {

@@ -29,13 +29,12 @@ static uint64_t utc_ms(const char *text)
 
 static struct lq_run_step step_at(const char *zone, uint32_t period_s, uint64_t at_ms)
 {
-    uint8_t bytes[LQ_RUN_STEP_BYTES];
+    uint8_t bytes[LQ_RUN_LONG_STEP_BYTES];
     struct lq_run_step step;
 
     ck_assert_int_eq(setenv("TZ", zone, 1), 0);
     step = lq_period_step(period_s, &midnight, at_ms);
-    lq_run_step_encode(&step, bytes);
-    ck_assert(lq_run_step_decode(bytes, sizeof bytes, &step));
+    ck_assert(lq_run_step_decode(bytes, lq_run_step_encode(&step, bytes), &step));
     ck_assert_uint_eq(step.launched_ms, at_ms);
     return step;
 }

@@ -5,7 +5,7 @@
 
 #include <errno.h>
 
-static uint8_t step[LQ_RUN_STEP_BYTES];
+static uint8_t step[LQ_RUN_LONG_STEP_BYTES];
 static struct lq_key_state state;
 
 LQ_FIXTURE(.setup = setup_three, .teardown = teardown);
@@ -14,9 +14,12 @@ static void submit_step(void)
 {
     struct lq_request_params params = params_of(LQ_GOAL_RUN, 0);
 
-    lq_run_step_encode(&(struct lq_run_step){LQ_STEP_BEGIN, 0, 5000, 6000, 5500}, step);
+    lq_run_step_encode(
+        &(struct lq_run_step){
+            .kind = LQ_STEP_BEGIN, .from_ms = 5000, .to_ms = 6000, .launched_ms = 5500},
+        step);
     params.value = step;
-    params.value_len = sizeof step;
+    params.value_len = LQ_RUN_SHORT_STEP_BYTES;
     params.state = &state;
     state = (struct lq_key_state){0};
     (void)lq_core_submit(core, &params, 0);
@@ -29,8 +32,9 @@ static struct lq_frame step_sent(uint64_t now_ms, struct lq_connection **ret_con
 
     *ret_connection = connect_to(7, true, now_ms);
     frame = written(*ret_connection, now_ms);
-    ck_assert(frame.op == 'r' && frame.token == TOKEN && frame.value_len == sizeof step);
-    ck_assert_mem_eq(frame.value, step, sizeof step);
+    ck_assert(frame.op == 'r' && frame.token == TOKEN &&
+              frame.value_len == LQ_RUN_SHORT_STEP_BYTES);
+    ck_assert_mem_eq(frame.value, step, LQ_RUN_SHORT_STEP_BYTES);
     return frame;
 }
 

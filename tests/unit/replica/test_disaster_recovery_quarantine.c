@@ -233,20 +233,23 @@ LQ_LOOP_TEST(a_recovery_keeps_the_level_in_the_log, 5, LQ_LEVEL_MAX + 1)
 /* The holder of "a" begins a run, which is in the backup, or in the snapshot of the old disk. */
 LQ_LOOP_TEST(a_restore_and_a_recovery_keep_the_runs, 0, 2)
 {
-    uint8_t step[LQ_RUN_STEP_BYTES];
+    uint8_t step[LQ_RUN_LONG_STEP_BYTES];
     const struct lq_command begin = {.type = LQ_COMMAND_RUN,
                                      .origin = one,
                                      .seq = 4,
                                      .limit = 1,
                                      .token = 1,
                                      .value = step,
-                                     .value_len = sizeof step,
+                                     .value_len = LQ_RUN_SHORT_STEP_BYTES,
                                      .key = (const uint8_t *)"a",
                                      .key_len = 1};
     struct lq_table *table = table_at(LAST_INDEX);
     struct lq_outcomes outcomes = {0};
     struct lq_buffer file;
-    lq_run_step_encode(&(struct lq_run_step){LQ_STEP_BEGIN, 0, 5000, 6000, 5500}, step);
+    lq_run_step_encode(
+        &(struct lq_run_step){
+            .kind = LQ_STEP_BEGIN, .from_ms = 5000, .to_ms = 6000, .launched_ms = 5500},
+        step);
     lq_table_raise_level(table, &(struct lq_level_entry){.level = 6, .instance = 7});
     lq_table_apply(table, &begin, &(struct lq_stamp){.time_ms = 6000, .limits = table_limits},
                    &outcomes);

@@ -159,7 +159,7 @@ static void draw_pool(struct run *run, struct lq_frame *frame)
 /* The step is valid until the next call. Some steps are out of range. */
 static void draw_step(struct run *run, struct lq_frame *frame)
 {
-    static uint8_t bytes[LQ_RUN_STEP_BYTES];
+    static uint8_t bytes[LQ_RUN_LONG_STEP_BYTES];
     struct lq_run_step step = {.kind = (uint8_t)below(run, 5)};
     if (step.kind != LQ_STEP_FORGET) {
         step.from_ms = step.launched_ms = below(run, 8);
@@ -168,7 +168,7 @@ static void draw_step(struct run *run, struct lq_frame *frame)
     }
     lq_run_step_encode(&step, bytes);
     frame->value = bytes;
-    frame->value_len = sizeof bytes;
+    frame->value_len = LQ_RUN_SHORT_STEP_BYTES;
 }
 
 static struct lq_frame draw_request(struct run *run)

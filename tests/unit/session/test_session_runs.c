@@ -65,16 +65,22 @@ static const struct {
     struct lq_run_step step;
     uint16_t step_len, key_len; /* of the key "k\0" */
 } out_of_range[] = {
-    {{LQ_STEP_BEGIN, 0, 5000, 6000, 6000}, LQ_RUN_STEP_BYTES, 1},
-    {{LQ_STEP_BEGIN, 0, 5000, 6000, 5500}, 0, 1},
-    {{LQ_STEP_BEGIN, 0, 5000, 6000, 5500}, LQ_RUN_STEP_BYTES + 1, 1},
-    {{LQ_STEP_BEGIN, 0, 5000, 6000, 5500}, LQ_RUN_STEP_BYTES, 2},
-    {{LQ_STEP_FORGET, 0, 0, 0, 0}, LQ_RUN_STEP_BYTES, 2},
+    {{.kind = LQ_STEP_BEGIN, .from_ms = 5000, .to_ms = 6000, .launched_ms = 6000},
+     LQ_RUN_SHORT_STEP_BYTES,
+     1},
+    {{.kind = LQ_STEP_BEGIN, .from_ms = 5000, .to_ms = 6000, .launched_ms = 5500}, 0, 1},
+    {{.kind = LQ_STEP_BEGIN, .from_ms = 5000, .to_ms = 6000, .launched_ms = 5500},
+     LQ_RUN_SHORT_STEP_BYTES + 1,
+     1},
+    {{.kind = LQ_STEP_BEGIN, .from_ms = 5000, .to_ms = 6000, .launched_ms = 5500},
+     LQ_RUN_SHORT_STEP_BYTES,
+     2},
+    {{.kind = LQ_STEP_FORGET}, LQ_RUN_SHORT_STEP_BYTES, 2},
 };
 
 LQ_TABLE_TEST(an_invalid_step_or_a_nul_in_the_key_is_out_of_range, out_of_range)
 {
-    uint8_t step[LQ_RUN_STEP_BYTES + 1] = {0}, bytes[64];
+    uint8_t step[LQ_RUN_LONG_STEP_BYTES] = {0}, bytes[64];
     struct lq_frame frame = {.op = LQ_OP_RUN,
                              .owner = 7,
                              .value = step,

@@ -73,12 +73,11 @@ static void pool(const char **at, struct lq_frame *frame)
 /* Parses the arguments of RUN. Its step is valid until the next call. */
 static void run(const char **at, struct lq_frame *frame)
 {
-    static uint8_t step[LQ_RUN_STEP_BYTES];
+    static uint8_t step[LQ_RUN_LONG_STEP_BYTES];
     frame->token = lq_words_number(at);
     frame->owner = lq_words_number(at);
-    lq_words_step(at, step);
     frame->value = step;
-    frame->value_len = sizeof step;
+    frame->value_len = lq_words_step(at, step);
     key(at, frame);
 }
 

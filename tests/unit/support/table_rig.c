@@ -170,9 +170,8 @@ static void run_arguments(struct lq_table_rig *rig, const char **at, struct lq_c
     command->wall_ms = rig->wall_ms;
     command->limit = rig->runs_max;
     command->token = lq_words_number(at);
-    lq_words_step(at, rig->step);
     command->value = rig->step;
-    command->value_len = sizeof rig->step;
+    command->value_len = lq_words_step(at, rig->step);
 }
 
 static void link_arguments(const char **at, struct lq_command *command)

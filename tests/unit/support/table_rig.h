@@ -65,7 +65,7 @@ struct lq_table_rig {
     const uint8_t *value;
     uint16_t value_len;
     const char *reason;
-    uint8_t list[256], step[LQ_RUN_STEP_BYTES];
+    uint8_t list[256], step[LQ_RUN_LONG_STEP_BYTES];
     uint64_t wall_ms;
     uint16_t runs_max;
     struct lq_command command; /* the last one */

@@ -37,7 +37,7 @@ uint64_t lq_words_pool(const char **at)
     return lq_words_number(at);
 }
 
-void lq_words_step(const char **at, uint8_t ret_bytes[LQ_RUN_STEP_BYTES])
+uint16_t lq_words_step(const char **at, uint8_t ret_bytes[LQ_RUN_LONG_STEP_BYTES])
 {
     static const char *const kinds[] = {"", "begin", "take-over", "finish", "forget"};
     const char *word = lq_words_next(at);
@@ -54,7 +54,14 @@ void lq_words_step(const char **at, uint8_t ret_bytes[LQ_RUN_STEP_BYTES])
     if (step.kind == LQ_STEP_FINISH) {
         step.status = (uint8_t)lq_words_number(at);
     }
-    lq_run_step_encode(&step, ret_bytes);
+    step.is_long = strncmp(*at, " next ", 6) == 0;
+    if (step.is_long) {
+        (void)lq_words_next(at);
+        step.schedule.next_ms = lq_words_number(at);
+        step.schedule.grace_s = (uint32_t)lq_words_number(at);
+        step.schedule.offset_s = LQ_RUN_NO_OFFSET;
+    }
+    return (uint16_t)lq_run_step_encode(&step, ret_bytes);
 }
 
 const char *lq_words_of_verdict(uint64_t verdict)

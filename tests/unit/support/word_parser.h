@@ -22,8 +22,9 @@ struct lq_claim lq_words_claim(const char **at);
 uint64_t lq_words_pool(const char **at);
 
 /* Parses and encodes a step of a run: "begin LAUNCH", "take-over LAUNCH", "finish LAUNCH STATUS" or
- * "forget". LAUNCH is a Unix time in ms, and the window is the whole second that contains it. */
-void lq_words_step(const char **at, uint8_t ret_bytes[LQ_RUN_STEP_BYTES]);
+ * "forget". LAUNCH is a Unix time in ms, and the window is the whole second that contains it.
+ * "next TIME GRACE" may follow, which makes the step long. Returns its length. */
+uint16_t lq_words_step(const char **at, uint8_t ret_bytes[LQ_RUN_LONG_STEP_BYTES]);
 
 /* Returns the word for an enum lq_run_verdict. */
 const char *lq_words_of_verdict(uint64_t verdict);

@@ -354,7 +354,7 @@ static void change_run(struct history *history, struct lq_command command, uint3
                                     LQ_STEP_FINISH,    LQ_STEP_FORGET};
     const struct lq_run_record *record = lq_table_run(history->table, command.key, command.key_len);
     struct lq_run_step run = {.kind = kinds[draw(history, sizeof kinds)]};
-    uint8_t bytes[LQ_RUN_STEP_BYTES];
+    uint8_t bytes[LQ_RUN_LONG_STEP_BYTES];
     struct lq_holder holder;
     command.type = LQ_COMMAND_RUN;
     command.origin = (struct lq_origin_id){.node = node, .incarnation = history->incarnation[node]};
@@ -376,7 +376,7 @@ static void change_run(struct history *history, struct lq_command command, uint3
     }
     lq_run_step_encode(&run, bytes);
     command.value = bytes;
-    command.value_len = sizeof bytes;
+    command.value_len = LQ_RUN_SHORT_STEP_BYTES;
     apply(history, &command);
     if (draw(history, 500) == 0) { /* 20 days pass, so that records become old enough to replace */
         history->stamp.time_ms += 1728000000;
