@@ -300,6 +300,19 @@ LoquetRunFailed:
     1 loquet_run_failure_time_seconds{key="job"}: 200x9 stale
     1 loquet_run_success_time_seconds{key="job"}: 100x9 200x30
 
+LoquetRunOverdue:
+  fires_at: 16
+  fires:
+    # The alert waits no longer because the nodes restart in turn.
+    1 loquet_run_overdue_time_seconds{key="job"}: 300x7 stale _ 300x30
+    2 loquet_run_overdue_time_seconds{key="job"}: 300x11 stale _ 300x26
+  silent:
+    # A run begins nine minutes after the job became overdue, and one node lags.
+    1 loquet_run_overdue_time_seconds{key="late"}: 300x14 86700x25
+    2 loquet_run_overdue_time_seconds{key="late"}: 300x40
+    # A restore or `loquet forget` ends the series.
+    1 loquet_run_overdue_time_seconds{key="restored"}: 300x4 stale
+
 LoquetRefusingAcquires:
   fires_at: 11
   fires:

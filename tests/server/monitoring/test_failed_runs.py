@@ -1,18 +1,13 @@
 """LoquetRunFailed in a real Prometheus, and over days in promtool."""
 
 import json
-import pathlib
-import subprocess
 import tempfile
 import time
 import unittest
-import urllib.parse
-import urllib.request
 
 from tests.server.monitoring import promtool
+from tests.server.monitoring.prometheuscase import PrometheusCase
 from tests.support import lqruns
-from tests.support.clustercase import ClusterCase
-from tests.support.lqports import free_port
 from tests.support.lqwait import wait_until
 
 ALERT, FAILURE, SUCCESS = "LoquetRunFailed", "loquet_run_failure_time_seconds", "loquet_run_success_time_seconds"
@@ -20,46 +15,14 @@ FIRING = f'ALERTS{{alertname="{ALERT}",alertstate="firing"}}'
 MINUTE_MS, DAY_MS = 60_000, 86_400_000
 
 
-class InPrometheus(ClusterCase):
-    """The rule has no `for` here, so one wrong sample would make it fire."""
-
-    options = ("--election-ms=1000",)  # a busy machine is to cause no elections
-
-    def start_prometheus(self):
-        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.address = f"127.0.0.1:{free_port()}"
-        targets = {"targets": ["%s:%d" % node.admin for node in self.cluster.running()], "labels": {"cluster": "main"}}
-        (folder / "rules.yml").write_text(json.dumps({"groups": [{"name": "jobs", "rules": [promtool.RULES[ALERT] | {"for": "0s"}]}]}))
-        (folder / "prometheus.yml").write_text(json.dumps({
-            "global": {"scrape_interval": "500ms", "evaluation_interval": "500ms"}, "rule_files": ["rules.yml"],
-            "scrape_configs": [{"job_name": "loquet", "static_configs": [targets]}]}))  # fmt: skip
-        process = self.enterContext(subprocess.Popen(
-            ["prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=series", f"--web.listen-address={self.address}",
-             "--log.level=warn"], cwd=folder))  # fmt: skip
-        self.addCleanup(process.kill)
-
-    def query(self, expression):
-        """Returns the labels of each result, and nothing while Prometheus is starting."""
-        try:
-            with urllib.request.urlopen(f"http://{self.address}/api/v1/query?query={urllib.parse.quote(expression)}", timeout=10) as answer:
-                return [each["metric"] for each in json.load(answer)["data"]["result"]]
-        except OSError:
-            return []
-
-    def keys(self, expression):
-        return sorted(labels["key"] for labels in self.query(expression))
-
-    def wait_for_scrapes(self):
-        expression = f"timestamp(loquet_ready) > {time.time()}"
-        wait_until("every running node was scraped", lambda: len(self.query(expression)) == len(self.cluster.running()), 60)
-
+class InPrometheus(PrometheusCase):
     def host(self, name, launched_ms):
         host = self.enterContext(lqruns.Host(self.cluster.wait_for_leader().client, name))
         host.launched_ms = launched_ms
         return host
 
     def test_it_fires_once_for_each_failed_or_lost_job_until_that_succeeds(self):
-        self.start_prometheus()
+        self.start_prometheus(ALERT)
         now_ms = int(1000 * time.time())
         host = self.host("web1", now_ms)
         host.run("succeeded")

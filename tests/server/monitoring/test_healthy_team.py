@@ -77,11 +77,11 @@ class Team(test_recorded.ClientCase):
 
     def start_scheduled_job(self):
         """Returns three hosts. The first runs the job until its input ends, and the others wait for it."""
-        words = ("run", "--once-per=1d", "shop/nightly", "--", "sh", "-c", "echo began; exec cat")
-        with mock.patch.dict(os.environ, TZ=f"NOON{time.gmtime().tm_hour - 12}"):  # far from the end of the period
-            first = self.spawn(*words)
-            self.assertEqual(first.stdout.readline(), "began\n")
-            hosts = [first, self.spawn(*words), self.spawn(*words)]
+        at = time.strftime("--at=%H:%M UTC", time.gmtime())
+        words = ("run", "--once-per=1d", at, "shop/nightly", "--", "sh", "-c", "echo began; exec cat")
+        first = self.spawn(*words)
+        self.assertEqual(first.stdout.readline(), "began\n")
+        hosts = [first, self.spawn(*words), self.spawn(*words)]
         wait_until("two hosts wait", lambda: json.loads(self.command("show", "shop/nightly", "--json", self.admin))["waiters"] == 2)
         return hosts
 
