@@ -21,7 +21,7 @@ TIMEOUT = 15  # seconds to wait for any expected event
 REQUEST_TIMEOUT = 5  # timeout in seconds of a request that does not wait (the "one attempt without a wait" rule)
 ACQUIRING = ("acquire", "try", "acquire_all", "campaign", "adopt", "lead")  # the verbs that can report a lock
 # These fields are in seconds here, but in milliseconds in the line protocol.
-TIMES = ("wait", "lease", "time", "step", "max_hold", "keep_at_least", "once_per")
+TIMES = ("wait", "lease", "time", "step", "max_hold", "keep_at_least", "once_per", "overdue_after")
 
 
 class Failure(Exception):
@@ -43,7 +43,7 @@ def need(holds, problem, kind=Failure):
 
 def encode(name, value):
     """Returns a field's value as it appears in a command."""
-    if name in TIMES:
+    if name in TIMES and value != "never":
         return round(value * 1000)
     if name == "value":
         return value.hex()
@@ -290,8 +290,10 @@ class Client:
     def observe(self, key="job"):
         return self.call("observe", client=self.name, key=key)
 
-    def scheduled(self, key="job", once_per=86400, job="return", **options):
-        return self.call("scheduled", client=self.name, key=key, once_per=once_per, job=job, **options)
+    def scheduled(self, key="job", once_per=86400, job="return", at="any", **options):
+        """With `at` None, the command lacks that field."""
+        schedule = {"once_per": once_per} if at is None else {"once_per": once_per, "at": at}
+        return self.call("scheduled", client=self.name, key=key, job=job, **schedule, **options)
 
     def end(self, call):
         return self.call("end", call=call.number)

@@ -10,7 +10,8 @@ from tests.support import frames
 
 BEGIN, TAKE_OVER, FINISH = 1, 2, 3
 OK, SUCCEEDED, UNFINISHED, LATER, NOT_HOLDER, CLOCKS_DIFFER, FULL = range(7)
-NO_STATUS = 256
+NO_STATUS, NO_OFFSET = 256, -2**31
+LEVEL_LONG_STEPS = 8
 STAGES = ("query", "locked_query", "begin", "finish")
 
 
@@ -23,11 +24,15 @@ class Step(NamedTuple):
 
 
 def step_of(request):
-    need(len(request.value) == 26, f"a step of {len(request.value)} bytes")
-    step = Step(*struct.unpack(">BBQQQ", request.value))
+    step = Step(*struct.unpack_from(">BBQQQ", request.value))
     is_valid = step.kind in (BEGIN, TAKE_OVER, FINISH) and (step.kind == FINISH or not step.status)
     need(is_valid and step.start <= step.launched < step.end, f"an invalid step: {step}")
     return step
+
+
+def schedule_of(request):
+    """Returns `next`, `grace` and `offset` of a long step."""
+    return struct.unpack(">QIi", request.value[26:])
 
 
 def due(seconds_ago, period=86400):
@@ -42,7 +47,7 @@ def require_call(s):
 
 
 class Record:
-    """Serves a scheduled call at every stage, unless the case says otherwise.
+    """Serves a scheduled call at every stage, unless the case says otherwise. Create it before the servers, which then have level 8.
 
     A stage with a function in `on` is passed to it. `before` describes the recorded run: how many seconds before the call's
     `launched` it was launched, and its status. It is None if there is no record. The server's clock is `behind` by that many seconds.
@@ -53,6 +58,7 @@ class Record:
         self.s, self.before, self.on, self.instance, self.behind = s, before, {}, 7, 0
         self.requests = {stage: [] for stage in STAGES}
         self.tokens = {}  # that of each key's latest grant, until it is released
+        s.level = LEVEL_LONG_STEPS
         s.serve("K")
         s.refuse_watches()
         s.on.update(A=self.grant, R=self._release, r=self._take, C=lambda cancel: None)
@@ -70,6 +76,8 @@ class Record:
         return "begin" if request.token else "locked_query" if request.key in self.tokens else "query"
 
     def _take(self, request):
+        level, size = request.conn.level, len(request.value)
+        need(size == (42 if level >= LEVEL_LONG_STEPS else 26), f"a step of {size} bytes at level {level}")
         stage = self._stage(request)
         self.requests[stage].append(request)
         self.on.get(stage, self.answer)(request)

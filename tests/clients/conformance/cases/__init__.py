@@ -7,4 +7,4 @@ from . import claims, claims_abandon, claims_pings, real_claims  # noqa: F401
 from . import levels, loquet_conf, many_locks, max_hold, min_hold, never_connected, releases, slow_commits  # noqa: F401
 from . import links, links_failures, real_links  # noqa: F401
 from . import pool_lists, pools, real_pools, token_checks  # noqa: F401
-from . import real_scheduled, scheduled_ends, scheduled_turns, scheduled_warnings  # noqa: F401
+from . import real_scheduled, scheduled_ends, scheduled_steps, scheduled_turns, scheduled_warnings  # noqa: F401

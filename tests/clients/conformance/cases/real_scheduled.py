@@ -40,6 +40,15 @@ async def runner_killed(s):
             await never_starts(call, "unfinished")
 
 
+@case("A replica in another time zone does not repeat the run")
+async def other_zone(s):
+    _, (one, two, _) = await replicas(s)
+    at = due(3600)[0]
+    await runs(one.scheduled(at=at))
+    call = await never_starts(two.scheduled(at=at.replace("UTC", "Atlantic/Cape_Verde")), "invalid")  # an hour behind UTC, all year
+    need("tzdata" in call.text, f"the message does not name the cause: {call.text!r}")
+
+
 @case("A failed run is unfinished, until replicas take it over in turn")
 async def taken_over(s):
     observer, (one, two, three) = await replicas(s)

@@ -6,8 +6,8 @@ import time
 
 from tests.clients.conformance.case_fixture import REQUEST_TIMEOUT, SLACK, case, took, until
 from tests.clients.conformance.driver_process import Late, need
-from tests.clients.conformance.scripted_runs import (BEGIN, CLOCKS_DIFFER, FINISH, FULL, NO_STATUS, NOT_HOLDER, TAKE_OVER, UNFINISHED,
-                                                     Record, due, never_starts, runs, step_of)
+from tests.clients.conformance.scripted_runs import (BEGIN, CLOCKS_DIFFER, FINISH, FULL, NO_OFFSET, NO_STATUS, NOT_HOLDER, TAKE_OVER,
+                                                     UNFINISHED, Record, due, never_starts, runs, schedule_of, step_of)
 from tests.support import frames
 
 DAY = 86400
@@ -18,8 +18,8 @@ async def released(s, record):
     await until("the lock is released", lambda: not record.tokens, REQUEST_TIMEOUT)
 
 
-@case("A call queries, acquires, queries, begins, finishes and releases, all with one window", once_per=(1, DAY, 366 * DAY),
-      take_over=(0, 1))
+@case("A call queries, acquires, queries, begins, finishes and releases, all with the one window of any",
+      once_per=(1, DAY, 366 * DAY), take_over=(0, 1))
 async def steps(s, once_per, take_over):
     record, client, before = Record(s), await s.start(), time.time()
     start = await runs(client.scheduled(once_per=once_per, take_over=take_over))
@@ -34,6 +34,8 @@ async def steps(s, once_per, take_over):
     since, to, launched = windows.pop()
     need(before - 0.002 <= launched / 1000 <= time.time(), f"the launch {launched} is not the time of the call")
     need(launched - since == to - launched == 750 * once_per, f"the window is from {since - launched} to {to - launched} ms")
+    schedules = {schedule_of(request) for request in s.seen("r")}
+    need(schedules == {(launched + 3000 * once_per, 7200, NO_OFFSET)}, f"for {launched}, the steps have {schedules}")
     need(start == {"token": release.number, "launched": launched, "attempt": 1}, f"the job saw {start}")
     record.expect_statuses(0)
 
@@ -41,7 +43,7 @@ async def steps(s, once_per, take_over):
 DUE = {"on_time": (0, DAY), "early": (-240, DAY), "late": (23 * 3600, DAY), "hourly": (3000, 3600), "weekly": (6 * DAY, 7 * DAY)}
 
 
-@case("With at, every step and the job get the due time, and the window is that run's period", when=DUE)
+@case("Every step and the job get the due time, and the window is that run's period", when=DUE)
 async def due_time(s, when):
     period = DUE[when][1]
     at, launched = due(*DUE[when])
@@ -52,7 +54,7 @@ async def due_time(s, when):
     need(start["launched"] == launched, f"the job saw {start}")
 
 
-@case("With at, any record in the window is this run, as that of a host without at is", age=(-DAY + 301, -1, 300))
+@case("Any record in the window is this run, even if it was not launched at the due time", age=(-DAY + 301, -1, 300))
 async def due_window(s, age):
     Record(s, (age, 0))
     await never_starts((await s.start()).scheduled(at=due(0)[0]), "none")
@@ -76,14 +78,17 @@ async def too_early(s, how):
         took(await never_starts(call, "closed"), 0, 1)
     else:
         took(await never_starts(call, "invalid"), 0, 0.5)
+        need("tzdata" not in call.text, f"the message blames the zone: {call.text!r}")
 
 
-@case("An invalid key, once_per or at is refused before anything is sent")
+@case("An invalid key, once_per, at or overdue_after is refused before anything is sent")
 async def refused(s):
     Record(s)
     client = await s.start()
     for arguments in ({"once_per": 0}, {"once_per": 0.999}, {"once_per": 366 * DAY + 1}, {"key": ""}, {"key": "a\nb"}, {"at": ""},
-                      {"at": "02:00"}, {"at": "02:00 Europe/Atlantis"}, {"at": "Mon 02:00 UTC"}, {"at": "02:00 UTC", "once_per": 1.5}):
+                      {"at": "02:00"}, {"at": "02:00 Europe/Atlantis"}, {"at": "0 2 * * *"}, {"at": "02:00 UTC", "once_per": 1.5},
+                      {"once_per": 1.5}, {"at": "Mon-Fri 02:00 UTC", "once_per": 7 * DAY}, {"overdue_after": 0}, {"overdue_after": 0.999},
+                      {"overdue_after": 366 * DAY + 1}):
         await never_starts(client.scheduled(**arguments), "invalid")
     call = await never_starts(client.scheduled("a\0b"), "invalid")
     need("NUL" in call.text, f"the message does not name the cause: {call.text!r}")
@@ -200,17 +205,11 @@ async def loses_race(s):
     need([each.wait > 30 for each in s.seen("A")] == [False, True], f"the client sent {', '.join(map(str, s.seen('A')))}")
 
 
-LATE = {"twelfth": (DAY, 7199, "none"), "beyond": (DAY, 7201, "unfinished"),
-        "tick": (600, 149, "none"), "beyond_tick": (600, 151, "unfinished")}
-
-
-@case("Without at, a call that comes long after the recorded run fails instead of skipping", late=LATE, status=(0, NO_STATUS))
-async def late_call(s, late, status):
-    once_per, age, word = LATE[late]
-    Record(s, (age, status))
+@case("With any, a call skips until three quarters of a period after the recorded run", status=(0, NO_STATUS))
+async def late_call(s, status):
+    Record(s, (0.75 * DAY, status))
     s.on["A"] = lambda acquire: s.answer(acquire, "T")
-    call = await never_starts((await s.start()).scheduled(once_per=once_per), word)
-    need(word == "none" or ("02:00 UTC" in call.text and frames.OTHER_HOLDER in call.text), f"the message has no remedy: {call.text!r}")
+    await never_starts((await s.start()).scheduled(), "none")
 
 
 @case("A run that has begun, and whose key is free, was lost", seen_at=("query", "locked_query"))

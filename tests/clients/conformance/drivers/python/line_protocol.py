@@ -86,7 +86,11 @@ class JobError(Exception):
 
 def scheduled(client, fields):
     options = {name: int(fields[name]) / 1000 for name in ("once_per", "wait", "lease", "max_hold") if name in fields}
-    return client.scheduled(fields["key"], at=fields.get("at"), take_over=fields.get("take_over") == "1", **options)
+    if "at" in fields:
+        options["at"] = fields["at"]
+    if time := fields.get("overdue_after"):
+        options["overdue_after"] = time if time == "never" else int(time) / 1000
+    return client.scheduled(fields["key"], take_over=fields.get("take_over") == "1", **options)
 
 
 def start_job(number, fields):
