@@ -8,6 +8,7 @@
 #include "lq_query_url.h"
 #include "lq_release_preview.h"
 #include "lq_reservation_format.h"
+#include "lq_run_tables.h"
 #include "lq_status_parser.h"
 #include "lq_top_view.h"
 
@@ -50,7 +51,8 @@ static void try_loss_reason(FILE *stream, const json_t *json)
     lq_reservation_format_print(stream, lock.key.bytes, lock.reservations);
     lq_lock_tables_queue(stream, &lock);
     if (lock.run.state != NULL) {
-        lq_lock_tables_run(stream, &lock.run);
+        lq_run_tables_job(stream, &lock.run);
+        lq_run_tables_result(stream, &lock.run);
     }
     lq_lock_tables_events(stream, &history);
     facts.key = lock.key.bytes;
@@ -93,7 +95,10 @@ static void try_runs(FILE *stream, const json_t *json)
     const char *next;
 
     if (lq_locks_json_runs(json, &next)) {
-        lq_lock_tables_runs(stream, json_object_get(json, "runs"));
+        const json_t *runs = json_object_get(json, "runs");
+        if (json_array_size(runs) > 0) {
+            lq_run_tables_jobs(stream, runs, LQ_LINE_WIDTH);
+        }
         lq_query_text(&query, "prefix", next);
         lq_query_text(&query, "after", next);
     }

@@ -3,10 +3,12 @@
 #include "lq_check.h"
 #include "lq_format.h"
 #include "lq_lock_query_output.h"
-#include "lq_lock_tables.h"
 #include "lq_output.h"
+#include "lq_run_tables.h"
 
 #include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
 
 /* Ends the listing of a server whose pages never do. A full table of the longest keys has 128. */
 #define PAGES_MAX 1024
@@ -40,6 +42,15 @@ static struct lq_source *fetch(struct lq_sources *sources, const char *prefix, j
     return NULL;
 }
 
+/* A pipe or a file gets one line for each job, however long. */
+static size_t line_width(void)
+{
+    struct winsize size = {0};
+
+    (void)ioctl(STDOUT_FILENO, TIOCGWINSZ, &size);
+    return size.ws_col > 0 ? size.ws_col : SIZE_MAX;
+}
+
 static enum lq_exit print(const struct lq_sources *sources, const struct lq_source *source,
                           const char *prefix, const json_t *runs)
 {
@@ -48,16 +59,16 @@ static enum lq_exit print(const struct lq_sources *sources, const struct lq_sour
         lq_report_set(object, "runs", runs);
         return lq_report_end_json(object);
     }
-    lq_lock_tables_runs(stdout, runs);
-    if (json_array_size(runs) == 0 && prefix[0] != '\0') {
+    if (json_array_size(runs) > 0) {
+        lq_run_tables_jobs(stdout, runs, line_width());
+    } else if (prefix[0] != '\0') {
         lq_out_line("no key that starts with %s has a run%s", lq_format_key(prefix).text,
                     strpbrk(prefix, "*?") != NULL ? " (the prefix is not a glob pattern)" : "");
-    } else if (json_array_size(runs) == 0) {
+    } else {
         lq_out_line(
             "no key has a run: only scheduled jobs record one, as with loquet run --once-per");
     }
-    lq_out_line("%s, %s", lq_format_count(json_array_size(runs), "run").text,
-                lq_format_as_of(&source->as_of, source->address).text);
+    lq_out_line("%s", lq_format_as_of(&source->as_of, source->address).text);
     lq_report_warnings(sources, source);
     return lq_out_end();
 }

@@ -1,4 +1,4 @@
-/* `loquet show` prints the latest run, holders, wait queue and recent events of one key, all from
+/* `loquet show` prints the runs, holders, wait queue and recent events of one key, all from
  * the same node. */
 #include "lq_check.h"
 #include "lq_format.h"
@@ -6,6 +6,7 @@
 #include "lq_lock_tables.h"
 #include "lq_output.h"
 #include "lq_reservation_format.h"
+#include "lq_run_tables.h"
 #include "lq_safe_text.h"
 
 #include <inttypes.h>
@@ -101,7 +102,7 @@ static void print_text(const struct view *view)
     lq_reservation_format_print(stdout, view->cli->arguments[0], lock->reservations);
     (void)putchar('\n');
     if (lock->run.state != NULL) {
-        lq_lock_tables_run(stdout, &lock->run);
+        lq_run_tables_job(stdout, &lock->run);
         (void)putchar('\n');
     }
     lq_lock_tables_holders(stdout, lock->holding, lock->n_holding);

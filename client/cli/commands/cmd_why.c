@@ -12,6 +12,7 @@
 #include "lq_loss_reason.h"
 #include "lq_output.h"
 #include "lq_reservation_format.h"
+#include "lq_run_tables.h"
 #include "lq_single_request.h"
 
 /* Each node gets up to three history queries: recent events, losses, and the events of
@@ -127,6 +128,9 @@ static enum lq_exit print_text(const struct inquiry *inquiry)
     const struct lq_sources *sources = &inquiry->sources;
     enum lq_exit written;
 
+    if (inquiry->lock.run.state != NULL) {
+        lq_run_tables_result(stdout, &inquiry->lock.run);
+    }
     (void)puts(inquiry->loss.sentence);
     lq_reservation_format_print(stdout, inquiry->facts.key, inquiry->lock.reservations);
     written = lq_out_end();
@@ -178,6 +182,9 @@ static enum lq_exit print_json(const struct inquiry *inquiry)
     if (loss->holder != NULL) {
         lq_report_set(object, "holder",
                       json_array_get(holding, (size_t)(loss->holder - inquiry->lock.holding)));
+    }
+    if (inquiry->lock.run.state != NULL) {
+        lq_report_set(object, "run", json_object_get(inquiry->best.call.json, "run"));
     }
     set_event(object, "event", loss->event);
     set_event(object, "late_renewal", loss->late);

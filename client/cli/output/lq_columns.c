@@ -72,6 +72,12 @@ void lq_columns_print_heads(FILE *stream, const struct lq_column *columns, size_
     lq_columns_print_line(stream, columns, n_columns, widths, texts);
 }
 
+static void print_noted(FILE *stream, const struct lq_row *row, size_t first_width)
+{
+    int pad = (int)(first_width - lq_text_width(row->cells[0]));
+    (void)fprintf(stream, "%s%*s%s\n", row->cells[0], pad + GAP, "", row->note);
+}
+
 void lq_columns_print(FILE *stream, const struct lq_column *columns, size_t n_columns,
                       const struct lq_row *rows, size_t n_rows)
 {
@@ -84,8 +90,7 @@ void lq_columns_print(FILE *stream, const struct lq_column *columns, size_t n_co
             texts[i] = rows[row].cells[i];
         }
         if (is_noted(&rows[row])) {
-            int pad = (int)(widths[0] - lq_text_width(texts[0]));
-            (void)fprintf(stream, "%s%*s%s\n", texts[0], pad + GAP, "", rows[row].note);
+            print_noted(stream, &rows[row], widths[0]);
         } else {
             lq_columns_print_line(stream, columns, n_columns, widths, texts);
         }
@@ -133,24 +138,15 @@ void lq_columns_print_wrapped(FILE *stream, size_t indent, const char *text)
     (void)fputc('\n', stream);
 }
 
-/* The columns that stay in a fitted table. */
-struct fitted {
-    bool is_moved[LQ_COLUMNS_MAX];
-    struct lq_column columns[LQ_COLUMNS_MAX];
-    size_t widths[LQ_COLUMNS_MAX];
-    size_t n;
-};
-
-static struct fitted fit(const struct lq_columns_layout *layout, const struct lq_row *rows,
-                         size_t n_rows)
+struct lq_columns_fitted lq_columns_fit(const struct lq_columns_layout *layout,
+                                        const size_t *widths, size_t line_width)
 {
-    struct fitted fitted = {0};
-    size_t widths[LQ_COLUMNS_MAX] = {0}, total = 0;
-    lq_columns_widen(layout->columns, layout->n, rows, n_rows, widths);
+    struct lq_columns_fitted fitted = {0};
+    size_t total = 0;
     for (size_t i = 0; i < layout->n; i++) {
         total += widths[i] + GAP;
     }
-    for (size_t i = layout->n; i-- > 0 && total > LQ_LINE_WIDTH + GAP;) {
+    for (size_t i = layout->n; i-- > 0 && total - GAP > line_width;) {
         fitted.is_moved[i] = layout->labels[i] != NULL;
         total -= fitted.is_moved[i] ? widths[i] + GAP : 0;
     }
@@ -163,21 +159,21 @@ static struct fitted fit(const struct lq_columns_layout *layout, const struct lq
     return fitted;
 }
 
-static void print_fitted_row(FILE *stream, const struct lq_columns_layout *layout,
-                             const struct fitted *fitted, const struct lq_row *row)
+void lq_columns_print_fitted_line(FILE *stream, const struct lq_columns_layout *layout,
+                                  const struct lq_columns_fitted *fitted, const char *const *texts)
 {
-    const char *texts[LQ_COLUMNS_MAX] = {""};
+    const char *staying[LQ_COLUMNS_MAX] = {""};
     char line[2 * LQ_CELL_MAX];
     size_t n = 0;
     for (size_t i = 0; i < layout->n; i++) {
         if (!fitted->is_moved[i]) {
-            texts[n++] = row->cells[i];
+            staying[n++] = texts[i];
         }
     }
-    lq_columns_print_line(stream, fitted->columns, n, fitted->widths, texts);
+    lq_columns_print_line(stream, fitted->columns, n, fitted->widths, staying);
     for (size_t i = 0; i < layout->n; i++) {
-        if (fitted->is_moved[i] && row->cells[i][0] != '\0') {
-            (void)snprintf(line, sizeof line, "%s%s", layout->labels[i], row->cells[i]);
+        if (fitted->is_moved[i] && texts[i][0] != '\0') {
+            (void)snprintf(line, sizeof line, "%s%s", layout->labels[i], texts[i]);
             lq_columns_print_wrapped(stream, INDENT, line);
         }
     }
@@ -186,9 +182,20 @@ static void print_fitted_row(FILE *stream, const struct lq_columns_layout *layou
 void lq_columns_print_fitted(FILE *stream, const struct lq_columns_layout *layout,
                              const struct lq_row *rows, size_t n_rows)
 {
-    struct fitted fitted = fit(layout, rows, n_rows);
+    size_t widths[LQ_COLUMNS_MAX] = {0};
+    const char *texts[LQ_COLUMNS_MAX] = {""};
+    struct lq_columns_fitted fitted;
+    lq_columns_widen(layout->columns, layout->n, rows, n_rows, widths);
+    fitted = lq_columns_fit(layout, widths, LQ_LINE_WIDTH);
     lq_columns_print_heads(stream, fitted.columns, fitted.n, fitted.widths);
-    for (size_t i = 0; i < n_rows; i++) {
-        print_fitted_row(stream, layout, &fitted, &rows[i]);
+    for (size_t row = 0; row < n_rows; row++) {
+        for (size_t i = 0; i < layout->n; i++) {
+            texts[i] = rows[row].cells[i];
+        }
+        if (is_noted(&rows[row])) {
+            print_noted(stream, &rows[row], widths[0]);
+        } else {
+            lq_columns_print_fitted_line(stream, layout, &fitted, texts);
+        }
     }
 }

@@ -59,4 +59,18 @@ void lq_columns_print_heads(FILE *stream, const struct lq_column *columns, size_
 void lq_columns_print_line(FILE *stream, const struct lq_column *columns, size_t n_columns,
                            const size_t *widths, const char *const *texts);
 
+/* The columns that stay in a fitted table. */
+struct lq_columns_fitted {
+    bool is_moved[LQ_COLUMNS_MAX]; /* by the index in the layout */
+    struct lq_column columns[LQ_COLUMNS_MAX];
+    size_t widths[LQ_COLUMNS_MAX];
+    size_t n;
+};
+
+/* The same steps for lq_columns_print_fitted. `widths` and `texts` follow the layout's columns. */
+struct lq_columns_fitted lq_columns_fit(const struct lq_columns_layout *layout,
+                                        const size_t *widths, size_t line_width);
+void lq_columns_print_fitted_line(FILE *stream, const struct lq_columns_layout *layout,
+                                  const struct lq_columns_fitted *fitted, const char *const *texts);
+
 #endif

@@ -1,4 +1,4 @@
-/* Prints locks, holders, waiters, runs and events as text tables. An empty list prints nothing. */
+/* Prints locks, holders, waiters and events as text tables. An empty list prints nothing. */
 #ifndef LQ_LOCK_TABLES_H
 #define LQ_LOCK_TABLES_H
 
@@ -13,12 +13,6 @@ void lq_lock_tables_page(FILE *stream, const struct lq_locks_json_page *page,
 void lq_lock_tables_holders(FILE *stream, const struct lq_locks_json_holder *holders, size_t n);
 void lq_lock_tables_queue(FILE *stream, const struct lq_locks_json_lock *lock);
 void lq_lock_tables_events(FILE *stream, const struct lq_locks_json_history *history);
-
-/* Prints a validated list of runs, one line per key, without truncating keys. */
-void lq_lock_tables_runs(FILE *stream, const json_t *runs);
-
-/* Prints the run of one key, with its last success if that was an earlier run. */
-void lq_lock_tables_run(FILE *stream, const struct lq_locks_json_run *run);
 
 /* Formats the holders of a listed lock into a cell, such as "deploy (10.0.0.3) and 2 more". */
 void lq_lock_tables_set_holder(char ret_cell[LQ_CELL_MAX], const struct lq_locks_json_row *lock);

@@ -139,6 +139,19 @@ LQ_TEST(a_minimum_hold_is_suggested_only_if_the_leases_fit_one)
     assert_contains(LQ_LOSS_REASON_EXPIRED, EITHER);
 }
 
+LQ_TEST(a_scheduled_run_has_a_minimum_hold_only_after_its_result)
+{
+    add(LQ_LOCKS_JSON_EXPIRED, 7, 60000);
+    lock.run = (struct lq_locks_json_run){.state = "lost", .name = ANN, .exit = LQ_LOCKS_JSON_NONE};
+    assert_contains(LQ_LOSS_REASON_EXPIRED, "The holder probably died");
+    lock.run.state = "started"; /* ShedLock */
+    assert_contains(LQ_LOSS_REASON_EXPIRED, EITHER);
+    lock.run = (struct lq_locks_json_run){.state = "succeeded", .name = BOB}; /* a take-over */
+    assert_contains(LQ_LOSS_REASON_EXPIRED, "The holder probably died");
+    lock.run.name = ANN;
+    assert_contains(LQ_LOSS_REASON_EXPIRED, EITHER);
+}
+
 LQ_TEST(a_later_expiry_does_not_hide_a_confirmed_loss)
 {
     facts.token = 0;
