@@ -53,7 +53,7 @@ async def main():
 asyncio.run(main())
 """
 # tests/clients/apps/test_schedulers*.py run these.
-SCHEDULERS = [block("docs/programs/python.md", "APScheduler").text, block("docs/programs/python.md", "Celery").text]
+SCHEDULERS = [block("docs/programs/python.md", heading).text for heading in ("APScheduler", "An interval timer", "Celery")]
 OUTPUTS = {"take_a_lock": r"working with token \d+", "exports": r"exporting orders with token \d+",
            "errors": r"'deploy' is held by .*", "asyncio": r"worked with token \d+\ncleaned up",
            "gpus": "training on gpu0,gpu1\nstill held", "try_lock": "cleaning up", "loss": r"(importing batch \d\n){3}",

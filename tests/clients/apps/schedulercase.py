@@ -1,7 +1,7 @@
 """Builds and runs the manual's examples of `scheduled`. The work that they call is in scheduled/.
 
-An example gets other times, a key of its own, and perhaps the option for take-over from the manual. It keeps its `at`. Its function below
-explains any other change.
+An example gets other times, a key of its own, and perhaps the option for take-over from the manual. It keeps the time in `at`. Its function
+below explains any other change.
 """
 
 import os
@@ -66,13 +66,21 @@ def apscheduler(folder, job):
     return [PYTHON, f"{job.key}.main.py"]
 
 
+def interval_timer(folder, job):
+    """The example takes the place of the job in that of APScheduler."""
+    program, timer = (lqmanual.block("docs/programs/python.md", heading).text for heading in ("APScheduler", "An interval timer"))
+    timer = changed(timer, {'"refresh"': f'"{job.key}"'}).replace("minutes=20", f"seconds={job.period}")
+    (folder / f"{job.key}.main.py").write_text(program[:program.index("@")] + timer + program[program.index("scheduler.start"):])
+    return [PYTHON, f"{job.key}.main.py"]
+
+
 def celery(folder, job):
     """The example always has take-over. That repeats a run only if Celery delivers the task again, so `takes_over` turns that on."""
     again = ", acks_late=True, reject_on_worker_lost=True, autoretry_for=[loquet.Lost], default_retry_delay=1" * job.takes_over
     (folder / f"{job.key}-tasks.py").write_text(changed(lqmanual.block("docs/programs/python.md", "Celery").text, {
-        '("nightly"': f'("{job.key}"', "celery.schedules import crontab": "ticks import Every",
-        "crontab(hour=2, minute=0)": f"Every({job.period})", "days=1)": f"seconds={job.period}), lease={job.lease}",
-        'name="nightly"': 'name="nightly"' + again}))
+        '("monthly"': f'("{job.key}"', "celery.schedules import crontab": "ticks import Every", "1st ": "",
+        "crontab(day_of_month=1, hour=2, minute=0)": f"Every({job.period})", "days=1)": f"seconds={job.period}), lease={job.lease}",
+        'name="monthly"': 'name="monthly"' + again}))
     return [BIN / "celery", "--app", f"{job.key}-tasks", "--broker", f"redis+socket://{folder}/{job.key}.broker",
             "worker", "--concurrency", 1, "--loglevel", "info", "--without-mingle", "--without-gossip"]
 

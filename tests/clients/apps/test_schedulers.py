@@ -1,5 +1,6 @@
-"""The Celery example of docs/programs/python.md with a real broker, and the alert of docs/jobs/scheduled.md in a real Prometheus."""
+"""The examples of docs/programs/python.md in Celery and APScheduler, and the alert of docs/jobs/scheduled.md in a real Prometheus."""
 
+import calendar
 import json
 import shutil
 import signal
@@ -10,31 +11,75 @@ import urllib.request
 import yaml
 
 from tests.clients.apps.appcase import BIN
-from tests.clients.apps.schedulercase import Job, SchedulerCase, Service, apscheduler, changed
+from tests.clients.apps.schedulercase import ERROR, Job, SchedulerCase, Service, apscheduler, changed, interval_timer
+from tests.cluster.jepsen import clocks
 from tests.support import lqadmin, lqmanual, lqprograms
 from tests.support.lqports import free_port
 
 (RULE,) = yaml.safe_load(lqmanual.block("docs/jobs/scheduled.md", "Get alerts").text)["groups"][0]["rules"]
+MONTHLY = lqmanual.block("docs/programs/python.md", "Celery").text
 PERIOD, THRESHOLD, FOR = 2, 10, 2  # seconds
 
 
+def moment(month, day, hour):
+    return calendar.timegm((2024, month, day, hour, 0, 0))
+
+
 class Celery(SchedulerCase):
-    def test_duplicates_are_skipped(self):
-        """The beat sends the daily task every second. It is due now, so that no other period begins during the test."""
-        example = lqmanual.block("docs/programs/python.md", "Celery").text
-        due = time.strftime("%H:%M", time.gmtime())
-        (self.folder / "tasks.py").write_text(changed(example, {"crontab(hour=2, minute=0)": "1", "02:00": due}))
+    def start_worker(self, example, **variables):
+        (self.folder / "tasks.py").write_text(example)
         broker = self.folder / "redis"
         self.start(shutil.which("redis-server"), "--port", 0, "--unixsocket", broker, "--save", "")
         self.until("the broker listens", broker.exists)
-        self.environment.update(CELERY_BROKER_URL=f"redis+socket://{broker}", C_FORCE_ROOT="1", JOB="nightly")
-        worker = self.start(BIN / "celery", "--app", "tasks", "worker", "--concurrency", 3, "--loglevel", "info", "--without-mingle")
+        self.environment.update(CELERY_BROKER_URL=f"redis+socket://{broker}", C_FORCE_ROOT="1", JOB="monthly", **variables)
+        return self.start(BIN / "celery", "--app", "tasks", "worker", "--concurrency", 3, "--loglevel", "info", "--without-mingle")
+
+    def test_duplicates_are_skipped(self):
+        """The beat sends the task every second. It is due now, so that no other period begins during the test."""
+        due = time.strftime("%a %H:%M", time.gmtime())
+        worker = self.start_worker(changed(MONTHLY, {"crontab(day_of_month=1, hour=2, minute=0)": "1", "1st 02:00": due}))
         beat = self.start(BIN / "celery", "--app", "tasks", "beat")
         self.until("five tasks have ended", lambda: self.output().count("] succeeded in") >= 5)
         self.finish(beat, signal.SIGTERM)
         self.finish(worker, signal.SIGTERM)
         self.assertEqual([each["event"] for each in self.events("start", "finish")], ["start", "finish"])
-        self.assertIn("'nightly' is skipped", self.output())
+        self.assertIn("'monthly' is skipped", self.output())
+
+    def test_a_beat_that_moves_to_another_host_does_not_repeat_the_month(self):
+        """The example runs unchanged. Each host has its own schedule file, and both last ran the beat in April."""
+        def run_beat(host, now, tasks):
+            clock.jump(now - time.time())
+            naps = self.output().count("Waking up")
+            beat = self.start(BIN / "celery", "--app", "tasks", "beat", "--schedule", f"{host}/schedule", "--loglevel", "debug")
+            self.until("the beat has sent what is due", lambda: self.output().count("Waking up") > naps)
+            self.until(f"{tasks} tasks have ended", lambda: self.output().count("] succeeded in") == tasks)
+            self.finish(beat, signal.SIGTERM)
+
+        clock = clocks.WallClock(self.folder, 0)
+        clock.jump(moment(4, 20, 12) - time.time())
+        self.start_worker(MONTHLY, **clock.environment())
+        (self.folder / "one").mkdir()
+        run_beat("one", moment(4, 20, 12), 0)
+        shutil.copytree(self.folder / "one", self.folder / "two")
+        run_beat("one", moment(5, 1, 2) + 1, 1)
+        run_beat("two", moment(5, 10, 11), 2)
+        run_beat("two", moment(6, 1, 2) + 1, 3)
+        self.assertEqual([each["due_ms"] / 1000 for each in self.events("start")], [moment(5, 1, 2), moment(6, 1, 2)])
+        self.assertEqual(self.output().count("'monthly' is skipped"), 1)
+
+
+class APScheduler(SchedulerCase):
+    def test_interval_timers_that_start_at_different_times_share_their_runs(self):
+        service = Service(self, interval_timer, Job("refresh", PERIOD))
+        for _ in range(3):
+            service.add_replica()
+            self.until("the replica has started", service.is_ready)
+            time.sleep(PERIOD / 4)  # so that the timers differ
+        before = len(self.events("start"))
+        self.until("three more runs have started", lambda: len(self.events("start")) >= before + 3)
+        launches = [each["due_ms"] for each in self.events("start")]
+        self.assertGreater(min(later - earlier for earlier, later in zip(launches, launches[1:])), 750 * PERIOD, service.story())
+        self.assertEqual([line for _, _, line in service.lines if ERROR.search(line) or "'refresh'" in line], [])
 
 
 class Alert(SchedulerCase):

@@ -18,7 +18,7 @@ from tests.support.lqcluster import Cluster
 from tests.support.lqwait import poll
 
 REPLICAS, PERIOD, OUTAGE = 3, 30, 10
-DELAY = 12  # seconds of a catch-up; without `at`, over a quarter of the period would use up the next run
+DELAY = 12  # seconds of a catch-up: over a quarter of the period, so that only its due time tells it from the next run
 STARTUP = 120  # seconds that all replicas may take to start
 COLUMNS = ("runs", "missed", "started twice", "finished twice", "false successes", "false errors")
 

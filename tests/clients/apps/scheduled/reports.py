@@ -13,13 +13,13 @@ import loquet
 REPLICA = os.getpid()  # Celery runs the job in a child process.
 
 
-def note(event: str) -> None:
+def note(event: str, **fields: int) -> None:
     with open(os.environ["LEDGER"], "a") as ledger:
-        ledger.write(json.dumps({"event": event, "key": os.environ["JOB"], "pid": REPLICA, "ms": time.time() * 1000}) + "\n")
+        ledger.write(json.dumps({"event": event, "key": os.environ["JOB"], "pid": REPLICA, "ms": time.time() * 1000, **fields}) + "\n")
 
 
 def send_report() -> None:
-    note("start")
+    note("start", due_ms=round(loquet.current_run().launched.timestamp() * 1000))
     while os.path.exists("busy"):
         loquet.current_lock().check()
         time.sleep(0.1)
