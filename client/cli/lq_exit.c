@@ -7,7 +7,7 @@ const struct lq_exit_row lq_exit_table[] = {
     {"69", "unavailable: no server was reached, there is no leader, or the servers do not support "
            "the request yet; the request had no effect"},
     {"70", "unknown outcome: the request may or may not have taken effect; run --once-per: this "
-           "period's run is not known to have succeeded"},
+           "run is not known to have succeeded"},
     {"71", "system error, such as running out of processes or memory"},
     {"73", "snapshot, fence: cannot read or write the file"},
     {"74", "the request succeeded but its output could not be written; a newly acquired lock was "

@@ -1,7 +1,6 @@
 /* Fuzzes the CLI's parsing of user input and its escaping of server text. Parsed numbers must be
  * within their limits, and no control sequence may reach the terminal. */
 #include "lq_check.h"
-#include "lq_due.h"
 #include "lq_duration.h"
 #include "lq_holder_name.h"
 #include "lq_job_name.h"
@@ -81,17 +80,6 @@ static void check_pool_file(const uint8_t *bytes, size_t len)
     }
 }
 
-static void check_due(const char *text)
-{
-    struct lq_due due;
-
-    if (lq_due_parse(text, &due)) {
-        LQ_CHECK(due.phase_s < (due.has_weekday ? LQ_WEEK_S : LQ_DAY_S) && due.phase_s % 60 == 0);
-        LQ_CHECK(strlen(due.zone) <= LQ_DUE_ZONE_MAX && due.zone[0] != '/' &&
-                 strchr(due.zone, '.') == NULL);
-    }
-}
-
 /* Every node refuses a log entry whose reason is not UTF-8. */
 static void check_reason(const uint8_t *text, size_t len)
 {
@@ -125,7 +113,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     check_shown(text, 1 + len / 2);
     check_numbers(text);
     check_times(text);
-    check_due(text);
     check_pool(text);
     check_pool_file(bytes, len);
     check_holder_name(bytes, len);

@@ -1,4 +1,4 @@
-/* `loquet forget` deletes the record of a key's latest run. It holds the key meanwhile, so that it cannot
+/* `loquet forget` deletes the record of a key's runs. It holds the key meanwhile, so that it cannot
  * delete the record of a job that is running. */
 #include "lq_acquisition.h"
 #include "lq_blocking_request.h"

@@ -12,7 +12,7 @@
  * Other subcommands exit immediately, so for them the default names the calling script or shell.
  * Arguments are never included, because they may contain secrets.
  *
- * With --once-per, a chosen name becomes "NAME on HOST", and any name ends with the time zone (lq_job_name.h). */
+ * With --once-per, a chosen name becomes "NAME on HOST" (lq_job_name.h). */
 void lq_client_name_get(const struct lq_cli *cli, char *ret_name, size_t cap);
 
 /* Returns "USER@HOST" for the servers' audit logs, as single-line UTF-8 of at most LQ_NAME_MAX

@@ -5,6 +5,7 @@
 extern const char lq_run_help_details[];
 
 /* The notes, in the order in which they are printed. */
-extern const char lq_run_help_periods[], lq_run_help_locking[], lq_run_help_processes[];
+extern const char lq_run_help_schedules[], lq_run_help_periods[], lq_run_help_locking[],
+    lq_run_help_processes[];
 
 #endif

@@ -38,15 +38,10 @@ def zone_at_noon():
     return "NOON%+d" % (time.gmtime().tm_hour - 12)
 
 
-def zones_at(hour, minute, *hours_east):
-    """Values for TZ, each that many hours east of a zone in which that minute has begun. No date line separates them."""
-    west = (int(time.time()) // 60 - 60 * hour - minute + 720) % 1440 - 720
-    return ["ZONE%s%d:%02d" % ("-" if west < 60 * east else "+", *divmod(abs(west - 60 * east), 60)) for east in hours_east]
-
-
 def zone_at(hour, minute):
     """A value for TZ in which that minute has begun."""
-    return zones_at(hour, minute, 0)[0]
+    west = (int(time.time()) // 60 - 60 * hour - minute + 720) % 1440 - 720
+    return "ZONE%s%d:%02d" % ("-" if west < 0 else "+", *divmod(abs(west), 60))
 
 
 def due_now(recipe):

@@ -91,7 +91,7 @@ class BelowTheLowestLevel(CliCase):
                     answer = self.ask(*words, code=69)
                     self.assertEqual(answer["result"], "unsupported")
                     self.assertIn("is below feature level 5: upgrade all servers, then run 'loquet cluster raise'", answer["message"])
-            self.assertSays(self.loquet("run", "--once-per=1d", "k", "true"), 69, "with --once-per", "loquet cluster raise")
+            self.assertSays(self.loquet("run", "--once-per=1d", "--at=any", "k", "true"), 69, "with --once-per", "loquet cluster raise")
             self.assertSays(self.loquet("run", "--redo", "k", "true"), 69, "with --redo", "loquet cluster raise")
             self.output("ping")
             self.output("release", "k", 5)

@@ -60,7 +60,7 @@ class Keys(KeysCase):
         self.assertEqual(self.output("run", "a", "--also=--", "--also", "--x", "--name", "--", "printenv", "LOQUET_KEY_2"), "--\n")
 
     def test_a_program_does_not_become_the_key(self):
-        for words in (("--", "nice", "echo", "ran"), ("--once-per", "1d", "--", "/bin/sh", "-c", "echo ran")):
+        for words in (("--", "nice", "echo", "ran"), ("--once-per", "1d", "--at", "any", "--", "/bin/sh", "-c", "echo ran")):
             self.assertSays(self.loquet("run", *words), 64, "it is a program", "put -- after it")
         self.assertEqual(self.output("run", "--", "nice", "--", "printenv", "LOQUET_KEY"), "nice\n")
         self.assertEqual(self.output("run", "--", "-k", "printenv", "LOQUET_KEY"), "-k\n")

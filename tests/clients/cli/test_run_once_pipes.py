@@ -7,7 +7,7 @@ import subprocess
 
 from tests.clients.cli.clicase import ScriptCase
 
-RUN = "loquet run --name $HOST --once-per 1d job -- echo rows"
+RUN = "loquet run --name $HOST --once-per 1d --at any job -- echo rows"
 
 
 class Pipes(ScriptCase):

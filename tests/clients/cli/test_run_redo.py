@@ -21,7 +21,7 @@ class ClockBehind(Network):
 
 class RedoCase(OnceCase):
     def library(self, days_ago=1):
-        """A client that records runs as the libraries do: without a time zone in its name, or a window of the calendar."""
+        """A client that records runs as the libraries do: without a host in its name, or a window of the calendar."""
         host = self.enterContext(lqruns.Host(self.server.address, "app"))
         host.launched_ms -= days_ago * DAY_MS
         return host
@@ -62,6 +62,14 @@ class Repeats(RedoCase):
         self.environment["TZ"] = "Europe/Nowhere"
         self.assertEqual(self.redo(job=LAUNCHED).end(), (0, f"{host.launched_ms // 1000}\n", ""))
         self.assertEqual(self.assertRunSucceeded(attempts=2)["launched_ms"], host.launched_ms)
+
+    def test_the_schedule_is_neither_needed_nor_sent(self):
+        self.assertEqual(self.call("a", job="false").end()[0], 1)
+        network = self.network()
+        for options in (), ("--at", "09:00,17:30", "--overdue-after", "1h"), ("--once-per", "7d", "--at", "02:00"), ("--timeout", "1m"):
+            self.assertEqual(self.redo("--endpoints", network.endpoint, *options, job="false").end(), (1, "", ""), options)
+        self.assertEqual(self.loquet("forget", "--endpoints", network.endpoint, "job"), SILENT)
+        self.assertEqual((set(network.schedules), network.steps[-1]), ({None}, lqruns.FORGET))
 
     def test_a_run_that_fails_during_the_wait(self):
         host = self.library()
@@ -128,9 +136,9 @@ class Launch(RedoCase):
         self.environment["LOQUET_RUN_LAUNCHED"] = "5"
         earlier = self.network()
         earlier.shift = (0, 0, -3_600_000)
-        first = self.call("a", job=LAUNCHED + "; false", network=earlier).end()[1]
-        second = self.call("b", "--take-over", job=LAUNCHED).end()[1]
-        self.assertEqual([first, second], ["%d\n" % (self.report(code=0)["run"]["launched_ms"] // 1000)] * 2)
+        first = self.call("a", "--at", "any", job=LAUNCHED + "; false", network=earlier).end()[1]
+        second = self.call("b", "--at", "any", "--take-over", job=LAUNCHED).end()[1]
+        self.assertEqual([first, second], ["%d\n" % (self.report("--at", "any", code=0)["run"]["launched_ms"] // 1000)] * 2)
 
     def test_a_plain_run_passes_on_what_it_inherits(self):
         self.assertEqual(self.output("run", "job", "-c", LAUNCHED), "unset\n")

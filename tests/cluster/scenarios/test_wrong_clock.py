@@ -4,7 +4,6 @@ import json
 import os
 import pathlib
 import subprocess
-import time
 import unittest
 
 from tests.cluster.jepsen import clocks
@@ -15,7 +14,6 @@ from tests.support.lqprocess import run
 from tests.support.lqwait import wait_until
 
 ERROR_S = 600
-NOON = "UTC%+d" % (time.gmtime().tm_hour - 12)  # a time zone in which no day ends during a test
 
 
 @unittest.skipIf(clocks.library() is None, "there is no libfaketime (package libfaketime)")
@@ -27,13 +25,13 @@ class WrongClock(OperatorCase):
 
     def call(self, node, key, *, is_host_ahead=False, code=0):
         """Calls a daily job through that node alone. Returns the output."""
-        environment = {**os.environ, "TZ": NOON}
+        environment = dict(os.environ)
         if is_host_ahead:
             clock = clocks.WallClock(self.cluster.folder, 0)
             clock.jump(ERROR_S)
             environment |= clock.environment()
         return run(lqprograms.find("LOQUET"), "--json", "--config=/dev/null", "--endpoints", "%s:%d" % node.client, "run",
-                   "--once-per", "1d", key, "--", "sh", "-c", 'echo "$LOQUET_KEY" >>starts',
+                   "--once-per", "1d", "--at", "any", key, "--", "sh", "-c", 'echo "$LOQUET_KEY" >>starts',
                    status=code, env=environment, cwd=self.cluster.folder, stderr=subprocess.STDOUT, timeout=120)  # fmt: skip
 
     def starts(self):

@@ -13,29 +13,38 @@ LQ_FIXTURE(.setup = setup_three, .teardown = teardown);
 static void submit_step(void)
 {
     struct lq_request_params params = params_of(LQ_GOAL_RUN, 0);
+    const struct lq_run_step begin = {
+        .kind = LQ_STEP_BEGIN,
+        .from_ms = 5000,
+        .to_ms = 6000,
+        .launched_ms = 5500,
+        .is_long = true,
+        .schedule = {.next_ms = 6500, .grace_s = 7200, .offset_s = -3600}};
 
-    lq_run_step_encode(
-        &(struct lq_run_step){
-            .kind = LQ_STEP_BEGIN, .from_ms = 5000, .to_ms = 6000, .launched_ms = 5500},
-        step);
     params.value = step;
-    params.value_len = LQ_RUN_SHORT_STEP_BYTES;
+    params.value_len = (uint32_t)lq_run_step_encode(&begin, step);
     params.state = &state;
     state = (struct lq_key_state){0};
     (void)lq_core_submit(core, &params, 0);
 }
 
-/* Accepts a connection, and returns the step that the core sends on it. */
-static struct lq_frame step_sent(uint64_t now_ms, struct lq_connection **ret_connection)
+/* Accepts a connection at a feature level, and returns the step that the core sends on it. */
+static struct lq_frame step_sent_at(uint8_t level, uint64_t now_ms,
+                                    struct lq_connection **ret_connection)
 {
+    size_t len = level < LQ_LEVEL_PAST_RUNS ? LQ_RUN_SHORT_STEP_BYTES : LQ_RUN_LONG_STEP_BYTES;
     struct lq_frame frame;
 
-    *ret_connection = connect_to(7, true, now_ms);
+    *ret_connection = connect_at_level(level, 7, true, now_ms);
     frame = written(*ret_connection, now_ms);
-    ck_assert(frame.op == 'r' && frame.token == TOKEN &&
-              frame.value_len == LQ_RUN_SHORT_STEP_BYTES);
-    ck_assert_mem_eq(frame.value, step, LQ_RUN_SHORT_STEP_BYTES);
+    ck_assert(frame.op == 'r' && frame.token == TOKEN && frame.value_len == len);
+    ck_assert_mem_eq(frame.value, step, len);
     return frame;
+}
+
+static struct lq_frame step_sent(uint64_t now_ms, struct lq_connection **ret_connection)
+{
+    return step_sent_at(LQ_LEVEL_PAST_RUNS, now_ms, ret_connection);
 }
 
 static void respond(struct lq_connection *connection, uint64_t owner, uint8_t verdict,
@@ -100,6 +109,23 @@ LQ_LOOP_TEST(a_step_is_resent_after_a_broken_connection_a_refusal_or_an_invalid_
     expect_nothing(10);
     ck_assert_uint_eq(state.value_len, 0);
     frame = step_sent(200, &connection);
+    respond(connection, frame.owner, LQ_VERDICT_OK, 210);
+    expect_verdict(LQ_VERDICT_OK, 210);
+}
+
+LQ_LOOP_TEST(each_copy_of_a_long_step_is_cut_by_the_level_of_its_own_connection, 0, 3)
+{
+    static const uint8_t levels[][2] = {{LQ_LEVEL_RUNS, LQ_LEVEL_PAST_RUNS},
+                                        {LQ_LEVEL_LINKS, LQ_LEVEL_PAST_RUNS},
+                                        {LQ_LEVEL_PAST_RUNS, LQ_LEVEL_LINKS}};
+    struct lq_connection *connection;
+    struct lq_frame frame;
+
+    submit_step();
+    (void)step_sent_at(levels[_i][0], 0, &connection);
+    lq_core_lost(core, connection, 10, LQ_WHY_BROKEN, ECONNRESET);
+    expect_nothing(10);
+    frame = step_sent_at(levels[_i][1], 200, &connection);
     respond(connection, frame.owner, LQ_VERDICT_OK, 210);
     expect_verdict(LQ_VERDICT_OK, 210);
 }
