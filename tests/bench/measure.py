@@ -46,7 +46,7 @@ SUMMARIZED = ("throughput", "delay")  # in the README
 # These sections continue with the warmed-up systems of the section before them.
 REUSES_SYSTEMS = ("latency", "connections", "failover")
 
-PREVIOUS_RELEASE = "0.13.0"
+PREVIOUS_RELEASE = "0.14.0"
 OTHERS = ("etcd", "zookeeper", "nats", "floor", "redis")
 
 # A run counts as disturbed if other processes and kernel threads used more than this fraction of a core.

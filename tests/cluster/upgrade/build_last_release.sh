@@ -9,8 +9,8 @@
 #   --optimised    build for benchmarks: with its own compiler flags and no test programs
 set -euo pipefail
 
-version=0.13.0
-commit=2a12740a3afb27e3474e6500eca41f9b070c80bd
+version=0.14.0
+commit=6fcdd7db4a46300c5882d8e5896ac4cf59bf0aba
 
 die() {
     [ ! -s "${log:-}" ] || tail -20 "$log" >&2

@@ -5,7 +5,6 @@ import os
 import shutil
 import subprocess
 import sys
-import time
 from pathlib import Path
 
 from tests.cluster.upgrade.upgradecase import HERE, RELEASE, TODAY, Load
@@ -70,10 +69,9 @@ def drivers(folder):
     subprocess.run(["go", "build", "-buildvcs=false", "-o", tree / "lq_conformance_go", "."], cwd=tree / place / "go", check=True)
     subprocess.run([tree / place / "java/build.sh", tree], check=True)
 
-    zone = "Etc/GMT%+d" % (time.gmtime().tm_hour - 12)  # in which no day ends during the test
     found, bin_dir = {}, Path(RELEASE.loquet).parent
     for library, root, built in ((RELEASE, RELEASE.source, bin_dir), (TODAY, tree, tree)):
-        environment = {"LD_LIBRARY_PATH": library_path(library), "PYTHONPATH": str(root / "client/python/src"), "TZ": zone}
+        environment = {"LD_LIBRARY_PATH": library_path(library), "PYTHONPATH": str(root / "client/python/src")}
         commands = {
             "c": [bin_dir / "lq_conformance"],
             "python": [sys.executable, root / place / "python/with_threads.py"],

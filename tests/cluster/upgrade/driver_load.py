@@ -14,10 +14,11 @@ from pathlib import Path
 
 from tests.clients.conformance.case_fixture import together
 from tests.clients.conformance.driver_process import Client, Driver, Program, need
-from tests.clients.conformance.scripted_runs import never_starts, runs
+from tests.clients.conformance.scripted_runs import due, never_starts, runs
 from tests.clients.conformance.simulated_users import ANSWERS, LEASE, User, nanoseconds
 
 HOUR = 3600
+AT, DUE_MS = due(0)
 
 _owners = itertools.count(1)
 
@@ -90,14 +91,14 @@ async def share_pool(client, items, taken, finished):
 async def schedule(client, names, finished):
     """Runs one daily job and fails another. At the end, skips the jobs of all drivers in `names`, and takes over its own failure."""
     name = client.program.driver.name
-    await runs(client.scheduled(f"done/{name}"))
-    first = await runs(client.scheduled(f"failed/{name}", job="fail"), "failed")
+    await runs(client.scheduled(f"done/{name}", at=AT))
+    first = await runs(client.scheduled(f"failed/{name}", at=AT, job="fail"), "failed")
     await finished
     for other in names:
-        await never_starts(client.scheduled(f"done/{other}"), "none")
-    await never_starts(client.scheduled(f"failed/{name}"), "unfinished")
-    second = await runs(client.scheduled(f"failed/{name}", take_over=1))
-    need((second["launched"], second["attempt"]) == (first["launched"], 2), f"{name}: {first} was taken over as {second}")
+        await never_starts(client.scheduled(f"done/{other}", at=AT), "none")
+    await never_starts(client.scheduled(f"failed/{name}", at=AT), "unfinished")
+    second = await runs(client.scheduled(f"failed/{name}", at=AT, take_over=1))
+    need((first["launched"], second["launched"], second["attempt"]) == (DUE_MS, DUE_MS, 2), f"{name}: {first} was taken over as {second}")
 
 
 async def record(out, seed, addresses, drivers):

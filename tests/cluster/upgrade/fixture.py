@@ -14,7 +14,7 @@ from tests.support.lqprocess import run
 FOLDER = Path(__file__).with_name("fixtures")
 SETUP_HOME = Path("/run/operator")  # The files of loquet-setup name each other by absolute paths.
 SETUP_HOSTS = ("127.0.0.11", "127.0.0.12", "127.0.0.13")
-FIRST_OF_LEVEL = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.12.0")  # the releases that added a feature level
+FIRST_OF_LEVEL = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.12.0", "0.14.0")  # the releases that added a feature level
 STANDBY = 4
 
 

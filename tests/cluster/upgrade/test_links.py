@@ -5,7 +5,7 @@ import contextlib
 
 from tests.clients.conformance.case_fixture import together
 from tests.clients.conformance.driver_process import Client, Program, drivers
-from tests.cluster.upgrade.upgradecase import TODAY, UpgradeCase
+from tests.cluster.upgrade.upgradecase import TODAY, UpgradeCase, in_namespaces
 from tests.support.lqproxy import Proxy
 
 LIBRARIES = ("python", "python-asyncio", "node", "go", "java")
@@ -21,7 +21,10 @@ class Tap(Proxy):
         return data
 
 
+@in_namespaces
 class RunningClients(UpgradeCase):
+    data_of = "0.13.0"
+
     async def links(self, client):
         """Takes a set, and returns whether the client sent a link for it. Only that frame has two keys in a row."""
         keys = [self.key().decode() + letter for letter in "ab"]

@@ -37,7 +37,6 @@ class Rolling:
             self.roll(version, leader_first)
             if self.level == 5:
                 self.refuses_runs(*self.nodes())
-            if version is TODAY:
                 self.refuses_links(*self.nodes())
             self.assertLevel(self.level)
             self.assertEqual(held.renew(self.nodes()[1]), [])
@@ -49,23 +48,16 @@ class Rolling:
         self.there_and_back(True, TODAY, RELEASE)
 
 
-class Level6(Rolling, UpgradeCase):
-    level = 6
+class Level7(Rolling, UpgradeCase):
+    level = 7
 
     def test_leader_last_and_then_raised_under_load(self):
-        """Links are refused up to the raise, and served from then on, also on an open connection. Nobody else notices anything."""
         self.there_and_back(False, TODAY, RELEASE)
         held = Held(self.nodes()[0], HELD)
         load = self.load(MIX)
         for node in self.nodes():
             self.become(node, TODAY, load)
-        connections = [self.to(node) for node in self.nodes()]
-        for c in connections:
-            c.probe_level_3()
         self.raise_level()
-        for c in connections:
-            c.match(lambda answer: answer.op == "I" and answer.level == 7)
-            self.assertEqual([answer.op for answer in c.chain([self.key(), self.key()], 1, self.random.randbytes(16))], ["A", "A"])
         load.wait_flowing()
         self.become(self.cluster.wait_for_leader(), TODAY, load)  # It replays the entries of both levels.
         self.works(RELEASE, *self.nodes())
@@ -88,13 +80,21 @@ class Level5(Rolling, UpgradeCase):
         self.there_and_back(False, TODAY, RELEASE)
 
     def test_raised_under_load(self):
-        """Runs are refused up to the raise, and served from then on. Nobody else notices anything."""
+        """Runs and links are refused up to the raise, and served from then on, also on an open connection. Nobody else notices
+        anything."""
         held = Held(self.nodes()[0], HELD)
         load = self.load(MIX)
         for node in self.nodes():
             self.become(node, TODAY, load)
         self.refuses_runs(*self.nodes())
+        connections = [self.to(node) for node in self.nodes()]
+        for c in connections:
+            c.probe_level_3()
         self.raise_level()
+        highest = self.levels()[0]["highest"]
+        for c in connections:
+            c.match(lambda answer: answer.op == "I" and answer.level == highest)
+            self.assertEqual([answer.op for answer in c.chain([self.key(), self.key()], 1, self.random.randbytes(16))], ["A", "A"])
         load.wait_flowing()
         self.runs_once("nightly", *self.nodes())
         self.become(self.cluster.wait_for_leader(), TODAY, load)  # It replays the entries of both levels.

@@ -11,7 +11,6 @@ import subprocess
 import time
 from pathlib import Path
 from typing import NamedTuple
-from unittest import mock
 
 from tests.cluster.scenarios.load import Load, verdict
 from tests.cluster.upgrade import fixture
@@ -103,7 +102,7 @@ class UpgradeCase(ClusterCase):
         lqprograms.require(RELEASE.loquetd, "tests/parts.sh released")
         lqprograms.find("LOQUETD")
         self._names = itertools.count()
-        self._zone = "NOON%+d" % (time.gmtime().tm_hour - 12)  # in which no day ends during the test
+        self.at = time.strftime("%H:%M UTC", time.gmtime())  # of a daily job that has just become due
         super().setUp()
 
     def prepare(self, node):
@@ -171,8 +170,7 @@ class UpgradeCase(ClusterCase):
             self.assertEqual((done.returncode, done.stdout), (0, "done\n"), done.stderr)
 
     def once_per_day(self, key, *nodes):
-        with mock.patch.dict(os.environ, TZ=self._zone):
-            return TODAY.run("run", "--once-per", "1d", key, "--", "echo", "done", nodes=nodes)
+        return TODAY.run("run", "--once-per", "1d", "--at", self.at, key, "--", "echo", "done", nodes=nodes)
 
     def refuses_runs(self, *nodes):
         """Each node names the cure. The key is held, so a command that waited for the lock first would time out."""

@@ -94,7 +94,7 @@ class Work(contextlib.ExitStack):
 
     def at(self, node, prefix):
         level, c, waiter = level_of(node), self.connect(node, "wörker " + prefix), self.connect(node, "waiter")
-        steps = (self.exclusive, self.shared, self.values, self.claims, self.lists, self.runs)
+        steps = (self.exclusive, self.shared, self.values, self.claims, self.lists, self.runs, self.links)
         for step in steps[:level]:
             step(node, c, waiter, f"{prefix}/{step.__name__}".encode())
 
@@ -138,6 +138,14 @@ class Work(contextlib.ExitStack):
         for outcome, status in (("done", 0), ("failed", 3), ("lost", None)):
             host.run(f"{key.decode()}/{outcome}", status)
             self.locks[f"{key.decode()}/{outcome}"] = {}
+
+    def links(self, node, c, waiter, key):
+        """Also leaves a link in the log that was refused."""
+        for grant in c.chain([key + b"/a", key + b"/b"], 1, os.urandom(16), lease_ms=LEASE_MS):
+            self.keep(grant)
+        grant, refusal = c.chain([key, key + b"/b"], 2, os.urandom(16), lease_ms=LEASE_MS)
+        assert refusal.op == "F", refusal
+        self.keep(grant)
 
     def facts(self, node):
         """Returns what the release says of its state. At level 1 it says nothing of a lock, so the grant has to do."""

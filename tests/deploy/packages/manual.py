@@ -17,7 +17,6 @@ SECTIONS = [
               "Restore the setup directory", "If the setup directory has no backup"),
     *sections("docs/operate/backup.md", "Schedule backups", "Manage a node's backups"),
     *sections("docs/operate/disaster-recovery.md", "Rebuild the cluster", "Quarantine", "Your only server"),
-    *sections("docs/CHANGELOG.md", "Remove bootstrap"),
     *sections("docs/CHANGELOG-earlier.md", "Roll back to 0.12.0"),
 ]
 assert len({each.heading for each in SECTIONS}) == len(SECTIONS), "the tests name a section by its heading alone"

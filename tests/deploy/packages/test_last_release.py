@@ -6,8 +6,8 @@ from tests.deploy.packages.packagecase import PackageCase, follow
 
 INSTALL = "dpkg --install loquetd_*.deb loquet_*.deb"
 CONFIGURATION = "/etc/loquet/loquetd.conf"
-# It is about noon in this zone, so no day ends during a test.
-NIGHTLY = f"TZ=NOON{time.gmtime().tm_hour - 12:+} loquet run --once-per 1d --wait 60 nightly -- sh -c 'echo ran >>/root/runs'"
+AT = time.strftime("%H:%M UTC", time.gmtime())  # so that no other run becomes due during a test
+NIGHTLY = f"loquet run --once-per 1d --at '{AT}' --wait 60 nightly -- sh -c 'echo ran >>/root/runs'"
 
 
 class LastRelease(PackageCase):

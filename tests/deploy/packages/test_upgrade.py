@@ -4,7 +4,7 @@ from tests.cluster.upgrade.upgradecase import RELEASE
 from tests.deploy.packages.packagecase import PackageCase, Procedure, at_once, field, follow, start_second_server
 
 CONFIGURE = """cat >>/etc/loquet/loquetd.conf <<EOF
-bootstrap = true; ca = "";
+ca = "";
 node_id = {number}; data_dir = "/var/lib/loquet";
 listen = "{host}:7311"; peer = "{host}:7312"; admin = "{host}:7313";
 initial_cluster = "1=10.0.0.1:7312,2=10.0.0.2:7312,3=10.0.0.3:7312";
@@ -18,10 +18,10 @@ class Upgrade(PackageCase):
         self.nodes = first, _, _ = self.installed([1, 2, 3], "released")
         for node in self.nodes:
             node.sh(CONFIGURE.format(number=node.number, host=node.host))
+        first.sh("loquet cluster init")
         first.until("loquet status")
         first.sh("systemd-run --unit holder loquet run --wait 60 --lease 30 held -- sh -c 'touch /run/held && sleep infinity'")
         first.until("[ -e /run/held ]")
-        self.remove_bootstrap(first)
         token, files = self.token(first), first.sh("cat /etc/loquet/loquet{,d}.conf")
         self.upgrade()
         self.go_back(first)
@@ -30,22 +30,13 @@ class Upgrade(PackageCase):
         self.assertTrue(first.runs("new"))
         self.assertEqual(follow(first, "If a node was not restarted"), "")
         Procedure(first, "Raise the feature level").finish()
-        self.assertEqual(self.own_status(first)["level"]["active"], 7)
+        self.assertEqual(self.own_status(first)["level"]["active"], 8)
         self.assertGreater(self.token(first), token)
         self.assertEqual(first.sh("cat /etc/loquet/loquet{,d}.conf"), files)
         self.assertEqual(first.show("ActiveState", "holder"), "active")
         first.sh("loquet acquire --lease 30 --wait 0 held", 75)
         first.sh("loquet member demote 3")
         self.assertIn("fewer than three voters", first.sh("loquet-restart", 1))
-
-    def remove_bootstrap(self, node):
-        """The new release refuses the option, so the upgrade says so, and leaves the node running."""
-        pid = node.show("MainPID")
-        node.offer("new")
-        self.assertRegex(node.sh("dpkg --install loquetd_*.deb", 1), "would fail to start: .*bootstrap: this option no longer exists")
-        self.assertEqual(node.show("MainPID"), pid)
-        node.sh("dpkg --install /srv/released/loquetd_*.deb")
-        at_once(lambda each: follow(each, "Remove bootstrap"), self.nodes)
 
     def upgrade(self):
         """Upgrades all nodes at once. Startup is slowed down so that uncoordinated restarts would overlap. The

@@ -117,6 +117,22 @@ static const struct known level_6[CHECKPOINTS] = {
      5332},
 };
 
+/* The results of release 0.14.0 (commit 6fcdd7db). */
+static const struct known level_7[CHECKPOINTS] = {
+    {UINT64_C(0x9c742c9c2ab18e45), UINT64_C(0xb27f633f0d5c1ef2), UINT64_C(0x7822edd84f40f106),
+     5846},
+    {UINT64_C(0x74ad51410be26586), UINT64_C(0xa30aa1e5a58066a0), UINT64_C(0xcf176c60fa8dbddb),
+     6572},
+    {UINT64_C(0xf5dfa3055de3491f), UINT64_C(0x30d0df32132ac235), UINT64_C(0x854eeecddb40ec08),
+     7999},
+    {UINT64_C(0x16f62a55db5a562a), UINT64_C(0xbf7df8534770fef4), UINT64_C(0xeb785f20c1f1eca4),
+     7406},
+    {UINT64_C(0x7ed0caec108297b7), UINT64_C(0x7ea6f7338b81c488), UINT64_C(0x2fe13df088469c4b),
+     6817},
+    {UINT64_C(0xd5c445119e2dc3d2), UINT64_C(0xf21c2123a653df42), UINT64_C(0x115d86575d9f2ebd),
+     7829},
+};
+
 /* Generator of the command sequence, which must depend on nothing outside this file. */
 struct history {
     struct lq_table *table;
@@ -398,6 +414,22 @@ static void change_revocation(struct history *history)
     lq_table_change_revocation(history->table, &change);
 }
 
+/* Follows an attempt with links for the next keys that seldom serve as pools. */
+static void send_links(struct history *history, struct lq_command command, size_t key)
+{
+    char keys[2][16];
+    command.wait_ms = 0;
+    for (size_t i = 0, count = draw(history, 4); i < count; i++) {
+        command.list = command.key;
+        command.list_len = command.key_len;
+        key = (key + 2) % KEYS;
+        command.key_len = (uint16_t)snprintf(keys[i % 2], sizeof *keys, "key %zu", key);
+        command.key = (const uint8_t *)keys[i % 2];
+        command.seq = ++history->seq[command.origin.node];
+        apply(history, &command);
+    }
+}
+
 static void request(struct history *history, struct lq_command command, uint32_t node, size_t key)
 {
     static const uint8_t types[] = {
@@ -432,6 +464,10 @@ static void request(struct history *history, struct lq_command command, uint32_t
         use_lists(history, &command, key);
     }
     apply(history, &command);
+    if (history->level >= 7 && command.type == LQ_COMMAND_ACQUIRE && command.pool == 0 &&
+        lq_claim_is_set(&command.claim)) {
+        send_links(history, command, key);
+    }
 }
 
 /* Varies the limits that levels 2 and 3 have added, as a change of the leader may. */
@@ -511,10 +547,10 @@ static void begin(struct history *history, uint8_t level)
 
 LQ_FIXTURE(.timeout_s = 60);
 
-LQ_LOOP_TEST(matches_the_release, 1, 7)
+LQ_LOOP_TEST(matches_the_release, 1, 8)
 {
     static const struct known *const releases[] = {NULL,    level_1, level_2, level_3,
-                                                   level_4, level_5, level_6};
+                                                   level_4, level_5, level_6, level_7};
     const struct known *known = releases[_i];
     struct history history;
     begin(&history, (uint8_t)_i);
