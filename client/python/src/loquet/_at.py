@@ -59,7 +59,8 @@ class Days:
 
     def shortest_gap(self) -> int:
         """Returns the fewest days from one of these days to the next."""
-        gaps, previous = [], None
+        gaps: list[int] = []
+        previous = 0
         for day in filter(self.__contains__, _SAMPLE_DAYS):
             if previous == day - 1:
                 return 1
