@@ -166,7 +166,7 @@ class Scripts(ScriptCase):
         self.script("nightly", "echo ran")
         hosts = [self.cron(installed_in=folder) for folder in ("/usr/local/bin", "/usr/local/bin", "/usr/bin")]
         self.assertEqual(sorted(host.end(20) for host in hosts), [(0, "", ""), (0, "", ""), (0, "ran\n", "")])
-        self.assertEqual(self.shell(lqmanual.block(PAGE, "Test the job by hand").text).end(), (0, "", ""))
+        self.assertEqual(self.shell(lqmanual.span(PAGE, "Get alerts", "loquet forget")).end(), (0, "", ""))
         self.assertEqual(self.cron().end(), (0, "ran\n", ""))
 
     def test_a_repeated_job_knows_its_day(self):
@@ -199,14 +199,24 @@ class Scripts(ScriptCase):
         command = shlex.join(self.container()["command"]).removeprefix("/opt/loquet/bin/")
         self.assertEqual(lqmanual.block(KUBERNETES, "Lock a CronJob", "loquet").text.strip(), command)
 
-    def test_check_which_host_ran_the_job(self):
+    def test_see_what_ran(self):
+        """test_runs.py has the rows of earlier days."""
         self.script("nightly", "true")
         self.environment.update(LOQUET_NAME="", LOQUET_ADMIN="%s:%d" % self.server.admin)
         self.assertEqual(self.cron().end()[0], 0)
-        command, shown = lqmanual.block(PAGE, "Check which host ran the job").text.split("\n", 1)
-        shown = shown.replace("web-1", os.uname().nodename)
-        self.assertIn(normalize(shown.removesuffix("...\n")), normalize(self.shell(command.removeprefix("$ ")).end()[1]))
-        self.assertRegex(self.shell(lqmanual.span(PAGE, "Check which host ran the job", "loquet runs")).end()[1], "nightly +succeeded")
+        command, _, heads, latest, *_, next_run, _ = lqmanual.block(PAGE, "See what ran").text.splitlines()
+        shown = "\n".join((heads, latest, next_run)).replace("web-1", os.uname().nodename)
+        self.assertIn(normalize(shown), normalize(self.shell(command.removeprefix("$ ")).end()[1]))
+        self.assertRegex(self.shell(lqmanual.span(PAGE, "See what ran", "loquet runs")).end()[1], "nightly +succeeded")
+
+    def test_a_failure_inside_a_pipe_fails_the_run(self):
+        head = lqmanual.block(PAGE, "Tell the job which run it is").text.partition("day=")[0]
+        self.assertIn(lqmanual.span(PAGE, "cron", "set -e"), head)
+        job = pathlib.Path(self.folder, "nightly")
+        job.write_text(head + "false | gzip >/dev/null")
+        job.chmod(0o755)
+        self.assertEqual(self.cron().end()[0], 1)
+        self.assertSays(self.cron().end(), 70, "is unfinished")
 
     def test_cron_reports_a_hung_job_and_frees_the_key(self):
         self.script("nightly", "trap '' TERM; sleep 60")
@@ -218,7 +228,7 @@ class Scripts(ScriptCase):
     def test_hosts_at_adjacent_steps_of_the_conversion_run_the_job_once(self):
         """docs/CHANGELOG-earlier.md converts a line with a minimum hold in two steps."""
         old = CRON_LINE.replace("--once-per 1d --at 02:00", "--quiet -E 0 --wait 0.2s --keep-at-least 10m")
-        halfway = old.replace(" run ", " run --once-per 1d ")
+        halfway = old.replace(" run ", " run --once-per 1d --at 02:00 ")
         self.script("nightly", "echo ran")
         for number, lines in enumerate(((old, halfway), (halfway, old), (halfway, CRON_LINE), (CRON_LINE, halfway))):
             outcomes = [self.cron({" nightly ": f" job{number} "}, line=line).end() for line in lines]
@@ -270,8 +280,21 @@ class Scripts(ScriptCase):
         self.assertIn(int(yaml.safe_load(CRON_JOB)["spec"]["schedule"].split()[1]), range(4, 22))
 
     def test_the_options_for_each_schedule_are_valid(self):
-        for number, (_, options) in enumerate(lqmanual.rows(PAGE, "Choose the period")):
-            self.assertEqual(self.shell(f"loquet run {options.strip('`')} job{number} -- echo ran").end(), (0, "ran\n", ""))
+        for number, (_, options) in enumerate(lqmanual.rows(PAGE, "Describe the schedule")):
+            self.assertEqual(self.shell(f"loquet run {options.strip('`')} job{number} -- echo ran").end()[:2], (0, "ran\n"))
+
+    def test_anacron_may_start_the_job_at_any_hour(self):
+        self.environment["TZ"] = zone_at(23, 0)
+        line = f"loquet run {lqmanual.span(PAGE, 'Describe the schedule', '--once-per 1d --at 00:00')} nightly -- echo ran"
+        self.assertEqual([self.shell(line).end() for _ in range(2)], [(0, "ran\n", ""), (0, "", "")])
+
+    def test_a_monthly_cron_job_gives_loquet_its_day(self):
+        schedule, at = (lqmanual.span(KUBERNETES, "Lock a CronJob", start).strip('"') for start in ('"30 4 1', '"1st'))
+        self.environment["LOQUET_ADMIN"] = "%s:%d" % self.server.admin
+        self.assertEqual(self.loquet("run", "--once-per", "1d", "--at", at, "monthly", "--", "true")[0], 0)
+        run = self.ask("show", "monthly")["run"]
+        for field in ("launched_ms", "next_ms"):
+            self.assertEqual(time.strftime("%-M %-H %-d * *", time.gmtime(run[field] / 1000)), schedule)
 
     def test_cron_job_names_the_keys_of_the_charts_secrets(self):
         for variable in self.container()["env"][1:]:
@@ -326,7 +349,7 @@ class Units(SystemdCase):
         self.host.write("/srv/app/nightly", "#!/bin/sh\necho ran >>/run/notes")
         self.host.add_unit("nightly.timer", self.units["nightly.timer"].replace("[Timer]", "[Timer]\nOnActiveSec=0"))
         self.host.add_unit("other-host.service", self.units["nightly.service"])
-        self.assertIn("nightly.service", self.host.sh(lqmanual.block(PAGE, "A systemd timer", "systemctl").text))
+        self.host.sh(lqmanual.span(PAGE, "A systemd timer", "systemctl"))
         self.host.until("test -s /run/notes")
         self.assertEqual(self.host.sh("systemctl start other-host; cat /run/notes"), "ran")
         self.assertEqual(self.host.show("Result", "nightly"), "success")

@@ -1,12 +1,14 @@
 """Provokes the outcomes of `loquet run --once-per`, and compares their codes, messages and results with the manual and the help."""
 
 import json
+import shlex
 import time
 
-from tests.clients.cli.oncecase import OnceCase
+from tests.clients.cli.oncecase import OnceCase, due
 from tests.support import lqmanual, lqwire
 from tests.support.lqadmin import Single
 
+TROUBLESHOOTING = "docs/operate/troubleshooting.md"
 ROWS = [
     (0, "done", "is already done for this period"),
     (70, "unfinished", "is unfinished"),
@@ -17,6 +19,15 @@ ROWS = [
     (78, "time_zone", "in TZ is unknown"),
     (78, "time_zone", "in another time zone"),
     (78, "full", "no room for the record"),
+]
+REFUSALS = [
+    ("1d", "--once-per needs --at"),
+    ("1d --at '0 2 * * *'", "cron expressions are not supported"),
+    ("1d --at 2am", "expected a 24-hour time"),
+    ("1d --at '02:00 CET'", "Abbreviations and offsets are ambiguous"),
+    ("1M --at 02:00", "M could mean minutes or months"),
+    ("30d --at 02:00", "the shortest gap between the due times"),
+    ("1d --at 02:00 --timeout 1h", "--timeout does not limit the job"),
 ]
 DAY_MS = 86400_000
 
@@ -31,8 +42,18 @@ class Outcomes(OnceCase):
         self.assertRegex(self.output("help", "run"), rf"(?m)^  {status} +{result}  ")
 
     def test_troubleshooting_has_every_message(self):
-        spans = lqmanual.section("docs/operate/troubleshooting.md", "A scheduled job did not run").spans
+        spans = lqmanual.section(TROUBLESHOOTING, "A scheduled job did not run").spans
         self.assertEqual([words for _, _, words in ROWS if words not in spans], [])
+
+    def test_refused_options(self):
+        spans = lqmanual.section(TROUBLESHOOTING, "A scheduled job did not run").spans
+        for options, words in REFUSALS:
+            self.assertIn(words, spans)
+            self.assertSays(self.loquet("run", "--once-per", *shlex.split(options), "job", "--", "true"), 64, words)
+
+    def test_a_late_start(self):
+        words = lqmanual.span(TROUBLESHOOTING, "A scheduled job did not run", "late,")
+        self.assertSays(self.call("a", "--at", due(13 * 3600)[0], job="true").end(), 0, words)
 
     def test_a_recorded_run(self):
         self.call("a", job="false").end()

@@ -26,7 +26,7 @@ NAMED = 'hostname "$HOST" && exec "$@"'
 # Hides the machine's own crontabs.
 CRON = """for folder in /run /var/spool/cron/crontabs /etc/cron.d; do mount -t tmpfs -o mode=755 tmpfs $folder; done
 mount --bind /dev/null /etc/crontab; mount --bind bin /usr/local/bin
-echo "HOST=$HOST\n$0" | crontab -; exec cron -f"""
+echo "HOST=$HOST\n$0" | crontab -; exec env "$@" cron -f"""
 
 
 def script(path, text):
@@ -110,9 +110,13 @@ class JobCase(Case):
 
     def cron(self, crontab=TAKEOVER):
         """Starts a host whose cron daemon runs the crontab's job as soon as it has started."""
+        return self.cron_with(changed(crontab, "0 2 * * *", "@reboot"), {})
+
+    def cron_with(self, crontab, variables):
+        """Starts a host with this very crontab. Both its cron daemon and its jobs get the variables."""
         lqprograms.require("/usr/sbin/cron", "deploy/install-deps.sh recipes")
-        lines = ["SHELL=/srv/app/cron-shell", *map("=".join, self.variables.items()), changed(crontab, "0 2 * * *", "@reboot")]
-        return Host("bash", "-ec", CRON, "\n".join(lines))
+        settings = list(map("=".join, {**self.variables, **variables}.items()))
+        return Host("bash", "-ec", CRON, "\n".join(["SHELL=/srv/app/cron-shell", *settings, crontab]), *settings)
 
     def began(self):
         return read("began").split()

@@ -1,12 +1,17 @@
-"""Three hosts run the cron line of docs/jobs/scheduled.md, each under its own cron daemon."""
+"""Three hosts run the cron lines of docs/jobs/scheduled.md, each under its own cron daemon."""
 
-from tests.clients.jobs.jobcase import SILENT, Host, JobCase
+import calendar
+import time
+
+from tests.clients.jobs.jobcase import SILENT, Host, JobCase, changed, read, script
+from tests.cluster.jepsen import clocks
 from tests.deploy.site.lqshell import isolated, run
 from tests.support import lqmanual
 
 PAGE = "docs/jobs/scheduled.md"
 CRONTAB = lqmanual.block(PAGE, "cron").text
-FORGET = lqmanual.block(PAGE, "Test the job by hand").text
+MONTHLY = CRONTAB.splitlines()[0] + "\n" + lqmanual.block(PAGE, "Describe the schedule").text
+FORGET = lqmanual.span(PAGE, "Get alerts", "loquet forget")
 REDO = lqmanual.block(PAGE, "Run the job again").text
 
 
@@ -48,3 +53,19 @@ class Cron(JobCase):
         working, waiting = self.start_hosts()
         working.crash()
         self.assertUnfinished(waiting, "reported no result")
+
+    @isolated
+    def test_a_monthly_job_runs_once_although_a_host_catches_up(self):
+        def hosts_at(month, day, count, crontab=MONTHLY):
+            """Their clocks show 01:59:52 on that day of 2021."""
+            clock = clocks.WallClock("/srv/app", 100 * month + day)
+            clock.jump(calendar.timegm((2021, month, day, 1, 59, 52)) - int(time.time()))
+            hosts = [self.cron_with(crontab, {**clock.environment(), "TZ": "UTC"}) for _ in range(count)]
+            return [host.outcome() for host in hosts]
+
+        self.begin()
+        script("invoices", '#!/bin/sh\ndate -d "@$LOQUET_RUN_LAUNCHED" "+%F %R" >>/srv/app/billed')
+        self.assertEqual(hosts_at(3, 1, 2), [SILENT] * 2)
+        self.assertEqual(hosts_at(3, 15, 1, changed(MONTHLY, "0 2 1 * *", "@reboot"))[0][0], 0)
+        self.assertEqual(hosts_at(4, 1, 2), [SILENT] * 2)
+        self.assertEqual(read("billed"), "2021-03-01 02:00\n2021-04-01 02:00\n")

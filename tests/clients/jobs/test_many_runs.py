@@ -117,7 +117,7 @@ class ManyRuns(JobCase):
             self.plan_fault(fault, start)
             for key in range(KEYS):
                 runs.append(Run(f"daily{period}-{key}" if is_daily else f"job{key}", period, fault))
-                self.plan_run(runs[-1], start, ("--once-per", "1d" if is_daily else f"{PERIOD_S}s", *options))
+                self.plan_run(runs[-1], start, ("--once-per", "1d" if is_daily else f"{PERIOD_S}s", "--at", "02:00", *options))
             start += (REBOOT_PERIODS if is_daily else 1) * PERIOD_S
         while (pause_s := self.events.run(blocking=False)) is not None:
             self.assertLess(time.time(), start + 7 * PERIOD_S, "a host does not end")

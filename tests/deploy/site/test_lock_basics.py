@@ -4,7 +4,6 @@ import os
 import re
 import sys
 
-from tests.clients.cli.clicase import zone_at_noon
 from tests.deploy.site import shown_output
 from tests.deploy.site.lqshell import Case, Shell, isolated, run
 from tests.deploy.site.test_tutorial import HELD, normalize
@@ -42,11 +41,10 @@ class LockBasics(Case):
 
     def run_once(self):
         """--verbose prints the message that a user gets on a terminal."""
-        self.shell.type(f"export TZ={zone_at_noon()}")
-        first, second = (self.shell.type(f"loquet run {options} --once-per 1d report -- echo ran")
+        first, second = (self.shell.type(f"loquet run {options} --once-per 1d --at any report -- echo ran")
                          for options in ("--name host-a", "--name host-b --verbose"))
         done = ("loquet: 'report' is already done for this period: the run of 2027-01-04 14:05:12 UTC+0100 succeeded on "
-                f"host-a on {os.uname().nodename} UTC+0100 (127.0.0.1)\n")
+                f"host-a on {os.uname().nodename} (127.0.0.1)\n")
         self.assertEqual((first, shown_output.normalize(second)), ("ran\n", shown_output.normalize(done)))
 
     def set_the_lease(self):

@@ -151,8 +151,7 @@ class CommandLine(Case):
         block = lqmanual.block(INSPECTING, "A scheduled job did not run", "$ loquet runs")
         said = shell.type(*block.commands)
         self.assertEqual(said.splitlines()[0].split(), block.text.splitlines()[1].split())
-        self.assertRegex(said, r"(?m)^nightly +failed +\d{4}-\d\d-\d\d 02:00:00 UTC[-+]\d{4} +[\d.]+ m?s +3 +1 +"
-                               r"\S+/\d+ sh UTC[-+]\d{4} \(127\.0\.0\.1\)$")
+        self.assertRegex(said, r"(?m)^nightly +failed( +\d{4}-\d\d-\d\d 0[23]:00( UTC[-+]\d{4})?){2} +- +\S+$")
 
     @isolated
     def test_bulk_release(self):

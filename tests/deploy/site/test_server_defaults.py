@@ -15,8 +15,8 @@ class Defaults(Case):
         self.shell = Shell()
 
     def check_restart(self, first, second):
-        job = "TZ=NOON$((hour - 12)) loquet run --once-per 1d --wait 60 nightly -- sh -c 'echo ran >>~/runs'"
-        self.shell.type(f"hour=$(date -u +%-H); {first} &")
+        job = "loquet run --once-per 1d --at any --wait 60 nightly -- sh -c 'echo ran >>~/runs'"
+        self.shell.type(f"{first} &")
         self.shell.type(f"loquet acquire --wait 60 --lease 10m payroll && {job}")
         self.shell.type("kill -KILL $!; wait $!", 137)
         self.shell.type(f"cd elsewhere; {second} &")
