@@ -179,6 +179,7 @@ void lq_table_disaster_recovery(struct lq_table *table, uint64_t token_raise, ui
     }
     table->last_token += token_raise;
     table->last_token = token_floor > table->last_token ? token_floor : table->last_token;
+    lq_run_records_clear_schedules(table);
 }
 
 /* Disassociates a grant from the acquire command that created it. To do so, it sets the grant's

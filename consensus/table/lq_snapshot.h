@@ -67,7 +67,11 @@
  * From level 6 on, the records of runs follow the reservations. lq_run_step.h describes the summary:
  *
  *   runs   records u16
- *   run    key: len u16, bytes | name: len u8, bytes | token u64 | began_ms u64 | summary   by key */
+ *   run    key: len u16, bytes | name: len u8, bytes | token u64 | began_ms u64 | summary   by key
+ *
+ * From level 8 on, each run continues as follows. lq_past_runs.h describes the rows:
+ *
+ *   past   started_ms u64 | schedule | rows: len u16, bytes */
 #ifndef LQ_SNAPSHOT_H
 #define LQ_SNAPSHOT_H
 
@@ -82,11 +86,11 @@
 struct lq_snapshot;
 
 /* Starts a snapshot of the table's current state. Appends everything that precedes the first
- * lock to `out`. A table can have only one snapshot in progress. Call
+ * run or lock to `out`. A table can have only one snapshot in progress. Call
  * lq_snapshot_end before freeing the table. */
 struct lq_snapshot *lq_snapshot_begin(struct lq_table *table, struct lq_buffer *out);
 
-/* Appends up to `budget` more records to `out`. A lock, a shared holder and a waiter each count as
+/* Appends up to `budget` more records to `out`. A run, a lock, a shared holder and a waiter each count as
  * one. The trailer follows the last record. The caller may drain `out` between calls. Returns true
  * once the snapshot is complete. */
 bool lq_snapshot_step(struct lq_snapshot *snapshot, uint64_t budget, struct lq_buffer *out);

@@ -184,7 +184,7 @@ void lq_snapshot_encode_start(const struct lq_table *table, struct lq_buffer *ou
         lq_snapshot_encode_pools(table, out);
     }
     if (table->level >= LQ_LEVEL_RUNS) {
-        lq_snapshot_encode_runs(table, out);
+        lq_snapshot_encode_run_count(table, out);
     }
 }
 

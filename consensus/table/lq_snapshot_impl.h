@@ -102,7 +102,9 @@ void lq_snapshot_encode_trailer(uint64_t digest, struct lq_buffer *out);
 
 /* ---- lq_snapshot_runs.c: the part that feature level 6 added. */
 
-void lq_snapshot_encode_runs(const struct lq_table *table, struct lq_buffer *out);
+void lq_snapshot_encode_run_count(const struct lq_table *table, struct lq_buffer *out);
+void lq_snapshot_encode_run(uint8_t level, const struct lq_run_record *record,
+                            struct lq_buffer *out);
 
 /* Adds one record to the table. Returns false if it is invalid, or out of order. */
 bool lq_snapshot_read_run(struct lq_table *table, struct lq_reader *reader);

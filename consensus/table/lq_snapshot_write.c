@@ -6,7 +6,9 @@
  *
  * A lock may have too many shared holders and waiters to copy or write at once. The copy of a lock
  * therefore leaves them out, and each of the two lists gets a cursor and copies of its own. A change
- * thus copies only the records that it touches, and each record at most once per snapshot. */
+ * thus copies only the records that it touches, and each record at most once per snapshot.
+ *
+ * The records of runs come before the locks. They never change, so the snapshot shares them with the table. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_snapshot_impl.h"
@@ -49,6 +51,8 @@ struct lq_snapshot {
     uint64_t digest;
     /* feature level when the snapshot started; the table's level may rise meanwhile */
     uint8_t level;
+    struct lq_run_records runs;
+    size_t n_runs_written;
     struct lq_heap saved;     /* struct saved_lock, by token */
     struct lq_buffer scratch; /* the record that is being saved */
     bool is_complete;
@@ -233,6 +237,7 @@ struct lq_snapshot *lq_snapshot_begin(struct lq_table *table, struct lq_buffer *
     snapshot->level = table->level;
     snapshot->last_token = table->last_token;
     snapshot->digest = lq_table_digest(table);
+    snapshot->runs = lq_run_records_share(&table->runs);
     lq_heap_init(&snapshot->saved);
     lq_buffer_init(&snapshot->scratch);
     table->snapshot = snapshot;
@@ -348,6 +353,10 @@ static void pass(struct lq_snapshot *snapshot, struct lq_lock *lock, struct lq_b
 
 bool lq_snapshot_step(struct lq_snapshot *snapshot, uint64_t budget, struct lq_buffer *out)
 {
+    for (; budget > 0 && snapshot->n_runs_written < snapshot->runs.n; budget--) {
+        lq_snapshot_encode_run(snapshot->level, snapshot->runs.items[snapshot->n_runs_written++],
+                               out);
+    }
     while (budget > 0 && !snapshot->is_complete) {
         struct lq_lock *lock = under_cursor(snapshot);
         if (lock != NULL && lq_lock_token(lock) <= lq_heap_first_ms(&snapshot->saved)) {
@@ -377,6 +386,7 @@ void lq_snapshot_end(struct lq_snapshot *snapshot)
         lock->is_preserved = false;
         snapshot->next = snapshot->next->next;
     }
+    lq_run_records_done(&snapshot->runs);
     lq_heap_done(&snapshot->saved);
     lq_buffer_done(&snapshot->scratch);
     snapshot->table->snapshot = NULL;

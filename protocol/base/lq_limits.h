@@ -40,9 +40,8 @@
 #define LQ_LISTS_BYTES_MAX  (8 << 20)
 #define LQ_RESERVATIONS_MAX 1000 /* as many as a holder query can index */
 
-/* Maximum number of keys with the record of a run. The records do not count toward max_state_bytes, and
- * a snapshot copies them at once. A node writes this limit into each RUN command, so it can change
- * without a new feature level. */
+/* Maximum number of keys with the record of a run. The records do not count toward max_state_bytes.
+ * A node writes this limit into each RUN command, so it can change without a new feature level. */
 #define LQ_RUNS_MAX 4096
 
 /* An identity with a lock quota spares one in this many of the records that others leave free. A sole
@@ -55,6 +54,15 @@
 #define LQ_RUN_KEPT_MS    (40 * UINT64_C(86400000))
 #define LQ_RUN_SKEW_MS    300000
 #define LQ_RUN_HORIZON_MS 600000
+
+/* A record has this many rows of past runs, with names of this many bytes, which bounds all rows at 16 MB. Only the
+ * oldest rows may merge, so that the newest keep their details. All three are part of the state machine. */
+#define LQ_PAST_RUNS_MAX       32
+#define LQ_PAST_RUN_NAME_MAX   80
+#define LQ_PAST_RUNS_MERGEABLE 23
+
+/* A job that still runs after this long and its grace is overdue, even if its next run is not yet due. */
+#define LQ_RUN_HUNG_MS UINT64_C(86400000)
 
 /* The highest Unix time in a RUN frame, so that JSON can represent each exactly. */
 #define LQ_RUN_TIME_MAX_MS (UINT64_C(1) << 53)

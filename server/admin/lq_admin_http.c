@@ -58,7 +58,7 @@ static void begin_scrape(struct lq_admin_conn *conn, const struct lq_admin_respo
 {
     conn->keeps_alive = conn->keeps_alive && !conn->is_http_1_0;
     conn->is_scraping = !conn->is_head;
-    conn->is_scraping_failures = false;
+    conn->scraped_metrics = 0;
     conn->scraped_key_len = 0;
     if (conn->is_http_1_0) { /* without chunks, a clean close would make a part look complete */
         lq_stream_reset_on_close(&conn->stream, true);

@@ -12,6 +12,13 @@ void lq_admin_set_run(json_t *object, const struct lq_admin_job *job,
 /* GET /v1/runs */
 struct lq_admin_response lq_admin_runs(const struct lq_admin_request *request);
 
+/* Returns the index of the first record that is not less than `key` followed by `byte`. No record's key
+ * has the bytes 0 or 0xff, so 0 finds the one after `key`, and 0xff the one after all with that prefix. */
+size_t lq_admin_run_index_after(const struct lq_table *table, const uint8_t *key, size_t len,
+                                uint8_t byte);
+
+/* ---- lq_admin_run_metrics.c */
+
 /* Writes the metrics of the records, which must come last, but not the sample of each key. Returns true
  * if there are such samples. They can take megabytes, so lq_admin_continue_scrape makes them in blocks. */
 bool lq_admin_expose_runs(struct lq_prometheus_text *out, const struct lq_table *table);

@@ -346,18 +346,19 @@ paths:
       summary: List the latest runs
       description: >-
         Lists the latest run of each key that a job has used with `loquet run --once-per`, a library's `scheduled` or ShedLock.
-        A page ends early at 32 KiB of keys.
+        A page ends early at 32 KiB of keys and past runs.
       x-permission: *see-prefix
       parameters:
         - {name: prefix, in: query, schema: {type: string}, description: *prefix}
         - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 250, default: 50}, description: *limit}
         - {name: after, in: query, schema: {type: string}, description: *after}
+        - {name: past, in: query, schema: {type: integer, enum: [0, 1], default: 0}, description: "With 1, each run has its `past`."}
         - name: sort
           in: query
           schema: {type: string, enum: [key, attention], default: key}
           description: >-
-            `attention` lists the failed and lost runs first, and then the running ones. It takes `offset` instead of `after`, and
-            `next` is always null.
+            `attention` lists the failed, lost and overdue runs first, and then the running ones. It takes `offset` instead of `after`,
+            and `next` is always null.
         - name: offset
           in: query
           schema: {type: integer, format: int64, minimum: 0, maximum: 20000, default: 0}
@@ -1388,7 +1389,7 @@ components:
             holding: {type: array, items: {$ref: '#/components/schemas/Holder'}, description: Only after reserving. The first 50 of them.}
     Run:
       type: object
-      description: A run of a scheduled job. `state`, the client, `exit` and `duration_ms` describe its latest attempt.
+      description: A run of a scheduled job. `state`, the client, `started_ms`, `exit` and `duration_ms` describe its latest attempt.
       properties:
         state:
           type: string
@@ -1399,9 +1400,42 @@ components:
             ShedLock reports no result, so this state is no sign of a failure.
         name: *name
         remote_address: {type: string, description: *remote}
-        launched_ms: {type: integer, format: int64, description: "When the first attempt was launched, in that host's Unix time."}
+        launched_ms: {type: integer, format: int64, description: "When the run was due, in Unix time. Without due times, when its first call began."}
         attempts: {type: integer, format: int64, description: More than 1 after a takeover.}
         success_ms: {type: [integer, 'null'], format: int64, description: "`launched_ms` of the last run that succeeded, or null if none has."}
+        exit: {type: integer, format: int64, description: Only if the run has succeeded or failed. The command's exit code.}
+        duration_ms: {type: integer, format: int64, description: Only with `exit`. The cluster time from the attempt's start to its report.}
+        started_ms: {type: [integer, 'null'], format: int64, description: "When the attempt began, in Unix time, or null if that was below feature level 8."}
+        next_ms: {type: [integer, 'null'], format: int64, description: "When the following run is due, in Unix time, or null if the job is not watched."}
+        overdue:
+          type: boolean
+          description: The following run has not begun in time, or this one hangs. A job in any `state` can be overdue.
+        unwatched:
+          type: [string, 'null']
+          enum: [level, never, shedlock, no_schedule, null]
+          description: >-
+            Why the job cannot become overdue, or null if it can. `level`: the cluster is below feature level 8. `never`: the job has
+            asked for that. `shedlock`: ShedLock knows no schedule. `no_schedule`: the latest run began before the level was raised,
+            before a restore, or on an older client.
+        last_problem:
+          anyOf: [{$ref: '#/components/schemas/PastRun'}, {type: 'null'}]
+          description: The newest row of the past that is no success, or null if there is none.
+        past:
+          type: array
+          items: {$ref: '#/components/schemas/PastRun'}
+          description: Up to 32 rows before the latest attempt, the newest first. A listing has them only with `past=1`.
+    PastRun:
+      type: object
+      description: >-
+        An earlier attempt of a job, a gap in which no run began, or several neighbors that ended alike. All fields but `count` and
+        `first_ms` then describe the last of them.
+      properties:
+        state: {type: string, enum: [succeeded, failed, lost, missed], description: "`missed` stands for all due times until the following row."}
+        count: {type: integer, format: int64, description: The number of attempts or gaps.}
+        first_ms: {type: integer, format: int64, description: "When the first of them was due, in Unix time."}
+        launched_ms: {type: integer, format: int64, description: "When the last of them was due, in Unix time."}
+        started_ms: {type: integer, format: int64, description: "Only if it is known. When the attempt began, in Unix time."}
+        name: {type: string, description: "Only if it is known. The client's name, cut to 80 bytes."}
         exit: {type: integer, format: int64, description: Only if the run has succeeded or failed. The command's exit code.}
         duration_ms: {type: integer, format: int64, description: Only with `exit`. The cluster time from the attempt's start to its report.}
     Runs:
@@ -1409,7 +1443,7 @@ components:
       properties:
         as_of: {$ref: '#/components/schemas/AsOf'}
         total: {type: integer, format: int64, description: The number of runs on all pages.}
-        attention: {type: integer, format: int64, description: Only with `sort=attention`. How many of them have failed or are lost.}
+        attention: {type: integer, format: int64, description: "Only with `sort=attention`. How many of them have failed, or are lost or overdue."}
         next: {type: [string, 'null'], description: *next}
         runs: {type: array, items: {$ref: '#/components/schemas/ListedRun'}}
     ListedRun:

@@ -6,21 +6,29 @@ import time
 from tests.support import lqwire
 
 BEGIN, TAKE_OVER, FINISH, FORGET = 1, 2, 3, 4
+NO_OFFSET = -2**31
 
 
 class Host(lqwire.Connection):
-    """Its runs are launched at `launched_ms`, each in a window of one millisecond."""
+    """Its runs are launched at `launched_ms`, each in a window of one millisecond. With `next_ms`, its steps are long."""
 
     def __init__(self, address, name=None, **options):
         super().__init__(address, **options)
         self.launched_ms = int(1000 * time.time())
+        self.next_ms, self.grace_s, self.offset_s = None, 7200, NO_OFFSET
         self.tokens = {}
         if name is not None:
             self.send(lqwire.name_frame(name.encode()))
 
-    def step(self, key, kind, status=0):
+    def step_frame(self, key, token, kind, status=0):
         times = (0, 0, 0) if kind == FORGET else (self.launched_ms, self.launched_ms + 1, self.launched_ms)
-        self.send(struct.pack(">cQQHBBQQQ", b"r", self.tokens[key], 1, 26, kind, status, *times) + key.encode() + b"\n")
+        step = struct.pack(">BBQQQ", kind, status, *times)
+        if self.next_ms is not None and kind != FORGET:
+            step += struct.pack(">QIi", self.next_ms, self.grace_s, self.offset_s)
+        return struct.pack(">cQQH", b"r", token, 1, len(step)) + step + key.encode() + b"\n"
+
+    def step(self, key, kind, status=0):
+        self.send(self.step_frame(key, self.tokens[key], kind, status))
         answer = self.receive()
         assert (answer.op, answer.code) == ("r", 0), answer
 
