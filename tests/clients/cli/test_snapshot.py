@@ -62,7 +62,7 @@ class Snapshot(CliCase):
 
     def test_save_and_inspect(self):
         wanted = {
-            "locks": 1, "token": self.token, "level": 7, "bytes": len(self.good), "cluster_id": self.node.status()["cluster_id"],
+            "locks": 1, "token": self.token, "level": 8, "bytes": len(self.good), "cluster_id": self.node.status()["cluster_id"],
             "checksum": self.good[-8:].hex(), "members": [{"node": 1, "address": self.node.peer_text, "role": "voter"}],
         }  # fmt: skip
         for facts in (self.facts, self.ask("snapshot", "inspect", self.file)):

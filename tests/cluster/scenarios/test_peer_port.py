@@ -14,7 +14,7 @@ WRONG_CLUSTER, WRONG_NODE, LOST_DISK, OLD_LIFE, ANOTHER = 1, 2, 4, 6, 7
 BAD_FRAME = "closed a connection to the port for peers"
 REFUSED = "refused a node"
 BLANK = 1
-LEVEL = 7  # of a new cluster, which refuses peers that support less
+LEVEL = 8  # of a new cluster, which refuses peers that support less
 
 
 HELLO_BYTES = 68
