@@ -225,14 +225,23 @@ export interface Lock {
 export type Work<T> = (lock: Lock) => T | PromiseLike<T>;
 
 export interface ScheduleOptions {
-  /** The shortest time between two scheduled runs, from 1000 ms to 366 days. */
+  /** No two runs are due closer together than this. It is whole seconds, from 1000 ms to 366 days. */
   oncePer: number;
   /**
-   * When a run is due, as in `'02:00 UTC'` or `'Mon 02:00 Europe/Paris'`. A call belongs to the latest due time. `oncePer` must
-   * then divide a day, or be a week if `at` has a weekday. Without `at`, calls within three quarters of `oncePer` belong to one
-   * run, and one that comes much later than the first rejects with an {@link UnfinishedError}.
+   * Repeats the job's whole schedule, as `'[DAYS] TIMES ZONE'`. A call belongs to the latest due time. Examples:
+   *
+   * - `'02:00 UTC'`. If `oncePer` is below a day, a single time repeats at that period around the clock.
+   * - `'Mon-Fri 09:00,17:30 Europe/Paris'`, or `'Mon-Fri 09:00-17:45 UTC'`, whose range repeats every `oncePer`.
+   * - `'1st 02:00 UTC'`, `'last 23:55 UTC'`, `'Jan,Jul 1st 06:00 UTC'`, or `'1st-7th Mon 02:00 UTC'` for the first Monday.
+   *
+   * An interval timer has no due times, and passes `'any'`. A call then skips if a run began within three quarters of `oncePer`.
    */
-  at?: string | undefined;
+  at: string;
+  /**
+   * How late the next run may begin before the servers report the job as overdue, from 1000 ms to 366 days; or `'never'` for a
+   * job without a regular schedule. Default: two hours. Servers below feature level 8 report no job as overdue.
+   */
+  overdueAfter?: number | 'never' | undefined;
   /**
    * Waits for another replica's run to end, and repeats it if it fails or its process dies. The job must be safe to repeat.
    * Default: false.
@@ -253,7 +262,7 @@ export interface ScheduleOptions {
 
 /** One run of a scheduled job. */
 export interface Run {
-  /** When the run was due, or without `at` when its first call began. All attempts share it. */
+  /** When the run was due, or with `at: 'any'` when its first call began. All attempts share it. */
   readonly launched: Date;
   /** The number of this attempt, from 1. */
   readonly attempt: number;
@@ -375,11 +384,13 @@ export class Client {
    *
    * Rejects with the job's own error, or with a {@link LostError} as `using` does. If the job cannot start, the call rejects
    * with an {@link UnfinishedError}, or with an error of `acquire`, such as a {@link HeldError} if an earlier run outlasts the
-   * wait.
+   * wait. From feature level 8, it rejects with an {@link InvalidError} if it would repeat the run of a replica whose time
+   * zone or tz data differ.
    *
-   * It warns of a skip that does not look like another replica's run of the same tick, of an earlier run that was lost, and
-   * of a result that it could not record. In an outage, it tries to record a success for the wait, the lease or 60 s,
-   * whichever is longest, but for only 2 s after an abort or `close`.
+   * It warns of a skip that does not look like another replica's run of the same tick, of a daily or rarer run that starts
+   * later than both half of `oncePer` and `overdueAfter`, of an earlier run that was lost, and of a result that it could not
+   * record. In an outage, it tries to record a success for the wait, the lease or 60 s, whichever is longest, but for only
+   * 2 s after an abort or `close`.
    */
   scheduled<T>(key: string, options: ScheduleOptions, job: Job<T>): Promise<T | undefined>;
   /** Acquires the lock on `key`, which must be 1 to 1024 bytes of UTF-8 without a line feed. */
@@ -468,10 +479,7 @@ export class TlsError extends LoquetError { readonly code: 'LOQUET_TLS'; }
 export class InvalidError extends LoquetError { readonly code: 'LOQUET_INVALID'; }
 /** The lock was not acquired because its pool does not agree with that of a holder, waiter or reserved item. */
 export class PoolMismatchError extends LoquetError { readonly code: 'LOQUET_POOL_MISMATCH'; }
-/**
- * The job was not started: this run has failed or was lost and `takeOver` is off, a later run has begun, or without `at` the
- * call is late.
- */
+/** The job was not started: this run has failed or was lost and `takeOver` is off, or a later run has begun. */
 export class UnfinishedError extends LoquetError { readonly code: 'LOQUET_UNFINISHED'; }
 /** The client was closed. */
 export class ClosedError extends LoquetError { readonly code: 'LOQUET_CLOSED'; }

@@ -10,41 +10,57 @@ const Verdict = Object.freeze({ OK: 0, SUCCEEDED: 1, UNFINISHED: 2, LATER: 3, NO
 /** FAILED and STOPPED are what `loquet run` records for a failing command and for SIGTERM. */
 const Status = Object.freeze({ SUCCEEDED: 0, FAILED: 1, STOPPED: 143, NONE: 256 });
 
-const STEP_BYTES = 26;
+const SHORT_STEP_BYTES = 26;
+const LONG_STEP_BYTES = 42;
+/** The offset of a schedule that has no zone. */
+const NO_OFFSET = -(2 ** 31);
 
 /**
- * @typedef {{from: number, to: number, launched: number}} Window
- * @typedef {Window & {kind: number, status: number}} Step
- * @typedef {{verdict: number, launched: number, attempts: number, status: number}} Answer the fields that a client uses
+ * @typedef {{next: number, grace: number, offset: number}} Outlook what a long step adds; the last two are in seconds
+ * @typedef {Outlook & {from: number, to: number, launched: number}} Window
+ * @typedef {Window & {kind: number, status: number, isShort: boolean}} Step
+ * @typedef {{verdict: number, clock: number, launched: number, attempts: number, status: number}} Answer the fields that
+ *   a client uses
  */
 
 /** @param {Buffer} bytes @param {number} at */
 const readTime = (bytes, at) => Number(bytes.readBigUInt64BE(at));
 
 /** @param {number} kind @param {number} status @param {Window} window */
-function encodeStep(kind, status, { from, to, launched }) {
-  const bytes = Buffer.allocUnsafe(STEP_BYTES);
+function encodeStep(kind, status, { from, to, launched, next, grace, offset }) {
+  const bytes = Buffer.allocUnsafe(LONG_STEP_BYTES);
   bytes[0] = kind;
   bytes[1] = status;
-  [from, to, launched].forEach((time, index) => bytes.writeBigUInt64BE(BigInt(time), 2 + 8 * index));
+  [from, to, launched, next].forEach((time, index) => bytes.writeBigUInt64BE(BigInt(time), 2 + 8 * index));
+  bytes.writeUInt32BE(grace, 34);
+  bytes.writeInt32BE(offset, 38);
   return bytes;
 }
 
-/** @param {Buffer} bytes @returns {Step} */
-const decodeStep = (bytes) => (
-  { kind: bytes[0], status: bytes[1], from: readTime(bytes, 2), to: readTime(bytes, 10), launched: readTime(bytes, 18) });
+/** @param {Uint8Array} bytes Returns the short form of a step. */
+const cutStep = (bytes) => bytes.subarray(0, SHORT_STEP_BYTES);
+
+/** @param {Buffer} bytes @returns {Step} A short step has no next run, and no offset. */
+function decodeStep(bytes) {
+  const isShort = bytes.length === SHORT_STEP_BYTES;
+  const outlook = isShort ? { next: 0, grace: 0, offset: NO_OFFSET }
+    : { next: readTime(bytes, 26), grace: bytes.readUInt32BE(34), offset: bytes.readInt32BE(38) };
+  const [from, to, launched] = [2, 10, 18].map((at) => readTime(bytes, at));
+  return { kind: bytes[0], status: bytes[1], isShort, from, to, launched, ...outlook };
+}
 
 /** @param {Answer} answer */
-function encodeAnswer({ verdict, launched, attempts, status }) {
+function encodeAnswer({ verdict, clock, launched, attempts, status }) {
   const bytes = Buffer.alloc(RUN_ANSWER_BYTES);
   bytes[0] = verdict;
+  bytes.writeBigUInt64BE(BigInt(clock), 1);
   bytes.writeBigUInt64BE(BigInt(launched), 9);
   bytes.writeUInt32BE(attempts, 33);
   bytes.writeUInt16BE(status, 37);
   return bytes;
 }
 
-/** @param {Buffer} bytes @returns {Answer & {clock: number}} */
+/** @param {Buffer} bytes @returns {Answer} */
 const decodeAnswer = (bytes) => ({
   verdict: bytes[0], clock: readTime(bytes, 1), launched: readTime(bytes, 9), attempts: bytes.readUInt32BE(33),
   status: bytes.readUInt16BE(37),
@@ -53,4 +69,4 @@ const decodeAnswer = (bytes) => ({
 /** @param {Window} window @param {number} time 0, which stands for no record, is in no window */
 const isWithin = ({ from, to }, time) => time > 0 && time >= from && time < to;
 
-module.exports = { Kind, Status, Verdict, decodeAnswer, decodeStep, encodeAnswer, encodeStep, isWithin };
+module.exports = { Kind, NO_OFFSET, Status, Verdict, cutStep, decodeAnswer, decodeStep, encodeAnswer, encodeStep, isWithin };

@@ -16,10 +16,13 @@ export async function use(client: Client, error: unknown): Promise<bigint> {
 
 export async function nightly(client: Client): Promise<number> {
   // @ts-expect-error oncePer is required
-  await client.scheduled('k', { takeOver: true }, () => {});
+  await client.scheduled('k', { at: 'any', takeOver: true }, () => {});
+  // @ts-expect-error at is required
+  await client.scheduled('k', { oncePer: 1000 }, () => {});
   // @ts-expect-error a skip has no result
-  const attempt: number = await client.scheduled('k', { oncePer: 1000 }, (_, run) => run.attempt);
-  return await client.scheduled('k', { oncePer: 1000 }, async (_, { launched }) => launched.getTime()) ?? attempt;
+  const attempt: number = await client.scheduled('k', { oncePer: 1000, at: 'any', overdueAfter: 1000 }, (_, run) => run.attempt);
+  const options = { oncePer: 1000, at: '00:00 UTC', overdueAfter: 'never' } as const;
+  return await client.scheduled('k', options, async (_, { launched }) => launched.getTime()) ?? attempt;
 }
 
 export async function pools(client: Client): Promise<string | undefined> {

@@ -70,6 +70,30 @@ test('the loss of one key is the loss of the set, and the others stay held until
   assert.deepEqual(heldKeys(), []);
 });
 
+test('the fake server replaces or ends the links of an attempt whose response is lost', async (t) => {
+  const { server, client, heldKeys } = setUp(t);
+  const keys = ['a', 'b', 'c'];
+  server.loseNextResponse();
+  const set = await client.lockAll(keys, { wait });
+  assert.deepEqual(new Map(server.holders().map(({ key, token }) => [key, token])), set.tokens);
+  await set.release();
+  const other = server.hold('a');
+  server.loseNextResponse();
+  const queued = client.lockAll(keys, { wait });
+  await until(() => server.waiters('a') === 1);
+  assert.deepEqual(heldKeys(), ['a']);
+  other.release();
+  await (await queued).release();
+  for (const [plan, code] of [
+    [() => server.loseNextResponse(), 'LOQUET_UNKNOWN'], [() => server.failNextAcquire('unknown'), 'LOQUET_UNKNOWN'],
+    [() => server.failNextAcquire('busy'), 'LOQUET_BUSY'],
+  ]) {
+    plan();
+    await assert.rejects(client.lockAll(keys), { code, key: 'a' });
+    await until(() => heldKeys().length === 0);
+  }
+});
+
 test('linked keys have their own events and tokens, and a failure names its key', async (t) => {
   const { client: other, endpoints } = await serve(t);
   const events = [];

@@ -6,13 +6,14 @@ const { once } = require('node:events');
 const { readFileSync } = require('node:fs');
 const test = require('node:test');
 const { HeldError, InvalidError, LostError, UnavailableError, UnfinishedError } = require('..');
-const { checkSchedule } = require('../lib/arguments');
 const { windowAround } = require('../lib/periods');
+const { checkSchedule } = require('../lib/schedule');
 const { FakeServer } = require('../testing');
 const { ROOT, serve, until } = require('./helpers');
 
-const DAY = 86_400_000;
-const daily = { oncePer: DAY };
+const HOUR = 3_600_000;
+const DAY = 24 * HOUR;
+const daily = { oncePer: DAY, at: 'any' };
 const never = () => assert.fail('the job ran');
 
 function setUp(t) {
@@ -63,17 +64,68 @@ test('a faked Date chooses the run, even from 0', async (t) => {
 
 test('due times are those of the shared table', () => {
   const rows = [...readFileSync(`${ROOT}/tests/clients/due_times.txt`, 'utf8').matchAll(/^"(.*)" +(\d+) *(.*)$/gm)];
-  assert.ok(rows.length > 50);
+  assert.ok(rows.length > 500);
   for (const [row, at, period, rest] of rows) {
     const check = () => checkSchedule('k', { oncePer: 1000 * period, at });
-    if (!rest) {
-      assert.throws(check, InvalidError, row);
+    const [, cause] = /^refused +(.+)/.exec(rest) ?? [];
+    if (cause) {
+      assert.throws(check, (error) => error instanceof InvalidError && error.message.includes(cause), row);
       continue;
     }
-    const [call, launched, next, lead] = rest.split(/ +/)
-      .map((word, index) => (index < 3 ? Date.parse(word) : 1000 * word));
-    const expected = { from: launched - lead, to: next - lead, launched };
-    assert.deepEqual(windowAround(check().due, 1000 * period, call), expected, row);
+    const [call, launched, next, lead, offset] = rest.split(/ +/)
+      .map((word, index) => (index < 3 ? Date.parse(word) : Number(word)));
+    const [from, to] = [launched - 1000 * lead, Math.max(next - 1000 * lead, launched + 1)];
+    assert.deepEqual(windowAround(check(), call), { from, to, launched, next, grace: 7200, offset }, row);
+  }
+});
+
+test('a skipped time between two minutes is due when the clocks jump', () => {
+  const jump = Date.UTC(2026, 2, 29, 1);
+  assert.equal(windowAround(checkSchedule('k', { oncePer: 4_230_000, at: '01:00-05:00 Europe/Berlin' }), jump).launched, jump);
+});
+
+test('an interval timer skips in silence, however late it calls', async (t) => {
+  const { client, warnings } = setUp(t);
+  const ran = [];
+  for (const hour of [0, 0, 17, 19]) {
+    t.mock.method(Date, 'now', () => DAY + hour * HOUR);
+    await client.scheduled('k', daily, () => ran.push(hour));
+  }
+  assert.deepEqual([ran, warnings], [[0, 19], []]);
+});
+
+test('only a start that is later than half a period and overdueAfter is warned of', async (t) => {
+  const { server, client, warnings } = setUp(t);
+  for (const [late, options, count] of [
+    [12 * HOUR, {}, 0], [12 * HOUR + 1, {}, 1], [20 * HOUR, { overdueAfter: 20 * HOUR }, 0], [13 * HOUR, { overdueAfter: 1000 }, 1],
+    [20 * HOUR, { overdueAfter: 'never' }, 0], [11 * HOUR, { oncePer: 12 * HOUR }, 0],
+  ]) {
+    t.mock.method(Date, 'now', () => DAY + late);
+    assert.equal(await client.scheduled('k', { oncePer: DAY, at: '00:00 UTC', ...options }, () => true), true);
+    server.forget('k');
+    assert.equal(warnings.length, count, `${late} ${JSON.stringify(options)}`);
+    for (const text of warnings.splice(0)) assert.match(text, /starts late.*1970-01-02T00:00.* at /);
+  }
+});
+
+test('the fake server checks zones as a real one does', async (t) => {
+  const cases = [ // the period, the option of both calls, their zones, and whether the second is refused
+    [DAY, {}, 'Etc/GMT-1', 'UTC', true], [DAY, { overdueAfter: 'never' }, 'Etc/GMT-1', 'UTC', false],
+    [DAY, {}, 'Etc/GMT+11', 'Etc/GMT-1', false], [HOUR, {}, 'Asia/Kolkata', 'UTC', true], [HOUR, {}, 'Asia/Kolkata', 'Etc/GMT-4', false],
+  ];
+  let time;
+  t.mock.method(Date, 'now', () => time);
+  for (const { client } of [setUp(t), await serve(t)]) {
+    for (const [index, [oncePer, options, first, second, isRefused]] of cases.entries()) {
+      const call = (zone, job) => client.scheduled(`k${index}`, { oncePer, at: `02:00 ${zone}`, ...options }, job);
+      const dueAt = (zone, call) => windowAround(checkSchedule('k', { oncePer, at: `02:00 ${zone}` }), call).launched;
+      const later = dueAt(second, Date.UTC(2026, 0, 10, 3));
+      time = dueAt(first, later);
+      await call(first, () => {});
+      time = later;
+      const result = await call(second, () => 'ran').catch((error) => `${error.code} ${error.message}`);
+      assert.match(result, isRefused ? /^LOQUET_INVALID .*the run of 2026.*time zones.*tzdata/ : /^ran$/, `case ${index}`);
+    }
   }
 });
 
@@ -99,9 +151,8 @@ test('fake timers end the wait', { skip: !test.mock.timers }, async (t) => {
 test('without a logger, a warning goes to the process', async (t) => {
   const client = setUp(t).server.client();
   const warn = t.mock.method(process, 'emitWarning', () => {});
-  await client.scheduled('k', daily, () => {});
-  await client.scheduled('k', daily, never);
-  await client.scheduled('k', daily, never);
+  t.mock.method(Date, 'now', () => DAY);
+  for (const job of [() => {}, never, never]) await client.scheduled('k', { oncePer: DAY, at: '00:00 UTC' }, job);
   assert.equal(warn.mock.callCount(), 2);
   assert.match(warn.mock.calls[0].arguments.join(), /^loquet: 'k' was skipped: .*oncePer.*,LoquetWarning$/);
 });
@@ -130,7 +181,10 @@ test('an outage of the fake server delays no test', async (t) => {
 test('invalid arguments are rejected', async (t) => {
   const { client } = setUp(t);
   const all = [undefined, never, {}, { oncePer: '1d' }, { oncePer: NaN }, { ...daily, takeOver: 1 }, { ...daily, pool: 2 },
-    { ...daily, at: 2 }];
+    { ...daily, at: 2 }, { ...daily, oncePer: 1500 }, { ...daily, at: 'frİ 02:00 UTC' }, { ...daily, at: '02:00\u00a0UTC' },
+    ...[999, 367 * DAY, Infinity, NaN, null, '1h'].map((overdueAfter) => ({ ...daily, overdueAfter }))];
   for (const options of all) await assert.rejects(client.scheduled('k', options, never), InvalidError);
+  await assert.rejects(client.scheduled('k', { oncePer: DAY }, never), { code: 'LOQUET_INVALID', message: /^at .*'any'/ });
+  await assert.rejects(client.scheduled('k', { oncePer: DAY, at: '02:00' }, never), /time zone/);
   for (const job of [undefined, function* job() {}]) await assert.rejects(client.scheduled('k', daily, job), InvalidError);
 });

@@ -43,7 +43,7 @@ test('check() sees the renewals without yielding, for many locks, long keys and 
   const { client } = await serve(t);
   const keys = Array.from({ length: 1500 }, (_, index) => String(index).padEnd(index % 340, '€'));
   const locks = await Promise.all(keys.map((key) => client.acquire(key, { lease: 2 * LEASE })));
-  await client.scheduled('job', { oncePer: 60_000, lease: 2 * LEASE }, (lock) => {
+  await client.scheduled('job', { oncePer: 60_000, at: 'any', lease: 2 * LEASE }, (lock) => {
     for (const end = performance.now() + 2 * STEP; performance.now() < end; block(50)) {
       for (const { check } of [lock, ...locks]) check();
     }

@@ -17,7 +17,7 @@ const { Op, Reason } = wire;
  * @import {Table, Waiter} from './table'
  * @typedef {{op: string, text: string, id: bigint, wait: number, lease: number, limit: number, mode: number,
  *   value?: Buffer, claim: string, attempt: number, pool: bigint, token: bigint, count?: number, hasList?: number,
- *   list?: string[]}} Request times in ms; `claim` includes the key
+ *   list?: string[], previous: string}} Request times in ms; `claim` includes the key
  * @typedef {{table: Table, available: boolean, nextFailures: ('busy' | 'unknown' | 'lost')[], failing: Set<string>,
  *   lists: Map<bigint, string[]>, runs: Map<string, import('./runs').RunRecord>, maxLease: number,
  *   instance: bigint}} State `failing` has the claims that must end unknown, so that their later attempts are refused;
@@ -42,6 +42,7 @@ function* decodeRequests(bytes) {
       at += size;
     }
     if (request.listSize) request.list = bytes.toString('utf8', at, at += request.listSize).split('\n').slice(0, -1);
+    if (request.previousSize) request.previous = bytes.toString('utf8', at, at += request.previousSize);
     if (request.valueSize) request.value = Buffer.from(bytes.subarray(at, at += request.valueSize));
     const end = bytes.indexOf('\n', at);
     const text = bytes.toString('utf8', at, end);
@@ -102,7 +103,7 @@ class Session extends EventEmitter {
 
   /** Reports whether the server is available. If it is not, withdraws all waits and ends all watches. */
   announce() {
-    this.#send({ op: Op.INFO, text: 'fake', level: wire.LEVEL_RUNS, ready: Number(this.#state.available) });
+    this.#send({ op: Op.INFO, text: 'fake', level: wire.LEVEL_LONG_STEPS, ready: Number(this.#state.available) });
     if (this.#state.available) return;
     this.#cancelAll();
     for (const watch of this.#watches.values()) this.#fail(watch, Reason.NO_LEADER);
@@ -157,6 +158,7 @@ class Session extends EventEmitter {
     else if (!this.#state.available) this.#fail(request, Reason.NO_LEADER);
     else if (lease > this.#state.maxLease) this.#fail(request, Reason.RANGE);
     else if (wire.ACQUIRES.has(op)) this.#acquire(request);
+    else if (op === Op.LINK) this.#link(request);
     else if (op === Op.ABANDON) this.#abandon(request);
     else if (op === Op.WATCH) this.#watch(request);
     else if (op === Op.CHECK) this.#check(request);
@@ -198,6 +200,25 @@ class Session extends EventEmitter {
     else if (!table.acquire(waiter, wait > 0)) end(() => this.#respond(request, Op.TIMEOUT));
   }
 
+  /** @param {Request} request It shares the fate of its acquire, so it has no response if that one's was lost. */
+  #link(request) {
+    const { table } = this.#state;
+    const { id, text: key, previous, lease, limit, value, claim, attempt } = request;
+    const previousClaim = claim.slice(0, -key.length) + previous;
+    const isLinked = table.holders(previous).some((holder) => holder.claim === previousClaim && holder.attempt === attempt);
+    const isSuperseded = attempt <= table.latestAttempt(key, claim);
+    /** @type {bigint | undefined} */ let token;
+    const onGrant = (/** @type {import('./table').Grant} */ grant) => (token = grant.token);
+    if (isLinked && !isSuperseded) {
+      table.acquire({ key, name: this.#name, limit, lease, value, claim, attempt, onGrant, onSuperseded() {} }, false);
+    } else if (!isSuperseded) {
+      table.abandon(key, claim, attempt);
+    }
+    if (this.#awaitedAcquires(id).length === 0) return;
+    if (token) this.#respond(request, Op.GRANTED, { token });
+    else this.#fail(request, isSuperseded ? Reason.SUPERSEDED : Reason.NOT_LINKED);
+  }
+
   /** @param {Request} request */
   #abandon(request) {
     this.#state.failing.delete(request.claim);
@@ -205,11 +226,15 @@ class Session extends EventEmitter {
     this.#respond(request, Op.ABANDON);
   }
 
+  /** @param {bigint} owner */
+  #awaitedAcquires(owner) {
+    return [...this.#connection.awaited].filter(({ purpose, frame }) => purpose === 'acquire' && frame?.id === owner);
+  }
+
   /** @param {bigint} owner Makes the outcome of one acquire unknown. Closing the connection would affect others too. */
   #lose(owner) {
     const connection = this.#connection;
-    for (const request of connection.awaited) {
-      if (request.purpose !== 'acquire' || request.frame?.id !== owner) continue;
+    for (const request of this.#awaitedAcquires(owner)) {
       connection.awaited.delete(request);
       request.settle({ failure: failures.unreachable(`lost the connection to ${connection.label}`), uncertain: true });
     }
@@ -269,7 +294,8 @@ class Session extends EventEmitter {
     const name = grant?.limit === 1 && !grant.pool ? nameOf(grant) : undefined;
     const [verdict, record] = applyStep(decodeStep(/** @type {Buffer} */ (value)), token, name, runs.get(key));
     if (record.attempts > 0) runs.set(key, record);
-    this.#respond(request, Op.RUN, { instance, name: record.name, value: encodeAnswer({ ...record, verdict }) });
+    const clock = Math.max(1, Math.floor(Date.now())); // as a call reads it
+    this.#respond(request, Op.RUN, { instance, name: record.name, value: encodeAnswer({ ...record, verdict, clock }) });
   }
 
   /** @param {Request} request */

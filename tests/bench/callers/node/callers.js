@@ -12,7 +12,8 @@ function loquetCalls(address, folder) {
     contended: async (keys) => (await client.acquire(keys[0], { wait: 30_000 })).release(),
     set: async (keys) => (await client.lockAll(keys)).release(),
     scheduled: async (keys) => {
-      if (!(await client.scheduled(keys[0], { oncePer: 1000, wait: 30_000 }, () => true))) throw new Error('the job was skipped');
+      const options = { oncePer: 1000, at: 'any', wait: 30_000 };
+      if (!(await client.scheduled(keys[0], options, () => true))) throw new Error('the job was skipped');
     },
   };
 }

@@ -103,10 +103,11 @@ const commands = {
       writeLine('*', 'event', { call, ...fieldsOf(state), reset: Number(state.reset) });
     }
   },
-  async scheduled({ client, key, job, wait, lease, ...fields }, signal, call) {
+  async scheduled({ client, key, job, wait, lease, overdue_after: overdue, ...fields }, signal, call) {
     const options = {
       oncePer: Number(fields.once_per), at: fields.at, takeOver: fields.take_over === '1', signal, ...holdOf(fields),
       wait: wait && Number(wait), lease: lease && Number(lease),
+      overdueAfter: overdue === 'never' ? overdue : overdue && Number(overdue),
     };
     const failure = new (job === 'held' ? HeldError : Error)('the job failed');
     try {
