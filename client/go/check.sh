@@ -58,6 +58,7 @@ fuzz() {
     # Fuzz a copy, because findings are written to the source directory.
     copy=$(mktemp -d) && cp -r ./*.go internal loquettest go.mod "$copy" || return
     GOFLAGS='' go -C "$copy" test -run '^$' -fuzz FuzzResponses -fuzztime 30s || status=$?
+    GOFLAGS='' go -C "$copy" test -run '^$' -fuzz FuzzAt -fuzztime 10s || status=$?
     rm -rf "$copy"
     return "$status"
 }

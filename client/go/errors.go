@@ -34,7 +34,7 @@ var (
 	// ErrPoolMismatch means that the lock was not acquired because others use a [Pool] or [PoolSize] that does not agree.
 	ErrPoolMismatch = errors.New("loquet: pool mismatch")
 	// ErrUnfinished means that a scheduled job was not started: this run has failed or was lost and the call lacks
-	// [TakeOver], a later run has begun, or without [At] the call is late.
+	// [TakeOver], or a later run has begun.
 	ErrUnfinished = errors.New("loquet: the run is unfinished")
 	// ErrClosed means that the client was closed.
 	ErrClosed = errors.New("loquet: the client is closed")

@@ -51,9 +51,11 @@ type acquireParams struct {
 	wait, lease     time.Duration
 	maxHold         time.Duration
 	minHold         minHold
-	hasWait         bool    // an option has set the wait
-	takeOver        bool    // only for Client.Scheduled
-	at              *string // likewise
+	hasWait         bool           // an option has set the wait
+	takeOver        bool           // only for Client.Scheduled
+	at              *string        // likewise
+	overdueAfter    *time.Duration // likewise
+	neverOverdue    bool           // likewise
 	limit           int
 	hasLimit        bool  // an option has set the limit
 	pool            *pool // nil without a pool
@@ -66,8 +68,8 @@ type acquireParams struct {
 
 func newAcquireParams(key string, options []Option) (acquireParams, *Error) {
 	o := applyOptions(key, options)
-	if o.takeOver || o.at != nil {
-		return *o, fail(ErrInvalid, "At and TakeOver apply only to Scheduled")
+	if o.takeOver || o.at != nil || o.overdueAfter != nil || o.neverOverdue {
+		return *o, fail(ErrInvalid, "At, OverdueAfter, NeverOverdue and TakeOver apply only to Scheduled")
 	}
 	err := o.check()
 	return *o, err

@@ -1,77 +1,78 @@
-// Finds the run that a call belongs to, if its job has the option At ("Due times" in docs/internals/protocol.md).
-// Times are in seconds since 1970: in UTC, or if they are called local, on the zone's calendar.
+// Finds the run that a call belongs to ("Due times" in docs/internals/protocol.md). Times are in seconds since 1970: in
+// UTC, or if they are called local, on the zone's calendar.
 
 package loquet
 
-import (
-	"regexp"
-	"slices"
-	"strconv"
-	"strings"
-	"sync"
-	"time"
-)
+import "time"
 
 const secondsPerHour, secondsPerDay = 3600, 86400
 
-var (
-	weekdays = []string{"thursday", "friday", "saturday", "sunday", "monday", "tuesday", "wednesday"} // 1970 began on a Thursday.
-	atSyntax = sync.OnceValue(func() *regexp.Regexp {
-		return regexp.MustCompile(`^\s*(?:([A-Za-z]+)\s+)?([01]?\d|2[0-3]):([0-5]\d)\s+((?i:UTC)|[A-Za-z]+(?:/[\w+-]+)+)\s*$`)
-	})
-)
+// A span holds due times of one day that are a period apart, in seconds since midnight.
+type span struct{ first, last int64 }
 
 // periods divides time into the runs of a job.
 type periods struct {
-	length, phase int64
-	zone          *time.Location
+	length int64
+	days   daySet
+	spans  []span // ascending; none for "any"
+	zone   *time.Location
 }
 
-func newPeriods(at string, oncePer time.Duration) (*periods, *Error) {
-	match := atSyntax().FindStringSubmatch(at)
-	weekday := 0
-	if match != nil && match[1] != "" {
-		word := strings.ToLower(match[1])
-		weekday = slices.IndexFunc(weekdays, func(name string) bool { return word == name || word == name[:3] })
-	}
-	if match == nil || weekday < 0 {
-		return nil, fail(ErrInvalid, `At needs a time and its zone, such as "02:00 UTC" or "Mon 02:00 Europe/Paris", not %s`, quote(at))
-	}
-	fits := oncePer == 7*day
-	if match[1] == "" {
-		fits = oncePer%time.Second == 0 && day%oncePer == 0
-	}
-	if !fits {
-		return nil, fail(ErrInvalid, "oncePer must be 7 days if At has a weekday, and otherwise whole seconds that divide a day, not %v. "+
-			"A monthly job uses one day", oncePer)
-	}
-	hour, _ := strconv.Atoi(match[2])
-	minute, _ := strconv.Atoi(match[3])
-	p := &periods{int64(oncePer / time.Second), int64(weekday*secondsPerDay + hour*secondsPerHour + minute*60), time.UTC}
-	if !strings.EqualFold(match[4], "UTC") {
-		var err error
-		if p.zone, err = time.LoadLocation(match[4]); err != nil {
-			return nil, fail(ErrInvalid, `the time zone %s of At is unknown: correct its name, or import _ "time/tzdata"`, quote(match[4]))
-		}
-	}
-	return p, nil
-}
+func (p *periods) isAny() bool { return len(p.spans) == 0 }
 
 // around returns the window of a call.
 func (p *periods) around(call time.Time) window {
-	leadMs := min(dueLead.Milliseconds(), p.length*1000/12)
-	at := (call.UnixMilli() + leadMs) / 1000
+	callMs, lengthMs := call.UnixMilli(), p.length*1000
+	if p.isAny() {
+		reachMs := int64(float64(lengthMs) * sameRunFraction)
+		return window{from: max(callMs-reachMs, 1), to: callMs + reachMs, launched: callMs, next: callMs + anyNextPeriods*lengthMs, offset: noOffset}
+	}
+	leadMs := min(dueLead.Milliseconds(), lengthMs/12)
+	due, next := p.dueAround((callMs + leadMs) / 1000)
+	launched := max(due*1000, 1)
+	return window{
+		from: max(due*1000-leadMs, 1), to: max(next*1000-leadMs, launched+1), launched: launched, next: next * 1000, offset: int32(p.offset(due)),
+	}
+}
+
+// dueAround returns the latest due time that has come by the time at, and the following one.
+func (p *periods) dueAround(at int64) (due, next int64) {
 	offset := p.offset(at)
-	instantOf := p.firstInstant
-	if p.length <= secondsPerHour {
-		instantOf = func(local int64) int64 { return local - offset }
+	local := p.dueUntil(at + offset)
+	after := p.dueAfter(local)
+	if after-local == p.length && p.length <= secondsPerHour {
+		return local - offset, after - offset
 	}
-	local := at + offset - ((at+offset-p.phase)%p.length+p.length)%p.length
-	for instantOf(local+p.length) <= at { // The clocks were set back across a due time.
-		local += p.length
+	for p.firstInstant(after) <= at { // The clocks were set back across a due time.
+		local, after = after, p.dueAfter(after)
 	}
-	dueMs := instantOf(local) * 1000
-	return window{max(dueMs-leadMs, 1), instantOf(local+p.length)*1000 - leadMs, max(dueMs, 1)}
+	return p.firstInstant(local), p.firstInstant(after)
+}
+
+func dayOf(local int64) int64 { return (local - modulo(local, secondsPerDay)) / secondsPerDay }
+
+// dueUntil returns the latest local due time that is no later than local.
+func (p *periods) dueUntil(local int64) int64 {
+	midnight := p.days.seek(dayOf(local-p.spans[0].first), -1) * secondsPerDay
+	since, i := local-midnight, len(p.spans)-1
+	for p.spans[i].first > since {
+		i--
+	}
+	return midnight + min(p.spans[i].last, since-(since-p.spans[i].first)%p.length)
+}
+
+// dueAfter returns the local due time that follows the one given.
+func (p *periods) dueAfter(local int64) int64 {
+	since := modulo(local, secondsPerDay)
+	for _, s := range p.spans {
+		if s.first > since {
+			return local - since + s.first
+		}
+		if s.last > since {
+			return local + p.length
+		}
+	}
+	return p.days.seek(dayOf(local)+1, 1)*secondsPerDay + p.spans[0].first
 }
 
 func (p *periods) offset(at int64) int64 {
@@ -83,7 +84,7 @@ func (p *periods) offset(at int64) int64 {
 func (p *periods) firstInstant(local int64) int64 {
 	at := local - max(p.offset(local-2*secondsPerDay), p.offset(local+2*secondsPerDay))
 	for at+p.offset(at) < local {
-		at += 60
+		at = min(local-p.offset(at), at+60-modulo(at, 60)) // Clocks jump only at a whole minute.
 	}
 	return at
 }

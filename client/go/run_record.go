@@ -4,6 +4,7 @@ package loquet
 
 import (
 	"fmt"
+	"math"
 	"time"
 )
 
@@ -34,26 +35,29 @@ const (
 )
 
 const (
-	stepSize   = 26
-	answerSize = 39 // A later server may send more.
+	shortStepSize = 26
+	longStepSize  = 42
+	answerSize    = 39 // A later server may send more.
 )
 
-// A window holds the launches that belong to one run, in Unix milliseconds.
-type window struct{ from, to, launched int64 }
+// The offset of a schedule that has no zone.
+const noOffset = math.MinInt32
 
-func newWindow(now time.Time, oncePer time.Duration) window {
-	launched, reach := now.UnixMilli(), scale(oncePer, sameRunFraction).Milliseconds()
-	return window{max(launched-reach, 1), launched + reach, launched}
+// A window holds the launches that belong to one run, and what a long step says of the schedule.
+type window struct {
+	from, to, launched, next int64  // in Unix milliseconds
+	grace                    uint32 // in seconds
+	offset                   int32  // likewise
 }
 
 func (w window) contains(launched int64) bool { return w.from <= launched && launched < w.to }
 
 func (w window) step(kind, status byte) string {
-	b := append(make([]byte, 0, stepSize), kind, status)
-	for _, ms := range [...]int64{w.from, w.to, w.launched} {
+	b := append(make([]byte, 0, longStepSize), kind, status)
+	for _, ms := range [...]int64{w.from, w.to, w.launched, w.next} {
 		b = wire.AppendUint64(b, uint64(ms))
 	}
-	return string(b)
+	return string(wire.AppendUint32(wire.AppendUint32(b, w.grace), uint32(w.offset)))
 }
 
 // A runAnswer is the verdict on a step, and the record after it.

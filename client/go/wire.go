@@ -37,9 +37,10 @@ const (
 )
 
 const (
-	minLevel  = 5 // the lowest feature level that the client works with
-	runLevel  = 6
-	linkLevel = 7
+	minLevel      = 5 // the lowest feature level that the client works with
+	runLevel      = 6
+	linkLevel     = 7
+	longStepLevel = 8
 )
 
 // Modes of a watch.

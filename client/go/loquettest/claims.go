@@ -102,3 +102,26 @@ func (t *table) abandon(key string, last attempt) {
 	e.end(last)
 	t.lookUp(key)
 }
+
+// link grants a key at once or never, and only if the same attempt holds the previous key ("Links").
+func (c *conn) link(q request) {
+	t := &c.server.table
+	w := &waiter{name: c.name, value: q.value, limit: q.limit, lease: q.lease, conn: c, owner: q.number, attempt: q.attempt}
+	w.refuse = func(reason byte) { c.fail(q, reason) }
+	w.respond = func(h *holder) {
+		if h == nil {
+			c.fail(q, reasonNotLinked)
+		} else {
+			c.send(opGranted, q.key, h.token, q.number)
+		}
+	}
+	switch {
+	case slices.ContainsFunc(t.lookUp(q.previous).holders, func(h *holder) bool { return h.attempt == q.attempt }):
+		t.acquire(q.key, w, 0)
+	case t.recall(q.key, t.lookUp(q.key), q.attempt.claim).number >= q.attempt.number:
+		w.refuse(reasonSuperseded)
+	default:
+		t.abandon(q.key, q.attempt)
+		w.respond(nil)
+	}
+}

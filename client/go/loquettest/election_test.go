@@ -124,6 +124,24 @@ func TestLockAllReleasesItsKeysAfterAnyFailure(t *testing.T) {
 	}
 }
 
+func TestTheLinksOfAnAttemptWithALostResponseAreReplaced(t *testing.T) {
+	s := loquettest.NewFakeServer(t)
+	release, done := s.Hold("a"), make(chan result, 1)
+	s.LoseNextResponse()
+	go func() {
+		set, err := s.Client().LockAll(background, []string{"a", "b", "c"}, loquet.Wait(timeout))
+		if err == nil {
+			err = set.Release()
+		}
+		done <- result{err: err}
+	}()
+	until(t, "the waiter", func() bool { return len(s.Waiters("a")) == 1 })
+	holdsOnly(t, s, "a")
+	release()
+	is(t, receive(t, done).err, nil)
+	holdsOnly(t, s)
+}
+
 func TestTheLossOfOneKeyIsTheLossOfTheSet(t *testing.T) {
 	s := loquettest.NewFakeServer(t)
 	set, err := s.Client().LockAll(background, []string{"a", "b", "c"})

@@ -19,7 +19,7 @@ const (
 	maxLease     = time.Hour // the default of max_lease
 	maxName      = 200       // bytes, including the address
 	address      = "loquettest"
-	featureLevel = 6
+	featureLevel = 8
 	probeNonce   = 0x6c6f717565743f33 // "loquet?3"
 
 	watchChanges = 0
@@ -30,6 +30,7 @@ const (
 	reasonSuperseded = 14
 	reasonOtherPool  = 16
 	reasonNeedsList  = 17
+	reasonNotLinked  = 18
 )
 
 // The opcodes that the client uses, and those of their responses.
@@ -54,6 +55,7 @@ const (
 	opExtendOnly = 'X'
 	opDetails    = 'Y'
 	opAbandon    = 'Z'
+	opLink       = 'n'
 	opRun        = 'r'
 )
 
@@ -68,6 +70,7 @@ type request struct {
 	attempt     attempt
 	pool        pool
 	hasList     bool
+	previous    string // the key to which a link is bound
 	token       uint64 // of a check or step
 	step        step
 }
@@ -98,14 +101,23 @@ func parseRequest(b []byte) (q request, rest []byte) {
 		}
 		end := listSize + take(2)
 		q.pool.list, q.value, rest = string(rest[:listSize]), string(rest[listSize:end]), rest[end:]
+	case opLink:
+		q.lease, q.limit, q.number = milliseconds(), int(take(2)), take(8)
+		takeAttempt()
+		keySize := take(2)
+		end := keySize + take(2)
+		q.previous, q.value, rest = string(rest[:keySize]), string(rest[keySize:end]), rest[end:]
 	case opAbandon:
 		q.number = take(8)
 		takeAttempt()
 	case opCheck:
 		q.token, q.number = take(8), take(8)
 	case opRun:
-		q.token, q.number, _ = take(8), take(8), take(2)
-		q.step = step{byte(take(1)), byte(take(1)), take(8), take(8), take(8)}
+		q.token, q.number = take(8), take(8)
+		q.step = step{isLong: take(2) == longStepSize, kind: byte(take(1)), status: byte(take(1)), from: take(8), to: take(8), launched: take(8)}
+		if q.step.isLong {
+			q.step.next, _, q.step.offset = take(8), take(4), int32(take(4))
+		}
 	case opWatch:
 		q.mode, q.number = byte(take(1)), take(8)
 	case opExtend, opExtendOnly:
@@ -176,6 +188,8 @@ func (c *conn) execute(q request) {
 		c.fail(q, reasonRange)
 	case q.op == opClaim || q.op == opPool:
 		c.acquire(q)
+	case q.op == opLink:
+		c.link(q)
 	case q.op == opAbandon:
 		t.abandon(q.key, q.attempt)
 		c.send(opAbandon, q.key, q.number)

@@ -36,7 +36,7 @@ func must[T any](value T, err error) T {
 
 func scheduled(client *loquet.Client, key string) {
 	job := func(context.Context, loquet.Run) error { return nil }
-	if !must(client.Scheduled(ctx, key, time.Second, job, loquet.Wait(30*time.Second))) {
+	if !must(client.Scheduled(ctx, key, time.Second, job, loquet.At("any"), loquet.Wait(30*time.Second))) {
 		log.Fatal("the job was skipped")
 	}
 }

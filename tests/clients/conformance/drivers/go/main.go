@@ -99,6 +99,11 @@ func (f fields) options() []loquet.Option {
 	if at, ok := f["at"]; ok {
 		options = append(options, loquet.At(at))
 	}
+	if f["overdue_after"] == "never" {
+		options = append(options, loquet.NeverOverdue())
+	} else if f["overdue_after"] != "" {
+		options = append(options, loquet.OverdueAfter(f.time("overdue_after")))
+	}
 	if f["keep_at_least"] != "" {
 		options = append(options, loquet.KeepAtLeast(f.time("keep_at_least")))
 	}
