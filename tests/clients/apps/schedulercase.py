@@ -92,16 +92,22 @@ def node_cron(folder, job):
     return ["node", f"{job.key}.mjs"]
 
 
-def gocron(folder, job):
-    example = lqmanual.block("docs/programs/go.md", "Schedule a job with gocron").text
-    module = shutil.copytree(HERE / "go", folder / f"{job.key}.build")
-    (module / "main.go").write_text((folder / "main.go.in").read_text() + changed(example, {
-        '"nightly"': f'"{job.key}"', '"0 2 * * *", false': f'"{job.seconds} * * * * *", true', "24*time.Hour": f"{job.period}*time.Second",
-        "sendReport": job.options("Go", "sendReport", f"loquet.Lease({job.lease}*time.Second)")}))
+def build_go(module, main, *verb):
+    """Makes the folder a module with gocron, the client and this main.go, and builds it."""
+    shutil.copytree(HERE / "go", module, dirs_exist_ok=True)
+    (module / "main.go").write_text(main)
     run("go", "mod", "edit", "-require=loquet@v0.0.0", f"-replace=loquet={ROOT}/client/go", cwd=module)
-    run("env", "GOPROXY=off", f"GOMODCACHE={INSTALLED}/go/modules", "go", "build", "-buildvcs=false", "-o", "replica",
+    run("env", "GOPROXY=off", f"GOMODCACHE={INSTALLED}/go/modules", "go", *verb, "-buildvcs=false", "-o", "replica",
         cwd=module, timeout=None)
-    return [module / "replica"]
+    return module / "replica"
+
+
+def gocron(folder, job):
+    example = changed(lqmanual.block("docs/programs/go.md", "Schedule a job with gocron").text, {
+        '"nightly"': f'"{job.key}"', "24*time.Hour": f"{job.period}*time.Second",
+        "DailyJob(1, gocron.NewAtTimes(gocron.NewAtTime(2, 0, 0)))": f'CronJob("{job.seconds} * * * * *", true)',
+        "sendReport": job.options("Go", "sendReport", f"loquet.Lease({job.lease}*time.Second)")})
+    return [build_go(folder / f"{job.key}.build", (folder / "main.go.in").read_text() + example, "build")]
 
 
 def spring(folder, job):

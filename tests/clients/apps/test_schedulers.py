@@ -1,4 +1,4 @@
-"""The examples of docs/programs/python.md in Celery and APScheduler, and the alert of docs/jobs/scheduled.md in a real Prometheus."""
+"""The manual's examples in Celery, APScheduler and gocron, and the alert of docs/jobs/scheduled.md in a real Prometheus."""
 
 import calendar
 import json
@@ -7,11 +7,12 @@ import signal
 import time
 import urllib.parse
 import urllib.request
+from datetime import datetime
 
 import yaml
 
 from tests.clients.apps.appcase import BIN
-from tests.clients.apps.schedulercase import ERROR, Job, SchedulerCase, Service, apscheduler, changed, interval_timer
+from tests.clients.apps.schedulercase import ERROR, Job, SchedulerCase, Service, apscheduler, build_go, changed, interval_timer
 from tests.cluster.jepsen import clocks
 from tests.support import lqadmin, lqmanual, lqprograms
 from tests.support.lqports import free_port
@@ -80,6 +81,26 @@ class APScheduler(SchedulerCase):
         launches = [each["due_ms"] for each in self.events("start")]
         self.assertGreater(min(later - earlier for earlier, later in zip(launches, launches[1:])), 750 * PERIOD, service.story())
         self.assertEqual([line for _, _, line in service.lines if ERROR.search(line) or "'refresh'" in line], [])
+
+
+class Gocron(SchedulerCase):
+    starts_server = False
+
+    def connect_servers(self):
+        return []
+
+    def test_the_night_on_which_the_clocks_go_forward_has_its_run(self):
+        """New York's clocks jumped from 02:00 to 03:00 on April 2, 2000. The second replica starts after that midnight."""
+        example = changed(lqmanual.block("docs/programs/go.md", "Schedule a job with gocron").text,
+                          {"time.UTC": "newYork", "02:00 UTC": "02:00 America/New_York"})
+        (module := self.folder / "nights").mkdir()
+        shutil.copy(self.folder / "nights_test.go.in", module / "nights_test.go")
+        program = build_go(module, (self.folder / "main.go.in").read_text() + example, "test", "-c", "-vet=off")
+        nights = [datetime.fromisoformat(f"2000-04-{each}").timestamp() for each in ("01T02:00-05:00", "02T03:00-04:00", "03T02:00-04:00")]
+        for start, expected in (("2000-03-31T12:00:00-05:00", nights), ("2000-04-02T00:30:00-05:00", nights[1:])):
+            self.ledger.write_text("")
+            self.finish(self.start(program, JOB="nightly", FROM=start, UNTIL="2000-04-03T12:00:00-04:00"))
+            self.assertEqual([each["ms"] // 1000 for each in self.events("start")], expected, self.output())
 
 
 class Alert(SchedulerCase):
