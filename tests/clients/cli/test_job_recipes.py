@@ -285,7 +285,7 @@ class Scripts(ScriptCase):
 
     def test_anacron_may_start_the_job_at_any_hour(self):
         self.environment["TZ"] = zone_at(23, 0)
-        line = f"loquet run {lqmanual.span(PAGE, 'Describe the schedule', '--once-per 1d --at 00:00')} nightly -- echo ran"
+        line = f"loquet run {lqmanual.span(PAGE, 'Describe the schedule', '--once-per 1d --at 00:00')} --quiet nightly -- echo ran"
         self.assertEqual([self.shell(line).end() for _ in range(2)], [(0, "ran\n", ""), (0, "", "")])
 
     def test_a_monthly_cron_job_gives_loquet_its_day(self):

@@ -126,7 +126,7 @@ class EarlierDays(CliCase):
         for days_ago, status in ((37, 3), *((days_ago, 0) for days_ago in range(34, -1, -1))):
             self.assertEqual(self.call("nightly", days_ago, job=f"exit {status}").end()[0], status)
         self.assertRegex(self.output("show", "nightly"),
-                         rf"\n4 succeeded +{self.due(34)} to {self.due(31)}\n"
+                         rf"\n5 succeeded +{self.due(34)} to {self.due(30)}\n"
                          rf"missed +from {self.due(36)}\nfailed +{self.due(37)} .* 3\b")
         past = self.ask("show", "nightly")["run"]["past"]
         self.assertEqual((len(past), sum(each["count"] for each in past)), (32, 36))
