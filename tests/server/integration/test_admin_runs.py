@@ -3,6 +3,7 @@
 import http.client
 import json
 import socket
+import time
 
 from tests.server.integration.admin_openapi import ask
 from tests.support import lqruns
@@ -13,6 +14,8 @@ from tests.support.lqwait import wait_until
 
 GAUGE = 'loquet_run_success_time_seconds{key="%s"}'
 FAILURE = 'loquet_run_failure_time_seconds{key="%s"}'
+OVERDUE = 'loquet_run_overdue_time_seconds{key="%s"}'
+HOUR, DAY = 3_600_000, 86_400_000
 FAILED, LOST = "a scheduled run failed", "a scheduled run was lost"
 
 
@@ -32,7 +35,7 @@ class RunsCase(LoquetCase):
     def run_of(self, key):
         """Both routes must agree."""
         run = self.get("lock", key=key)["run"]
-        self.assertEqual(self.get("runs", prefix=key)["runs"], [{"key": key, **run}] if run else [])
+        self.assertEqual(self.get("runs", prefix=key, past=1)["runs"], [{"key": key, **run}] if run else [])
         return run
 
     def pages(self, **parameters):
@@ -47,7 +50,10 @@ class States(RunsCase):
         self.assertIsNone(self.run_of("job"))
         self.host.launched_ms = first = 1_700_000_000_250
         self.host.begin("job")
-        run = {"state": "running", "name": "127.0.0.1 web1", "launched_ms": first, "attempts": 1, "success_ms": None}
+        run = {"state": "running", "name": "127.0.0.1 web1", "launched_ms": first, "attempts": 1, "success_ms": None,
+               "started_ms": self.run_of("job")["started_ms"], "next_ms": None, "overdue": False, "unwatched": "no_schedule",
+               "last_problem": None, "past": []}
+        self.assertAlmostEqual(run["started_ms"], 1000 * time.time(), delta=1000 * PATIENCE)
         self.assertEqual((self.run_of("job"), self.server.samples()[GAUGE % "job"]), (run, 0))
         self.host.step("job", lqruns.FINISH)
         run |= {"state": "succeeded", "success_ms": first, "exit": 0}
@@ -59,6 +65,8 @@ class States(RunsCase):
         self.host.run("job", None)
         self.host.run("job", 255, lqruns.TAKE_OVER)
         run |= {"state": "failed", "launched_ms": first + 5000, "attempts": 2, "exit": 255}
+        for changed in ("started_ms", "last_problem", "past"):
+            del run[changed]
         self.assertLessEqual(run.items(), self.run_of("job").items())
         samples = self.server.samples()
         self.assertEqual([samples[name] for name in (GAUGE % "job", "loquet_run_records", "loquet_run_records_limit")],
@@ -86,7 +94,7 @@ class States(RunsCase):
     def test_a_run_of_shedlock_is_started_until_it_has_a_status(self):
         host = self.enterContext(lqruns.Host(self.server.address, "web1 (ShedLock)"))
         host.begin("job")
-        self.assertEqual(self.run_of("job")["state"], "started")
+        self.assertEqual((self.run_of("job")["state"], self.run_of("job")["unwatched"]), ("started", "shedlock"))
         host.let_go("job")
         self.assertEqual((self.run_of("job")["state"], self.server.samples()[GAUGE % "job"]), ("started", 0))
         host.step("job", lqruns.FINISH, 1)
@@ -103,6 +111,50 @@ class States(RunsCase):
         wait_until("the lease has ended", lambda: not any(holder["left_ms"] for holder in server.see("lock", key="job")["holding"]))
         self.assertEqual(server.see("lock", key="job")["run"]["state"], "lost")
         self.assertNotIn(FAILURE % "job", server.samples(), "a node that lags could have missed a renewal")
+
+
+class Past(RunsCase):
+    def due(self, launched_ms, gap_ms=DAY):
+        self.host.launched_ms, self.host.next_ms = launched_ms, launched_ms + gap_ms
+
+    def test_rows_are_listed_from_the_newest(self):
+        first = 1_700_000_000_000
+        for day, status in ((0, 3), (3, None), (4, 0), (5, 0)):
+            self.due(first + day * DAY)
+            self.host.run("job", status)
+        run = self.run_of("job")
+        self.assertEqual([(row["state"], row["count"], row["first_ms"], row["launched_ms"]) for row in run["past"]],
+                         [(state, 1, first + day * DAY, first + day * DAY)
+                          for state, day in (("succeeded", 4), ("lost", 3), ("missed", 1), ("failed", 0))])
+        self.assertEqual([row.keys() - {"state", "count", "first_ms", "launched_ms"} for row in run["past"][1:]],
+                         [{"started_ms", "name"}, set(), {"started_ms", "name", "exit", "duration_ms"}])
+        self.assertEqual((run["past"][3]["name"], run["past"][3]["exit"], run["last_problem"]), ("127.0.0.1 web1", 3, run["past"][1]))
+        del run["past"]
+        self.assertEqual(self.get("runs")["runs"], [{"key": "job", **run}])
+
+    def test_an_overdue_job_needs_attention(self):
+        now = int(1000 * time.time())
+        for key, age in (("healthy", DAY + HOUR), ("stopped", DAY + 3 * HOUR)):
+            self.due(now - age)
+            self.host.run(key)
+        self.due(now, 30 * DAY)
+        self.host.begin("monthly")
+        self.host.next_ms = 0
+        self.host.run("irregular")
+        page = self.get("runs", sort="attention")
+        self.assertEqual((page["attention"], [(run["key"], run["overdue"], run["unwatched"]) for run in page["runs"]]),
+                         (1, [("stopped", True, None), ("monthly", False, None), ("healthy", False, None), ("irregular", False, "never")]))
+        samples = self.server.samples()
+        self.assertEqual([samples.get(OVERDUE % run["key"]) for run in page["runs"]],
+                         [(now - HOUR) / 1000, (self.run_of("monthly")["started_ms"] + DAY + 2 * HOUR) / 1000, (now + HOUR) / 1000, None])
+
+    def test_rows_count_toward_the_size_of_a_page(self):
+        keys = [f"job{n:02}" for n in range(20)]
+        for _ in range(33):
+            self.host.launched_ms += 1
+            for key in keys:
+                self.host.run(key, 1)
+        self.assertEqual((self.pages(), self.pages(past=1)), ([keys], [keys[:16], keys[16:]]))
 
 
 class Log(RunsCase):
@@ -177,9 +229,9 @@ class Listing(RunsCase):
         keys = [f"{n:02}".ljust(1024, "k") for n in range(40)]
         for key in keys:
             self.host.run(key, 1)
-        lines = self.server.ask("GET", "/metrics", timeout=PATIENCE)[1].splitlines()[-84:]
+        lines = self.server.ask("GET", "/metrics", timeout=PATIENCE)[1].splitlines()[-86:]
         self.assertEqual([line.split()[0] for line in lines],
-                         ["#", "#", *(GAUGE % key for key in keys), "#", "#", *(FAILURE % key for key in keys)])
+                         ["#", "#", *(GAUGE % key for key in keys), "#", "#", *(FAILURE % key for key in keys), "#", "#"])
 
     def check_many_scrapes(self, samples):
         """Each would take 8 MB, and its share of one iteration, if the server made its whole response at once."""

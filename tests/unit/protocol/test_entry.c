@@ -585,6 +585,14 @@ LQ_TEST(a_run_is_encoded_as_documented_and_needs_level_6)
     lq_buffer_done(&out);
 }
 
+LQ_TEST(a_run_with_a_long_step_needs_level_8)
+{
+    struct lq_buffer out = segment_with(&(struct lq_command){
+        RUN, .limit = 1, TEXT(value, FINISH "\0\0\0\0\0\0\0\6\0\0\0\1\0\0\0\0"), TEXT(key, "k")});
+    ck_assert_uint_eq(level_of(&out), 8);
+    lq_buffer_done(&out);
+}
+
 static const struct lq_command malformed_runs[] = {
     {RUN, .limit = 0, TEXT(value, FINISH), TEXT(key, "k")},
     {RUN, .limit = 1, TEXT(value, "\3"), TEXT(key, "k")},

@@ -150,6 +150,13 @@ LQ_LOOP_TEST(a_run_needs_level_6, 1, 7)
     ck_assert_uint_eq(lq_script.n_submitted, _i == 6);
 }
 
+LQ_LOOP_TEST(a_long_step_needs_level_8, 6, 9)
+{
+    lq_script.backend.level = (uint8_t)_i;
+    ask(a, "r 1 7 begin 5500 next 6500 1 k", _i < 8 ? "F r 3 7 k" : "");
+    ck_assert_uint_eq(lq_script.n_submitted, _i == 8);
+}
+
 LQ_TEST(a_quarantine_refuses_a_step)
 {
     ask(a, "r 0 1 begin 5500 k", "");

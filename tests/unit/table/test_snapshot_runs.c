@@ -10,13 +10,26 @@
 static struct lq_buffer bytes;
 
 /* At time 1700, the run of "a" has succeeded, that of "b" has failed, and that of "c" goes on. */
-static void setup(void)
+static void setup_at(uint8_t level)
 {
-    setup_table();
+    lq_table_rig_init(&rig, level);
     lq_buffer_init(&bytes);
     lq_table_rig_do(&rig, "I web; A 1 0 30 7 a; A 1 0 30 7 b; A 1 0 30 7 c; N 1 1 begin 5500 a; "
                           "N 1 2 begin 5500 b; N 1 3 begin 5500 c");
     lq_table_rig_after(&rig, 700, "N 1 1 finish 5500 0 a; N 1 2 finish 5500 9 b; R 1 1 a; R 1 2 b");
+}
+
+static void setup(void)
+{
+    setup_at(LQ_LEVEL_MAX);
+}
+
+/* "b" runs again, and gets a row for its failure and one for a gap. */
+static void add_rows(void)
+{
+    lq_table_rig_do(&rig,
+                    "A 1 0 30 7 b; N 1 4 take-over 5500 next 6500 2 b; N 1 4 finish 5500 0 b; "
+                    "N 1 4 begin 7500 next 8500 2 b");
 }
 
 static void teardown_all(void)
@@ -52,7 +65,7 @@ LQ_TEST(a_restored_table_continues_every_run)
     ck_assert_uint_eq(lq_table_run_at(rig.table, 2)->run.duration_ms, 800);
 }
 
-LQ_TEST(records_are_encoded_as_documented)
+LQ_LOOP_TEST(records_are_encoded_as_documented, LQ_LEVEL_RUNS, LQ_LEVEL_PAST_RUNS)
 {
     static const char wanted[] =
         "\0\3"
@@ -62,8 +75,35 @@ LQ_TEST(records_are_encoded_as_documented)
         "\0\0\0\0\0\0\x15\x7c\0\0\0\0\0\0\0\0\0\0\0\0\0\0\x02\xbc\0\0\0\1\0\x09"
         "\0\1c\3web\0\0\0\0\0\0\0\3\0\0\0\0\0\0\x03\xe8"
         "\0\0\0\0\0\0\x15\x7c\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\1\1\0";
+    teardown();
+    setup_at((uint8_t)_i);
     bytes = take_snapshot();
     ck_assert_ptr_nonnull(memmem(bytes.bytes, bytes.len, wanted, sizeof wanted - 1));
+}
+
+LQ_TEST(the_past_is_encoded_as_documented)
+{
+    static const char wanted[] =
+        "\0\0\0\2\1\0" /* the summary ends */
+        "\0\0\0\0\0\x0f\x42\x40\0\0\0\0\0\0\x19\x64\0\0\0\2\x80\0\0\0\0\x2a"
+        "\0\0\0\0\0\0\x15\x7c\0\0\0\0\0\0\x15\x7c\0\0\0\0\0\x0f\x42\x40\0\0\0\0\0\0\x02\xbc"
+        "\0\0\0\1\0\x09\3web"
+        "\0\1c";
+    lq_table_rig_do(&rig, "A 1 0 30 7 b; N 1 4 take-over 5500 next 6500 2 b");
+    bytes = take_snapshot();
+    ck_assert_ptr_nonnull(memmem(bytes.bytes, bytes.len, wanted, sizeof wanted - 1));
+}
+
+LQ_TEST(each_step_writes_no_more_records_than_its_budget)
+{
+    struct lq_snapshot *snapshot = lq_snapshot_begin(rig.table, &bytes);
+    for (const char *key = "abc"; *key != '\0'; key++) {
+        const char start[] = {0, 1, *key, 3};
+        ck_assert_ptr_null(memmem(bytes.bytes, bytes.len, start, sizeof start));
+        ck_assert(!lq_snapshot_step(snapshot, 1, &bytes));
+        ck_assert_ptr_nonnull(memmem(bytes.bytes, bytes.len, start, sizeof start));
+    }
+    lq_snapshot_end(snapshot);
 }
 
 LQ_TEST(a_snapshot_in_progress_ignores_later_steps)
@@ -98,6 +138,7 @@ LQ_TEST(a_snapshot_may_exceed_the_limit_with_the_longest_records)
 
 LQ_TEST(every_damaged_or_missing_byte_is_detected)
 {
+    add_rows();
     bytes = take_snapshot();
     for (size_t at = 0; at < bytes.len; at++) {
         ck_assert(is_refused(at));
@@ -148,6 +189,41 @@ LQ_TABLE_TEST(an_impossible_record_is_refused, records)
                                    .name_len = (uint8_t)strlen(records[_i].name)};
     memcpy(record.name, records[_i].name, record.name_len);
     lq_run_records_put(rig.table, (const uint8_t *)records[_i].key, records[_i].key_len, &record);
+    ck_assert(lq_table_rig_restore(&rig) == (_i == 0));
+}
+
+static const uint8_t long_name[LQ_PAST_RUN_NAME_MAX + 1];
+
+static const struct {
+    struct lq_past_run row; /* first, launched, started, duration, count, status, name */
+    size_t n_rows;
+    uint64_t next_ms;
+} pasts[] = {
+    {{2, 1, 0, 7, 1, 255, 80, long_name}, LQ_PAST_RUNS_MAX, 5501}, /* the only possible one */
+    {{2, 1, 0, 7, 1, 255, 0, long_name}, LQ_PAST_RUNS_MAX + 1, 0},
+    {{2, 1, 0, 7, 1, 255, 0, long_name}, 1, 5500},
+    {{0, 1, 0, 7, 1, 255, 0, long_name}, 1, 0},
+    {{2, LQ_RUN_TIME_MAX_MS, 0, 7, 1, 255, 0, long_name}, 1, 0},
+    {{2, 1, LQ_RUN_TIME_MAX_MS + 1, 7, 1, 255, 0, long_name}, 1, 0},
+    {{2, 1, 0, 7, 0, 255, 0, long_name}, 1, 0},
+    {{2, 1, 0, 7, 1, LQ_RUN_NO_STATUS, 0, long_name}, 1, 0},
+    {{2, 1, 0, 0, 1, LQ_RUN_MISSED + 1, 0, long_name}, 1, 0},
+    {{2, 1, 0, 7, 1, 255, 81, long_name}, 1, 0},
+    {{2, 1, 0, 7, 1, 255, 1, (const uint8_t *)"\xFF"}, 1, 0},
+};
+
+LQ_TABLE_TEST(an_impossible_past_is_refused, pasts)
+{
+    struct lq_run_record record = *lq_table_run_at(rig.table, 0);
+    struct lq_past_run rows[LQ_PAST_RUNS_MAX + 1];
+    uint8_t past[LQ_PAST_RUNS_BYTES_MAX];
+    for (size_t i = 0; i < pasts[_i].n_rows; i++) {
+        rows[i] = pasts[_i].row;
+    }
+    record.schedule.next_ms = pasts[_i].next_ms;
+    record.past = past;
+    record.past_len = lq_past_runs_encode(rows, pasts[_i].n_rows, past);
+    lq_run_records_put(rig.table, (const uint8_t *)"k", 1, &record);
     ck_assert(lq_table_rig_restore(&rig) == (_i == 0));
 }
 
