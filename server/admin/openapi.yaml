@@ -1423,7 +1423,7 @@ components:
         past:
           type: array
           items: {$ref: '#/components/schemas/PastRun'}
-          description: Up to 32 rows before the latest attempt, the newest first. A listing has them only with `past=1`.
+          description: "Only for one key, or with `past=1`. Up to 32 rows before the latest attempt, the newest first."
     PastRun:
       type: object
       description: >-

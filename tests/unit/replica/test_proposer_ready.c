@@ -60,7 +60,7 @@ LQ_TEST(new_node_without_a_leader_is_not_ready)
 LQ_TEST(only_a_level_3_probe_gets_the_instance_id)
 {
     char expected[80];
-    (void)snprintf(expected, sizeof expected, "D %" PRIu64 "; I 7 1 ; P probe3",
+    (void)snprintf(expected, sizeof expected, "D %" PRIu64 "; I 8 1 ; P probe3",
                    lq_nodes_status(&nodes, 1).instance);
     lq_rig_send_text(other, "P probe3");
     lq_nodes_advance(&nodes, 5);

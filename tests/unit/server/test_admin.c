@@ -190,7 +190,7 @@ LQ_TEST(status_reports_every_field)
         "'received_bytes': 0, 'health': 'unreachable'}], "
         "'forming': [{'node': 1, 'met': true, 'reason': ''}, "
         "{'node': 2, 'met': false, 'reason': 'Connection refused'}], 'level': {'active': 45, "
-        "'highest': 7, 'not_ready': [{'node': 2, 'reason': 'it runs an earlier release'}, "
+        "'highest': 8, 'not_ready': [{'node': 2, 'reason': 'it runs an earlier release'}, "
         "{'node': 3, 'reason': 'it has not connected since this node started'}]}}");
     json_decref(json);
     rig_close(&rig);

@@ -213,7 +213,7 @@ static const struct {
     {"POST /v1/leader/transfer", "{}", "no other voter"},
     {"POST /v1/leader/transfer", "{\"node\": 2}", "node 2 has a full disk, so node 1 remains"},
     {"POST /v1/cluster/raise", "{}",
-     "not all members are ready for level 7: node 2 (it runs an earlier release), node 3 (it is "
+     "not all members are ready for level 8: node 2 (it runs an earlier release), node 3 (it is "
      "down)"},
 };
 

@@ -61,7 +61,7 @@ struct lq_table_rig {
     struct lq_stamp stamp;       /* time and limits of all later commands; a test may change them */
     struct lq_outcomes outcomes; /* outcomes of the last command */
     uint64_t seqs[LQ_TABLE_RIG_NODES];
-    char name[64];
+    char name[LQ_NAME_MAX + 1];
     const uint8_t *value;
     uint16_t value_len;
     const char *reason;
