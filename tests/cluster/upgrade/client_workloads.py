@@ -72,6 +72,7 @@ def drivers(folder):
     found, bin_dir = {}, Path(RELEASE.loquet).parent
     for library, root, built in ((RELEASE, RELEASE.source, bin_dir), (TODAY, tree, tree)):
         environment = {"LD_LIBRARY_PATH": library_path(library), "PYTHONPATH": str(root / "client/python/src")}
+        any_time = "any" if library is TODAY else None  # `at` for an interval timer
         commands = {
             "c": [bin_dir / "lq_conformance"],
             "python": [sys.executable, root / place / "python/with_threads.py"],
@@ -81,6 +82,6 @@ def drivers(folder):
             "java": [*JAVA, "-cp", built / "driver.jar", "conformance.Main"],
         }
         for language, command in commands.items():
-            entry = {"run": [str(word) for word in command], "env": environment, "scheduled": language != "c"}
+            entry = {"run": [str(word) for word in command], "env": environment, "scheduled": language != "c", "any_time": any_time}
             found["%s-%s" % (language, library.name)] = entry
     return found

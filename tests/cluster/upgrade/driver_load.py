@@ -89,13 +89,16 @@ async def share_pool(client, items, taken, finished):
 
 
 async def schedule(client, names, finished):
-    """Runs one daily job and fails another. At the end, skips the jobs of all drivers in `names`, and takes over its own failure."""
-    name = client.program.driver.name
+    """Runs a daily job and a timer's, and fails another. At the end, skips the jobs of all drivers in `names`, and takes over its own
+    failure."""
+    name, any_time = client.program.driver.name, client.program.driver.entry["any_time"]
+    await runs(client.scheduled(f"timer/{name}", at=any_time))
     await runs(client.scheduled(f"done/{name}", at=AT))
     first = await runs(client.scheduled(f"failed/{name}", at=AT, job="fail"), "failed")
     await finished
     for other in names:
         await never_starts(client.scheduled(f"done/{other}", at=AT), "none")
+        await never_starts(client.scheduled(f"timer/{other}", at=any_time), "none")
     await never_starts(client.scheduled(f"failed/{name}", at=AT), "unfinished")
     second = await runs(client.scheduled(f"failed/{name}", at=AT, take_over=1))
     need((first["launched"], second["launched"], second["attempt"]) == (DUE_MS, DUE_MS, 2), f"{name}: {first} was taken over as {second}")

@@ -7,11 +7,12 @@ from pathlib import Path
 from tests.cluster.scenarios.operatorcase import OperatorCase
 from tests.cluster.upgrade import fixture
 from tests.cluster.upgrade.upgradecase import RELEASE, TODAY, in_namespaces
-from tests.support import lqpki, lqprograms, lqserver, lqwire
+from tests.support import lqpki, lqprograms, lqruns, lqserver, lqwire
 from tests.support.lqcluster import Cluster
 from tests.support.lqprocess import run
+from tests.support.lqwait import wait_until
 
-LOWEST_LEVEL = 5
+LOWEST_LEVEL, RUNS_LEVEL = 5, 6
 DIGEST_STEP = 64  # Voters compare their states after this many entries, and one that differs stops.
 # The groups of nodes that start together, named after their logs. Each group is ready before the next one starts.
 ORDERS = ("long middle short", "middle short, long", "long short, middle", "long middle, short")
@@ -50,15 +51,36 @@ class DataCase(OperatorCase):
         self.assertEqual(projected(node.see("revocations")["revocations"], facts["revocations"]), facts["revocations"])
         self.assertEqual(node.see("status")["level"]["active"], max(facts["level"], LOWEST_LEVEL))
 
-    def check_with_the_last_release(self, nodes, facts):
-        lqprograms.require(RELEASE.loquetd, "tests/parts.sh released")
+    def restart_as(self, version, nodes):
         for node in nodes:
             node.stop()
         for node in nodes:
-            node.program = RELEASE.loquetd
+            node.program = version.loquetd
             node.start()
         for node in nodes:
-            self.check_state(node.wait_ready(), facts)
+            node.wait_ready()
+
+    def check_with_the_last_release(self, nodes, facts):
+        lqprograms.require(RELEASE.loquetd, "tests/parts.sh released")
+        self.restart_as(RELEASE, nodes)
+        for node in nodes:
+            self.check_state(node, facts)
+
+    def check_runs_after_the_raise(self, nodes, facts):
+        """Each stored run is whole after the raise, and becomes a row when the next one starts."""
+        stored = {key: lock["run"] for key, lock in facts["locks"].items() if lock.get("run")}
+        self.assertEqual(bool(stored), facts["level"] >= RUNS_LEVEL)
+        if not stored:
+            return
+        self.restart_as(TODAY, nodes)
+        admins = ",".join("%s:%d" % node.admin for node in nodes)
+        wait_until("the level is raised", lambda: TODAY.run("cluster", "raise", "--admin", admins, nodes=nodes).returncode == 0)
+        self.check_state(nodes[0], facts | {"level": nodes[0].see("status")["level"]["highest"]})
+        with lqruns.Host(nodes[0].client) as host:
+            for key, old in stored.items():
+                host.run(key)
+                row = {name: old[name] for name in ("state", "launched_ms", "name", "exit", "duration_ms") if name in old}
+                self.assertEqual(nodes[0].see("lock", key=key)["run"]["past"], [row | {"count": 1, "first_ms": old["launched_ms"]}])
 
 
 class Clusters:
@@ -75,6 +97,7 @@ class Clusters:
                 self.check_tail(order, facts)
                 self.check_cluster(facts)
         self.check_with_the_last_release(self.cluster.running(), facts)
+        self.check_runs_after_the_raise(self.cluster.running(), facts)
 
     def check_tail(self, order, facts):
         """The longest log wins unless the other two can elect a leader. An operator finishes a removal that was dropped."""
@@ -140,6 +163,7 @@ class Files(DataCase):
                 self.wait_for_quarantine(node.start())
                 self.check_state(self.end_quarantine(node), facts)
                 self.check_with_the_last_release([node], facts)
+                self.check_runs_after_the_raise([node], facts)
 
     def test_surviving_disks(self):
         for version, folder, facts in self.parts("snapshot", "0.1.0"):
@@ -159,6 +183,7 @@ class Files(DataCase):
                 self.check_state(node, facts)
                 self.assertEqual(node.see("status")["instance_id"], facts["instance_id"])
                 self.check_with_the_last_release([node], facts)
+                self.check_runs_after_the_raise([node], facts)
 
     def test_standalone_servers(self):
         for version, _, facts in self.parts("standalone", "0.2.0", "0.12.0"):

@@ -1,5 +1,5 @@
 """Programs of the last release, with its libraries and with today's, against a cluster that is upgraded, rolled back, and
-upgraded for good. A calm phase, in which no fault excuses anything, follows each of the three."""
+upgraded for good with a raise of its level. A calm phase, in which no fault excuses anything, follows each of the three."""
 
 import os
 import tempfile
@@ -38,6 +38,16 @@ class Programs(UpgradeCase):
         time.sleep(max(0, begin_ns / 1e9 + CALM_SECONDS - time.monotonic()))
         load.wait_for_grants(begin_ns)
 
+    def check_take_overs(self, programs):
+        """After the raise, each program has taken over a run that had failed before it. See schedule in driver_load.py."""
+        node = self.nodes()[0]
+        self.assertFree(self.to(node), self.key())  # The node has now applied all earlier entries.
+        for name in programs:
+            if not name.startswith("c-"):
+                run = node.see("lock", key=f"failed/{name}")["run"]
+                self.assertEqual((run["state"], [row["state"] for row in run["past"]]), ("succeeded", ["failed"]), name)
+                self.assertEqual(run["unwatched"], None if name.endswith(TODAY.name) else "no_schedule", name)
+
     def test_with_released_and_todays_libraries(self):
         load = DriverLoad(self.cluster.folder, self.nodes(), drivers(self.cluster.folder), self.random.getrandbits(32))
         self.addCleanup(load.kill)
@@ -46,6 +56,7 @@ class Programs(UpgradeCase):
             self.roll(version, load)
             self.calm(load)
         self.roll(TODAY, load)
+        self.raise_level()
         items = pool_for(load.programs)  # See share_pool in driver_load.py.
         self.assertEqual(self.nodes()[0].reserve("gpus", item=items[len(items) // 2], pool=items, reason="broken")[0], 200)
         self.assertEqual(self.nodes()[0].reserve("frozen", reason="no deployments")[0], 200)
@@ -61,3 +72,4 @@ class Programs(UpgradeCase):
         self.assertFalse(found[LOST], "locks were lost")
         self.assertLessEqual(len(late), MAX_LATE_GRANTS, found[LATE_GRANT])
         self.assertFalse(found[UNKNOWN], "a stopping node resolves every open call")
+        self.check_take_overs(load.programs)
