@@ -18,7 +18,7 @@ import time
 import urllib.request
 
 from tests.bench import lqbench, slow_link
-from tests.support import lqcluster, lqprograms, lqwire
+from tests.support import lqcluster, lqprograms, lqruns, lqwire
 from tests.support.lqports import free_port
 from tests.support.lqwait import poll
 
@@ -414,18 +414,11 @@ class Loquet(Cluster):
 
 
 class LoquetWithRuns(Loquet):
-    """Has as many records of runs as it can keep, and holds none of their locks."""
-
-    RECORDS = 4096
+    """Has as many full records of runs as it can keep."""
 
     def start(self, folder):
         super().start(folder)
-        with lqwire.Connection(self.nodes[self.leader].client) as c:
-            c.send(b"".join(lqwire.acquire_frame(b"jobs/nightly-%d" % n, n, lease=255) for n in range(self.RECORDS)))
-            grants = c.receive_many(self.RECORDS)
-            c.send(b"".join(lqwire.begin_run_frame(g.key, g.token, g.owner, 1) + lqwire.release_frame(g.key, g.token) for g in grants))
-            if sum((answer.op, answer.code) == ("r", 0) for answer in c.receive_many(2 * self.RECORDS)) != self.RECORDS:
-                raise ClusterTrouble("not all runs were recorded")
+        lqruns.fill(self.nodes[self.leader].client)
 
 
 class DistantLoquet(Loquet):

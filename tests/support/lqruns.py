@@ -7,6 +7,22 @@ from tests.support import lqwire
 
 BEGIN, TAKE_OVER, FINISH, FORGET = 1, 2, 3, 4
 NO_OFFSET = -2**31
+RECORDS, ROWS = 4096, 32
+
+
+def fill(address, key_bytes=0):
+    """Makes as many records as the servers keep, each with all its rows and the longest names. Holds none of their locks."""
+    keys = [(b"jobs/nightly-%d" % n).ljust(key_bytes, b"-") for n in range(RECORDS)]
+    with lqwire.Connection(address) as c:
+        c.send(lqwire.name_frame(b"w" * 100))
+        for first in range(0, RECORDS, 128):
+            c.send(b"".join(lqwire.acquire_frame(key, n, lease=255) for n, key in enumerate(keys[first:first + 128])))
+            grants = c.receive_many(128)
+            for launched_ms in range(1, ROWS + 2):
+                c.send(b"".join(lqwire.begin_run_frame(g.key, g.token, g.owner, launched_ms) for g in grants))
+                assert {(answer.op, answer.code) for answer in c.receive_many(128)} == {("r", 0)}
+            c.send(b"".join(lqwire.release_frame(g.key, g.token) for g in grants))
+            c.receive_many(128)
 
 
 class Host(lqwire.Connection):

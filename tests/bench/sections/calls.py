@@ -20,6 +20,7 @@ from tests.bench.harness import TROUBLE, Harness, settle
 from tests.bench.reports import cell, figure, median, ratios, runs_of, table
 from tests.bench.sections.machine import version_of
 from tests.bench.sections.release import LEAST_RATIO
+from tests.support import lqruns
 
 CLIENTS = {**{name: title for name, title in libraries.NAMES.items() if name != "c"}, "command": "`loquet run`"}
 SIDES = ("redis", "redis-durable", "loquet", "baseline")  # in the order of a round, so that like runs next to like
@@ -97,7 +98,7 @@ class Sides(contextlib.ExitStack):
             return timer.time(work, seconds, 10**9, "%d/" % timer.process.pid)
         time.sleep(max(0, self.next_tick - time.monotonic()))
         try:
-            return timer.time(work, seconds, clusters.LoquetWithRuns.RECORDS, "jobs/")
+            return timer.time(work, seconds, lqruns.RECORDS, "jobs/")
         finally:
             self.next_tick = time.monotonic() + ONCE_PER_S
 

@@ -1,6 +1,6 @@
 """This build's three-node cluster against that of the previous release.
 
-This build also runs with a full table of run records, which every snapshot copies.
+This build also runs with a full table of full run records, which every snapshot writes.
 """
 
 from collections.abc import Iterator
