@@ -10,7 +10,7 @@ from tests.clients.cli.clicase import CliCase, zone_at_noon
 from tests.support.lqproxy import Proxy
 
 RUN = re.compile(rb"r(?P<token>.{8}).{8}\x00[\x1a\x2a](?P<kind>[\x01-\x04]).(?P<times>.{24})(?P<schedule>.{16})?job\n", re.S)
-CLOCKS_DIFFER = re.compile(rb"(?P<head>r.{17}\x00\x27\x05)(?P<clock>.{8})", re.S)
+CLOCKS_DIFFER = re.compile(rb"(?P<head>r.{17}\x00\x27[ -~]*\x05)(?P<clock>.{8})", re.S)
 # $1 is the host. The job lasts until the file `status` has its exit code.
 JOB = 'echo "$1" >>starts; until [ -s status ]; do sleep 0.02; done; exit "$(cat status)"'
 
