@@ -63,10 +63,11 @@ class Outcomes(OnceCase):
 
     def test_wrong_times(self):
         network = self.network()
+        network.shift = (DAY_MS,) * 3
+        self.assertListed(self.call("b", "--json", network=network), "clock")
         self.call("a", job="true").end()
-        for result, shift_ms in (("too_late", -DAY_MS), ("clock", DAY_MS)):
-            network.shift = (shift_ms,) * 3
-            self.assertListed(self.call("b", "--json", network=network), result)
+        network.shift = (-DAY_MS,) * 3
+        self.assertListed(self.call("b", "--json", network=network), "too_late")
         self.environment["TZ"] = "Europe/Nowhere"
         self.assertListed(self.call("b", "--json"), "time_zone")
 
