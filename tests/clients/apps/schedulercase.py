@@ -111,18 +111,22 @@ def gocron(folder, job):
 
 
 def spring(folder, job):
+    options = f".withLease(Duration.ofSeconds({job.lease}))" + f".{TAKE_OVER['Java']}" * job.takes_over
+    return spring_with(folder, job, {"0 0 2 * * *": f"{job.seconds} * * * * *", "ofDays(1)": f"ofSeconds({job.period})",
+                                     ", reports::send": f"{options}, reports::send"})
+
+
+def spring_with(folder, job, changes):
     version = re.search("<revision>(.*)</revision>", (ROOT / "client/java/pom.xml").read_text())[1]
     jars = [lqprograms.require(lqprograms.BUILD / f"maven/loquet/{name}/{version}/{name}-{version}.jar", "client/java/check.sh build")
             for name in ("loquet-client", "loquet-shedlock", "loquet-spring", "loquet-spring-boot-starter")]
     classes = folder / f"{job.key}.build"
     path = os.pathsep.join(map(str, [classes, *jars, INSTALLED / "spring/jars/*"]))
-    options = f".withLease(Duration.ofSeconds({job.lease}))" + f".{TAKE_OVER['Java']}" * job.takes_over
     example = lqmanual.block("docs/programs/java.md", "Schedule a job", "@").text
     classes.mkdir()
     (classes / "application.yml").write_text(lqmanual.block("docs/programs/java.md", "Schedule a job", "spring.").text)
-    (classes / "Replica.java").write_text((folder / "Replica.java.in").read_text() + changed(example, {
-        '"nightly"': f'"{job.key}"', "0 0 2 * * *": f"{job.seconds} * * * * *", "ofDays(1)": f"ofSeconds({job.period})",
-        ", reports::send": f"{options}, reports::send"}))
+    (classes / "Replica.java").write_text((folder / "Replica.java.in").read_text()
+                                          + changed(example, {'"nightly"': f'"{job.key}"', **changes}))
     small = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData"]
     run("javac", *(f"-J{each}" for each in small), "-proc:none", "-cp", path, "-d", classes, classes / "Replica.java", timeout=None)
     return ["java", *small, "-Xmx128m", "-cp", path, "example.Replica"]
