@@ -14,6 +14,7 @@ class Served(unittest.TestCase):
 
     def check(self, node, role, expected):
         with lqruns.Host(node.address, tls=node.tls) as host:
+            host.next_ms = host.launched_ms + 1
             host.run(role, 1)
         text = metrics.scrape(node)
         promtool.run("check", "metrics", text=text)
