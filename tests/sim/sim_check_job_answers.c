@@ -97,6 +97,10 @@ static bool is_right_for_begin(const struct sim_job_checks *checks,
     if (run->launched_ms >= request->step.to_ms && run->launched_ms <= horizon_ms) {
         return verdict == LQ_VERDICT_LATER_RUN;
     }
+    if (verdict == LQ_VERDICT_CLOCKS_DIFFER) { /* sim_check_job_past.c knows the record's zone */
+        return request->step.is_long && run->attempts > 0 &&
+               run->launched_ms < request->step.from_ms;
+    }
     if (verdict == LQ_VERDICT_NOT_HOLDER || !request->is_exclusive) {
         return verdict == LQ_VERDICT_NOT_HOLDER && may_be_no_holder(request);
     }

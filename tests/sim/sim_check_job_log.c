@@ -8,6 +8,8 @@ static bool is_command_of(const struct sim_job_command *command,
                           const struct sim_job_request *request)
 {
     return command->step.launched_ms == request->step.launched_ms &&
+           command->step.from_ms == request->step.from_ms &&
+           sim_job_is_same_schedule(&command->step.schedule, &request->step.schedule) &&
            command->step.kind == request->step.kind && command->token == request->token &&
            command->key == request->key;
 }

@@ -2,8 +2,9 @@
  * with OK. A begin or a forget needs the key's exclusive lock, so the order of their tokens is the
  * order in which they took effect. A host that keeps its token moves on to later windows only.
  *
- * The later start must have a later window, or take over a run that has not succeeded, unless the
- * record may have gone in between: by a forget, a restore, or the rule for wrong clocks. */
+ * The later start must belong to a run whose window follows the earlier run, or take over a run that has
+ * not succeeded, unless the record may have gone in between: by a forget, a restore, or the rule for
+ * wrong clocks. */
 #include "sim_check_jobs.h"
 
 #include "lq_mem.h"
@@ -15,6 +16,7 @@ void sim_job_checks_done(struct sim_job_checks *checks)
 {
     lq_free(checks->requests);
     lq_free(checks->commands);
+    sim_job_diaries_clear(checks);
 }
 
 void sim_job_fail(const struct sim_job_checks *checks, const struct sim_job_request *request,
@@ -105,17 +107,38 @@ static const struct sim_job_request *find_finish(const struct sim_job_checks *ch
     return NULL;
 }
 
+/* Returns whether a step whose window follows the run of `earlier` may have begun that of `later`. Windows
+ * overlap without due times, or between zones, so that of a take-over can contain both runs. */
+static bool joins_later_run(const struct sim_job_checks *checks,
+                            const struct sim_job_request *earlier,
+                            const struct sim_job_request *later)
+{
+    for (size_t i = 0; i < checks->n_requests; i++) {
+        const struct sim_job_request *first = &checks->requests[i];
+        if (first->step.launched_ms == later->answer.run.launched_ms &&
+            first->step.from_ms > earlier->answer.run.launched_ms && sim_job_is_begin(first) &&
+            sim_job_may_change(first, later->key) && first->token >= earlier->token &&
+            first->token <= later->token) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Returns what is wrong with the two starts if the record was kept in between, or NULL. */
 static const char *pair_error(const struct sim_job_checks *checks,
                               const struct sim_job_request *earlier,
                               const struct sim_job_request *later)
 {
     const struct sim_job_request *finish;
-    if (later->step.from_ms > earlier->step.from_ms) {
+    if (later->step.from_ms > earlier->answer.run.launched_ms) {
         return NULL;
     }
-    if (later->step.from_ms < earlier->step.from_ms) {
+    if (later->step.to_ms <= earlier->answer.run.launched_ms) {
         return "once: a run starts after that of a later window";
+    }
+    if (joins_later_run(checks, earlier, later)) {
+        return NULL;
     }
     finish = find_finish(checks, earlier, later);
     if (later->token == earlier->token) {
@@ -139,7 +162,8 @@ static void check_pair(struct sim_job_checks *checks, const struct sim_job_reque
     const char *error = pair_error(checks, earlier, later);
     uint64_t *excuse = error == NULL ? NULL : find_excuse(checks, earlier, later);
     if (excuse != NULL) {
-        *excuse += later->step.from_ms == earlier->step.from_ms && later->answer.run.attempts == 1;
+        *excuse += lq_run_is_in_window(&earlier->answer.run, &later->step) &&
+                   later->answer.run.attempts == 1;
     } else if (error != NULL) {
         sim_job_fail(checks, later, error);
     }

@@ -5,13 +5,18 @@
  *   sim_check_job_answers.c  each verdict and each reported record must follow from the history
  *   sim_check_job_log.c      also sees the applied commands: an answer is that of its command, and
  *                            a refused request has none
+ *   sim_check_job_past.c     also sees the records: their rows add up to the attempts and the missed
+ *                            runs, and no zone repeats another's run
  *
  * A request without an answer may take effect at any time. */
 #ifndef SIM_CHECK_JOBS_H
 #define SIM_CHECK_JOBS_H
 
 #include "lq_run_step.h"
+#include "lq_table_runs.h"
 #include "sim.h"
+
+#define SIM_JOB_KEYS 3
 
 enum sim_job_event {
     SIM_JOB_TAKEN_OVER,   /* a further attempt starts */
@@ -24,6 +29,17 @@ enum sim_job_event {
     SIM_JOB_AFTER_CLOCK,  /* the same after a record from beyond the horizon was replaced */
     SIM_JOB_INSTALLED,    /* a node installs a snapshot that has records */
     SIM_JOB_RAISED,       /* a step is answered after one was refused for the feature level */
+    SIM_JOB_CUT,          /* a host cuts a long step */
+    SIM_JOB_TOO_LONG,     /* a long step is refused at a level that takes short ones */
+    SIM_JOB_ANY_BEGUN,    /* a long step without due times starts an attempt */
+    SIM_JOB_UNWATCHED,    /* an old host's run clears the schedule */
+    SIM_JOB_REDONE,       /* a redo keeps it */
+    SIM_JOB_OTHER_ZONE,   /* a step is refused for its zone */
+    SIM_JOB_NOT_MISSED,   /* a run begins after a due time that only a backup had */
+    SIM_JOB_MISSED_ROW,
+    SIM_JOB_LOST_ROW,
+    SIM_JOB_MERGED_ROW,
+    SIM_JOB_EARLY_ROW, /* its attempt began below level 8 */
     SIM_N_JOB_EVENTS,
 };
 
@@ -47,6 +63,7 @@ struct sim_job_request {
     bool is_exclusive;
     uint64_t certain_until_us; /* until when the host knows that `token` holds the key; else 0 */
     uint64_t wall_ms;          /* on the node when the frame was sent */
+    uint8_t level;             /* the node's feature level at that time */
     struct lq_run_step step;
     enum sim_job_fate fate;
     uint64_t sent_us, answered_us;
@@ -58,8 +75,33 @@ struct sim_job_request {
 struct sim_job_command {
     uint32_t key, node;
     uint64_t token, us;
+    uint64_t index; /* of its entry */
+    uint8_t level;
     struct lq_run_step step;
     struct lq_run_answer answer;
+};
+
+/* What a record has beyond an answer. All fields are 0 if there is no record. */
+struct sim_job_past {
+    uint64_t started_ms;
+    struct lq_run_schedule schedule;
+    struct lq_past_run rows[LQ_PAST_RUNS_MAX];
+    size_t n_rows;
+};
+
+/* An attempt, or a missed run. */
+struct sim_job_attempt {
+    uint64_t launched_ms, started_ms, duration_ms;
+    uint16_t status;
+};
+
+/* What has happened on a key since its record was created. */
+struct sim_job_diary {
+    uint64_t token; /* of the latest attempt, or 0 */
+    struct sim_job_attempt latest, *past;
+    size_t n_past;
+    struct lq_run_schedule schedule;
+    uint64_t forgotten_next_ms; /* by a restore since the latest attempt */
 };
 
 /* Zero it and set `sim` to initialize it. */
@@ -69,6 +111,7 @@ struct sim_job_checks {
     size_t n_requests;
     struct sim_job_command *commands;
     size_t n_commands;
+    struct sim_job_diary diaries[SIM_JOB_KEYS];
     /* The backup has all that hosts were told before `backup_us`. Nodes from `first_restored_node`
      * on, unless that is 0, belong to its restore, which is quarantined until at least then. */
     uint64_t backup_us, quarantined_until_us;
@@ -92,7 +135,18 @@ void sim_job_checks_refused(struct sim_job_checks *checks, size_t index);
 
 void sim_job_checks_applied(struct sim_job_checks *checks, const struct sim_job_command *command);
 
-/* ---- Shared by the three files. */
+/* ---- sim_check_job_past.c */
+
+/* Checks the record that an applied command has left. */
+void sim_job_check_past(struct sim_job_checks *checks, const struct sim_job_command *command,
+                        const struct sim_job_past *past);
+
+/* Records that the cluster is replaced by a backup that ends with the entry `index`. */
+void sim_job_checks_restored(struct sim_job_checks *checks, uint64_t index);
+
+/* ---- Shared by the four files. */
+
+void sim_job_diaries_clear(struct sim_job_checks *checks);
 
 void sim_job_check_answer(struct sim_job_checks *checks, const struct sim_job_request *request);
 void sim_job_check_command_of(struct sim_job_checks *checks, const struct sim_job_request *request);
@@ -100,6 +154,12 @@ void sim_job_check_command_of(struct sim_job_checks *checks, const struct sim_jo
 /* Fails the run. `what` starts with the name of the check. */
 void sim_job_fail(const struct sim_job_checks *checks, const struct sim_job_request *request,
                   const char *what);
+
+static inline bool sim_job_is_same_schedule(const struct lq_run_schedule *a,
+                                            const struct lq_run_schedule *b)
+{
+    return a->next_ms == b->next_ms && a->grace_s == b->grace_s && a->offset_s == b->offset_s;
+}
 
 static inline bool sim_job_is_begin(const struct sim_job_request *request)
 {

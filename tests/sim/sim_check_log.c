@@ -278,7 +278,8 @@ static void follow_level(const struct sim_observed_node *node)
     const struct lq_table *table = lq_replica_table(node->replica);
     uint64_t last_token = lq_table_counts(table).last_token;
     if (lq_table_level(table) > 1 + model->is_level_2 + model->is_level_3 + model->is_level_4 +
-                                    model->is_level_5 + model->is_level_6 + model->is_level_7) {
+                                    model->is_level_5 + model->is_level_6 + model->is_level_7 +
+                                    model->is_level_8) {
         if (last_token < SIM_WALL_US) {
             sim_fail(node->checks->sim,
                      "tokens: the feature level was raised, but the last token is still %" PRIu64,

@@ -5,9 +5,10 @@
  *           v   |                     '----------------'  a library keeps its lock
  *          ASK_LATE
  *
- * Some calls are `loquet forget` instead: ACQUIRE -> FORGET -> RELEASE. A request without a response
- * is sent again, to any node. Hosts crash, freeze, lose responses, have wrong clocks, and send late
- * copies of their steps. A few hold the key as sharers or with a pool, which the command would refuse. */
+ * Some calls are `loquet forget` instead: ACQUIRE -> FORGET -> RELEASE. Others are `--redo`, a take-over
+ * of whichever run the first answer shows. A request without a response is sent again, to any node.
+ * Hosts crash, freeze, lose responses, have wrong clocks, and send late copies of their steps. A few hold
+ * the key as sharers or with a pool, or fail to cut a long step, which the command would never do. */
 #include "sim_client_key_names.h"
 #include "sim_job_run.h"
 #include "sim_reference_model.h"
@@ -26,7 +27,8 @@ enum phase { IDLE, ASK, ACQUIRE, ASK_LATE, ASK_AGAIN, BEGIN, WORK, FINISH, FORGE
 /* One call of the command. */
 struct call {
     struct lq_run_step step;
-    bool is_forget, has_waited_again;
+    uint64_t clock_ms; /* when it began */
+    bool is_forget, is_redo, takes_over, has_waited_again;
     uint8_t acquire_op;
     uint16_t limit;
     uint64_t instance; /* that of the first answer, or 0 */
@@ -39,7 +41,7 @@ struct call {
 struct sim_job_host {
     struct sim_job_run *run;
     uint32_t key, lease_ms;
-    uint64_t period_ms;
+    struct sim_job_schedule schedule;
     bool takes_over;
     struct sim_job_link link, late_link;
     struct sim_job_request late_copy;
@@ -62,7 +64,7 @@ static void schedule(struct sim_job_host *host, uint64_t after_us, sim_fn *fn)
 static void enter_after(struct sim_job_host *host, enum phase phase, uint64_t after_us)
 {
     uint64_t limit_us = phase == FINISH    ? FINISH_US
-                        : phase == ACQUIRE ? host->period_ms * SIM_MS + OUTAGE_US
+                        : phase == ACQUIRE ? host->schedule.period_ms * SIM_MS + OUTAGE_US
                                            : 2 * PATIENCE_US;
     host->phase = phase;
     host->until_us = host->run->sim->now_us + after_us + limit_us;
@@ -93,9 +95,10 @@ static uint64_t true_ms(const struct sim *sim)
 static uint64_t draw_until_launch_us(struct sim_job_host *host)
 {
     struct sim *sim = host->run->sim;
-    uint64_t late_us = sim_percent(sim, 60) ? 3 * SIM_MS : host->period_ms * SIM_MS;
-    return (host->period_ms - true_ms(sim) % host->period_ms) * SIM_MS +
-           sim_between(sim, 0, late_us);
+    uint64_t late_us = sim_percent(sim, 60) ? 3 * SIM_MS : host->schedule.period_ms * SIM_MS;
+    uint64_t due_ms =
+        sim_job_schedule_due_ms(&host->schedule, true_ms(sim)) + host->schedule.period_ms;
+    return (due_ms - true_ms(sim)) * SIM_MS + sim_between(sim, 0, late_us);
 }
 
 static int64_t draw_clock_error_ms(struct sim_job_host *host)
@@ -107,16 +110,14 @@ static int64_t draw_clock_error_ms(struct sim_job_host *host)
                                      host->key == 1 ? near_limit_ms : 0};
         return errors_ms[sim_between(sim, 0, 3)];
     }
-    return sim_percent(sim, 8)
-               ? (int64_t)(sim_between(sim, 0, 2 * host->period_ms) - host->period_ms)
-               : 0;
+    return sim_percent(sim, 8) ? (int64_t)(sim_between(sim, 0, 2 * host->schedule.period_ms) -
+                                           host->schedule.period_ms)
+                               : 0;
 }
 
-static struct lq_run_step step_at(const struct sim_job_host *host, uint64_t launched_ms)
+static struct lq_run_step redo_step(uint64_t launched_ms, uint64_t to_ms)
 {
-    uint64_t from_ms = launched_ms - launched_ms % host->period_ms;
-    return (struct lq_run_step){
-        .from_ms = from_ms, .to_ms = from_ms + host->period_ms, .launched_ms = launched_ms};
+    return (struct lq_run_step){.from_ms = launched_ms, .to_ms = to_ms, .launched_ms = launched_ms};
 }
 
 static void launch(struct sim_job_host *host)
@@ -124,10 +125,19 @@ static void launch(struct sim_job_host *host)
     struct sim *sim = host->run->sim;
     uint64_t what = sim_between(sim, 0, 99);
     uint64_t clock_ms = true_ms(sim) + (uint64_t)draw_clock_error_ms(host);
-    host->call = (struct call){.step = step_at(host, clock_ms),
+    host->call = (struct call){.step = sim_job_schedule_step(&host->schedule, clock_ms),
+                               .clock_ms = clock_ms,
                                .acquire_op = what < 3 ? LQ_OP_CLAIM : LQ_OP_SHARE,
                                .limit = what >= 3 && what < 6 ? 2 : 1};
-    host->call.is_forget = sim_percent(sim, 5);
+    host->call.is_forget = host->run->forgets && sim_percent(sim, 5);
+    host->call.is_redo = !host->call.is_forget && sim_percent(sim, 6);
+    host->call.takes_over = host->takes_over || host->call.is_redo;
+    if (host->call.is_redo) {
+        host->call.step = redo_step(1, LQ_RUN_TIME_MAX_MS);
+    }
+    if (sim_percent(sim, 2)) {
+        host->link.level = LQ_LEVEL_PAST_RUNS;
+    }
     enter(host, host->call.is_forget ? ACQUIRE : ASK);
 }
 
@@ -203,7 +213,7 @@ static void send_acquire(struct sim_job_host *host)
     call->renewed_us = host->run->sim->now_us;
     send_with_key(host, (struct lq_frame){.op = call->acquire_op,
                                           .owner = number,
-                                          .wait_ms = (uint32_t)host->period_ms / 2,
+                                          .wait_ms = (uint32_t)host->schedule.period_ms / 2,
                                           .lease_ms = host->lease_ms,
                                           .limit = call->limit,
                                           .claim = sim_claim_of(number, 1),
@@ -215,7 +225,13 @@ static void on_granted(struct sim_job_host *host, uint64_t token)
     host->call.token = token;
     on_leased(host);
     renew_after(host, host->lease_ms * SIM_MS / 3);
-    enter_or_freeze(host, host->call.is_forget ? FORGET : host->takes_over ? BEGIN : ASK_AGAIN);
+    if (host->call.step.to_ms == LQ_RUN_TIME_MAX_MS) { /* a redo that has learned of no run */
+        enter(host, RELEASE);
+        return;
+    }
+    enter_or_freeze(host, host->call.is_forget    ? FORGET
+                          : host->call.takes_over ? BEGIN
+                                                  : ASK_AGAIN);
 }
 
 /* ---- Sending steps. */
@@ -226,6 +242,7 @@ static void on_late_copy_due(struct sim *sim, void *argument)
     (void)sim;
     host->late_event = 0;
     sim_job_link_close(&host->late_link);
+    host->late_link.level = host->link.level;
     if (sim_job_link_open(&host->late_link)) {
         sim_job_link_send_step(&host->late_link, host->late_copy);
     }
@@ -236,7 +253,7 @@ static struct sim_job_request request_of(const struct sim_job_host *host)
     const struct call *call = &host->call;
     struct sim_job_request request = {.key = host->key, .step = call->step};
     request.step.kind = host->phase == FINISH ? LQ_STEP_FINISH
-                        : host->takes_over    ? LQ_STEP_TAKE_OVER
+                        : call->takes_over    ? LQ_STEP_TAKE_OVER
                                               : LQ_STEP_BEGIN;
     if (host->phase == FORGET) {
         request.step = (struct lq_run_step){.kind = LQ_STEP_FORGET};
@@ -254,7 +271,7 @@ static void send_step(struct sim_job_host *host)
     struct sim *sim = host->run->sim;
     struct sim_job_request request = request_of(host);
     if (request.token != 0 && host->late_event == 0 && sim_percent(sim, 25)) {
-        uint64_t most_us = sim_percent(sim, 40) ? RETRY_US : 2 * host->period_ms * SIM_MS;
+        uint64_t most_us = sim_percent(sim, 40) ? RETRY_US : 2 * host->schedule.period_ms * SIM_MS;
         host->late_copy = request;
         host->late_event =
             sim_at(sim, sim->now_us + sim_between(sim, 0, most_us), on_late_copy_due, host);
@@ -287,7 +304,7 @@ static void send_request(struct sim_job_host *host)
     uint64_t patience_us = PATIENCE_US;
     if (host->phase == ACQUIRE) {
         send_acquire(host);
-        patience_us += host->period_ms * SIM_MS / 2;
+        patience_us += host->schedule.period_ms * SIM_MS / 2;
     } else if (host->phase == RELEASE) {
         stop_renewing(host);
         send_with_key(host, (struct lq_frame){.op = LQ_OP_RELEASE, .token = host->call.token});
@@ -344,6 +361,9 @@ static void on_asked(struct sim_job_host *host, uint64_t instance,
         enter(host, is_forgotten ? RELEASE : BEGIN);
     } else if (may_begin && host->phase == ASK) {
         call->instance = instance;
+        if (call->is_redo && answer->run.attempts > 0) {
+            call->step = redo_step(answer->run.launched_ms, answer->run.launched_ms + 1);
+        }
         enter(host, ACQUIRE);
     } else if (may_begin && !call->has_waited_again &&
                lq_run_is_in_window(&answer->run, &call->step)) {
@@ -354,6 +374,20 @@ static void on_asked(struct sim_job_host *host, uint64_t instance,
     }
 }
 
+/* Moves the call on by a period, if the recorded run is not in that window too. */
+static bool move_on(struct sim_job_host *host, const struct lq_run_answer *answer)
+{
+    struct call *call = &host->call;
+    struct lq_run_step step =
+        sim_job_schedule_step(&host->schedule, call->clock_ms + host->schedule.period_ms);
+    if (call->is_redo || lq_run_is_in_window(&answer->run, &step)) {
+        return false;
+    }
+    call->clock_ms += host->schedule.period_ms;
+    call->step = step;
+    return true;
+}
+
 static void on_answer(struct sim_job_host *host, uint64_t instance,
                       const struct lq_run_answer *answer)
 {
@@ -361,11 +395,10 @@ static void on_answer(struct sim_job_host *host, uint64_t instance,
     if (host->phase == ASK || host->phase == ASK_LATE || host->phase == ASK_AGAIN) {
         on_asked(host, instance, answer);
     } else if (host->phase == BEGIN && answer->verdict == LQ_VERDICT_OK) {
-        uint64_t most_us = host->period_ms * SIM_MS / (sim_percent(sim, 75) ? 8 : 1);
+        uint64_t most_us = host->schedule.period_ms * SIM_MS / (sim_percent(sim, 75) ? 8 : 1);
         enter_after(host, WORK, sim_between(sim, 0, most_us));
-    } else if (host->phase == FINISH && sim_percent(sim, 15)) {
-        host->call.step = step_at(host, host->call.step.launched_ms + host->period_ms);
-        enter_after(host, BEGIN, sim_between(sim, 0, host->period_ms * SIM_MS / 2));
+    } else if (host->phase == FINISH && sim_percent(sim, 15) && move_on(host, answer)) {
+        enter_after(host, BEGIN, sim_between(sim, 0, host->schedule.period_ms * SIM_MS / 2));
     } else {
         enter(host, RELEASE);
     }
@@ -415,9 +448,10 @@ static void on_frame(void *argument, const struct lq_frame *frame,
 void sim_job_hosts_start(struct sim_job_run *run)
 {
     struct sim *sim = run->sim;
-    uint32_t n_keys = (uint32_t)sim_between(sim, 1, 3);
+    uint32_t n_keys = (uint32_t)sim_between(sim, 1, SIM_JOB_KEYS);
     uint64_t period_ms = 500 * sim_between(sim, 2, 6);
     unsigned take_over_percent = 50 * (unsigned)sim_between(sim, 0, 2);
+    uint64_t interval_key = sim_between(sim, 0, 4); /* may be none of them */
     run->n_hosts = n_keys * (unsigned)sim_between(sim, 2, 4);
     run->hosts = lq_calloc(run->n_hosts, sizeof *run->hosts);
     for (unsigned i = 0; i < run->n_hosts; i++) {
@@ -425,9 +459,10 @@ void sim_job_hosts_start(struct sim_job_run *run)
         *host = (struct sim_job_host){
             .run = run,
             .key = i % n_keys,
-            .period_ms = period_ms * (1 + i % n_keys),
             .link = {.run = run, .owner = host, .on_frame = on_frame, .on_closed = on_closed},
             .late_link = {.run = run}};
+        host->schedule = sim_job_schedule_draw(
+            run, period_ms * (1 + host->key), host->key == interval_key ? SIM_JOB_ANY : SIM_JOB_AT);
         host->lease_ms = sim_percent(sim, 70) ? LQ_LEASE_MIN_MS : SIM_JOB_LEASE_MAX_MS;
         host->takes_over = sim_percent(sim, take_over_percent);
         end_call(host);

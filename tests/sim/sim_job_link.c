@@ -12,12 +12,17 @@
 static void on_refusal(struct sim_job_link *link, const struct lq_frame *frame)
 {
     struct sim_job_run *run = link->run;
+    const struct sim_job_request *request = &run->checks.requests[link->pending - 1];
+    uint8_t needed = request->step.is_long ? LQ_LEVEL_PAST_RUNS : LQ_LEVEL_RUNS;
     uint8_t reason = frame->op == LQ_OP_FAILED ? frame->code : LQ_REASON_NONE;
     sim_trace(run->sim, "    step %" PRIu64 " is refused, reason %u", link->pending, reason);
     if (reason == LQ_REASON_RANGE) {
         sim_fail(run->sim, "frames: node %u rejects a valid step as out of range", link->node);
+    } else if (reason == LQ_REASON_LEVEL && request->level >= needed) {
+        sim_fail(run->sim, "levels: node %u refuses a step that its level supports", link->node);
     } else if (reason == LQ_REASON_LEVEL) {
-        run->checks.counts.events[SIM_JOB_BELOW_LEVEL]++;
+        run->checks.counts
+            .events[request->level < LQ_LEVEL_RUNS ? SIM_JOB_BELOW_LEVEL : SIM_JOB_TOO_LONG]++;
         run->served_us = run->sim->now_us;
     }
     run->checks.counts.events[SIM_JOB_QUARANTINED] += reason == LQ_REASON_QUARANTINE;
@@ -48,6 +53,9 @@ static void on_frame(struct sim_job_link *link, const struct lq_frame *frame)
     if (is_run && !lq_run_answer_decode(frame->value, frame->value_len, &answer)) {
         sim_fail(link->run->sim, "frames: node %u sent an invalid answer to a step", link->node);
         return;
+    }
+    if (frame->op == LQ_OP_INFO) {
+        link->level = frame->level;
     }
     if (is_pending && is_run) {
         on_answer(link, &answer);
@@ -117,22 +125,31 @@ void sim_job_link_send(struct sim_job_link *link, const struct lq_frame *frame)
 void sim_job_link_send_step(struct sim_job_link *link, struct sim_job_request request)
 {
     struct sim *sim = link->run->sim;
+    const struct sim_node *node = &sim->nodes[link->node];
     uint8_t key[SIM_KEY_NAME], step[LQ_RUN_LONG_STEP_BYTES];
+    uint16_t len;
     request.node = link->node;
-    request.wall_ms = sim_node_wall_ms(&sim->nodes[link->node]);
+    request.wall_ms = sim_node_wall_ms(node);
+    request.level = node->replica == NULL ? 0 : lq_table_level(lq_replica_table(node->replica));
+    if (request.step.is_long && link->level < LQ_LEVEL_PAST_RUNS) {
+        request.step.is_long = false;
+        request.step.schedule = (struct lq_run_schedule){0};
+        link->run->checks.counts.events[SIM_JOB_CUT] += link->level >= LQ_LEVEL_RUNS;
+    }
     link->pending = 1 + sim_job_checks_sent(&link->run->checks, &request);
     sim_trace(sim,
               "    step %" PRIu64 " to node %u: kind %u key %u token %" PRIu64 " window %" PRIu64
-              " launched %" PRIu64 " status %u",
+              " launched %" PRIu64 " next %" PRIu64 " offset %d status %u",
               link->pending, link->node, request.step.kind, request.key, request.token,
-              request.step.from_ms, request.step.launched_ms, request.step.status);
-    lq_run_step_encode(&request.step, step);
+              request.step.from_ms, request.step.launched_ms, request.step.schedule.next_ms,
+              (int)request.step.schedule.offset_s, request.step.status);
+    len = (uint16_t)lq_run_step_encode(&request.step, step);
     sim_job_link_send(link,
                       &(struct lq_frame){.op = LQ_OP_RUN,
                                          .owner = link->pending,
                                          .token = request.token,
                                          .value = step,
-                                         .value_len = LQ_RUN_SHORT_STEP_BYTES,
+                                         .value_len = len,
                                          .key = key,
                                          .key_len = (uint16_t)sim_key_name(request.key, key)});
 }

@@ -81,6 +81,7 @@ static void on_restore(struct sim *sim, void *argument)
         return;
     }
     lose_cluster(sim);
+    sim_job_checks_restored(&run->checks, run->backup_index);
     sim->replica.cluster += 2;
     run->checks.first_restored_node = sim_operator_new_node(sim);
     run->checks.quarantined_until_us = sim->now_us + SIM_JOB_LEASE_MAX_MS * SIM_MS;
@@ -109,6 +110,7 @@ static void on_backup_step(struct sim *sim, void *argument)
         return;
     }
     sim_trace(sim, "%u   provides a backup", node->id);
+    run->backup_index = name.index;
     lq_buffer_add(&run->backup, file->bytes, file->len);
     (void)sim_at(sim, sim->now_us + (STEP_US << sim_between(sim, 0, 6)), on_restore, run);
 }

@@ -17,6 +17,8 @@
 #define WRONG_CLOCKS_PERCENT 35
 #define DEAF_PERCENT         25
 #define FILLER_PERCENT       8
+#define OTHER_ZONES_PERCENT  25
+#define FORGET_PERCENT       75
 
 bool sim_job_run_is_chosen(const struct sim_options *options)
 {
@@ -65,6 +67,7 @@ static void on_applied(void *context, uint64_t index, const struct lq_stamp *sta
     struct sim_job_run *run = node->sim->jobs;
     const struct lq_run_record *record;
     struct sim_job_command applied;
+    struct sim_job_past past;
     run->applied_index = lq_later(run->applied_index, index);
     if (command == NULL || n_outcomes == 0 || outcomes[0].kind != LQ_OUTCOME_RUN ||
         !mark_applied(run, command)) {
@@ -75,17 +78,24 @@ static void on_applied(void *context, uint64_t index, const struct lq_stamp *sta
         .node = command->origin.node,
         .token = command->token,
         .us = node->sim->now_us,
+        .index = index,
+        .level = lq_table_level(lq_replica_table(node->replica)),
         .answer = {.verdict = (uint8_t)outcomes[0].cause, .wall_ms = command->wall_ms}};
     LQ_CHECK(lq_run_step_decode(command->value, command->value_len, &applied.step));
     record = lq_table_run(lq_replica_table(node->replica), command->key, command->key_len);
+    past = (struct sim_job_past){0};
     if (record != NULL) {
         applied.answer.run = record->run;
+        past.started_ms = record->started_ms;
+        past.schedule = record->schedule;
+        past.n_rows = lq_run_record_past(record, past.rows);
     }
     if (applied.answer.verdict == LQ_VERDICT_OK && applied.step.kind != LQ_STEP_FINISH) {
         check_lease(node, command, stamp->time_ms);
     }
     if (applied.key != SIM_KEY_UNKNOWN) {
         sim_job_checks_applied(&run->checks, &applied);
+        sim_job_check_past(&run->checks, &applied, &past);
     }
 }
 
@@ -111,8 +121,10 @@ static struct sim *new_world(const struct sim_options *options)
     sim->invariants.is_enabled = true;
     sim->config.varies_max_lease = false;
     sim->replica.limits.lease_ms = SIM_JOB_LEASE_MAX_MS;
-    /* Upgrades begin soon, and at the last level without runs. */
-    sim->upgrade.old_level = LQ_LEVEL_RUNS - 1;
+    /* Upgrades begin soon, and often at the last level without runs, or the last without rows. */
+    if (sim_percent(sim, 70)) {
+        sim->upgrade.old_level = sim_percent(sim, 50) ? LQ_LEVEL_RUNS - 1 : LQ_LEVEL_PAST_RUNS - 1;
+    }
     sim->upgrade.next_us = SIM_S;
     for (uint32_t id = 1; id <= sim->n_nodes; id++) {
         sim->nodes[id].next_level = sim_upgrade_pick_level(sim, false);
@@ -155,6 +167,9 @@ struct sim_result sim_job_run(const struct sim_options *options)
     sim->jobs = &run;
     run.has_wrong_clocks = sim_percent(sim, WRONG_CLOCKS_PERCENT);
     run.deafens_nodes = sim_percent(sim, DEAF_PERCENT);
+    run.has_other_zones = sim_percent(sim, OTHER_ZONES_PERCENT);
+    run.forgets = sim_percent(sim, FORGET_PERCENT);
+    run.old_hosts_percent = sim_percent(sim, 60) ? 0 : 50 * (unsigned)sim_between(sim, 1, 2);
     if (run.deafens_nodes) { /* so that such a node then needs a snapshot */
         sim->replica.snapshot_entries = sim->replica.trailing_entries = 16;
     }

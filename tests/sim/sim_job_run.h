@@ -2,6 +2,7 @@
  *
  *   sim_job_run.c      creates the world, and reports the applied commands to the checks
  *   sim_job_hosts.c    the hosts, which follow the command's steps
+ *   sim_job_schedule.c their windows and due times
  *   sim_job_link.c     their connections
  *   sim_job_filler.c   a client that fills the table of records
  *   sim_job_restore.c  replaces the cluster with one that is restored from a backup
@@ -27,7 +28,10 @@ struct sim_job_run {
     struct sim_job_checks checks;
     bool has_wrong_clocks; /* some are off by minutes or more */
     bool deafens_nodes;    /* just as they receive a step, so that they miss its outcome */
-    uint64_t served_us;    /* when a step last got a verdict, or was refused for the level */
+    bool has_other_zones;
+    bool forgets; /* otherwise records can fill up with rows */
+    unsigned old_hosts_percent;
+    uint64_t served_us; /* when a step last got a verdict, or was refused for the level */
     struct {
         uint64_t incarnation, seq;
     } applied[SIM_NODES_MAX + 1]; /* the latest RUN of each node that any node has applied */
@@ -37,7 +41,7 @@ struct sim_job_run {
     unsigned n_hosts;
     struct sim_job_filler *filler; /* or NULL */
 
-    uint64_t backup_index; /* the entry that the backup must cover */
+    uint64_t backup_index; /* the entry that the backup must cover, and then its last one */
     struct lq_buffer backup;
 };
 
@@ -58,6 +62,35 @@ void sim_job_hosts_stop(struct sim_job_run *run);
 void sim_job_filler_start(struct sim_job_run *run);
 void sim_job_filler_stop(struct sim_job_run *run);
 
+/* ---- sim_job_schedule.c */
+
+enum sim_job_timing {
+    SIM_JOB_AT,      /* due at each multiple of the period, in local time */
+    SIM_JOB_ANY,     /* an interval timer */
+    SIM_JOB_PERIODS, /* an old host without `at`: dated by the call, in a window from such a multiple */
+};
+
+/* What one host knows about its job. */
+struct sim_job_schedule {
+    uint64_t period_ms;
+    enum sim_job_timing timing;
+    int32_t offset_s;
+    uint32_t grace_s;
+    bool is_old; /* it sends short steps */
+    bool is_never_overdue;
+};
+
+/* Picks the schedule of one host of a job, whose timing is SIM_JOB_AT or SIM_JOB_ANY. */
+struct sim_job_schedule sim_job_schedule_draw(struct sim_job_run *run, uint64_t period_ms,
+                                              enum sim_job_timing timing);
+
+/* Returns the latest local multiple of the period that is not after `clock_ms`. */
+uint64_t sim_job_schedule_due_ms(const struct sim_job_schedule *schedule, uint64_t clock_ms);
+
+/* Returns the step of a call at `clock_ms`, without a kind. */
+struct lq_run_step sim_job_schedule_step(const struct sim_job_schedule *schedule,
+                                         uint64_t clock_ms);
+
 /* ---- sim_job_restore.c */
 
 /* Schedules a backup, and its restore a few seconds later. */
@@ -75,6 +108,9 @@ struct sim_job_link {
     void (*on_closed)(void *owner);
     struct sim_conn *conn;
     uint32_t node;
+    /* The latest feature level that a node has reported. It outlives the connection, so that some long steps
+     * reach a lower level. */
+    uint8_t level;
     struct lq_buffer in;
     uint64_t pending; /* 1 + the index of the RUN request that has no response yet, or 0 */
 };
@@ -82,8 +118,8 @@ struct sim_job_link {
 /* Returns false if the link is closed, and the node that was tried refuses the connection. */
 bool sim_job_link_open(struct sim_job_link *link);
 
-/* Both send on an open link. The second fills in the request's node and its clock. A RUN that is sent
- * with the first must have owner 0, and is not checked. */
+/* Both send on an open link. The second fills in what the request says about its node, and cuts a long step
+ * below feature level 8. A RUN that is sent with the first must have owner 0, and is not checked. */
 void sim_job_link_send(struct sim_job_link *link, const struct lq_frame *frame);
 void sim_job_link_send_step(struct sim_job_link *link, struct sim_job_request request);
 

@@ -61,6 +61,11 @@ void sim_model_recover(struct sim_model *model)
         model->nodes[id].is_open = false;
         drop_waiters(model, (struct lq_origin_id){id, model->nodes[id].incarnation});
     }
+    for (uint32_t key = 0; key < SIM_KEYS; key++) {
+        struct lq_run_schedule *schedule = &model->locks[key].run.schedule;
+        model->run_cases[SIM_RUN_SCHEDULE_LOST] += schedule->next_ms != 0;
+        *schedule = (struct lq_run_schedule){0};
+    }
 }
 
 static bool origin_is_open(const struct sim_model *model, struct lq_origin_id id)

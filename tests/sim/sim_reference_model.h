@@ -6,6 +6,7 @@
 #define SIM_REFERENCE_MODEL_H
 
 #include "lq_limits.h"
+#include "lq_run_step.h"
 #include "lq_table.h"
 #include "sim_client_key_names.h"
 #include "sim_client_pools.h"
@@ -104,6 +105,18 @@ struct sim_model_reservation {
 #define SIM_RUN_HORIZON_MS (2 * SIM_RUN_SKEW_MS)
 #define SIM_RUN_KEPT_MS    (UINT64_C(40) * 24 * 3600 * 1000)
 
+#define SIM_RUN_ROWS          32
+#define SIM_RUN_STATUS_LOST   256
+#define SIM_RUN_STATUS_MISSED 257
+
+struct sim_model_row {
+    uint64_t first_ms, launched_ms, started_ms, duration_ms;
+    uint32_t count;
+    uint16_t status;
+    uint8_t name_len; /* how much of the name it keeps */
+    size_t name;      /* index into sim_model.names */
+};
+
 /* The record of a key's latest run. All fields are 0 if there is none. */
 struct sim_model_run {
     bool exists, has_status;
@@ -111,6 +124,29 @@ struct sim_model_run {
     uint32_t attempts;
     size_t name; /* index into sim_model.names */
     uint64_t launched_ms, success_ms, token, began_ms, duration_ms;
+    /* From feature level 8. */
+    uint64_t started_ms;
+    struct lq_run_schedule schedule;
+    struct sim_model_row *rows; /* the oldest first */
+    size_t n_rows;
+};
+
+/* Rare cases in the rules for runs, which a test must reach. */
+enum sim_model_run_case {
+    SIM_RUN_REPLACED, /* a record made room for another key's */
+    SIM_RUN_LOST,
+    SIM_RUN_MISSED,
+    SIM_RUN_SHEDLOCK,     /* an attempt got no row */
+    SIM_RUN_BEFORE_RAISE, /* an attempt from a lower level got one */
+    SIM_RUN_CUT_EARLY,    /* a name was cut before a character that did not fit */
+    SIM_RUN_MERGED,
+    SIM_RUN_MERGED_LAST, /* the youngest two rows that may be merged */
+    SIM_RUN_DROPPED,
+    SIM_RUN_SCHEDULE_KEPT, /* by a short step */
+    SIM_RUN_SCHEDULE_LOST, /* in a restore */
+    SIM_RUN_OTHER_ZONE,    /* a step was refused for its zone */
+    SIM_RUN_CLOCKS_BACK,   /* a step was let through only as a change of daylight saving */
+    SIM_N_RUN_CASES,
 };
 
 struct sim_model_lock {
@@ -157,13 +193,14 @@ struct sim_model_node {
 
 struct sim_model {
     /* whether the feature level is at least that */
-    bool is_level_2, is_level_3, is_level_4, is_level_5, is_level_6, is_level_7;
+    bool is_level_2, is_level_3, is_level_4, is_level_5, is_level_6, is_level_7, is_level_8;
     struct sim_model_lock locks[SIM_KEYS];
     struct sim_model_node nodes[SIM_MODEL_NODES];
     uint64_t last_token, last_arrival, time_ms;
     uint64_t n_keys, n_waiters, bytes;
-    uint64_t n_runs, n_replaced_runs; /* records that exist, and that made room for another key */
-    struct sim_model_name *names;     /* client names, indexed from 1 */
+    uint64_t n_runs;
+    uint64_t run_cases[SIM_N_RUN_CASES]; /* how often each has occurred */
+    struct sim_model_name *names;        /* client names, indexed from 1 */
     size_t n_names;
     struct lq_outcome *outcomes; /* outcomes of the last command */
     size_t n_outcomes, cap_outcomes;
@@ -198,7 +235,7 @@ struct sim_model_claim sim_model_claim_of(const struct sim_model *model,
 /* Sets the feature level to `level` (2 or more) and raises the last token to at least `token`. */
 void sim_model_raise(struct sim_model *model, uint8_t level, uint64_t token);
 
-/* Closes all origins and drops their waiters, as a restore from a backup does. */
+/* Closes all origins, drops their waiters and clears the schedules of runs, as a restore from a backup does. */
 void sim_model_recover(struct sim_model *model);
 
 /* Returns whether the lock has a waiter that could be granted now. */

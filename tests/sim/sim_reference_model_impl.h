@@ -124,4 +124,12 @@ void sim_model_abandon(struct sim_model *model, struct sim_model_lock *lock,
 enum lq_run_verdict sim_model_run_step(struct sim_model *model, struct sim_model_lock *lock,
                                        const struct lq_command *command);
 
+bool sim_model_is_this_run(const struct sim_model_run *run, const struct lq_run_step *step);
+
+/* ---- sim_reference_model_past_runs.c */
+
+/* Makes the changes of feature level 8 to a record, just before `step` starts an attempt. */
+void sim_model_keep_past(struct sim_model *model, struct sim_model_run *run,
+                         const struct lq_run_step *step, uint64_t wall_ms);
+
 #endif

@@ -3,10 +3,13 @@
 #include "sim_reference_model_impl.h"
 
 #include "lq_check.h"
+#include "lq_mem.h"
 
 #include <string.h>
 
-static bool is_this_run(const struct sim_model_run *run, const struct lq_run_step *step)
+#define HOUR_S INT64_C(3600)
+
+bool sim_model_is_this_run(const struct sim_model_run *run, const struct lq_run_step *step)
 {
     return run->exists && step->from_ms <= run->launched_ms && run->launched_ms < step->to_ms;
 }
@@ -25,6 +28,13 @@ static bool is_key_lower(uint32_t a, uint32_t b)
     (void)sim_key_name(a, names[0]);
     (void)sim_key_name(b, names[1]);
     return memcmp(names[0], names[1], SIM_KEY_NAME) < 0;
+}
+
+static void delete_record(struct sim_model *model, struct sim_model_run *run)
+{
+    lq_free(run->rows);
+    *run = (struct sim_model_run){0};
+    model->n_runs--;
 }
 
 /* Returns whether one more record fits, if necessary in place of the oldest. */
@@ -46,9 +56,40 @@ static bool find_room(struct sim_model *model, uint16_t limit)
     if (oldest == NULL || model->time_ms - oldest->began_ms <= SIM_RUN_KEPT_MS) {
         return false;
     }
-    *oldest = (struct sim_model_run){0};
-    model->n_runs--;
-    model->n_replaced_runs++;
+    delete_record(model, oldest);
+    model->run_cases[SIM_RUN_REPLACED]++;
+    return true;
+}
+
+static bool has_zone(const struct lq_run_schedule *schedule)
+{
+    return schedule->next_ms != 0 && schedule->offset_s != INT32_MIN;
+}
+
+/* The three conditions of "Runs in another zone". */
+static bool repeats_other_zone(struct sim_model *model, const struct sim_model_run *run,
+                               const struct lq_run_step *step)
+{
+    const struct lq_run_schedule *theirs = &run->schedule, *ours = &step->schedule;
+    int64_t their_ms = (int64_t)run->launched_ms, our_ms = (int64_t)step->launched_ms;
+    int64_t their_gap_ms = (int64_t)theirs->next_ms - their_ms;
+    int64_t our_gap_ms = (int64_t)ours->next_ms - our_ms;
+    int64_t lower_s = (int64_t)theirs->offset_s - ours->offset_s;
+    int64_t excess_ms = their_ms - our_ms + 1000 * lower_s;
+    if (!step->is_long || !has_zone(theirs) || !has_zone(ours)) {
+        return false;
+    }
+    if (run->launched_ms >= step->from_ms || theirs->next_ms <= step->launched_ms) {
+        return false;
+    }
+    if (excess_ms < 0 || (excess_ms % their_gap_ms != 0 && excess_ms % our_gap_ms != 0)) {
+        return false;
+    }
+    if (our_gap_ms <= 1000 * HOUR_S && lower_s <= 2 * HOUR_S) {
+        model->run_cases[SIM_RUN_CLOCKS_BACK]++;
+        return false;
+    }
+    model->run_cases[SIM_RUN_OTHER_ZONE]++;
     return true;
 }
 
@@ -74,29 +115,37 @@ static enum lq_run_verdict begin(struct sim_model *model, struct sim_model_lock 
     if (step->launched_ms > command->wall_ms + SIM_RUN_SKEW_MS) { /* 1 */
         return LQ_VERDICT_CLOCKS_DIFFER;
     }
-    if (is_this_run(run, step) && run->has_status && run->status == 0) { /* 2 */
+    if (sim_model_is_this_run(run, step) && run->has_status && run->status == 0) { /* 2 */
         return LQ_VERDICT_SUCCEEDED;
     }
     if (run->exists && run->launched_ms >= step->to_ms && !is_beyond) { /* 3 */
         return LQ_VERDICT_LATER_RUN;
     }
-    if (holder == NULL) { /* 4 */
+    if (repeats_other_zone(model, run, step)) { /* 4 */
+        return LQ_VERDICT_CLOCKS_DIFFER;
+    }
+    if (holder == NULL) { /* 5 */
         return LQ_VERDICT_NOT_HOLDER;
     }
-    if (is_this_run(run, step)) {
-        if (run->token == command->token) { /* 5 */
+    if (sim_model_is_this_run(run, step)) {
+        if (run->token == command->token) { /* 6 */
             return run->has_status ? LQ_VERDICT_UNFINISHED : LQ_VERDICT_OK;
         }
-        if (step->kind == LQ_STEP_BEGIN) { /* 6 */
+        if (step->kind == LQ_STEP_BEGIN) { /* 7 */
             return LQ_VERDICT_UNFINISHED;
         }
-    } else if (!run->exists && !find_room(model, command->limit)) { /* 7 */
+    } else if (!run->exists && !find_room(model, command->limit)) { /* 9 */
         return LQ_VERDICT_FULL;
-    } else { /* 8 */
+    }
+    if (model->is_level_8) {
+        sim_model_keep_past(model, run, step, command->wall_ms);
+    }
+    if (!sim_model_is_this_run(run, step)) { /* 10 */
         model->n_runs += !run->exists;
-        *run = (struct sim_model_run){.exists = true,
-                                      .launched_ms = step->launched_ms,
-                                      .success_ms = is_beyond ? 0 : run->success_ms};
+        run->exists = true;
+        run->attempts = 0;
+        run->launched_ms = step->launched_ms;
+        run->success_ms = is_beyond ? 0 : run->success_ms;
     }
     add_attempt(model, run, holder);
     return LQ_VERDICT_OK;
@@ -105,7 +154,7 @@ static enum lq_run_verdict begin(struct sim_model *model, struct sim_model_lock 
 static enum lq_run_verdict finish(const struct sim_model *model, struct sim_model_run *run,
                                   uint64_t token, const struct lq_run_step *step)
 {
-    if (!is_this_run(run, step) || token != run->token) {
+    if (!sim_model_is_this_run(run, step) || token != run->token) {
         return LQ_VERDICT_NOT_HOLDER;
     }
     if (!run->has_status) {
@@ -128,8 +177,7 @@ static enum lq_run_verdict forget(struct sim_model *model, struct sim_model_lock
     if (!lock->run.exists) {
         return LQ_VERDICT_NO_RECORD;
     }
-    lock->run = (struct sim_model_run){0};
-    model->n_runs--;
+    delete_record(model, &lock->run);
     return LQ_VERDICT_OK;
 }
 

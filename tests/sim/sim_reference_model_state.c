@@ -15,6 +15,7 @@ void sim_model_done(struct sim_model *model)
         lq_free(model->locks[key].records);
         lq_free(model->locks[key].list);
         lq_free(model->locks[key].reservations);
+        lq_free(model->locks[key].run.rows);
     }
     for (size_t i = 1; i <= model->n_names; i++) {
         lq_free(model->names[i].value);
@@ -32,6 +33,7 @@ void sim_model_raise(struct sim_model *model, uint8_t level, uint64_t token)
     model->is_level_5 = level >= 5;
     model->is_level_6 = level >= 6;
     model->is_level_7 = level >= 7;
+    model->is_level_8 = level >= 8;
     model->last_token = token > model->last_token ? token : model->last_token;
 }
 

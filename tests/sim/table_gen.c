@@ -415,16 +415,29 @@ static void draw_request(struct table_gen *gen, struct lq_command *command,
                                        .name_len = command->name_len,
                                        .lease_ms = draw_lease(gen),
                                        .limit = 1};
+        table_gen_host_name(gen, command);
     }
+}
+
+static bool has_job_host(const struct table_gen *gen, const struct sim_model_lock *lock)
+{
+    return lock->n_holders > 0 && lock->holders[0].limit == 1 &&
+           lock->holders[0].end_ms >= gen->stamp.time_ms;
+}
+
+/* Returns a command that brings the lock closer to a holder that may begin a run. */
+static enum lq_command_type make_way(const struct sim_model_lock *lock)
+{
+    return lock->n_ended > 0     ? LQ_COMMAND_EXPIRE
+           : lock->n_holders > 0 ? LQ_COMMAND_FORCE_RELEASE
+                                 : LQ_COMMAND_ACQUIRE;
 }
 
 /* Returns `key` or a following one whose oldest holder may begin a run, if there is one. */
 static size_t find_scheduled(const struct table_gen *gen, size_t key)
 {
     for (size_t i = 0; i < gen->n_keys; i++) {
-        const struct sim_model_lock *lock = table_gen_lock(gen, (key + i) % gen->n_keys);
-        if (lock->n_holders > 0 && lock->holders[0].limit == 1 &&
-            lock->holders[0].end_ms >= gen->stamp.time_ms) {
+        if (has_job_host(gen, table_gen_lock(gen, (key + i) % gen->n_keys))) {
             return (key + i) % gen->n_keys;
         }
     }
@@ -468,8 +481,11 @@ struct lq_command table_gen_command(struct table_gen *gen, size_t *ret_key)
     if (command.type != LQ_COMMAND_RUN || table_gen_chance(gen, 20)) {
         draw_time(gen);
     }
-    if (command.type == LQ_COMMAND_RUN && table_gen_chance(gen, 70)) {
-        key = find_scheduled(gen, key);
+    if (command.type == LQ_COMMAND_RUN && table_gen_chance(gen, gen->is_steady ? 95 : 70)) {
+        key = find_scheduled(gen, gen->is_steady ? 0 : key);
+        if (gen->is_scheduled && !has_job_host(gen, table_gen_lock(gen, key))) {
+            command.type = (uint8_t)make_way(table_gen_lock(gen, key));
+        }
     }
     *ret_key = key;
     command.key = gen->keys[key];
@@ -506,6 +522,7 @@ void table_gen_episode(struct table_gen *gen)
     gen->n_nodes = (uint32_t)(1 + below(gen, N_NODES));
     gen->is_crowded = gen->model.is_level_5 && table_gen_chance(gen, 40);
     gen->is_scheduled = gen->model.is_level_6 && !gen->is_crowded && table_gen_chance(gen, 60);
+    table_gen_job(gen);
     gen->runs_limit = (uint16_t)(1 + below(gen, gen->n_keys));
     if (table_gen_chance(gen, 30)) {
         gen->pool_kind = (enum sim_pool_kind)below(gen, SIM_N_POOL_KINDS);

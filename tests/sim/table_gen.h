@@ -25,11 +25,15 @@ struct table_gen {
     bool is_crowded;
     /* In this episode, most acquires are exclusive, and many commands are RUN. */
     bool is_scheduled;
+    /* In this scheduled episode, most steps begin the next run, so that records fill up. That many
+     * percent of them first skip a period. */
+    bool is_steady;
+    uint8_t skip_percent;
     uint16_t runs_limit;
     uint64_t wall_ms;                     /* the true Unix time */
     uint8_t step[LQ_RUN_LONG_STEP_BYTES]; /* of the latest RUN */
     enum sim_pool_kind pool_kind;         /* the usual one */
-    char name[32];                        /* client name of the latest command */
+    char name[LQ_NAME_MAX];               /* client name of the latest command */
     struct sim_item item;                 /* its item */
 };
 
@@ -55,6 +59,12 @@ void table_gen_limits(struct table_gen *gen);
 struct lq_command table_gen_command(struct table_gen *gen, size_t *ret_key);
 
 /* ---- table_gen_runs.c */
+
+/* Picks how the episode's jobs behave. */
+void table_gen_job(struct table_gen *gen);
+
+/* May lengthen the name of an acquire, and add ShedLock's mark or an address. */
+void table_gen_host_name(struct table_gen *gen, struct lq_command *command);
 
 /* Fills in a RUN that has its token. Sometimes moves the time to when a record may be replaced. */
 void table_gen_run(struct table_gen *gen, struct lq_command *command,

@@ -1,5 +1,5 @@
 /* Tests the checks of job runs with handwritten histories on one key. They must accept each reason for
- * a second first attempt, and no other. */
+ * a second first attempt, and no other, and only the rows that the history explains. */
 #include "sim_check_jobs.h"
 #include "sim_reference_model.h"
 
@@ -135,6 +135,18 @@ LQ_TEST(earlier_window_must_not_start_after_a_later_one)
     EXPECT_FAULT("once: a run starts after that of a later window");
 }
 
+LQ_TEST(window_of_a_take_over_may_contain_two_runs)
+{
+    size_t index;
+    start_first(1, NOW_MS);
+    start_first(2, NOW_MS + 1000);
+    index = send_step(LQ_STEP_TAKE_OVER, 3, NOW_MS);
+    checks.requests[index].step.to_ms += 500;
+    record.attempts++;
+    answer(index, LQ_VERDICT_OK);
+    EXPECT_NO_FAULT();
+}
+
 LQ_TEST(unanswered_forget_excuses_only_the_starts_around_it)
 {
     start_first(1, NOW_MS);
@@ -221,6 +233,97 @@ LQ_TEST(recorded_success_must_not_be_taken_over)
     answer(send_step(LQ_STEP_FINISH, 1, NOW_MS), LQ_VERDICT_OK);
     take_over(2);
     EXPECT_FAULT("once: a success is repeated");
+}
+
+/* ---- Past runs. */
+
+static struct sim_job_past past; /* what the record has */
+
+/* Applies a begin at level 8, whose run is due every second. `token` also serves as its entry's index. */
+static void apply_long(uint64_t token, uint64_t launched_ms, int32_t offset_s, uint8_t verdict)
+{
+    size_t index = send_step(LQ_STEP_BEGIN, token, launched_ms);
+    struct sim_job_command command = {
+        .node = node,
+        .token = token,
+        .index = token,
+        .level = LQ_LEVEL_PAST_RUNS,
+        .step = checks.requests[index].step,
+        .answer = {.verdict = verdict,
+                   .wall_ms = wall_ms,
+                   .run = {.launched_ms = launched_ms, .attempts = 1}}};
+    sim_job_checks_applied(&checks, &command);
+    command.step.is_long = true;
+    command.step.schedule =
+        (struct lq_run_schedule){.next_ms = launched_ms + 1000, .offset_s = offset_s};
+    if (verdict == LQ_VERDICT_OK) {
+        past.started_ms = wall_ms;
+        past.schedule = command.step.schedule;
+    }
+    sim_job_check_past(&checks, &command, &past);
+}
+
+static void add_row(uint16_t status, uint64_t launched_ms)
+{
+    past.rows[past.n_rows++] =
+        (struct lq_past_run){.first_ms = launched_ms,
+                             .launched_ms = launched_ms,
+                             .started_ms = status == SIM_RUN_STATUS_MISSED ? 0 : wall_ms,
+                             .count = 1,
+                             .status = status};
+}
+
+static void lose_first_run(void)
+{
+    past = (struct sim_job_past){0};
+    apply_long(1, NOW_MS, 0, LQ_VERDICT_OK);
+    add_row(SIM_RUN_STATUS_LOST, NOW_MS);
+}
+
+LQ_TEST(rows_must_add_up_to_the_attempts)
+{
+    lose_first_run();
+    apply_long(2, NOW_MS + 1000, 0, LQ_VERDICT_OK);
+    past.rows[0].launched_ms += 1000;
+    past.rows[0].count++;
+    apply_long(3, NOW_MS + 2000, 0, LQ_VERDICT_OK);
+    EXPECT_NO_FAULT();
+    past.rows[0].first_ms = past.rows[0].launched_ms += 1000;
+    past.rows[0].count = 1;
+    apply_long(4, NOW_MS + 3000, 0, LQ_VERDICT_OK);
+    EXPECT_FAULT("rows: an attempt or a missed run has no row");
+}
+
+LQ_TEST(missed_run_must_have_a_row)
+{
+    lose_first_run();
+    add_row(SIM_RUN_STATUS_MISSED, NOW_MS + 1000);
+    apply_long(2, NOW_MS + 2000, 0, LQ_VERDICT_OK);
+    EXPECT_NO_FAULT();
+    add_row(SIM_RUN_STATUS_LOST, NOW_MS + 2000);
+    apply_long(3, NOW_MS + 4000, 0, LQ_VERDICT_OK);
+    EXPECT_FAULT("rows: a row differs");
+}
+
+LQ_TEST(run_that_a_restore_has_lost_is_not_missed)
+{
+    lose_first_run();
+    apply_long(2, NOW_MS + 1000, 0, LQ_VERDICT_OK);
+    sim_job_checks_restored(&checks, 1);
+    apply_long(3, NOW_MS + 2000, 0, LQ_VERDICT_OK);
+    EXPECT_NO_FAULT();
+    sim_job_checks_restored(&checks, 1);
+    add_row(SIM_RUN_STATUS_MISSED, NOW_MS + 1000);
+    apply_long(4, NOW_MS + 2000, 0, LQ_VERDICT_OK);
+    EXPECT_FAULT("rows: a run is shown as missed");
+}
+
+LQ_TEST(only_another_zones_run_is_refused)
+{
+    past = (struct sim_job_past){0};
+    apply_long(1, NOW_MS, 0, LQ_VERDICT_OK);
+    apply_long(2, NOW_MS + 1000, -3 * 3600, LQ_VERDICT_CLOCKS_DIFFER);
+    EXPECT_FAULT("zones: a step is refused");
 }
 
 /* ---- Commands. */
