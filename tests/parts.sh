@@ -304,7 +304,8 @@ sim_or_unit_detects() {
     case $1 in
     71 | 73) test_detects unit/test_engine_early_commit "$1" ;;
     100 | 101) test_detects sim/test_table_model "$1" ;; # a link at a lease's very end; a rival just after a refused retry
-    7[5-9] | 8[0-9] | 9[0-8]) sim_detects "$1" --scenario jobs ;; # no other run sends RUN
+    11[3-6]) test_detects sim/test_table_model "$1" ;; # names in rows, and the exact bounds of merging and of zones
+    7[5-9] | 8[0-9] | 9[0-8] | 10[4-9] | 11[0-2]) sim_detects "$1" --scenario jobs ;; # no other run sends RUN
     *) sim_detects "$1" ;;
     esac
 }
@@ -313,7 +314,7 @@ sim_planted() {
     local number status=0
     default_to SIM_SEEDS 5000
     each_mutant sim sim_or_unit_detects || status=1
-    for number in 53 54 58 59 60 61 62 {75..94} 99; do # the mutants of pools, runs and links
+    for number in 53 54 58 59 60 61 62 {75..94} 99 {105..112}; do # the mutants of pools, runs and links
         test_case "reference model ($number)" test_detects sim/test_table_model "$number" || status=1
     done
     return $status
