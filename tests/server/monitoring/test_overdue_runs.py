@@ -9,7 +9,7 @@ from tests.support.lqwait import wait_until
 
 ALERT, OVERDUE, SUCCESS = "LoquetRunOverdue", "loquet_run_overdue_time_seconds", "loquet_run_success_time_seconds"
 FIRING = f'ALERTS{{alertname="{ALERT}",alertstate="firing"}}'
-EVERY_SECOND = ("--once-per=1s", "--at=00:00 UTC", "--overdue-after=1s")
+FREQUENT = ("--once-per=5s", "--at=00:00 UTC")
 HEALTHY = {
     "daily": ("--once-per=1d", "--at=02:00 UTC"),
     "interval": ("--once-per=7m", "--at=any"),
@@ -23,7 +23,7 @@ WEEK_MS = 7 * 86_400_000
 class InPrometheus(PrometheusCase, OperatorCase):
     def command(self, key: str, *options: str) -> list[str]:
         endpoints = ",".join("%s:%d" % node.client for node in self.cluster.running())
-        return [lqprograms.find("LOQUET"), "--config=/dev/null", "--endpoints", endpoints, "run", "--wait=30", *options, key, "--"]
+        return [lqprograms.find("LOQUET"), "--config=/dev/null", "--endpoints", endpoints, "run", *options, key, "--"]
 
     def run_job(self, key: str, *options: str) -> None:
         lqprocess.run(*self.command(key, *options), "true")
@@ -32,12 +32,12 @@ class InPrometheus(PrometheusCase, OperatorCase):
         """Runs each job once. Returns the job that hangs until its input ends."""
         for key, options in HEALTHY.items():
             self.run_job(key, *options)
-        self.run_job("irregular", "--once-per=1s", "--at=00:00 UTC", "--overdue-after=never")
+        self.run_job("irregular", *FREQUENT, "--overdue-after=never")
         with lqruns.Host(self.cluster.wait_for_leader().client, "web1 (ShedLock)") as host:
             host.launched_ms -= WEEK_MS
             host.run("shedlock", None)
-        self.run_job("removed", *EVERY_SECOND)
-        hung = self.enterContext(subprocess.Popen([*self.command("hung", *EVERY_SECOND), "cat"], stdin=subprocess.PIPE))
+        self.run_job("removed", *FREQUENT, "--overdue-after=1s")
+        hung = self.enterContext(subprocess.Popen([*self.command("hung", *FREQUENT, "--overdue-after=1s"), "cat"], stdin=subprocess.PIPE))
         self.addCleanup(hung.kill)
         return hung
 
@@ -55,7 +55,7 @@ class InPrometheus(PrometheusCase, OperatorCase):
         self.assertIsNone(hung.poll())
 
         hung.communicate()
-        self.run_job("hung", *EVERY_SECOND[:2])
+        self.run_job("hung", *FREQUENT)
         wait_until("the next run ends an alert", lambda: self.keys(FIRING) == ["removed"], 60)
 
         self.restore_in_place()
