@@ -63,7 +63,7 @@ class OnceCase(CliCase):
     def setUp(self):
         super().setUp()
         self.environment["TZ"] = zone_at_noon()
-        self.at, self.due_s = due()
+        self.at, self.due_s = due(0, "%H:%M", east=-3600 * int(self.environment["TZ"].removeprefix("NOON")))
         self.daily = ("--once-per", "1d", "--at", self.at)
 
     def options_of(self, options):

@@ -20,6 +20,7 @@ class Refusals(OnceCase):
     def test_values_of_at(self):
         for at, cause in (("2am", "24-hour time"), ("2:00 p.m.", "24-hour time"), ("02.00", "24-hour time"), ("daily", "24-hour time"),
                           ("02:00 CET", "Europe/Paris"), ("0 2 * * 1-5", "cron"), ("weekdays 02:00", "Mon-Fri"),
+                          ("02:00 Mon-Fri", "Days come first"), ("Mon, Thu 02:00", "no spaces"),
                           ("Mon\N{EN DASH}Fri 02:00", "U+2013"), ("1st Mon 02:00", "1st-7th Mon"), ("09:00,17:30", "than 8 h 30 min")):
             self.refuses(f"--once-per 1d --at '{at}' job -- true", cause, "--help")
         self.refuses("--once-per 1d --at 09:00 --at 17:00 job -- true", "09:00,17:30")

@@ -3,6 +3,7 @@
 import json
 import pathlib
 import struct
+import time
 
 from tests.clients.cli.oncecase import OnceCase, due
 from tests.support import lqmanual
@@ -15,7 +16,7 @@ class Zones(OnceCase):
     def call_in(self, zone, host, *options):
         """Calls with the time of day that UTC has now."""
         self.environment["TZ"] = zone
-        return self.call(host, "--at", self.at.removesuffix(" UTC"), *options)
+        return self.call(host, "--at", time.strftime("%H:%M", time.gmtime(self.due_s)), *options)
 
     def test_same_schedule_in_another_zone_is_refused(self):
         self.let_exit()
