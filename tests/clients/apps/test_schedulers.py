@@ -51,7 +51,9 @@ class Celery(SchedulerCase):
         def run_beat(host, now, tasks):
             clock.jump(now - time.time())
             naps = self.output().count("Waking up")
-            beat = self.start(BIN / "celery", "--app", "tasks", "beat", "--schedule", f"{host}/schedule", "--loglevel", "debug")
+            # Under libfaketime, the beat's time.sleep fails unless the monotonic clock is faked too.
+            beat = self.start(BIN / "celery", "--app", "tasks", "beat", "--schedule", f"{host}/schedule", "--loglevel", "debug",
+                              FAKETIME_DONT_FAKE_MONOTONIC="0", DONT_FAKE_MONOTONIC="0")
             self.until("the beat has sent what is due", lambda: self.output().count("Waking up") > naps)
             self.until(f"{tasks} tasks have ended", lambda: self.output().count("] succeeded in") == tasks)
             self.finish(beat, signal.SIGTERM)
