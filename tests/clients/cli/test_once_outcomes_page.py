@@ -69,7 +69,7 @@ class Outcomes(OnceCase):
         network.shift = (-DAY_MS,) * 3
         self.assertListed(self.call("b", "--json", network=network), "too_late")
         self.environment["TZ"] = "Europe/Nowhere"
-        self.assertListed(self.call("b", "--json"), "time_zone")
+        self.assertListed(self.call("b", "--json", "--at", "02:00"), "time_zone")
 
     def test_a_server_that_lost_its_state(self):
         network = self.network()
