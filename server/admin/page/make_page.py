@@ -3,9 +3,8 @@
 
 usage: make_page.py OUT.c
 
-Of JavaScript's modules it knows `import { a, b } from "./name.js";` and `export` before a declaration. All exports become
-variables of one scope, so their names must differ, and an exported function exists only from its definition on. Lines lose their
-indentation, so no string may span lines. A regular expression must follow `(`, `!`, `= ` or `, `, and escape each of its slashes.
+The sources go into the page as they are. Only the lines that begin with `import` or `export` change, because one script cannot
+hold several modules. Each module becomes a function that returns its exports, so imports must not form a cycle.
 """
 
 import base64
@@ -15,19 +14,8 @@ import re
 import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
-IMPORT = re.compile(r'^import \{[\w\s,]+\} from "\./(\w+)\.js";\n', re.M)
-EXPORT = re.compile(r"^export (async function|function|class) (\w+)(.*?^\})", re.M | re.S)
-COMMENT = re.compile(r"^ *(?://[^\n]*|/\*.*?\*/)", re.M | re.S)
-# The page has to stay below 64 KiB, so its script keeps blanks only in literals, between words, and between two pluses or
-# minuses. It also loses the punctuation in front of a closing bracket. ESLint ensures the semicolons and the double quotes.
-STRING = r'"(?:[^"\\\n]|\\.)*"'
-TEMPLATE = r"`(?:\$\{(?:[^`}]|`[^`]*`)*\}|[^`])*`"
-PATTERN = r"(?:(?<=[(!])|(?<=[=,] ))/(?![/*])(?:[^/\\\n]|\\.)+/"
-KEPT_BLANK = r"(?<=[\w$])\s(?=[\w$])|(?<=\+) (?=\+)|(?<=-) (?=-)"
-SCRIPT_BLANKS = re.compile(rf"({STRING}|{TEMPLATE}|{PATTERN}|{KEPT_BLANK})|//.*|/\*.*?\*/|[;,](?=\s*\}})|,(?=\n\])|\s")
-CSS_BLANKS = re.compile(r";(?=\s*\})|\s*([{};,>])\s*|(:) ")
-# The HTML loses the line breaks between tags, and the quotes around a value of one word.
-HTML_EXTRAS = re.compile(r'(?<=>)\n(?=<)|(=)"([\w-]+)"(?!/)')
+IMPORT = re.compile(r'^import (\{[\w\s,]+\}) from "\./(\w+)\.js";$', re.M)
+EXPORT = re.compile(r"^export (?=(?:const|class|function|async function) (\w+))", re.M)
 BYTES_PER_LINE = 16
 
 
@@ -35,29 +23,16 @@ def read(name: str) -> str:
     return (HERE / name).read_text(encoding="utf-8")
 
 
-def trim(source: str) -> str:
-    """A source without indentation, empty lines, and comments that begin a line."""
-    return "".join(line.strip() + "\n" for line in COMMENT.sub("", source).split("\n") if line.strip())
-
-
 def modules(name: str) -> dict[str, str]:
-    """A module behind all that it needs, each in a block of its own."""
+    """The code of a module, behind that of all that it needs."""
     text = read(f"{name}.js")
     found: dict[str, str] = {}
-    for needed in IMPORT.findall(text):
+    for _, needed in IMPORT.findall(text):
         found |= modules(needed)
-    body = trim(EXPORT.sub(r"var \2 = \1\3;", IMPORT.sub("", text)).replace("\nexport const ", "\nvar "))
+    body = EXPORT.sub("", IMPORT.sub(r"const \1 = \2_js;", text))
     if wrong := re.search(r"^(import|export)\b.*|</script|<!--", body, re.M | re.I):
         sys.exit(f"{name}.js: this cannot go into the page: {wrong.group()}")
-    return found | {name: f"{{\n{body}}}\n"}
-
-
-def bundle() -> str:
-    script = "".join(modules("main").values())
-    names = re.findall(r"^var (\w+)", script, re.M)
-    if repeated := {name for name in names if names.count(name) > 1}:
-        sys.exit(f"two modules export the same name, so rename one: {', '.join(sorted(repeated))}")
-    return script
+    return found | {name: f"const {name}_js = (() => {{\n{body}return {{ {', '.join(EXPORT.findall(text))} }};\n}})();\n"}
 
 
 def inline(html: str, reference: str, element: str) -> str:
@@ -78,11 +53,9 @@ def constant(name: str, text: str) -> str:
 
 
 def main(out: pathlib.Path) -> None:
-    style = CSS_BLANKS.sub(r"\1\2", trim(read("page.css")))
-    script = SCRIPT_BLANKS.sub(r"\1", re.sub(r"^const ", "let ", bundle(), flags=re.M))  # the linters have checked the constants
-    html = HTML_EXTRAS.sub(r"\1\2", trim(read("page.html")))
-    html = inline(html, '<link rel=stylesheet href="page.css">', f"<style>{style}</style>")
-    html = inline(html, '<script type=module src="main.js">', f"<script type=module>{script}")
+    style, script = read("page.css"), "".join(modules("main").values())
+    html = inline(read("page.html"), '<link rel="stylesheet" href="page.css">', f"<style>{style}</style>")
+    html = inline(html, '<script type="module" src="main.js">', f'<script type="module">{script}')
     policy = (
         f"default-src 'none'; script-src {digest(script)}; style-src {digest(style)}; img-src data:; "
         "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "

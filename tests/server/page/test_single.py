@@ -1,5 +1,6 @@
 """The page of a single server: finding locks, freeing them, and how it treats its reader and its server."""
 
+import pathlib
 import struct
 import subprocess
 import time
@@ -8,6 +9,7 @@ from tests.server.page.pagecase import LONG_MS, Keys, PageCase
 from tests.server.page.reverse_proxy import PATH, Proxy
 from tests.support import lqprograms, lqwire
 
+SOURCES = pathlib.Path(__file__).parents[3] / "server/admin/page"
 NEXT = "button:last-of-type"
 PREVIOUS = "button:first-of-type"
 
@@ -293,9 +295,14 @@ class Manners(SingleCase):
         self.assertLessEqual(len(proxy.requests), 1 + 4 * len(proxy.rounds()))
         self.assertEqual([path for _, path in proxy.requests if not path.startswith(PATH + "v1/")], [PATH])
 
-    def test_it_is_small_and_its_policy_holds(self):
-        self.assertLess(len(self.node.ask("GET", "/", timeout=30)[1]), 64 << 10)
+    def test_it_is_one_response_with_its_sources_as_written_and_its_policy_holds(self):
         self.open(self.node)
+        self.see("#health", "Ready")
+        fetched = self.script("return performance.getEntriesByType('resource').map(entry => entry.initiatorType)")
+        self.assertEqual(set(fetched), {"fetch"})
+        served = set(self.script("return document.scripts[0].text").splitlines())
+        written = {line for path in SOURCES.glob("*.js") for line in path.read_text(encoding="utf-8").splitlines()}
+        self.assertEqual({line.split()[0] for line in written - served}, {"import", "export"})
         self.script("document.head.append(Object.assign(document.createElement('style'), {textContent: 'body {opacity: 0}'}))")
         self.assertEqual(self.find("body").value_of_css_property("opacity"), "1")
         self.assertIn("Content Security Policy", str(self.browser.get_log("browser")))
