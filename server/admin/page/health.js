@@ -5,13 +5,23 @@ import { linkTrouble } from "./nodes.js";
 import { clock, foreign } from "./text.js";
 
 let answeredAt = 0;
+const tab = { subject: "", state: "" };
+
+/**
+ * The subject comes first, because a tab shows only the beginning of its title.
+ * @param {Partial<typeof tab>} change
+ */
+export function nameTab(change) {
+  Object.assign(tab, change);
+  document.title = [tab.subject, tab.state, `Loquet at ${location.host}`].filter(Boolean).join(" · ");
+}
 
 /** @param {string} state @param {string} tone @param {string} trouble */
 function tell(state, tone, trouble) {
   announce("health", state, `state ${tone}`);
   announce("trouble", trouble, tone);
   document.body.classList.toggle("outdated", tone === "bad");
-  document.title = `${state} · Loquet at ${location.host}`;
+  nameTab({ state });
 }
 
 /** @param {Status} status @param {Member} member */
@@ -75,7 +85,7 @@ export function showHealth(status) {
   const warnings = status.warnings.filter(({ code }) => !isNormal(status, code));
   render("warnings", warnings.map(({ code, message }) => set(el("li", foreign(message)), { "data-id": code })));
   if (status.ready && warnings.some(({ code }) => code === "no_spare_voter")) {
-    tell("No spare voter", "warn", "");
+    tell(["No spare voter", describeWeakMembers(status)].filter(Boolean).join(". "), "warn", "");
   } else if (status.ready) {
     const weakness = describeWeakMembers(status);
     tell(weakness || "Ready", weakness ? "warn" : "good", "");

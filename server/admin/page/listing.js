@@ -1,11 +1,12 @@
 // The lists of the overview: the longest queues, and the search over all locks, idle pools, reservations and runs.
 
-import { mayList, scopeOf } from "./access.js";
+import { scopeOf } from "./access.js";
 import { Feed } from "./api.js";
 import { announce, byId, el, field, render, replace, set } from "./dom.js";
 import { releaseButton } from "./release.js";
 import { RESERVATION_COLUMNS, reservationCells } from "./reservations.js";
 import { pollAttention, pollRuns, resetRuns } from "./runs.js";
+import { Search } from "./search.js";
 import { count, duration, literal, number } from "./text.js";
 import { asOf, client, failure, fragmentOf, keyLink, leaseLeft, pager, slotsPhrase, table, valueOf } from "./widgets.js";
 
@@ -13,14 +14,15 @@ const QUEUES = 5;
 const PAGE = 20;
 const RESERVATIONS = 10;
 const VALUE_CHARACTERS = 60;
-const TYPING_MS = 300;
 // A listing of queues has to look at each of them. It is repeated so seldom that this many a second are looked at.
 const SEARCHED_PER_S = 50000;
 
 /** @type {Feed<Listing>} */
 const queues = new Feed("locks", showQueues, why => render("queues", failure(why)));
-/** @type {Feed<Listing>} */
-const locks = new Feed("locks", showLocks, why => render("locks", failure(why)));
+/** @type {Search<Listing>} */
+const locks = new Search({
+  form: "search", region: "results", route: "locks", submit, show: showResults, fail: why => render("locks", failure(why)),
+});
 /** @type {Feed<Reservations>} */
 const reservations = new Feed("reservations", showReservations, why => render("reservations", failure(why)));
 
@@ -30,7 +32,6 @@ let cursors = [""];
 let reservationsPage = 0;
 let size = { keys: 0, waiters: 0 };
 let announced = true;
-let typing = 0;
 
 /** @param {Listed} lock */
 function cellsOf({ key, holder, holders, waiters }) {
@@ -80,17 +81,40 @@ function idlePools({ pools, total }) {
     total > rows.length && el("p.note", `These are the first ${rows.length} of ${number(total)}. Type a longer prefix.`)];
 }
 
-/** @param {Listing} listing */
-function showLocks(listing) {
+/** @param {Listed[]} listed */
+function lockTable(listed) {
+  const columns = { Key: "lead", "Held by": "", Waiters: "count", "Held for": "time", "Lease left": "time.last" };
+  const rows = listed.map(lock => ({ id: lock.key, cells: [...cellsOf(lock), lock.holder !== null && leaseLeft(lock.holder)] }));
+  return table("Locks", columns, rows);
+}
+
+/** @param {Listing | null} listing @param {OneLock | null} exact */
+function showResults(listing, exact) {
+  const fits = exact !== null && exact.waiters + (search.show ? 0 : exact.holders) > 0;
+  const first = exact !== null && fits && cursors.length === 1 ? [{ ...exact, holder: exact.holding[0] || null }] : [];
+  const others = listing ? keysOf(listing, search.show === "queues").filter(lock => !exact || lock.key !== exact.key) : [];
+  const hasLink = exact !== null && !fits && (!listing || others.length > 0);
+  render("exact", exact !== null && hasLink && el("p.quiet", "The exact key ", keyLink(exact.key),
+    exact.holders ? " has no waiters." : " is not held."));
+  if (listing) {
+    showLocks(listing, [...first, ...others]);
+    return;
+  }
+  pollReservations(0);
+  render("locks", lockTable(first),
+    el("p.quiet", search.prefix ? "You lack the permission to list this prefix." : "Select one of your keys."));
+  render("locks-pages");
+  render("idle-pools");
+}
+
+/** @param {Listing} listing @param {Listed[]} rows */
+function showLocks(listing, rows) {
   size = listing;
   pollReservations(listing.reserved);
-  const columns = { Key: "lead", "Held by": "", Waiters: "count", "Held for": "time", "Lease left": "time.last" };
-  const rows = keysOf(listing, search.show === "queues")
-    .map(lock => ({ id: lock.key, cells: [...cellsOf(lock), lock.holder !== null && leaseLeft(lock.holder)] }));
   const idle = listing.idle_pools || { pools: [], total: 0 };
   const more = listing.next !== null;
   const known = [...cursors, listing.next || ""];
-  render("locks", table("Locks", columns, rows) || nothingFound(), el("p.note", asOf(listing.as_of)));
+  render("locks", lockTable(rows) || nothingFound(), el("p.note", asOf(listing.as_of)));
   render("idle-pools", idlePools(idle));
   render("locks-pages", pager("Lock list pages", { page: cursors.length - 1, more }, page => turn(known.slice(0, page + 1))));
   if (!announced) {
@@ -131,17 +155,9 @@ function pollLocks() {
   const { show } = search;
   const prefix = listedPrefix();
   pollRuns(prefix);
-  if (!mayList(prefix)) {
-    locks.reset();
-    pollReservations(0);
-    render("locks", el("p.quiet", search.prefix ? "You lack the permission to list this prefix." : "Select one of your keys."));
-    render("locks-pages");
-    render("idle-pools");
-    return;
-  }
   const after = cursors[cursors.length - 1];
   const query = { prefix, waiting: show === "waiting", sort: show === "queues" && "waiters", limit: PAGE, after };
-  locks.poll(query, show ? restMs(size.waiters) : 0);
+  locks.poll(query, search.prefix, show ? restMs(size.waiters) : 0);
 }
 
 function pollQueues() {
@@ -176,20 +192,9 @@ function readForm() {
 }
 
 function submit() {
-  clearTimeout(typing);
   history.replaceState(null, "", readForm());
   pollLocks();
 }
-
-byId("search").addEventListener("input", () => {
-  clearTimeout(typing);
-  typing = setTimeout(submit, TYPING_MS);
-});
-byId("show").addEventListener("change", submit);
-byId("search").addEventListener("submit", event => {
-  event.preventDefault();
-  submit();
-});
 
 /** @type {import("./main.js").View} */
 export const overview = {
@@ -199,6 +204,7 @@ export const overview = {
     field("prefix").value = place.get("prefix") || "";
     field("show").value = show === "waiting" || show === "queues" ? show : "";
     readForm();
+    return "";
   },
   poll() {
     pollAttention(scopeOf(search.prefix));
@@ -206,7 +212,6 @@ export const overview = {
     pollLocks();
   },
   reset() {
-    clearTimeout(typing);
     [queues, locks, reservations].forEach(feed => feed.reset());
     resetRuns();
   },

@@ -8,7 +8,7 @@ import { POOL_PAGE, openPool, resetPool, showPool } from "./pool.js";
 import { releaseButton } from "./release.js";
 import { RESERVATION_COLUMNS, reservationCells, reserveButton } from "./reservations.js";
 import { showRun } from "./runs.js";
-import { count, duration, literal, number } from "./text.js";
+import { count, duration, foreign, literal, number } from "./text.js";
 import { asOf, client, failure, hasSlot, leaseLeft, pager, slotsOf, table, valueOf } from "./widgets.js";
 
 const PAGE = 20;
@@ -152,12 +152,14 @@ export const lockView = {
   open(place) {
     key = place.get("key") || "";
     pages = { holders: 0, queue: 0 };
+    field("lost").checked = field("older").checked = false;
     replace("lock-title", literal(key));
     openPool(key);
     showRun(null);
     byId("reserved-section").hidden = true;
     ["summary", "reserve-key", "holders-pages", "queue-pages"].forEach(id => replace(id));
     ["holders", "queue", "history"].forEach(id => replace(id, el("p.quiet", "Loading…")));
+    return foreign(key).textContent || "";
   },
   poll,
   reset() {

@@ -7,7 +7,7 @@ import { showAccess } from "./access.js";
 import { showActivity } from "./activity.js";
 import { Feed, complaint, get } from "./api.js";
 import { byId, render, replace, thaw } from "./dom.js";
-import { showDenial, showHealth, showPause, showSilence } from "./health.js";
+import { nameTab, showDenial, showHealth, showPause, showSilence } from "./health.js";
 import { showLimits } from "./limits.js";
 import { overview } from "./listing.js";
 import { lockView } from "./lock.js";
@@ -19,7 +19,7 @@ import { failure, placeOf } from "./widgets.js";
 /**
  * @typedef {object} View
  * @property {string} id of its element
- * @property {(place: URLSearchParams) => void} open
+ * @property {(place: URLSearchParams) => string} open returns what to call it in the tab's title
  * @property {() => void} poll
  * @property {() => void} reset drops what is under way; the next poll asks for everything
  */
@@ -37,6 +37,9 @@ let view = overview;
 let paused = false;
 // Until the first status, it is unknown what the caller may ask for.
 let hasStatus = false;
+
+/** @type {Map<View, {fragment: string, scrollY: number, focus: Element | null}>} where the reader left each view */
+const bookmarks = new Map();
 
 const isWatched = () => !paused && !document.hidden;
 const focusTitle = () => byId(`${view.id}-title`).focus();
@@ -75,17 +78,33 @@ function openView() {
   view.reset();
   byId(view.id).hidden = true;
   view = place.get("key") ? lockView : overview;
-  view.open(place);
+  nameTab({ subject: view.open(place) });
   byId(view.id).hidden = false;
 }
 
-addEventListener("hashchange", () => {
+/** Returns to where the reader was, if the view still shows the same. The view of a key always starts anew. */
+function resume() {
+  const mark = bookmarks.get(view);
+  const isSame = mark !== undefined && view !== lockView && mark.fragment === location.hash;
+  focusTitle();
+  if (isSame && mark.focus instanceof HTMLElement && byId(view.id).contains(mark.focus)) {
+    mark.focus.focus();
+  }
+  scrollTo(0, isSame ? mark.scrollY : 0);
+}
+
+// A browser would scroll before the view is back, while the page is still too short.
+history.scrollRestoration = "manual";
+// Unlike hashchange, this comes before a link to "#" has scrolled to the top.
+addEventListener("popstate", () => bookmarks.set(view, { fragment: "", scrollY, focus: document.activeElement }));
+addEventListener("hashchange", ({ oldURL }) => {
+  Object.assign(bookmarks.get(view) || {}, { fragment: new URL(oldURL).hash });
   thaw();
   openView();
   if (hasStatus) {
     view.poll();
   }
-  focusTitle();
+  resume();
 });
 addEventListener("input", thaw);
 addEventListener("click", ({ target }) => target instanceof Element && target.closest("main button") && thaw(), true);

@@ -1,5 +1,6 @@
 // The pool of one key: its slots in order, each free, held or reserved.
 
+import { mayAdminister } from "./access.js";
 import { Feed } from "./api.js";
 import { byId, el, field, render, replace } from "./dom.js";
 import { reasonOf, reserveButton, unreserveButton } from "./reservations.js";
@@ -7,6 +8,8 @@ import { count, duration, literal, number } from "./text.js";
 import { client, failure, pager, table } from "./widgets.js";
 
 export const POOL_PAGE = 32;
+// From server/admin/openapi.yaml.
+const MAX_SIZE = 65535;
 
 /** @type {Feed<Pool>} */
 const feed = new Feed("pool", showSlots, why => render("pool", failure(why)));
@@ -15,6 +18,8 @@ let key = "";
 let page = 0;
 let size = 0;
 let isKeyReserved = false;
+// The server knows of no pool, so the size is the reader's.
+let isUnsized = false;
 
 /** @param {Pool} pool @param {Slot} row */
 function cellsOf(pool, { slot, item, holder, reservation }) {
@@ -45,20 +50,44 @@ function showSlots(pool) {
 /** @param {number} wanted */
 function turn(wanted) {
   page = Math.max(0, Math.min(wanted, Math.ceil(size / POOL_PAGE) - 1));
-  feed.poll({ key, limit: POOL_PAGE, offset: page * POOL_PAGE });
+  const offset = page * POOL_PAGE;
+  if (isUnsized) {
+    const free = { item: null, holder: null, reservation: null };
+    const slots = Array.from({ length: Math.min(POOL_PAGE, size - offset) }, (_, at) => ({ ...free, slot: offset + at }));
+    showSlots({ size, numbered: true, slots });
+  } else {
+    feed.poll({ key, limit: POOL_PAGE, offset });
+  }
+}
+
+function showTypedPool() {
+  const typed = Number(field("size").value);
+  size = Number.isInteger(typed) && typed > 0 && typed <= MAX_SIZE ? typed : 0;
+  feed.reset();
+  byId("pool-section").hidden = size === 0;
+  byId("slot-label").hidden = size <= POOL_PAGE;
+  render("pool-summary", `${count(size, "slot")}, by the size that you entered. `,
+    "While a slot is reserved, clients that give another size are refused.");
+  turn(page);
 }
 
 /**
  * Shows the pool of `lock`, if it has one, and asks for its slots.
  * @param {OneLock} lock
  */
-export function showPool({ pool, reserved, reservations, holders, holding }) {
+export function showPool({ pool, reserved, reservations, holders, holding, run }) {
+  isKeyReserved = reservations.length > 0 && reservations[0].item === null;
+  isUnsized = pool === null && holders === 0 && run === null;
+  byId("unsized-section").hidden = !isUnsized || !mayAdminister(key);
+  if (isUnsized) {
+    showTypedPool();
+    return;
+  }
   byId("pool-section").hidden = pool === null;
   if (pool === null) {
     return;
   }
   size = pool.size;
-  isKeyReserved = reservations.length > 0 && reservations[0].item === null;
   const hasOthers = holders > 0 && (pool.held === 0 || holding.some(holder => holder.slots === null));
   byId("slot-label").hidden = size <= POOL_PAGE;
   render("pool-summary", `${count(size, pool.items ? "item" : "slot")}: ${number(pool.held)} held, `,
@@ -71,11 +100,12 @@ export function showPool({ pool, reserved, reservations, holders, holding }) {
 export function openPool(wanted) {
   key = wanted;
   page = 0;
-  field("slot").value = "";
-  byId("pool-section").hidden = true;
+  field("slot").value = field("size").value = "";
+  byId("pool-section").hidden = byId("unsized-section").hidden = true;
   ["pool", "pool-pages"].forEach(id => replace(id));
 }
 
 export const resetPool = () => feed.reset();
 
+byId("size").addEventListener("input", showTypedPool);
 byId("slot").addEventListener("input", () => turn(Math.floor(Number(field("slot").value) / POOL_PAGE)));

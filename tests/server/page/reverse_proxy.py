@@ -1,4 +1,4 @@
-"""A reverse proxy that serves a node's admin port under a path, notes what is asked, and can lose answers.
+"""A reverse proxy that serves a node's admin port under a path, notes what is asked, and can delay or lose answers.
 With an SSL context, it connects with TLS, and its users share that identity."""
 
 import contextlib
@@ -17,6 +17,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if not self.path.startswith(PATH):
             self.send_error(404)
             return
+        self.server.passes.wait(60)
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         with contextlib.suppress(OSError), contextlib.closing(self.server.connect()) as upstream:
             upstream.request(self.command, "/" + self.path.removeprefix(PATH), body or None, dict(self.headers))
@@ -49,9 +50,12 @@ class Proxy(http.server.ThreadingHTTPServer):
         self.requests = []
         self.loses_decisions = False
         self.edit_status = None
+        self.passes = threading.Event()  # while it is cleared, requests wait
+        self.passes.set()
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def __exit__(self, *unused):
+        self.passes.set()
         self.shutdown()
         self.server_close()
 

@@ -117,6 +117,8 @@ class Access(PageCase):
         self.see_all("#scopes a", ["payroll"])
         self.see("#locks", "Select one of your keys")
         self.see("#queues", "only single keys")
+        self.find("#prefix").send_keys("payroll")
+        self.see_all("#locks a", ["payroll"])
         self.assertNothingDenied()
 
     def test_an_administrator_sees_the_expiry_of_certificates(self):

@@ -128,6 +128,8 @@ class Nodes(PageCase):
         self.other.kill()
         self.see("#health.warn", "No spare voter")
         self.see("#warnings", f"node {self.other.id} is unreachable")
+        self.open(self.node, "#key=nightly")
+        self.see_all("#health", [f"No spare voter. Node {self.other.id} is unreachable"])
         self.other.start()
         self.see("#health.good", "Ready")
 
@@ -175,7 +177,7 @@ class Nodes(PageCase):
         self.confirm()
         self.see("#outcome", "Nothing was released", "not ready")
         self.other.start().wait_ready()
-        self.see_all("#health, [role=alert]", ["No spare voter", ""])
+        self.see_all("#health, [role=alert]", [f"No spare voter. Node {self.leader.id} is unreachable", ""])
         self.click("#confirm")
         self.see("#outcome", "Released")
 
@@ -194,5 +196,5 @@ class Nodes(PageCase):
         self.click("#confirm")
         self.see("#outcome", "still unknown", "refused")
         self.other.start()
-        self.see_all("#health, [role=alert]", ["No spare voter", ""])
+        self.see_all("#health, [role=alert]", [f"No spare voter. Node {self.leader.id} is unreachable", ""])
         self.see("#holders", "web-3")

@@ -66,6 +66,21 @@ class Pools(PageCase):
         self.see("#pool", "unknown", "does not know this pool's items")
         self.assertEqual(self.texts("#pool button"), [])
 
+    def test_an_idle_pool_that_is_only_a_size(self):
+        self.open(self.node, "#key=gpus")
+        self.see("#unsized-section", "loquet reserve --pool")
+        self.find("#size").send_keys("4")
+        self.see_all(STATES, ["Free"] * 4)
+        self.assert_readable()
+        self.click("#pool tbody tr:first-child button")
+        self.confirm("fan")
+        self.see("#outcome", "Reserved.")
+        self.click("#cancel")
+        self.see_all(STATES, ["Reserved", "Free", "Free", "Free"])
+        self.assertEqual(self.texts("#unsized-section"), [])
+        self.take(4)
+        self.see_all(STATES, ["Reserved", "Held", "Free", "Free"])
+
     def reasons(self, key):
         return [each["reason"] for each in self.node.ask("GET", f"/v1/lock?key={key}")[1]["reservations"]]
 
