@@ -54,6 +54,12 @@ static void set_slots(json_t *object, const struct lq_event *event)
     lq_admin_set_slots(object, &slots);
 }
 
+/* Sets the Unix time of what happened `age_ms` ago in real time, which may be LQ_NEVER. */
+static void set_at(json_t *object, const struct lq_node_view *view, uint64_t age_ms)
+{
+    lq_json_set_number(object, "at_ms", age_ms > view->wall_ms ? LQ_NEVER : view->wall_ms - age_ms);
+}
+
 static json_t *event_of(const struct lq_node_view *view, const struct lq_event *event,
                         uint64_t now_ms)
 {
@@ -63,6 +69,7 @@ static json_t *event_of(const struct lq_node_view *view, const struct lq_event *
     lq_json_set_number(object, "index", fields->index);
     lq_json_set_number(object, "time_ms", fields->time_ms);
     lq_admin_set_since(object, "ago_ms", fields->time_ms, now_ms);
+    set_at(object, view, lq_admin_real_age_ms(view, fields->time_ms));
     if (fields->token == 0) {
         lq_json_set(object, "token", json_null());
     } else {
@@ -78,14 +85,18 @@ static json_t *event_of(const struct lq_node_view *view, const struct lq_event *
     return object;
 }
 
-static json_t *gaps_of(const struct lq_monitor *monitor, uint64_t now_ms)
+static json_t *gaps_of(const struct lq_node_view *view, uint64_t now_ms)
 {
+    const struct lq_monitor *monitor = view->monitor;
     json_t *array = json_array();
     for (size_t i = 0; i < monitor->n_gaps; i++) {
         const struct lq_gap *gap = &monitor->gaps[i];
         json_t *object = json_object();
         lq_json_set_number(object, "index", gap->index);
         lq_admin_set_since(object, "ago_ms", gap->time_ms, now_ms);
+        set_at(object, view,
+               gap->kind == LQ_GAP_START ? view->now_ms - view->started_ms
+                                         : lq_admin_real_age_ms(view, gap->time_ms));
         lq_json_set_text(object, "reason", gap->kind == LQ_GAP_START ? "start" : "snapshot");
         (void)json_array_append_new(array, object);
     }
@@ -123,7 +134,7 @@ static struct lq_admin_response continue_search(struct lq_admin_job *job,
     lq_json_set_bool(response.json, "enabled", history != NULL);
     lq_json_set_bool(response.json, "more", job->search.has_more);
     set_reach(response.json, view->monitor, job->as_of.time_ms);
-    lq_json_set(response.json, "gaps", gaps_of(view->monitor, job->as_of.time_ms));
+    lq_json_set(response.json, "gaps", gaps_of(view, job->as_of.time_ms));
     lq_json_set(response.json, "events", events);
     return response;
 }

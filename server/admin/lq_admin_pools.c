@@ -31,7 +31,16 @@ void lq_admin_set_slots(json_t *object, const struct lq_admin_slots *slots)
 
 /* ---- Reservations. */
 
-json_t *lq_admin_reservation(const struct lq_reservation *reservation, uint64_t now_ms)
+/* The reservation's own Unix time is the second choice, because another node's clock made it. */
+static uint64_t age_of(const struct lq_reservation *reservation, const struct lq_node_view *view)
+{
+    uint64_t age_ms = lq_admin_real_age_ms(view, reservation->since_ms);
+    return age_ms != LQ_NEVER ? age_ms
+                              : view->wall_ms - lq_earlier(reservation->wall_ms, view->wall_ms);
+}
+
+json_t *lq_admin_reservation(const struct lq_reservation *reservation,
+                             const struct lq_node_view *view)
 {
     json_t *object = json_object();
     lq_admin_set_bytes(object, "item", reservation->item, reservation->item_len);
@@ -41,7 +50,7 @@ json_t *lq_admin_reservation(const struct lq_reservation *reservation, uint64_t 
                        lq_name_len_without_address(reservation->name, reservation->name_len));
     lq_admin_set_bytes(object, "reason", reservation->reason, reservation->reason_len);
     lq_json_set_number(object, "at_ms", reservation->wall_ms);
-    lq_admin_set_since(object, "ago_ms", reservation->since_ms, now_ms);
+    lq_json_set_number(object, "ago_ms", age_of(reservation, view));
     return object;
 }
 
@@ -52,9 +61,8 @@ void lq_admin_set_reservations(json_t *object, const struct lq_admin_job *job,
     json_t *array = json_array();
     for (size_t i = 0; i < n && i < LQ_PAGE_MAX; i++) {
         (void)json_array_append_new(
-            array,
-            lq_admin_reservation(lq_table_reservation(view->locks, job->key, job->key_len, i),
-                                 lq_admin_now(view).time_ms));
+            array, lq_admin_reservation(
+                       lq_table_reservation(view->locks, job->key, job->key_len, i), view));
     }
     lq_json_set_number(object, "reserved", n);
     lq_json_set(object, "reservations", array);
@@ -85,15 +93,14 @@ size_t lq_admin_count_reservations(const struct lq_table *table, const uint8_t *
 static struct lq_admin_response list_reservations(struct lq_admin_job *job,
                                                   const struct lq_node_view *view)
 {
-    struct lq_moment now = lq_admin_now(view);
-    struct lq_admin_response response = lq_admin_response_as_of(view, now);
+    struct lq_admin_response response = lq_admin_response_as_of(view, lq_admin_now(view));
     const struct lq_reservation *at = NULL;
     json_t *rows = json_array();
     size_t total = 0, bytes = 0;
     for (; (at = next_under(view->locks, job->key, job->key_len, at)) != NULL; total++) {
         if (total >= job->range.offset && json_array_size(rows) < job->range.max &&
             bytes < LQ_PAGE_BYTES) {
-            json_t *row = lq_admin_reservation(at, now.time_ms);
+            json_t *row = lq_admin_reservation(at, view);
             struct lq_holder first;
             (void)lq_table_holder(view->locks, at->key, at->key_len, 0, &first);
             lq_admin_set_lock(row, at->key, at->key_len, &first);
@@ -179,7 +186,7 @@ static void add_reservations(json_t *rows, const struct lq_admin_job *job,
          i++) {
         if (at->slot >= job->range.offset && at->slot < job->range.offset + json_array_size(rows)) {
             lq_json_set(json_array_get(rows, at->slot - job->range.offset), "reservation",
-                        lq_admin_reservation(at, lq_admin_now(view).time_ms));
+                        lq_admin_reservation(at, view));
         }
     }
 }

@@ -27,7 +27,8 @@ void lq_admin_set_idle_pools(json_t *object, const struct lq_table *table, const
                              size_t prefix_len);
 
 /* Describes a reservation. `now_ms` is cluster time. */
-json_t *lq_admin_reservation(const struct lq_reservation *reservation, uint64_t now_ms);
+json_t *lq_admin_reservation(const struct lq_reservation *reservation,
+                             const struct lq_node_view *view);
 
 /* Sets "reserved" and "reservations" for the job's key. */
 void lq_admin_set_reservations(json_t *object, const struct lq_admin_job *job,

@@ -1115,6 +1115,12 @@ components:
             same index.
         time_ms: {type: integer, format: int64, description: "Cluster time, which is the basis of all ages and remaining times."}
         wall_ms: {type: integer, format: int64, description: This machine's Unix time.}
+        steady_ms:
+          type: integer
+          format: int64
+          description: >-
+            For how long the node knows cluster time to have kept pace with real time, to within a second. Cluster time stands still
+            while all nodes are down. An age or duration that reaches further back than this is therefore only a lower bound.
         node: {type: [integer, 'null'], format: int64, description: The responding node. Null on an in-memory server.}
         role: *role
         ready: {type: boolean, description: *ready}
@@ -1270,13 +1276,14 @@ components:
             type: object
             properties:
               index: {type: integer, format: int64}
-              ago_ms: {type: integer, format: int64}
+              ago_ms: {type: integer, format: int64, description: In cluster time.}
+              at_ms: {type: [integer, 'null'], format: int64, description: "Unix time, or null if the node does not know it."}
               reason:
                 type: string
                 enum: [start, snapshot]
                 description: >-
-                  At `start`, the process started. Earlier events come from its log, and their ages exclude downtime of the whole
-                  cluster. At `snapshot`, the node skipped the entries up to `index`.
+                  At `start`, the process started. Earlier events come from its log.
+                  At `snapshot`, the node skipped the entries up to `index`.
         events: {type: array, items: {$ref: '#/components/schemas/Event'}, description: The newest comes first.}
     Event:
       type: object
@@ -1306,7 +1313,12 @@ components:
         event: {type: string}
         index: {type: integer, format: int64, description: "The log entry, which is the same on all nodes."}
         time_ms: {type: integer, format: int64, description: "Cluster time, which is the same on all nodes."}
-        ago_ms: {type: integer, format: int64}
+        ago_ms: {type: integer, format: int64, description: "In cluster time, so the real age can be greater."}
+        at_ms:
+          type: [integer, 'null']
+          format: int64
+          description: >-
+            Unix time, by this machine's clock. Null if the node does not know it, which is usual for an event from before its start.
         token: {type: [string, 'null'], description: The fencing token. Null for a waiter.}
         name: *name
         remote_address: {type: string, description: *remote}
@@ -1360,7 +1372,7 @@ components:
         by: {type: string}
         reason: {type: string}
         at_ms: &at {type: integer, format: int64, description: Unix time.}
-        ago_ms: {type: integer, format: int64}
+        ago_ms: {type: integer, format: int64, description: "In real time, including any downtime of the cluster."}
     ExpectedReservation:
       type: object
       description: >-

@@ -1,4 +1,4 @@
-/* Cluster statistics for operators: leader history, commit latency and membership changes. */
+/* Cluster statistics for operators: leader history, commit latency, timeline and membership changes. */
 #include "lq_clock.h"
 #include "lq_log.h"
 #include "lq_node_impl.h"
@@ -52,11 +52,24 @@ static void time_commits(struct lq_node *node, const struct lq_replica_status *s
     }
 }
 
+/* ---- The timeline. Only a ready node has a fresh reading of the leader's clock. */
+
+static void compare_clocks(struct lq_node *node, const struct lq_replica_status *status)
+{
+    struct lq_timeline *timeline = &node->record.timeline;
+    struct lq_timeline_now now = {.cluster_ms = status->cluster_ms, .own_ms = node->now_ms};
+    if (!lq_timeline_extend(timeline, now, status->applied_ms) &&
+        status->term_from_ms != LQ_NEVER && lq_replica_not_ready(node->replica) == NULL) {
+        lq_timeline_begin(timeline, now, status->term_from_ms, status->applied_ms);
+    }
+}
+
 void lq_node_stats_iterate(struct lq_node *node)
 {
     struct lq_replica_status status = lq_replica_status(node->replica);
     record_leader(node, &status);
     time_commits(node, &status);
+    compare_clocks(node, &status);
 }
 
 /* ---- Membership changes. */

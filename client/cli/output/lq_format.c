@@ -110,6 +110,19 @@ struct lq_format lq_format_duration(uint64_t ms)
     return formatted;
 }
 
+struct lq_format lq_format_span(uint64_t ms, uint64_t steady_ms)
+{
+    return ms != LQ_LOCKS_JSON_NONE && ms > steady_ms ? lq_format_age(LQ_LOCKS_JSON_NONE, ms)
+                                                      : lq_format_duration(ms);
+}
+
+struct lq_format lq_format_age(uint64_t real_ms, uint64_t cluster_ms)
+{
+    return real_ms != LQ_LOCKS_JSON_NONE
+               ? lq_format_duration(real_ms)
+               : formatf("at least %s", lq_format_duration(cluster_ms).text);
+}
+
 struct lq_format lq_format_date(uint64_t wall_ms)
 {
     struct lq_format date = {"?"};

@@ -38,6 +38,13 @@ struct lq_format lq_format_count(uint64_t n, const char *noun);
 /* Formats an approximate duration ("40 ms", "12 min"), or "?" for LQ_LOCKS_JSON_NONE. */
 struct lq_format lq_format_duration(uint64_t ms);
 
+/* The same for a duration in cluster time, which stands still while all nodes are down. Above
+ * `steady_ms`, it is "at least 12 min". */
+struct lq_format lq_format_span(uint64_t ms, uint64_t steady_ms);
+
+/* Formats the real age of an event if it is known, and otherwise "at least" its age in cluster time. */
+struct lq_format lq_format_age(uint64_t real_ms, uint64_t cluster_ms);
+
 /* Formats a Unix time as local time: "2027-01-04 02:00:01 UTC+0100". */
 struct lq_format lq_format_date(uint64_t wall_ms);
 

@@ -190,7 +190,8 @@ static void print_locks(FILE *stream, const struct lq_top_view *view, enum list 
         const struct lq_locks_json_row *lock = &page->rows[i];
         set_key(rows[i].cells[0], lock->key, width);
         lq_columns_set(rows[i].cells[1], "%s", lq_format_number(lock->waiters).text);
-        lq_columns_set(rows[i].cells[2], "%s", lq_format_duration(lock->holder.held_ms).text);
+        lq_columns_set(rows[i].cells[2], "%s",
+                       lq_format_span(lock->holder.held_ms, lock->holder.steady_ms).text);
         lq_columns_set(rows[i].cells[3], "%s", lq_format_left(lock->holder.left_ms).text);
         lq_lock_tables_set_holder(rows[i].cells[4], lock);
     }

@@ -194,6 +194,10 @@ static void apply_entry(struct lq_replica *replica)
         remember_members(replica);
         lq_replacement_record_removals(replica, entry->bytes, entry->len);
     }
+    if (entry->term != replica->applied_term) {
+        replica->applied_term = entry->term;
+        replica->applied_term_ms = lq_table_counts(replica->table).time_ms + 1;
+    }
     replica->applied = index;
     replica->applied_bytes += entry->len;
     if (replica->monitor != NULL) {

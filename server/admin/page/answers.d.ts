@@ -1,6 +1,6 @@
 // What the page reads of the server's answers: server/admin/openapi.yaml.
 
-interface AsOf { index: number; wall_ms: number; role: string }
+interface AsOf { index: number; wall_ms: number; steady_ms?: number; role: string }
 
 interface Member { node: number; address: string; role: string; leader: boolean }
 interface Peer { node: number; up: boolean; reason: string; changed_ago_ms: number | null; health: string }
@@ -60,16 +60,16 @@ interface Slot {
   slot: number; item: string | null; reservation: Reservation | null;
   holder: { name: string | null; remote_address?: string; held_ms: number | null } | null;
 }
-interface Pool { size: number; numbered: boolean; slots: Slot[] }
+interface Pool { as_of?: AsOf; size: number; numbered: boolean; slots: Slot[] }
 
 interface LockEvent extends Client, Slotted {
-  event: string; index: number; ago_ms: number; token: string | null; by: string | null; reason: string | null;
+  event: string; index: number; ago_ms: number; at_ms?: number | null; token: string | null; by: string | null; reason: string | null;
   lease_ms: number | null; held_ms: number | null; renewed_before_ms: number | null; overdue_ms: number | null;
   waited_ms: number | null;
 }
 interface LockHistory {
   as_of: AsOf; enabled: boolean; more: boolean; reach_ms: number; loss_reach_ms: number;
-  gaps: { ago_ms: number; reason: string }[]; events: LockEvent[];
+  gaps: { ago_ms: number; at_ms?: number | null; reason: string }[]; events: LockEvent[];
 }
 
 interface Histogram { counts: number[] }

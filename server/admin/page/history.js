@@ -1,7 +1,7 @@
 // What happened to a key, in words.
 
 import { el } from "./dom.js";
-import { clock, duration, foreign, quote } from "./text.js";
+import { clock, duration, foreign, quote, span } from "./text.js";
 import { client, slotsPhrase, table } from "./widgets.js";
 
 /**
@@ -26,14 +26,21 @@ const KINDS = {
   unreserved: ["Unreserved", "good"],
 };
 
-/** @param {LockEvent} event */
-function timesOf(event) {
+/** @typedef {{ago_ms: number, at_ms?: number | null}} Dated */
+
+/** @param {Dated} what @param {AsOf} now */
+const ago = ({ ago_ms: agoMs, at_ms: atMs }, now) =>
+  typeof atMs === "number" ? `${duration(Math.max(0, now.wall_ms - atMs))} ago` : `at least ${duration(agoMs)} ago`;
+
+/** @param {LockEvent} event @param {AsOf} now */
+function timesOf(event, now) {
   const lease = event.event === "granted" || event.event === "handed_on" ? "first lease of %" : "lease %";
   const times = {
     "waited %": event.waited_ms, "held %": event.held_ms, [lease]: event.lease_ms,
     "last renewed % earlier": event.renewed_before_ms, "% overdue": event.overdue_ms,
   };
-  return Object.entries(times).filter(([, ms]) => ms !== null).map(([text, ms]) => text.replace("%", duration(ms))).join(", ");
+  return Object.entries(times).filter(([, ms]) => ms !== null)
+    .map(([text, ms]) => text.replace("%", text === lease ? duration(ms) : span(ms, now, event.ago_ms))).join(", ");
 }
 
 /** @param {LockEvent} event @param {AsOf} now */
@@ -47,10 +54,10 @@ function rowOf(event, now) {
   return {
     id: `${event.index} ${event.event} ${event.token} ${event.slots}`,
     cells: [
-      [`${duration(event.ago_ms)} ago`, el("small", clock(now.wall_ms - event.ago_ms))],
+      [ago(event, now), el("small", typeof event.at_ms === "number" ? clock(event.at_ms) : "clock time unknown")],
       el(`span.state.${tone}`, title),
       client({ ...event, name }),
-      [(event.token === null && forWaiter) || meaning, ...by, ...reason, what, el("small", timesOf(event))],
+      [(event.token === null && forWaiter) || meaning, ...by, ...reason, what, el("small", timesOf(event, now))],
       event.token !== null && el("code", event.token),
     ],
   };
@@ -62,11 +69,13 @@ function rowOf(event, now) {
  */
 function limitsOf(past) {
   const gaps = past.gaps.map(gap => gap.reason === "start"
-    ? `The server started ${duration(gap.ago_ms)} ago.`
-    : `The server missed events until ${duration(gap.ago_ms)} ago.`);
+    ? `The server started ${ago(gap, past.as_of)}.`
+    : `The server missed events until ${ago(gap, past.as_of)}.`);
   const reach = `This server's history covers all events in the last ${duration(past.reach_ms)}, ` +
     `and all expiries and losses in the last ${duration(past.loss_reach_ms)}.`;
-  return [past.more ? "There are older events." : "", reach, ...gaps].join(" ");
+  const isUndated = past.events.some(event => typeof event.at_ms !== "number");
+  const undated = "The log has no clock times, and this server cannot tell whether the cluster was down since some of these events.";
+  return [past.more && "There are older events.", reach, ...gaps, isUndated && undated].filter(Boolean).join(" ");
 }
 
 /** @param {LockHistory} past */

@@ -7,7 +7,7 @@ import { releaseButton } from "./release.js";
 import { RESERVATION_COLUMNS, reservationCells } from "./reservations.js";
 import { pollAttention, pollRuns, resetRuns } from "./runs.js";
 import { Search } from "./search.js";
-import { count, duration, literal, number } from "./text.js";
+import { count, literal, number, span } from "./text.js";
 import { asOf, client, failure, fragmentOf, keyLink, leaseLeft, pager, slotsPhrase, table, valueOf } from "./widgets.js";
 
 const QUEUES = 5;
@@ -33,15 +33,15 @@ let reservationsPage = 0;
 let size = { keys: 0, waiters: 0 };
 let announced = true;
 
-/** @param {Listed} lock */
-function cellsOf({ key, holder, holders, waiters }) {
+/** @param {Listed} lock @param {AsOf} now */
+function cellsOf({ key, holder, holders, waiters }, now) {
   return [
     keyLink(key),
     holder === null ? el("span.state.bad", "Reserved") : [
       ...client(holder), holder.slots !== null && el("small", holder.items ? "with " : "in ", slotsPhrase(holder)),
       valueOf(holder, VALUE_CHARACTERS), holders > 1 && el("small", `and ${count(holders - 1, "other")}`)],
     waiters ? el("span.state.warn", number(waiters)) : el("span.quiet", "0"),
-    holder !== null && duration(holder.held_ms),
+    holder !== null && span(holder.held_ms, now),
   ];
 }
 
@@ -54,8 +54,9 @@ const keysOf = (listing, isByWaiters) => [...listing.unheld, ...listing.locks].s
 /** @param {Listing} listing */
 function showQueues(listing) {
   const columns = { Key: "lead", "Held by": "", Waiters: "count", "Held for": "time", Action: "action" };
+  const now = listing.as_of;
   const rows = keysOf(listing, true)
-    .map(lock => ({ id: lock.key, cells: [...cellsOf(lock), lock.holder !== null && releaseButton(lock, lock.holder)] }));
+    .map(lock => ({ id: lock.key, cells: [...cellsOf(lock, now), lock.holder !== null && releaseButton(lock, lock.holder, now)] }));
   const scope = scopeOf(search.prefix);
   render("queues", table("Longest queues", columns, rows) || el("p.quiet", "No clients are waiting for a lock."),
     rows.length > 0 && el("p.note", "A queue can be normal: in an election, the candidates wait for as long as the leader holds the key."),
@@ -81,10 +82,10 @@ function idlePools({ pools, total }) {
     total > rows.length && el("p.note", `These are the first ${rows.length} of ${number(total)}. Type a longer prefix.`)];
 }
 
-/** @param {Listed[]} listed */
-function lockTable(listed) {
+/** @param {Listed[]} listed @param {AsOf} now */
+function lockTable(listed, now) {
   const columns = { Key: "lead", "Held by": "", Waiters: "count", "Held for": "time", "Lease left": "time.last" };
-  const rows = listed.map(lock => ({ id: lock.key, cells: [...cellsOf(lock), lock.holder !== null && leaseLeft(lock.holder)] }));
+  const rows = listed.map(lock => ({ id: lock.key, cells: [...cellsOf(lock, now), lock.holder !== null && leaseLeft(lock.holder)] }));
   return table("Locks", columns, rows);
 }
 
@@ -101,7 +102,7 @@ function showResults(listing, exact) {
     return;
   }
   pollReservations(0);
-  render("locks", lockTable(first),
+  render("locks", exact !== null && lockTable(first, exact.as_of),
     el("p.quiet", search.prefix ? "You lack the permission to list this prefix." : "Select one of your keys."));
   render("locks-pages");
   render("idle-pools");
@@ -114,7 +115,7 @@ function showLocks(listing, rows) {
   const idle = listing.idle_pools || { pools: [], total: 0 };
   const more = listing.next !== null;
   const known = [...cursors, listing.next || ""];
-  render("locks", lockTable(rows) || nothingFound(), el("p.note", asOf(listing.as_of)));
+  render("locks", lockTable(rows, listing.as_of) || nothingFound(), el("p.note", asOf(listing.as_of)));
   render("idle-pools", idlePools(idle));
   render("locks-pages", pager("Lock list pages", { page: cursors.length - 1, more }, page => turn(known.slice(0, page + 1))));
   if (!announced) {

@@ -8,7 +8,7 @@ import { POOL_PAGE, openPool, resetPool, showPool } from "./pool.js";
 import { releaseButton } from "./release.js";
 import { RESERVATION_COLUMNS, reservationCells, reserveButton } from "./reservations.js";
 import { showRun } from "./runs.js";
-import { count, duration, foreign, literal, number } from "./text.js";
+import { count, duration, foreign, literal, number, span } from "./text.js";
 import { asOf, client, failure, hasSlot, leaseLeft, pager, slotsOf, table, valueOf } from "./widgets.js";
 
 const PAGE = 20;
@@ -62,13 +62,13 @@ function showHolders(lock) {
   };
   const rows = lock.holding.map(holder => {
     const without = holder.held_ms === null ? "unknown" : "never";
-    const renewed = holder.renewed_ago_ms === null ? without : `${duration(holder.renewed_ago_ms)} ago`;
+    const renewed = holder.renewed_ago_ms === null ? without : `${span(holder.renewed_ago_ms, lock.as_of)} ago`;
     const left = [leaseLeft(holder), holder.lease_ms !== null && el("small", `of ${duration(holder.lease_ms)}`)];
     const slot = hasSlots ? [hasSlot(holder) ? slotsOf(holder) : el("span.quiet", "none")] : [];
     return {
       id: holder.token,
-      cells: [...slot, [...client(holder), valueOf(holder)], el("code", holder.token), duration(holder.held_ms), left, renewed,
-        releaseButton(lock, holder)],
+      cells: [...slot, [...client(holder), valueOf(holder)], el("code", holder.token), span(holder.held_ms, lock.as_of), left, renewed,
+        releaseButton(lock, holder, lock.as_of)],
     };
   });
   render("holders", table("Holders", columns, rows) || el("p.quiet", lock.holders ? "No holders on this page." : "No holders."));
@@ -83,7 +83,7 @@ function showQueue(lock) {
     cells: [number(waiter.position), [...client(waiter), valueOf(waiter)],
       [waiter.count > 1 && `${waiter.count} slots of `, kindOf(waiter.limit, waiter.wants_slot),
         el("small", `first lease of ${duration(waiter.lease_ms)}`)],
-      duration(waiter.waited_ms), duration(waiter.wait_left_ms)],
+      span(waiter.waited_ms, lock.as_of), duration(waiter.wait_left_ms)],
   }));
   render("queue", table("Queue", columns, rows) || el("p.quiet", lock.waiters ? "No waiters on this page." : "No waiters."),
     lock.queue.some(waiter => waiter.lease_ms === FIRST_LEASE_MS) &&

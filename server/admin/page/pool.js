@@ -4,7 +4,7 @@ import { mayAdminister } from "./access.js";
 import { Feed } from "./api.js";
 import { byId, el, field, render, replace } from "./dom.js";
 import { reasonOf, reserveButton, unreserveButton } from "./reservations.js";
-import { count, duration, literal, number } from "./text.js";
+import { count, literal, number, span } from "./text.js";
 import { client, failure, pager, table } from "./widgets.js";
 
 export const POOL_PAGE = 32;
@@ -30,7 +30,7 @@ function cellsOf(pool, { slot, item, holder, reservation }) {
     String(slot),
     ...pool.numbered ? [] : [name === null ? el("span.quiet", "unknown") : literal(name)],
     [holder !== null && el("span.state", "Held"), " ", state],
-    [holder !== null && el("p", client({ ...holder, node: null }), el("small", `held for ${duration(holder.held_ms)}`)),
+    [holder !== null && el("p", client({ ...holder, node: null }), el("small", `held for ${span(holder.held_ms, pool.as_of)}`)),
       reservation !== null && el("p", reasonOf(reservation))],
     reservation ? unreserveButton(key, reservation) : name !== null && reserveButton({ key, item: name, pool: numberedSize }),
   ];

@@ -5,7 +5,7 @@ import { mayAdminister } from "./access.js";
 import { post } from "./api.js";
 import { ask } from "./dialog.js";
 import { el, set } from "./dom.js";
-import { count, duration, foreign, literal } from "./text.js";
+import { count, foreign, literal, span } from "./text.js";
 import { button, client, hasSlot, slotsOf } from "./widgets.js";
 
 /** @type {import("./dialog.js").Action["decision"]} */
@@ -20,8 +20,8 @@ function decision({ result, error, reserved }, inDoubt) {
   return error === "not_held" && { tone: "warn", text };
 }
 
-/** @param {Counts} lock @param {Holder} holder */
-function release(lock, holder) {
+/** @param {Counts} lock @param {Holder} holder @param {AsOf} now */
+function release(lock, holder, now) {
   ask({
     id: holder.token, title: "Force release", verb: "Release", hasReason: true, decision,
     facts: {
@@ -29,7 +29,7 @@ function release(lock, holder) {
       Holder: client(holder),
       Token: el("code", holder.token),
       [holder.items ? "Item" : "Slot"]: hasSlot(holder) && slotsOf(holder),
-      "Held for": duration(holder.held_ms),
+      "Held for": span(holder.held_ms, now),
       Waiting: count(lock.waiters, "request"),
       "Not affected": lock.holders > 1 && count(lock.holders - 1, "other holder"),
     },
@@ -43,9 +43,10 @@ function release(lock, holder) {
 
 /**
  * Nothing if the caller may not release that key.
- * @param {Counts} lock @param {Holder} holder
+ * @param {Counts} lock @param {Holder} holder @param {AsOf} now
  */
-export function releaseButton(lock, holder) {
+export function releaseButton(lock, holder, now) {
   const whose = foreign(`${lock.key}, held by ${holder.name || holder.token}`).textContent;
-  return mayAdminister(lock.key) && set(button("Force release…", () => release(lock, holder)), { "aria-label": `Force release ${whose}` });
+  const made = button("Force release…", () => release(lock, holder, now));
+  return mayAdminister(lock.key) && set(made, { "aria-label": `Force release ${whose}` });
 }

@@ -63,17 +63,38 @@ export function duration(ms) {
 }
 
 /**
+ * A duration in cluster time, which stands still while all nodes are down. If it reaches back beyond what the node vouches for,
+ * it is a lower bound.
+ * @param {number | null} ms @param {AsOf | undefined} now @param {number} agoMs when it ended
+ */
+export function span(ms, now, agoMs = 0) {
+  const isBound = ms !== null && now !== undefined && now.steady_ms !== undefined && agoMs + ms > now.steady_ms;
+  return `${isBound ? "at least " : ""}${duration(ms)}`;
+}
+
+/**
+ * The day in the reader's zone, as in ISO 8601.
+ * @param {number} wallMs
+ */
+export function day(wallMs) {
+  const at = new Date(wallMs);
+  return [at.getFullYear(), at.getMonth() + 1, at.getDate()].map(part => String(part).padStart(2, "0")).join("-");
+}
+
+/**
  * The time of day in the reader's zone, as in "02:00:01 UTC+0100".
  * @param {number} wallMs
  */
-export const clock = wallMs => new Date(wallMs).toTimeString().slice(0, 17).replace("GMT", "UTC");
+const timeOfDay = wallMs => new Date(wallMs).toTimeString().slice(0, 17).replace("GMT", "UTC");
 
 /**
- * The day, as in ISO 8601, and under it the time of day, in the reader's zone.
+ * The time of day, behind its date unless that is today.
  * @param {number} wallMs
  */
-export function date(wallMs) {
-  const at = new Date(wallMs);
-  const day = [at.getFullYear(), at.getMonth() + 1, at.getDate()].map(part => String(part).padStart(2, "0")).join("-");
-  return [day, el("small", clock(wallMs))];
-}
+export const clock = wallMs => `${day(wallMs) === day(Date.now()) ? "" : `${day(wallMs)} `}${timeOfDay(wallMs)}`;
+
+/**
+ * The day, and under it the time of day.
+ * @param {number} wallMs
+ */
+export const date = wallMs => [day(wallMs), el("small", timeOfDay(wallMs))];

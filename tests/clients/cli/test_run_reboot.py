@@ -104,6 +104,17 @@ class Reboot(CliCase):
         self.output("run", "--wait=10", "k", "true")
         self.assertIn("its lease of 2 s expired; node 1 restarted during that lease", self.output("why", "k"))
 
+    def test_an_age_that_lacks_the_downtime_is_a_lower_bound(self):
+        self.take("held")
+        self.take("k")
+        self.server.force("k", self.holding("k")[0]["token"])
+        self.assertNotIn("at least", self.output("why", "k") + self.output("show", "k") + self.output("locks"))
+        self.server.kill()
+        self.boot()
+        self.assertRegex(self.output("why", "k"), r"\) at least [\d.]+ m?s ago because")
+        self.assertRegex(self.output("show", "k"), r"at least [\d.]+ m?s +forced")
+        self.assertRegex(self.output("locks"), r"held +at least ")
+
 
 class Scripted(CliCase):
     serverless = True

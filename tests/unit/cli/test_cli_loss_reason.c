@@ -48,6 +48,8 @@ static struct lq_locks_json_event *add(enum lq_locks_json_kind kind, uint64_t to
                                            .index = NOW - ago_ms,
                                            .time_ms = NOW - ago_ms,
                                            .ago_ms = ago_ms,
+                                           .real_ago_ms = ago_ms,
+                                           .steady_ms = LQ_LOCKS_JSON_NONE,
                                            .token = token,
                                            .lease_ms = 30000,
                                            .held_ms = 45000,
@@ -63,7 +65,8 @@ static struct lq_locks_json_holder *hold(uint64_t token, uint64_t left_ms)
                                                                  .token = token,
                                                                  .lease_ms = 30000,
                                                                  .left_ms = left_ms,
-                                                                 .renewed_ago_ms = 31000};
+                                                                 .renewed_ago_ms = 31000,
+                                                                 .steady_ms = LQ_LOCKS_JSON_NONE};
     return &lock.holding[lock.n_holding++];
 }
 
@@ -278,6 +281,18 @@ LQ_TEST(released)
     assert_contains(LQ_LOSS_REASON_RELEASED, ", 40 ms after its lease had expired");
 }
 
+LQ_TEST(an_age_is_a_lower_bound_unless_a_node_knows_it)
+{
+    struct lq_locks_json_event *release = add(LQ_LOCKS_JSON_RELEASED, 7, 60000);
+    release->real_ago_ms = LQ_LOCKS_JSON_NONE;
+    release->steady_ms = 0;
+    assert_contains(LQ_LOSS_REASON_RELEASED,
+                    "at least 60 s ago, after holding it for at least 45 s");
+    histories[0].events[histories[0].n++] = *release;
+    histories[0].events[0].real_ago_ms = 600000;
+    assert_contains(LQ_LOSS_REASON_RELEASED, "(token 7) 10 min ago");
+}
+
 LQ_TEST(unknown)
 {
     add(LQ_LOCKS_JSON_EXPIRED, 8, 1000);
@@ -285,7 +300,7 @@ LQ_TEST(unknown)
     histories[1].loss_reach_ms = 3600000;
     assert_contains(LQ_LOSS_REASON_UNKNOWN,
                     "covers the last 10 min (1 h for expiries and forced releases)");
-    histories[1].gap_ago_ms = 5000;
+    histories[1].gap_ago_ms = histories[1].gap_real_ago_ms = 5000;
     assert_contains(LQ_LOSS_REASON_UNKNOWN, "; node 2 skipped part of the log 5 s ago");
     histories[1].is_gap_start = true;
     assert_contains(LQ_LOSS_REASON_UNKNOWN, "; node 2 started 5 s ago");
