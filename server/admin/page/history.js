@@ -83,7 +83,7 @@ export function historyOf(past) {
   if (!past.enabled) {
     return el("p.quiet", "This server keeps no history because history_bytes is 0.");
   }
-  const columns = { When: "date.lead", Event: "badges.lead", Client: "lead", Details: "wide.lead", Token: "token" };
+  const columns = { When: "date.lead", Event: "badges.lead", Client: "lead", Details: "details.lead", Token: "token" };
   const rows = past.events.map(event => rowOf(event, past.as_of));
   return [table("History", columns, rows) || el("p.quiet", "No events."), el("p.note", limitsOf(past))];
 }

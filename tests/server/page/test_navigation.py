@@ -85,5 +85,5 @@ class Navigation(PageCase):
         self.assertEqual(self.node.ask("POST", f"/v1/lock/release?key={key}", reason)[0], 200)
         self.click("#locks a")
         self.see("#history", "Force-released")
-        self.assertGreater(self.find("#history td[data-title=Details]").size["width"], 180)
-        self.assertLessEqual(self.script("return document.documentElement.scrollWidth"), 800)
+        self.assertGreater(self.find("#history td[data-title=Details]").size["width"], 400)
+        self.assertFalse(self.script("return [...document.querySelectorAll('html, section')].some(e => e.scrollWidth > e.clientWidth)"))
