@@ -197,6 +197,8 @@ function submit() {
   pollLocks();
 }
 
+byId("show").addEventListener("change", () => locks.submit());
+
 /** @type {import("./main.js").View} */
 export const overview = {
   id: "overview",

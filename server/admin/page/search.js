@@ -37,9 +37,9 @@ export class Search {
     });
     /** @type {Feed<OneLock>} */
     this.exact = new Feed("lock", exact => this.take({ exact }), () => this.take({ exact: null }));
-    byId(results.form).addEventListener("input", ({ target }) => {
+    byId(results.form).addEventListener("input", () => {
       clearTimeout(this.typing);
-      this.typing = setTimeout(() => this.submit(), target instanceof HTMLSelectElement ? 0 : TYPING_MS);
+      this.typing = setTimeout(() => this.submit(), TYPING_MS);
       this.markBusy(true);
     });
     byId(results.form).addEventListener("submit", event => {
