@@ -357,8 +357,8 @@ paths:
           in: query
           schema: {type: string, enum: [key, attention], default: key}
           description: >-
-            `attention` lists the failed, lost and overdue runs first, and then the running ones. It takes `offset` instead of `after`,
-            and `next` is always null.
+            `attention` lists the failed, lost and overdue runs first. The `recovered` ones follow, the newest problem first, and
+            then the running ones. It takes `offset` instead of `after`, and `next` is always null.
         - name: offset
           in: query
           schema: {type: integer, format: int64, minimum: 0, maximum: 20000, default: 0}
@@ -1456,6 +1456,12 @@ components:
         as_of: {$ref: '#/components/schemas/AsOf'}
         total: {type: integer, format: int64, description: The number of runs on all pages.}
         attention: {type: integer, format: int64, description: "Only with `sort=attention`. How many of them have failed, or are lost or overdue."}
+        recovered:
+          type: integer
+          format: int64
+          description: >-
+            Only with `sort=attention`. How many others have a `last_problem` that was due in the last 7 days, or that fewer than 7
+            successes have followed.
         next: {type: [string, 'null'], description: *next}
         runs: {type: array, items: {$ref: '#/components/schemas/ListedRun'}}
     ListedRun:

@@ -40,11 +40,12 @@ export function scopeOf(prefix) {
   return all.length === 0 ? undefined : all.find(scope => prefix.startsWith(scope)) || all[0];
 }
 
-function scopeLinks() {
+/** @param {Record<string, string>} view the place in which a prefix opens */
+export function scopeLinks(view = {}) {
   const keys = new Set(caller ? caller.permissions.flatMap(({ key }) => key === undefined || mayList(key) ? [] : [key]) : []);
   /** @param {string} label @param {Record<string, string>} place */
   const link = (label, place) => [" ", set(el("a", literal(label)), { href: fragmentOf(place) })];
-  return [...prefixes().flatMap(prefix => link(`${prefix}*`, { prefix })), ...[...keys].sort().flatMap(key => link(key, { key }))];
+  return [...prefixes().map(prefix => link(`${prefix}*`, { ...view, prefix })), ...[...keys].sort().map(key => link(key, { key }))].flat();
 }
 
 /** @param {Status} status */

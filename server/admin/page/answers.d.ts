@@ -48,11 +48,17 @@ interface OneLock extends Counts {
   pool: { size: number; items: string[] | null; held: number } | null; run: Run | null;
 }
 
-interface Run {
-  state: "running" | "succeeded" | "failed" | "lost" | "started"; name: string | null; remote_address?: string;
-  launched_ms: number; attempts: number; success_ms: number | null; exit?: number; duration_ms?: number;
+interface Attempt {
+  launched_ms: number; started_ms?: number | null; name?: string | null; remote_address?: string; exit?: number; duration_ms?: number;
 }
-interface Runs { total: number; attention: number; runs: (Run & { key: string })[] }
+interface PastRun extends Attempt { state: "succeeded" | "failed" | "lost" | "missed"; count: number; first_ms: number }
+interface Run extends Attempt {
+  state: "running" | "succeeded" | "failed" | "lost" | "started"; attempts: number; success_ms: number | null;
+  // Behind a balancer, a node of the previous release may answer, which has none of these.
+  next_ms?: number | null; overdue?: boolean; unwatched?: "level" | "never" | "shedlock" | "no_schedule" | null; past?: PastRun[];
+}
+interface Job extends Run { key: string }
+interface Runs { as_of: AsOf; total: number; attention: number; recovered: number; runs: Job[] }
 
 interface Reservation { item: string | null; slot: number | null; by: string | null; reason: string; at_ms: number; ago_ms: number }
 interface Reservations { total: number; reservations: (Reservation & Counts)[] }

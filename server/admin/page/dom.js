@@ -7,7 +7,7 @@
 /** @typedef {Node | string | false} Part */
 /** @typedef {Part | Part[]} Content */
 
-const SVG_TAGS = ["svg", "rect", "polyline", "polygon"];
+const SVG_TAGS = ["svg", "rect", "polyline", "polygon", "path", "title"];
 
 /** @param {string} id */
 export const byId = id => /** @type {HTMLElement} */ (document.getElementById(id));

@@ -1,11 +1,11 @@
-// The lists of the overview: the longest queues, and the search over all locks, idle pools, reservations and runs.
+// The lists of the overview: the longest queues, and the search over all locks, idle pools and reservations.
 
 import { scopeOf } from "./access.js";
 import { Feed } from "./api.js";
 import { announce, byId, el, field, render, replace, set } from "./dom.js";
+import { pollBrief, resetBrief } from "./jobs.js";
 import { releaseButton } from "./release.js";
 import { RESERVATION_COLUMNS, reservationCells } from "./reservations.js";
-import { pollAttention, pollRuns, resetRuns } from "./runs.js";
 import { Search } from "./search.js";
 import { count, literal, number, span } from "./text.js";
 import { asOf, client, failure, fragmentOf, keyLink, leaseLeft, pager, slotsPhrase, table, valueOf } from "./widgets.js";
@@ -155,7 +155,6 @@ const restMs = searched => 1000 * Math.floor(searched / SEARCHED_PER_S);
 function pollLocks() {
   const { show } = search;
   const prefix = listedPrefix();
-  pollRuns(prefix);
   const after = cursors[cursors.length - 1];
   const query = { prefix, waiting: show === "waiting", sort: show === "queues" && "waiters", limit: PAGE, after };
   locks.poll(query, search.prefix, show ? restMs(size.waiters) : 0);
@@ -188,6 +187,7 @@ function readForm() {
     replace("locks-pages");
   }
   const href = fragmentOf(Object.entries(search).filter(([, value]) => value));
+  replace("back-label", "All locks");
   set(byId("back"), { href });
   return href;
 }
@@ -210,12 +210,12 @@ export const overview = {
     return "";
   },
   poll() {
-    pollAttention(scopeOf(search.prefix));
+    pollBrief(scopeOf(search.prefix));
     pollQueues();
     pollLocks();
   },
   reset() {
     [queues, locks, reservations].forEach(feed => feed.reset());
-    resetRuns();
+    resetBrief();
   },
 };

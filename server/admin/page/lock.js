@@ -1,13 +1,13 @@
-// One key: its reservations, its run, its pool, its holders, its queue and its history.
+// One key: its reservations, its runs, its pool, its holders, its queue and its history.
 
 import { maySee } from "./access.js";
 import { Feed } from "./api.js";
 import { byId, el, field, render, replace } from "./dom.js";
 import { historyOf } from "./history.js";
+import { showJob } from "./job.js";
 import { POOL_PAGE, openPool, resetPool, showPool } from "./pool.js";
 import { releaseButton } from "./release.js";
 import { RESERVATION_COLUMNS, reservationCells, reserveButton } from "./reservations.js";
-import { showRun } from "./runs.js";
 import { count, duration, foreign, literal, number, span } from "./text.js";
 import { asOf, client, failure, hasSlot, leaseLeft, pager, slotsOf, table, valueOf } from "./widgets.js";
 
@@ -114,7 +114,7 @@ function showLock(lock) {
   const held = `Held as ${kind} by ${count(lock.holders, "client")}, with ${number(lock.waiters)} waiting. `;
   render("summary", lock.holders ? held : unheld, el("span.quiet", asOf(lock.as_of)));
   showReservations(lock);
-  showRun(lock.run);
+  showJob(lock);
   showPool(lock);
   showHolders(lock);
   if (pages.queue === pages.holders) {
@@ -155,7 +155,7 @@ export const lockView = {
     field("lost").checked = field("older").checked = false;
     replace("lock-title", literal(key));
     openPool(key);
-    showRun(null);
+    showJob(null);
     byId("reserved-section").hidden = true;
     ["summary", "reserve-key", "holders-pages", "queue-pages"].forEach(id => replace(id));
     ["holders", "queue", "history"].forEach(id => replace(id, el("p.quiet", "Loading…")));

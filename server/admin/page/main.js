@@ -6,13 +6,13 @@
 import { showAccess } from "./access.js";
 import { showActivity } from "./activity.js";
 import { Feed, complaint, get } from "./api.js";
-import { byId, render, replace, thaw } from "./dom.js";
+import { byId, render, replace, set, thaw } from "./dom.js";
 import { nameTab, showDenial, showHealth, showPause, showSilence } from "./health.js";
+import { jobsView, noteJobs } from "./jobs.js";
 import { showLimits } from "./limits.js";
 import { overview } from "./listing.js";
 import { lockView } from "./lock.js";
 import { showLeaders, showNodes } from "./nodes.js";
-import { noteRuns } from "./runs.js";
 import { showUpkeep } from "./upkeep.js";
 import { failure, placeOf } from "./widgets.js";
 
@@ -60,7 +60,7 @@ function takeStatus(answer) {
   showUpkeep(answer.body);
   showNodes(answer.body);
   showLimits(answer.body);
-  noteRuns(answer.body);
+  noteJobs(answer.body);
   activity.poll({});
   view.poll();
 }
@@ -77,7 +77,8 @@ function openView() {
   const place = placeOf(location.hash);
   view.reset();
   byId(view.id).hidden = true;
-  view = place.get("key") ? lockView : overview;
+  view = place.get("key") ? lockView : place.get("view") === "jobs" ? jobsView : overview;
+  [overview, jobsView].forEach(each => set(byId(`to-${each.id}`), { "aria-current": each === view }));
   nameTab({ subject: view.open(place) });
   byId(view.id).hidden = false;
 }

@@ -62,8 +62,8 @@ export class Search {
   take(answer) {
     const { listing, exact } = Object.assign(this.answers, answer);
     if (listing !== undefined && exact !== undefined) {
-      this.results.show(listing, exact);
       this.markBusy(false);
+      this.results.show(listing, exact);
     }
   }
 

@@ -94,6 +94,12 @@ const timeOfDay = wallMs => new Date(wallMs).toTimeString().slice(0, 17).replace
 export const clock = wallMs => `${day(wallMs) === day(Date.now()) ? "" : `${day(wallMs)} `}${timeOfDay(wallMs)}`;
 
 /**
+ * A due time in the reader's zone, as in "Fri 2027-01-08 02:00". Whoever shows it names the zone.
+ * @param {number} wallMs
+ */
+export const minute = wallMs => [new Date(wallMs).toDateString().slice(0, 3), day(wallMs), timeOfDay(wallMs).slice(0, 5)].join(" ");
+
+/**
  * The day, and under it the time of day.
  * @param {number} wallMs
  */

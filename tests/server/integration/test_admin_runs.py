@@ -132,6 +132,17 @@ class Past(RunsCase):
         del run["past"]
         self.assertEqual(self.get("runs")["runs"], [{"key": "job", **run}])
 
+    def test_jobs_with_a_recent_problem_come_next_and_the_newest_problem_first(self):
+        now = int(1000 * time.time())
+        jobs = {"a-forgiven": (2 * DAY, 7), "b-monthly": (30 * DAY, 6), "c-daily": (DAY, 3), "d-hourly": (HOUR, 20), "e-failing": (DAY, 0)}
+        for key, (period, successes) in jobs.items():
+            for back in range(successes, -1, -1):
+                self.due(now - back * period, period)
+                self.host.run(key, int(back == successes))
+        self.host.begin("f-running")
+        page = self.get("runs", sort="attention")
+        self.assertEqual((page["attention"], page["recovered"], "".join(run["key"][0] for run in page["runs"])), (1, 3, "edcbfa"))
+
     def test_an_overdue_job_needs_attention(self):
         now = int(1000 * time.time())
         for key, age in (("healthy", DAY + HOUR), ("stopped", DAY + 3 * HOUR)):
