@@ -21,10 +21,11 @@ function wholeOrShort(text) {
 
 /** @param {number} date */
 const ordinal = (date) => date + (date > 10 && date < 14 ? 'th' : ['th', 'st', 'nd', 'rd'][date % 10] ?? 'th');
+const DATES = [...Array.from({ length: LAST }, (_, each) => ordinal(each + 1)), 'last'];
 
 const KINDS = [
   wholeOrShort('january february march april may june july august september october november december'),
-  { size: 32, numbers: new Map(Array.from({ length: 32 }, (_, each) => [each === LAST ? 'last' : ordinal(each + 1), each])) },
+  { size: DATES.length, numbers: new Map(DATES.map((name, each) => [name, each])) },
   wholeOrShort('monday tuesday wednesday thursday friday saturday sunday'),
 ];
 

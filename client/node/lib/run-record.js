@@ -69,4 +69,6 @@ const decodeAnswer = (bytes) => ({
 /** @param {Window} window @param {number} time 0, which stands for no record, is in no window */
 const isWithin = ({ from, to }, time) => time > 0 && time >= from && time < to;
 
-module.exports = { Kind, NO_OFFSET, Status, Verdict, cutStep, decodeAnswer, decodeStep, encodeAnswer, encodeStep, isWithin };
+module.exports = {
+  Kind, NO_OFFSET, Status, Verdict, cutStep, decodeAnswer, decodeStep, encodeAnswer, encodeStep, isWithin,
+};

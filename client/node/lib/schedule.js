@@ -56,8 +56,8 @@ function checkZone(words) {
 function checkSpans(times, period, at) {
   if (times.length === 1 && times[0].end === undefined && period < DAY_MS) {
     if (DAY_MS % period !== 0) {
-      throw new InvalidError(`a single time in at repeats around the clock, so oncePer must divide a day, which ${period} ms `
-        + "does not. List the times, or for an interval timer use at: 'any'");
+      throw new InvalidError(`a single time in at repeats around the clock, so oncePer must divide a day, `
+        + `which ${period} ms does not. List the times, or for an interval timer use at: 'any'`);
     }
     const first = times[0].first % period;
     return [{ first, last: first + DAY_MS - period }];
@@ -117,7 +117,9 @@ function checkSchedule(key, options) {
   const { oncePer, at, overdueAfter = limits.OVERDUE_AFTER_MS, takeOver = false, ...rest } = options;
   const range = `a number of milliseconds from ${limits.ONCE_PER_MIN_MS} to ${limits.HOLD_MAX_MS} (366 days)`;
   if (!isPeriod(oncePer) || oncePer % 1000 !== 0) throw invalid('oncePer', `whole seconds, as ${range}`, oncePer);
-  if (!isPeriod(overdueAfter) && overdueAfter !== 'never') throw invalid('overdueAfter', `'never' or ${range}`, overdueAfter);
+  if (!isPeriod(overdueAfter) && overdueAfter !== 'never') {
+    throw invalid('overdueAfter', `'never' or ${range}`, overdueAfter);
+  }
   if (typeof takeOver !== 'boolean') throw invalid('takeOver', 'true or false', takeOver);
   const { wait, lease, signal } = checkParams(key, rest);
   if (key.includes('\0')) throw invalid('the key of a scheduled job', 'a string without NUL', key);

@@ -7,7 +7,9 @@ const { readFileSync } = require('node:fs');
 const test = require('node:test');
 const { HeldError, InvalidError, LostError, UnavailableError, UnfinishedError } = require('..');
 const { windowAround } = require('../lib/periods');
+const { Kind, Verdict, cutStep, decodeStep, encodeStep } = require('../lib/run-record');
 const { checkSchedule } = require('../lib/schedule');
+const { applyStep } = require('../lib/testing/runs');
 const { FakeServer } = require('../testing');
 const { ROOT, serve, until } = require('./helpers');
 
@@ -81,7 +83,8 @@ test('due times are those of the shared table', () => {
 
 test('a skipped time between two minutes is due when the clocks jump', () => {
   const jump = Date.UTC(2026, 2, 29, 1);
-  assert.equal(windowAround(checkSchedule('k', { oncePer: 4_230_000, at: '01:00-05:00 Europe/Berlin' }), jump).launched, jump);
+  const schedule = checkSchedule('k', { oncePer: 4_230_000, at: '01:00-05:00 Europe/Berlin' });
+  assert.equal(windowAround(schedule, jump).launched, jump);
 });
 
 test('an interval timer skips in silence, however late it calls', async (t) => {
@@ -97,8 +100,9 @@ test('an interval timer skips in silence, however late it calls', async (t) => {
 test('only a start that is later than half a period and overdueAfter is warned of', async (t) => {
   const { server, client, warnings } = setUp(t);
   for (const [late, options, count] of [
-    [12 * HOUR, {}, 0], [12 * HOUR + 1, {}, 1], [20 * HOUR, { overdueAfter: 20 * HOUR }, 0], [13 * HOUR, { overdueAfter: 1000 }, 1],
-    [20 * HOUR, { overdueAfter: 'never' }, 0], [11 * HOUR, { oncePer: 12 * HOUR }, 0],
+    [12 * HOUR, {}, 0], [12 * HOUR + 1, {}, 1], [20 * HOUR, { overdueAfter: 20 * HOUR }, 0],
+    [13 * HOUR, { overdueAfter: 1000 }, 1], [20 * HOUR, { overdueAfter: 'never' }, 0],
+    [11 * HOUR, { oncePer: 12 * HOUR }, 0],
   ]) {
     t.mock.method(Date, 'now', () => DAY + late);
     assert.equal(await client.scheduled('k', { oncePer: DAY, at: '00:00 UTC', ...options }, () => true), true);
@@ -111,7 +115,8 @@ test('only a start that is later than half a period and overdueAfter is warned o
 test('the fake server checks zones as a real one does', async (t) => {
   const cases = [ // the period, the option of both calls, their zones, and whether the second is refused
     [DAY, {}, 'Etc/GMT-1', 'UTC', true], [DAY, { overdueAfter: 'never' }, 'Etc/GMT-1', 'UTC', false],
-    [DAY, {}, 'Etc/GMT+11', 'Etc/GMT-1', false], [HOUR, {}, 'Asia/Kolkata', 'UTC', true], [HOUR, {}, 'Asia/Kolkata', 'Etc/GMT-4', false],
+    [DAY, {}, 'Etc/GMT+11', 'Etc/GMT-1', false], [HOUR, {}, 'Asia/Kolkata', 'UTC', true],
+    [HOUR, {}, 'Asia/Kolkata', 'Etc/GMT-4', false],
   ];
   let time;
   t.mock.method(Date, 'now', () => time);
@@ -126,6 +131,16 @@ test('the fake server checks zones as a real one does', async (t) => {
       const result = await call(second, () => 'ran').catch((error) => `${error.code} ${error.message}`);
       assert.match(result, isRefused ? /^LOQUET_INVALID .*the run of 2026.*time zones.*tzdata/ : /^ran$/, `case ${index}`);
     }
+  }
+});
+
+test("a short step keeps the fake server's schedule only if it repeats the run", () => {
+  const stepAt = (time, at, cut = (bytes) => bytes) => decodeStep(
+    cut(encodeStep(Kind.TAKE_OVER, 0, windowAround(checkSchedule('k', { oncePer: DAY, at }), time))));
+  const [, record] = applyStep(stepAt(DAY, '00:00 UTC'), 1n, 'first');
+  for (const [time, verdict] of [[DAY, Verdict.CLOCKS_DIFFER], [2 * DAY, Verdict.OK]]) {
+    const [, after] = applyStep(stepAt(time, '00:00 UTC', cutStep), 2n, 'second', record);
+    assert.equal(applyStep(stepAt(time + HOUR, '00:00 Etc/GMT+1'), 3n, 'third', after)[0], verdict);
   }
 });
 
