@@ -18,7 +18,7 @@ import time
 import urllib.request
 
 from tests.bench import lqbench, slow_link
-from tests.support import lqcluster, lqprograms, lqruns, lqwire
+from tests.support import lqcluster, lqprograms, lqruns
 from tests.support.lqports import free_port
 from tests.support.lqwait import poll
 

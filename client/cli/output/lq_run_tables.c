@@ -2,6 +2,7 @@
 
 #include "lq_columns.h"
 #include "lq_format.h"
+#include "lq_job_name.h"
 #include "lq_safe_text.h"
 
 #include <inttypes.h>
@@ -104,20 +105,12 @@ static struct lq_format start_time(const struct lq_locks_json_past *row, struct 
 /* ---- Words that both tables use. */
 
 /* Shortens a usual name, "10.0.0.3 web-1/7349 nightly", to "web-1". Any other name loses only its
- * first word, which the server has added. */
+ * first word, which the server has added, unless that is all. */
 static struct lq_format host_of(const char *name)
 {
-    const char *blank = strchr(name, ' ');
-    struct lq_format host = lq_format_text(blank != NULL ? blank + 1 : name);
-    char *slash = host.text + strcspn(host.text, "/ ");
+    struct lq_job_name parsed = lq_job_name_parse_recorded(name);
 
-    if (slash[0] == '/') {
-        size_t n_digits = strspn(slash + 1, "0123456789");
-        if (n_digits > 0 && (slash[1 + n_digits] == ' ' || slash[1 + n_digits] == '\0')) {
-            *slash = '\0';
-        }
-    }
-    return host.text[0] == '\0' ? lq_format_text("?") : host;
+    return lq_format_text(parsed.host[0] != '\0' ? parsed.host : name[0] != '\0' ? name : "?");
 }
 
 static const struct {
