@@ -48,58 +48,63 @@ struct zone {
     bool has_others;
 };
 
-__attribute__((format(strftime, 2, 0))) static struct lq_format local_time(uint64_t wall_ms,
-                                                                           const char *format)
+struct local_time {
+    char date[16], minute[8], second[4]; /* "2027-01-08", "02:00" and ":00" */
+    struct lq_format offset;
+};
+
+static struct local_time local_time(uint64_t wall_ms)
 {
-    struct lq_format formatted = {"?"};
+    struct local_time time = {.date = "?", .second = ":00", .offset = {"?"}};
     time_t at = (time_t)(wall_ms / 1000);
     struct tm local;
 
     if (localtime_r(&at, &local) != NULL) {
-        (void)strftime(formatted.text, sizeof formatted.text, format, &local);
-    }
-    return formatted;
-}
-
-static struct lq_format offset_at(uint64_t wall_ms)
-{
-    return local_time(wall_ms, "UTC%z");
-}
-
-static bool has_seconds(uint64_t wall_ms)
-{
-    return !is(local_time(wall_ms, "%S").text, "00");
-}
-
-static struct lq_format marked(struct lq_format time, uint64_t wall_ms, struct zone *zone)
-{
-    struct lq_format offset = offset_at(wall_ms);
-
-    if (!is(offset.text, zone->offset.text)) {
-        lq_format_append(time.text, sizeof time.text, " %s", offset.text);
-        zone->has_others = true;
+        (void)strftime(time.date, sizeof time.date, "%F", &local);
+        (void)strftime(time.minute, sizeof time.minute, "%R", &local);
+        (void)strftime(time.second, sizeof time.second, ":%S", &local);
+        (void)strftime(time.offset.text, sizeof time.offset.text, "UTC%z", &local);
     }
     return time;
 }
 
+static struct lq_format dated(const struct local_time *time, bool is_precise, struct zone *zone)
+{
+    struct lq_format text = {""};
+
+    lq_format_append(text.text, sizeof text.text, "%s %s%s", time->date, time->minute,
+                     is_precise ? time->second : "");
+    if (!is(time->offset.text, zone->offset.text)) {
+        lq_format_append(text.text, sizeof text.text, " %s", time->offset.text);
+        zone->has_others = true;
+    }
+    return text;
+}
+
 static struct lq_format due_time(uint64_t wall_ms, struct zone *zone)
 {
-    return marked(local_time(wall_ms, has_seconds(wall_ms) ? "%F %T" : "%F %R"), wall_ms, zone);
+    struct local_time due = local_time(wall_ms);
+
+    return dated(&due, !is(due.second, ":00"), zone);
 }
 
 /* Is as precise as the due time, and leaves out the date and offset if they are the due time's. */
 static struct lq_format start_time(const struct lq_locks_json_past *row, struct zone *zone)
 {
-    uint64_t started_ms = row->started_ms;
-    bool is_precise = has_seconds(row->launched_ms);
+    struct local_time due = local_time(row->launched_ms), start;
+    bool is_precise = !is(due.second, ":00");
+    struct lq_format text = {""};
 
-    if (started_ms == LQ_LOCKS_JSON_NONE) {
+    if (row->started_ms == LQ_LOCKS_JSON_NONE) {
         return lq_format_text("?");
     }
-    if (is(local_time(started_ms, "%F%z").text, local_time(row->launched_ms, "%F%z").text)) {
-        return local_time(started_ms, is_precise ? "%T" : "%R");
+    start = local_time(row->started_ms);
+    if (!is(start.date, due.date) || !is(start.offset.text, due.offset.text)) {
+        return dated(&start, is_precise, zone);
     }
-    return marked(local_time(started_ms, is_precise ? "%F %T" : "%F %R"), started_ms, zone);
+    lq_format_append(text.text, sizeof text.text, "%s%s", start.minute,
+                     is_precise ? start.second : "");
+    return text;
 }
 
 /* ---- Words that both tables use. */
@@ -245,7 +250,7 @@ static struct summary summarize(const json_t *runs)
 void lq_run_tables_jobs(FILE *stream, const json_t *runs, size_t line_width)
 {
     struct summary summary = summarize(runs);
-    struct zone zone = {offset_at(summary.newest_ms), false};
+    struct zone zone = {local_time(summary.newest_ms).offset, false};
     struct lq_format counts = lq_format_count(json_array_size(runs), "job");
 
     print_jobs(stream, runs, line_width, &zone);
@@ -331,7 +336,8 @@ static bool print_runs(FILE *stream, const struct lq_locks_json_run *run, struct
 
 void lq_run_tables_job(FILE *stream, const struct lq_locks_json_run *run)
 {
-    struct zone zone = {offset_at(is_watched(run) ? run->next_ms : run->launched_ms), false};
+    struct zone zone = {local_time(is_watched(run) ? run->next_ms : run->launched_ms).offset,
+                        false};
     bool shows_success = print_runs(stream, run, &zone);
 
     if (is_watched(run)) {
