@@ -105,7 +105,7 @@ function adviceFor(run, now) {
     return el("p.quiet", `This job is not watched, so it is never overdue. ${UNWATCHED[run.unwatched || "level"][1]}`);
   }
   if (run.overdue && run.state === "running") {
-    return el("p.bad", el("b", "This job may hang."), ` It has been running ${runningFor(run, now)}`, outcomeOf(run),
+    return el("p.bad", el("b", "This job may be hung."), ` It has been running ${runningFor(run, now)}`, outcomeOf(run),
       ", and no later run can start until it ends.");
   }
   return !!run.overdue && el("p.bad", el("b", `No host has started the run that was due ${minute(run.next_ms)}.`),

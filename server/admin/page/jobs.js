@@ -15,6 +15,8 @@ const PAGE = 50;
 // The overview keeps room for both groups, so that many failures hide no job that has recovered.
 const URGENT_ROWS = 5;
 const RECOVERED_ROWS = 3;
+// A full page of past runs takes the server some milliseconds, in which it grants no lock.
+const LIST_REST_MS = 2000;
 const SORTED = { sort: "attention", past: 1 };
 
 let hasRecords = false;
@@ -167,7 +169,7 @@ function poll() {
   const prefix = search.prefix || scopeOf("") || "";
   byId("job-scopes").hidden = scopeOf("") === "";
   render("job-scopes", "You may see:", scopeLinks({ view: "jobs" }));
-  list.poll({ ...SORTED, prefix, limit: PAGE, offset: groupStart + offsets[offsets.length - 1] }, search.prefix);
+  list.poll({ ...SORTED, prefix, limit: PAGE, offset: groupStart + offsets[offsets.length - 1] }, search.prefix, LIST_REST_MS);
 }
 
 /**

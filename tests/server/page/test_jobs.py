@@ -82,7 +82,7 @@ class Lists(JobsCase):
         self.click("#attention [data-id=removed] a")
         self.see("#job-advice", f"No host has started the run that was due {self.due(1)}", "loquet forget")
         self.open(self.node, "#key=hangs")
-        self.see("#job-advice", "may hang", "<b>web1")
+        self.see("#job-advice", "may be hung", "<b>web1")
 
     def test_each_state_has_its_own_shape_and_words(self) -> None:
         self.daily(HOSTILE, 0, 0, 3, LOST, MISSED, 0, MISSED)
