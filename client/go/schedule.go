@@ -87,7 +87,7 @@ func newPeriods(at string, oncePer time.Duration) (*periods, *Error) {
 	if p.days.isMisleading() {
 		return nil, fail(ErrInvalid, `At needs at least seven dates beside a weekday, as in "1st-7th Mon" for the first Monday, not %s`, quote(at))
 	}
-	if p.spans, err = spansOf(times, p.length); err != nil {
+	if p.spans, err = spansOf(times, p.length, p.days); err != nil {
 		return nil, err
 	}
 	if p.days.isRare() {
@@ -150,9 +150,13 @@ func loadZone(name string) (*time.Location, *Error) {
 	return zone, nil
 }
 
-func spansOf(times []writtenTime, length int64) ([]span, *Error) {
+func spansOf(times []writtenTime, length int64, days daySet) ([]span, *Error) {
 	oncePer := time.Duration(length) * time.Second
 	if len(times) == 1 && !times[0].isRange && length < secondsPerDay {
+		if days[dates] != 0 {
+			return nil, fail(ErrInvalid, `a single time in At repeats every oncePer, so the job would be due all day on its dates. `+
+				`A monthly job has a oncePer of 24h. To repeat it, write a range, as in "1st 00:00-23:59 UTC"`)
+		}
 		if secondsPerDay%length != 0 {
 			return nil, fail(ErrInvalid, `a single time in At repeats around the clock, so oncePer must divide a day, which %v does not. `+
 				`List the times, or for an interval timer pass At("any")`, oncePer)

@@ -97,6 +97,11 @@ static const char *find_fault(const struct lq_due *due, int32_t period_s, int64_
         return "a day must match every word of --at, so a weekday needs at least seven dates. The "
                "first Monday is '1st-7th Mon'";
     }
+    if (repeats_around_the_clock(due, period_s) && dates != 0) {
+        return "a single time in --at repeats every period, so the job would be due all day on its "
+               "dates. A monthly job has --once-per 1d. To repeat it, write a range, as in "
+               "'1st 00:00-23:59'";
+    }
     if (repeats_around_the_clock(due, period_s) && LQ_DAY_S % period_s != 0) {
         return "a single time in --at repeats every period, so --once-per must divide a day. List "
                "the times instead, or for an interval timer, write --at any";

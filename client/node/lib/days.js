@@ -50,6 +50,10 @@ class Days {
     return KINDS.some((kind, index) => !this.#lists[index] && (this.#lists[index] = readList(kind, word)));
   }
 
+  get hasDates() {
+    return Boolean(this.#lists[1]);
+  }
+
   /** `1st Mon` looks like the first Monday, but would match only a 1st that is a Monday. */
   get isMisleading() {
     const [, dates, weekdays] = this.#lists;

@@ -52,9 +52,13 @@ function checkZone(words) {
   throw new InvalidError(`the time zone '${zone}' of at is unknown: correct its name, or update Node.js`);
 }
 
-/** @param {Written[]} times @param {number} period @param {string} at @returns {Span[]} */
-function checkSpans(times, period, at) {
+/** @param {Written[]} times @param {number} period @param {Days} days @param {string} at @returns {Span[]} */
+function checkSpans(times, period, days, at) {
   if (times.length === 1 && times[0].end === undefined && period < DAY_MS) {
+    if (days.hasDates) {
+      throw new InvalidError('a single time in at repeats every oncePer, so the job would be due all day on its dates. '
+        + "A monthly job has a oncePer of one day. To repeat it, write a range, as in '1st 00:00-23:59 UTC'");
+    }
     if (DAY_MS % period !== 0) {
       throw new InvalidError(`a single time in at repeats around the clock, so oncePer must divide a day, `
         + `which ${period} ms does not. List the times, or for an interval timer use at: 'any'`);
@@ -102,7 +106,7 @@ function checkDue(at, period) {
   if (days.isMisleading) {
     throw invalid('the dates beside a weekday in at', "at least seven, as in '1st-7th Mon' for the first Monday", at);
   }
-  const spans = checkSpans(times, period, at);
+  const spans = checkSpans(times, period, days, at);
   if (days.isRare) throw new InvalidError(`the days of at hardly ever come: correct '${words.slice(0, index).join(' ')}'`);
   checkGaps(days, spans, period);
   return { days, spans, zone };

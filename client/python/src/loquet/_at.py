@@ -53,6 +53,10 @@ class Days:
             return False
         return not dates or today.day - 1 in dates or (len(_DATES) - 1 in dates and (today + timedelta(1)).day == 1)
 
+    @property
+    def has_dates(self) -> bool:
+        return _DATES in self._indexes
+
     def refuse_misleading(self) -> None:
         if _WEEKDAYS in self._indexes and len(self._indexes.get(_DATES, _DATES)) < len(_WEEKDAYS):
             raise Invalid("at needs seven dates beside a weekday, because a day must match both: the first Monday is '1st-7th Mon'")
@@ -95,7 +99,7 @@ def read(words: list[str], period: int) -> tuple[Days, list[range], tzinfo]:
                       f"not {' '.join(words)!r}")
     days, zone = Days(words[:place]), _zone_of(" ".join(rest))
     days.refuse_misleading()
-    spans = _spans_of([[int(time[:-3]) * 3600 + int(time[-2:]) * 60 for time in item.split("-")] for item in items], period)
+    spans = _spans_of([[int(time[:-3]) * 3600 + int(time[-2:]) * 60 for time in item.split("-")] for item in items], period, days)
     following = [*(span[0] for span in spans[1:]), days.shortest_gap() * DAY + spans[0][0]]
     if (gap := min(start - span[-1] for span, start in zip(spans, following))) < period:
         raise Invalid(f"once_per is {_duration(period)}, but the shortest gap between the due times of at is {_duration(gap)}: use at "
@@ -103,9 +107,12 @@ def read(words: list[str], period: int) -> tuple[Days, list[range], tzinfo]:
     return days, spans, zone
 
 
-def _spans_of(items: list[list[int]], period: int) -> list[range]:
+def _spans_of(items: list[list[int]], period: int, days: Days) -> list[range]:
     """Each item is a time, or the start and end of a range."""
     if len(items) == len(items[0]) == 1 and period < DAY:
+        if days.has_dates:
+            raise Invalid("a single time in at repeats every once_per, so the job would be due all day on its dates. A monthly job has "
+                          "a once_per of one day. To repeat it, write a range, as in '1st 00:00-23:59 UTC'")
         if DAY % period:
             raise Invalid(f"once_per must divide a day if at has a single time, and {_duration(period)} does not. "
                           "A timer that only counts an interval uses at='any'")

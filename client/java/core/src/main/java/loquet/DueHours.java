@@ -33,8 +33,12 @@ record DueHours(List<Span> spans, long periodMs) {
     }
 
     /** Throws if the times do not ascend, or do not suit the period. */
-    static DueHours of(List<Span> spans, long periodMs) {
+    static DueHours of(List<Span> spans, long periodMs, DueDays days) {
         if (spans.size() == 1 && !spans.get(0).isRange && periodMs < DAY_MS) {
+            if (days.dates() != 0) {
+                throw Arguments.invalid("a single time in at repeats every oncePer, so the job would be due all day on its dates. A monthly"
+                        + " job has a oncePer of one day. To repeat it, write a range, as in \"1st 00:00-23:59 UTC\"");
+            }
             if (DAY_MS % periodMs != 0) {
                 throw Arguments.invalid("a single time in at repeats around the clock, so oncePer must divide a day, which "
                         + Text.duration(periodMs) + " does not. List the times, or use \"any\" for an interval timer");

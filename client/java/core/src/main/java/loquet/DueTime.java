@@ -131,7 +131,7 @@ final class DueTime {
     }
 
     private DueHours hoursFor(long periodMs) {
-        DueHours hours = DueHours.of(spans, periodMs);
+        DueHours hours = DueHours.of(spans, periodMs, days);
         if (shortestGapDays == 0) {
             throw Arguments.invalid("the days of at " + Text.quoted(text) + " hardly ever occur. Check its dates and months");
         }
