@@ -83,8 +83,12 @@ func (d *daySet) isRare() bool {
 
 // shortestGap returns the fewest days from one match to the next. d must not be rare.
 func (d *daySet) shortestGap() int64 {
+	end := int64(endSampleDay)
+	if d[months] == 0 && d[dates] == 0 {
+		end = firstSampleDay + 14 // Two weeks show every gap between weekdays.
+	}
 	gap, match := int64(math.MaxInt64), d.seek(firstSampleDay, 1)
-	for next := d.seek(match+1, 1); next < endSampleDay; next = d.seek(match+1, 1) {
+	for next := d.seek(match+1, 1); next < end; next = d.seek(match+1, 1) {
 		gap, match = min(gap, next-match), next
 	}
 	return gap

@@ -67,8 +67,10 @@ class Days {
 
   /** Returns the fewest days from one match to the next. */
   shortestGap() {
+    const [months, dates] = this.#lists;
+    const end = months || dates ? END_DAY : FIRST_DAY + 14; // Two weeks show every gap between weekdays.
     let gap = Infinity;
-    for (let day = this.seek(FIRST_DAY, 1), next; (next = this.seek(day + 1, 1)) < END_DAY; day = next) {
+    for (let day = this.seek(FIRST_DAY, 1), next; (next = this.seek(day + 1, 1)) < end; day = next) {
       gap = Math.min(gap, next - day);
     }
     return gap;
