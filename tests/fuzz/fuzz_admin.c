@@ -98,7 +98,7 @@ static void set_view(uint8_t how)
                                  .members = &members,
                                  .replica = {.role = (enum lq_replica_role)(how / 16 % 4),
                                              .leader = how & 64 ? 2 : 0,
-                                             .level = 2,
+                                             .level = how & 1 ? 2 : LQ_LEVEL_MAX,
                                              .term = UINT64_MAX},
                                  .n_peers = 1,
                                  .peers = {{.node = 2, .heard_ms = UINT64_MAX}},
@@ -125,23 +125,39 @@ static struct lq_admin admin = {.user = {.conns_max = 1,
                                          .snapshot = fail_snapshot},
                                 .address.host = "loquet.example"};
 
-/* Begins a run of key "k" with token 1, in the window from 1 to 2 ms. */
-static void begin_run(void)
+/* Sends a long step for key "k" with token 1, in a window of 1 ms. The next run is due when that ends. */
+static void send_step(uint8_t kind, uint8_t status, uint64_t launched_ms)
 {
-    uint8_t step[LQ_RUN_LONG_STEP_BYTES], bytes[64];
-    struct lq_frame frame = {.op = LQ_OP_RUN,
-                             .token = 1,
-                             .value = step,
-                             .value_len = LQ_RUN_SHORT_STEP_BYTES,
-                             .key = (const uint8_t *)"k",
-                             .key_len = 1};
-    lq_run_step_encode(
-        &(struct lq_run_step){.kind = LQ_STEP_BEGIN, .from_ms = 1, .to_ms = 2, .launched_ms = 1},
-        step);
+    uint8_t value[LQ_RUN_LONG_STEP_BYTES], bytes[LQ_SHORT_FRAME_MAX];
+    const struct lq_run_step step = {.kind = kind,
+                                     .status = status,
+                                     .from_ms = launched_ms,
+                                     .to_ms = launched_ms + 1,
+                                     .launched_ms = launched_ms,
+                                     .is_long = true,
+                                     .schedule.next_ms = launched_ms + 1};
+    const struct lq_frame frame = {.op = LQ_OP_RUN,
+                                   .token = 1,
+                                   .value = value,
+                                   .value_len = (uint16_t)lq_run_step_encode(&step, value),
+                                   .key = (const uint8_t *)"k",
+                                   .key_len = 1};
     lq_session_input(lq_session_new(view.sessions, NULL), bytes,
                      lq_request_encode(&frame, bytes, sizeof bytes));
     lq_hub_iterate(view.sessions, 1);
-    LQ_CHECK(lq_table_count_runs(view.locks) == 1);
+}
+
+/* Leaves a run in progress, after a success, a failure, a missed run and a lost one. */
+static void make_runs(void)
+{
+    struct lq_past_run rows[LQ_PAST_RUNS_MAX];
+    for (uint8_t status = 0; status < 2; status++) {
+        send_step(LQ_STEP_BEGIN, 0, 1U + status);
+        send_step(LQ_STEP_FINISH, status, 1U + status);
+    }
+    send_step(LQ_STEP_BEGIN, 0, 4);
+    send_step(LQ_STEP_BEGIN, 0, 5);
+    LQ_CHECK(lq_run_record_past(lq_table_run_at(view.locks, 0), rows) == 4);
 }
 
 static uint64_t wall_ms(void *context)
@@ -151,7 +167,7 @@ static uint64_t wall_ms(void *context)
 }
 
 /* Handles the request against a lock table in which key "k" is held with token 1, and has one waiter
- * and a run. */
+ * and several runs. */
 static struct lq_admin_response respond_with_locks(const struct lq_admin_request *request)
 {
     static const uint8_t acquire[] = "A\x09\x09owner-idk\n";
@@ -176,7 +192,7 @@ static struct lq_admin_response respond_with_locks(const struct lq_admin_request
         lq_session_input(lq_session_new(view.sessions, NULL), acquire, sizeof acquire - 1);
     }
     lq_hub_iterate(view.sessions, 1);
-    begin_run();
+    make_runs();
     view.table = lq_table_counts(view.locks);
     LQ_CHECK(view.table.waiters == 1);
     response = route(request);

@@ -64,7 +64,7 @@ static struct lq_rig_options take_options(struct input *input)
     options.local.limits.waiters = choose(input, (const uint64_t[4]){1000, 0, 1, 3});
     /* The quota applies to the clients that have sent a name. */
     options.local.limits.lock_quota.limit = (uint32_t)(input->left % 4);
-    options.hub.watches_per_connection_max = 1 + input->left % 5;
+    options.hub.watches_per_connection_max = choose(input, (const uint64_t[4]){5, 1, 2, 3});
     return options;
 }
 
@@ -174,11 +174,13 @@ static void send_pool(struct input *input, struct lq_rig_client *client)
     lq_rig_send(client, bytes, lq_request_encode(&frame, bytes, sizeof bytes));
 }
 
-/* The launch is in one of four windows, the last of which is too far ahead. Some steps are out of
- * range, or cut short. */
+/* The launch is in one of four windows, the last of which is too far ahead. A long step's zone may be a
+ * second further west, so that the second window repeats the first. Some steps are out of range, or cut
+ * short. */
 static void send_run(struct input *input, struct lq_rig_client *client)
 {
     static const uint64_t ahead_ms[] = {0, 1000, LQ_RUN_SKEW_MS, LQ_RUN_SKEW_MS + 1000};
+    static const uint64_t gaps_ms[] = {1000, 86400000, 0, 999};
     uint8_t bytes[LQ_SHORT_FRAME_MAX], value[LQ_RUN_LONG_STEP_BYTES];
     uint8_t kind = take(input), terms = take(input), number = take(input), damage = take(input);
     const char *key = kind >= 128 ? "key of another length" : "k";
@@ -187,7 +189,6 @@ static void send_run(struct input *input, struct lq_rig_client *client)
                              .owner = number,
                              .token = number,
                              .value = value,
-                             .value_len = LQ_RUN_SHORT_STEP_BYTES,
                              .key = (const uint8_t *)key,
                              .key_len = (uint16_t)strlen(key)};
     if (step.kind != LQ_STEP_FORGET) {
@@ -195,14 +196,21 @@ static void send_run(struct input *input, struct lq_rig_client *client)
         step.to_ms = step.from_ms + 1000;
         step.status = step.kind == LQ_STEP_FINISH ? terms / 4 % 2 : 0;
     }
+    if (terms / 8 % 2 == 1) {
+        uint64_t gap_ms = gaps_ms[terms / 16 % 4];
+        step.is_long = true;
+        step.schedule = (struct lq_run_schedule){.next_ms = gap_ms == 0 ? 0 : step.from_ms + gap_ms,
+                                                 .grace_s = number,
+                                                 .offset_s = -(terms / 64 % 2)};
+    }
     if (terms >= 128) {
         frame.token = lq_rig_holder(client->rig, key, strlen(key));
     }
-    lq_run_step_encode(&step, value);
+    frame.value_len = (uint16_t)lq_run_step_encode(&step, value);
     if (damage >= 224) {
-        frame.value_len = (uint16_t)(damage % LQ_RUN_SHORT_STEP_BYTES);
+        frame.value_len = (uint16_t)(frame.value_len - 1 - damage % LQ_RUN_SHORT_STEP_BYTES);
     } else if (damage >= 128) {
-        value[damage % LQ_RUN_SHORT_STEP_BYTES] ^= number;
+        value[damage % frame.value_len] ^= number;
     }
     lq_rig_send(client, bytes, lq_request_encode(&frame, bytes, sizeof bytes));
 }
