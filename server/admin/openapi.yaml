@@ -352,7 +352,7 @@ paths:
         - {name: prefix, in: query, schema: {type: string}, description: *prefix}
         - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 250, default: 50}, description: *limit}
         - {name: after, in: query, schema: {type: string}, description: *after}
-        - {name: past, in: query, schema: {type: integer, enum: [0, 1], default: 0}, description: "With 1, each run has its `past`."}
+        - {name: past, in: query, schema: {type: integer, format: int64, enum: [0, 1], default: 0}, description: "With 1, runs have `past`."}
         - name: sort
           in: query
           schema: {type: string, enum: [key, attention], default: key}

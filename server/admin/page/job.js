@@ -82,9 +82,10 @@ function problemOf(run) {
     return run.state === "running" ? problem("overdue", "Has not ended", run.launched_ms) : problem("overdue", "Not started", run.next_ms);
   }
   const row = rowsOf(run).find(({ state }) => state === "failed" || state === "lost" || state === "missed");
-  return row
-    ? problem(row.state, `${capital(row.state)}${row.exit ? `, exit code ${row.exit}` : ""}`, row.launched_ms)
-    : [el("span.quiet", "none")];
+  if (!row) {
+    return [el("span.quiet", !run.past || run.unwatched === "level" || run.state === "started" ? "not recorded" : "none")];
+  }
+  return problem(row.state, `${capital(row.state)}${row.exit ? `, exit code ${row.exit}` : ""}`, row.launched_ms);
 }
 
 /**

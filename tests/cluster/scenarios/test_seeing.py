@@ -168,7 +168,7 @@ class UnderLoad(SeeCase):
     def span_of(self, key, token, last):
         """The indexes of its grant and end, up to `last`, on which all nodes have to agree."""
         stories = [
-            [{**e, "ago_ms": 0} for e in node.see("history", key=key, token=token)["events"]
+            [{**e, "ago_ms": 0, "at_ms": 0} for e in node.see("history", key=key, token=token)["events"]
              if e["index"] <= last and e["event"] in GRANTS + ENDS]
             for node in self.cluster.running()
         ]  # fmt: skip

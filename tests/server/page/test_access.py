@@ -103,6 +103,7 @@ class Access(PageCase):
         self.click("#queues button")
         self.confirm()
         self.see("#outcome", "Released")
+        self.click("#cancel")
         self.browser.get(f"{site}/#key=mail/a")
         self.see("#history tr", "Force-released", "By viewer")
         self.click("#to-jobs")

@@ -152,6 +152,7 @@ class Lists(JobsCase):
         self.open(self.node, "#view=jobs")
         reasons = ("overdue-after is never", "schedule not known yet", "ShedLock has no schedule")
         self.see_all("#job-list td.due", [f"not watched\n{reason}" for reason in reasons])
+        self.assertEqual(self.texts("#job-list td.mishap"), ["none", "none", "not recorded"])
         self.assertEqual(self.texts("#jobs .bad, #jobs .warn"), [])
         self.click("#job-list [data-id=spring] a")
         self.see("#run-section", "not watched", "ShedLock", "Started", "not reported")
