@@ -93,7 +93,8 @@ class Lists(JobsCase):
         marks = self.script(MARKS, "#job-list .strip")
         self.assertEqual([state for state, _ in marks], ["succeeded", "succeeded", "failed", "lost", "missed", "succeeded", "running"])
         self.assertEqual(len({shape for _, shape in marks}), 5)
-        self.assertRegex(self.find("#job-list .strip").accessible_name, f"^Newest first: running .*; 1 succeeded; missed from {self.due(2)}; "
+        self.assertRegex(self.find("#job-list .strip").accessible_name,
+                         f"^Newest first: running .*; 1 succeeded; missed from {self.due(2)}; "
                          f"lost {self.due(3)}, .*<b>web1; failed {self.due(4)}, exit code 3, .*; 2 succeeded$")
         self.see_all("#job-list .legend span", ["succeeded", "failed", "lost", "missed", "running"])
         self.assertEqual(self.texts("#jobs img, #jobs b"), [])
