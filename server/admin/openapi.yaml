@@ -1423,8 +1423,7 @@ components:
           type: boolean
           description: The following run has not begun in time, or this one hangs. A job in any `state` can be overdue.
         unwatched:
-          type: [string, 'null']
-          enum: [level, never, shedlock, no_schedule, null]
+          anyOf: [{type: string, enum: [level, never, shedlock, no_schedule]}, {type: 'null'}]
           description: >-
             Why the job cannot become overdue, or null if it can. `level`: the cluster is below feature level 8. `never`: the job has
             asked for that. `shedlock`: ShedLock knows no schedule. `no_schedule`: the latest run began before the level was raised,
