@@ -200,7 +200,6 @@ static const struct {
     uint64_t next_ms;
 } pasts[] = {
     {{2, 1, 0, 7, 1, 255, 80, long_name}, LQ_PAST_RUNS_MAX, 5501}, /* the only possible one */
-    {{2, 1, 0, 7, 1, 255, 0, long_name}, LQ_PAST_RUNS_MAX + 1, 0},
     {{2, 1, 0, 7, 1, 255, 0, long_name}, 1, 5500},
     {{0, 1, 0, 7, 1, 255, 0, long_name}, 1, 0},
     {{2, LQ_RUN_TIME_MAX_MS, 0, 7, 1, 255, 0, long_name}, 1, 0},
@@ -215,7 +214,7 @@ static const struct {
 LQ_TABLE_TEST(an_impossible_past_is_refused, pasts)
 {
     struct lq_run_record record = *lq_table_run_at(rig.table, 0);
-    struct lq_past_run rows[LQ_PAST_RUNS_MAX + 1];
+    struct lq_past_run rows[LQ_PAST_RUNS_MAX];
     uint8_t past[LQ_PAST_RUNS_BYTES_MAX];
     for (size_t i = 0; i < pasts[_i].n_rows; i++) {
         rows[i] = pasts[_i].row;
@@ -225,6 +224,22 @@ LQ_TABLE_TEST(an_impossible_past_is_refused, pasts)
     record.past_len = lq_past_runs_encode(rows, pasts[_i].n_rows, past);
     lq_run_records_put(rig.table, (const uint8_t *)"k", 1, &record);
     ck_assert(lq_table_rig_restore(&rig) == (_i == 0));
+}
+
+/* No table can hold these, so no snapshot with a right digest can be made of them. */
+LQ_TEST(too_many_rows_or_part_of_one_are_refused)
+{
+    struct lq_past_run rows[LQ_PAST_RUNS_MAX + 1];
+    uint8_t past[LQ_PAST_RUNS_BYTES_MAX];
+    size_t len, row_len;
+    for (size_t i = 0; i <= LQ_PAST_RUNS_MAX; i++) {
+        rows[i] = (struct lq_past_run){2, 1, 0, 7, 1, 0, 3, long_name};
+    }
+    len = lq_past_runs_encode(rows, LQ_PAST_RUNS_MAX + 1, past);
+    row_len = len / (LQ_PAST_RUNS_MAX + 1);
+    for (size_t cut = 0; cut <= len; cut++) {
+        ck_assert(lq_past_runs_are_valid(past, cut) == (cut % row_len == 0 && cut < len));
+    }
 }
 
 /* The digest is a sum, so it does not depend on the order. */
