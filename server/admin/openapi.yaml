@@ -1461,6 +1461,7 @@ components:
           description: >-
             Only with `sort=attention`. How many others have a `last_problem` that was due in the last 7 days, or that fewer than 7
             successes have followed.
+        unwatched: {type: integer, format: int64, description: Only with `sort=attention`. How many of all runs have no `next_ms`.}
         next: {type: [string, 'null'], description: *next}
         runs: {type: array, items: {$ref: '#/components/schemas/ListedRun'}}
     ListedRun:

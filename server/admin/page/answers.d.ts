@@ -18,7 +18,7 @@ interface Status {
   limits: Record<"max_keys" | "max_waiters" | "max_state_bytes" | "max_connections" | "lock_quota" | "connection_quota" |
     "reservations" | "pool_lists" | "pool_list_bytes" | "run_records", Usage | null>;
   largest_users: { locks: Usage[]; connections: Usage[] } | null;
-  security: Security | null; caller?: Caller;
+  security: Security | null; caller?: Caller; level: { active: number };
   // A single server has none of these.
   durable?: boolean; node?: number; term?: number; members?: Member[]; peers?: Peer[];
   creation?: { state: string } | null; quarantine?: { active: boolean };
@@ -58,7 +58,7 @@ interface Run extends Attempt {
   next_ms?: number | null; overdue?: boolean; unwatched?: "level" | "never" | "shedlock" | "no_schedule" | null; past?: PastRun[];
 }
 interface Job extends Run { key: string }
-interface Runs { as_of: AsOf; total: number; attention: number; recovered: number; runs: Job[] }
+interface Runs { as_of: AsOf; total: number; attention: number; recovered?: number; unwatched?: number; runs: Job[] }
 
 interface Reservation { item: string | null; slot: number | null; by: string | null; reason: string; at_ms: number; ago_ms: number }
 interface Reservations { total: number; reservations: (Reservation & Counts)[] }

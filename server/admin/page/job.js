@@ -62,16 +62,18 @@ function stateOf(run, now) {
   return [
     run.overdue ? badge("overdue", `${capital(run.state)}, overdue`) : badge(run.state),
     run.state !== "succeeded" && el("small", run.state === "running" && runningFor(run, now), outcomeOf(run)),
+    // Nothing else in its line would show that such a job has stopped.
+    !run.next_ms && el("small", `due ${minute(run.launched_ms)}`),
   ];
 }
 
 /** @param {Run} run @param {AsOf} now */
-function nextOf({ next_ms: nextMs, unwatched }, now) {
+function nextOf({ next_ms: nextMs, unwatched, overdue }, now) {
   if (!nextMs) {
     return [el("span.quiet", "not watched"), el("small", UNWATCHED[unwatched || "level"][0])];
   }
   const distance = roughly(Math.abs(nextMs - now.wall_ms));
-  return [minute(nextMs), el("small", nextMs > now.wall_ms ? `in ${distance}` : `${distance} ago`)];
+  return [minute(nextMs), el("small", nextMs > now.wall_ms ? `in ${distance}` : `${distance} ago${overdue ? "" : ", not yet overdue"}`)];
 }
 
 /** @param {Run} run */
@@ -110,8 +112,9 @@ function adviceFor(run, now) {
       ", and no later run can start until it ends.");
   }
   return !!run.overdue && el("p.bad", el("b", `No host has started the run that was due ${minute(run.next_ms)}.`),
-    " Check that cron or its scheduler still calls the job, and that ", el("code", "at"), " names its whole schedule. ",
-    "Before you make up a run, check whether the work was done. If the job is retired, run ", el("code", "loquet forget"), ".");
+    " Check that cron or its scheduler still calls the job, and that its option ", el("code", "--at"), " matches that schedule. ",
+    "Before you start a missed run by hand, check whether its work was done. ",
+    "If the job is retired, run ", el("code", "loquet forget"), ".");
 }
 
 /** @param {Mark} row @param {number} at */
@@ -153,6 +156,7 @@ export function showJob(lock) {
   /** @param {string} state */
   const has = state => rows.some(row => row.state === state);
   render("job-advice", adviceFor(run, now));
-  render("run", factsOf(run, now), picture && [el("h3", "Durations"), picture], table("Runs", columns, rows.map(runRow)),
+  render("run", factsOf(run, now), picture && [el("h3", "Durations, without any time in which all servers were down"), picture],
+    table("Runs", columns, rows.map(runRow)),
     has("lost") && el("p.note", LOST), has("missed") && el("p.note", MISSED));
 }

@@ -17,15 +17,26 @@ const URGENT_ROWS = 5;
 const RECOVERED_ROWS = 3;
 // A full page of past runs takes the server some milliseconds, in which it grants no lock.
 const LIST_REST_MS = 2000;
-const SORTED = { sort: "attention", past: 1 };
+const LEVEL_PAST_RUNS = 8;
 
 let hasRecords = false;
+let hasPast = false;
+
+// Below that level there are no past runs, and a balancer may pass the request to a node that would refuse the parameter.
+const sorted = () => ({ sort: "attention", past: hasPast && 1 });
+
+/**
+ * Such a node also counts neither group.
+ * @param {Runs} listing
+ */
+const counted = listing => ({ recovered: 0, unwatched: listing.total, ...listing });
 
 /**
  * Spares a server without jobs the requests for them.
  * @param {Status} status
  */
-export function noteJobs({ limits }) {
+export function noteJobs({ limits, level }) {
+  hasPast = level.active >= LEVEL_PAST_RUNS;
   hasRecords = !!limits.run_records && limits.run_records.used > 0;
   byId("views").hidden = !hasRecords;
 }
@@ -35,23 +46,24 @@ const addressOf = (prefix, show) => fragmentOf(Object.entries({ view: "jobs", pr
 
 /**
  * A link to each group, with its size.
- * @param {Runs} listing @param {string} prefix @param {string} [current]
+ * @param {Required<Runs>} listing @param {string} prefix @param {string} [current]
  */
-function groupLinks({ total, attention, recovered }, prefix, current) {
+function groupLinks({ total, attention, recovered, unwatched }, prefix, current) {
   /** @param {string} show @param {string} tone @param {string} label */
   const link = (show, tone, label) =>
     set(el(`a.state.${tone}`, label), { href: addressOf(prefix, show), "aria-current": show === current, "data-id": show });
   const urgent = attention ? `${number(attention)} need${attention === 1 ? "s" : ""} attention` : "None needs attention";
   return [
-    link("attention", attention ? "bad" : "good", urgent),
+    link("attention", attention ? "bad" : unwatched < total ? "good" : "", urgent),
     (recovered > 0 || current === "recovered") && link("recovered", "warn", `${number(recovered)} had a recent problem`),
     link("", "", `${total === 1 ? "" : "All "}${count(total, "job")}`),
+    unwatched > 0 && el("span.quiet", `${number(unwatched)} not watched`),
   ];
 }
 
 // ---- The overview.
 
-/** @type {{scope: string, urgent: Runs | null, recovered: Job[]}} */
+/** @type {{scope: string, urgent: Required<Runs> | null, recovered: Job[]}} */
 let brief = { scope: "", urgent: null, recovered: [] };
 
 /** @param {string} why */
@@ -61,10 +73,11 @@ function failBrief(why) {
 }
 
 /** @type {Feed<Runs>} */
-const urgentFeed = new Feed("runs", urgent => {
+const urgentFeed = new Feed("runs", listing => {
+  const urgent = counted(listing);
   brief = { ...brief, urgent, recovered: brief.recovered.slice(0, urgent.recovered) };
   if (urgent.recovered > 0) {
-    recoveredFeed.poll({ ...SORTED, prefix: brief.scope, offset: urgent.attention, limit: Math.min(urgent.recovered, RECOVERED_ROWS) });
+    recoveredFeed.poll({ ...sorted(), prefix: brief.scope, offset: urgent.attention, limit: Math.min(urgent.recovered, RECOVERED_ROWS) });
   } else {
     recoveredFeed.reset();
   }
@@ -98,7 +111,7 @@ export function pollBrief(scope) {
     showBrief();
   }
   if (hasRecords && scope !== undefined) {
-    urgentFeed.poll({ ...SORTED, prefix: scope, limit: URGENT_ROWS });
+    urgentFeed.poll({ ...sorted(), prefix: scope, limit: URGENT_ROWS });
   }
 }
 
@@ -108,7 +121,8 @@ export const resetBrief = () => [urgentFeed, recoveredFeed].forEach(feed => feed
 
 /** @type {Search<Runs>} */
 const list = new Search({
-  form: "job-search", region: "job-results", route: "runs", submit, show: showJobs, fail: why => render("job-list", failure(why)),
+  form: "job-search", region: "job-results", route: "runs", submit, fail: why => render("job-list", failure(why)),
+  show: (listing, exact) => showJobs(listing && counted(listing), exact),
 });
 
 let search = { prefix: "", show: "" };
@@ -118,7 +132,7 @@ let offsets = [0];
 let groupStart = 0;
 let announced = true;
 
-/** @param {Runs} listing @returns {number[]} where the group that is shown begins and ends */
+/** @param {Required<Runs>} listing @returns {number[]} where the group that is shown begins and ends */
 function rangeOf({ total, attention, recovered }) {
   if (search.show === "recovered") {
     return [attention, attention + recovered];
@@ -137,7 +151,7 @@ function nothingFound(listing) {
   return search.prefix ? "No job has this prefix." : "No job has run yet. A job appears here with its first scheduled run.";
 }
 
-/** @param {Runs | null} listing @param {OneLock | null} exact */
+/** @param {Required<Runs> | null} listing @param {OneLock | null} exact */
 function showJobs(listing, exact) {
   const [start, end] = listing ? rangeOf(listing) : [0, 0];
   if (start !== groupStart) {
@@ -169,7 +183,7 @@ function poll() {
   const prefix = search.prefix || scopeOf("") || "";
   byId("job-scopes").hidden = scopeOf("") === "";
   render("job-scopes", "You may see:", scopeLinks({ view: "jobs" }));
-  list.poll({ ...SORTED, prefix, limit: PAGE, offset: groupStart + offsets[offsets.length - 1] }, search.prefix, LIST_REST_MS);
+  list.poll({ ...sorted(), prefix, limit: PAGE, offset: groupStart + offsets[offsets.length - 1] }, search.prefix, LIST_REST_MS);
 }
 
 /**

@@ -71,8 +71,9 @@ class PageCase(lqcase.LoquetCase):
 
     # Servers and their clients
 
-    def single(self, *options):
+    def single(self, *options, program=None):
         server = Node(0, None)
+        server.program = program
         server.options = ["--listen=%s:%d" % server.client, "--admin=%s:%d" % server.admin, "--in-memory", *options]
         self.addCleanup(server.kill)
         return server.start().wait_ready()

@@ -3,9 +3,10 @@
 import time
 from collections.abc import Iterable
 
+from tests.cluster.upgrade.upgradecase import RELEASE
 from tests.server.page.pagecase import Keys, PageCase
 from tests.server.page.reverse_proxy import PATH, Proxy
-from tests.support import lqruns, lqwire
+from tests.support import lqprograms, lqruns, lqwire
 
 HOSTILE = "<img src=x onerror=alert(1)>\u202e"
 HOUR_MS, DAY_MS = 3_600_000, 86_400_000
@@ -154,9 +155,23 @@ class Lists(JobsCase):
         reasons = ("overdue-after is never", "schedule not known yet", "ShedLock has no schedule")
         self.see_all("#job-list td.due", [f"not watched\n{reason}" for reason in reasons])
         self.assertEqual(self.texts("#job-list td.mishap"), ["none", "none", "not recorded"])
-        self.assertEqual(self.texts("#jobs .bad, #jobs .warn"), [])
+        self.assertEqual(self.texts("#jobs .bad, #jobs .warn, #job-groups .good"), [])
+        self.see("#job-groups", "3 not watched")
+        self.see("#job-list [data-id=spring]", "Started", "\ndue ")
         self.click("#job-list [data-id=spring] a")
         self.see("#run-section", "not watched", "ShedLock", "Started", "not reported")
+
+    def test_a_balancer_may_pass_the_requests_to_the_last_release(self) -> None:
+        lqprograms.require(RELEASE.loquetd, "tests/parts.sh released")
+        old = self.single(program=RELEASE.loquetd)
+        self.enterContext(lqruns.Host(old.client)).run("failing", 3)
+        proxy = self.enterContext(Proxy(self.node))
+        self.browser.get(proxy.url)
+        self.see("#locks", "No locks are held")
+        proxy.node = old
+        self.see("#attention-section", "1 needs attention", "1 not watched", "failing", "exit code 3")
+        self.click("#to-jobs")
+        self.see("#job-list [data-id=failing]", "Failed", "not watched")
 
 
 class OneJob(JobsCase):
