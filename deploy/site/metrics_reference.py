@@ -19,6 +19,7 @@ def scrapes() -> Iterator[tuple[str, str, str]]:
     """Yields the heading, introduction and /metrics of each kind of server. Each kind adds metrics to those before it."""
     http = "--http=127.0.0.1:0"
     with lqadmin.Single() as server, lqruns.Host(server.address) as host:
+        host.next_ms = host.launched_ms + 1
         host.run("nightly", 1)
         yield "Every server", "", server.ask("GET", "/metrics", timeout=lqadmin.PATIENCE)[1]
     with lqadmin.Single(http) as server:
