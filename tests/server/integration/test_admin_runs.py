@@ -165,7 +165,7 @@ class Past(RunsCase):
             self.host.launched_ms += 1
             for key in keys:
                 self.host.run(key, 1)
-        self.assertEqual((self.pages(), self.pages(past=1)), ([keys], [keys[:16], keys[16:]]))
+        self.assertEqual((self.pages(), self.pages(past=1)), ([keys], [keys[:15], keys[15:]]))
 
 
 class Log(RunsCase):
