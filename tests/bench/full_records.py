@@ -3,24 +3,27 @@ with 1 if the goal is missed.
 
     python3 -m tests.bench.full_records [--rounds N] [--key-bytes N]
 
-The phases are: making the records, listing them in each way, scraping the metrics, writing snapshots while jobs run, and sending
-a snapshot to a follower that has fallen behind. A phase's figure is the longest iteration of any node up to its end, in CPU time.
-LOQUETD selects the binary.
+The phases are: making the records, writing snapshots while jobs run, sending a snapshot to a follower that has fallen behind,
+scraping the metrics, listing the records in each way, and beginning all jobs at once. A phase's figure is the longest iteration of any
+node up to its end, in CPU time. LOQUETD selects the binary.
 """
 
 import argparse
+import contextlib
 import json
 import statistics
 import sys
+import time
 import urllib.parse
 from collections.abc import Callable, Iterator
 
 from tests.bench import servers
 from tests.bench.goals import Goals
 from tests.bench.inspection_cost import get
-from tests.support import lqcluster, lqruns
+from tests.support import lqcluster, lqruns, lqwire
 
 GOAL_TURN_US = 10_000
+HOSTS = 64
 OPTIONS = ["--turn-stats", "--snapshot-entries=500", "--trailing-entries=0"]
 
 
@@ -35,9 +38,23 @@ def list_all(admin: str) -> None:
 def run_jobs(node: lqcluster.Node, key_bytes: int) -> None:
     """Makes enough log entries for several snapshots."""
     with lqruns.Host(node.address) as host:
-        for n in range(500):
+        for key in lqruns.keys_of_fill(key_bytes)[:500]:
             host.launched_ms += 1
-            host.run(f"jobs/nightly-{n}".ljust(key_bytes, "-"))
+            host.run(key.decode())
+
+
+def begin_all(node: lqcluster.Node, key_bytes: int) -> None:
+    keys, launched_ms = lqruns.keys_of_fill(key_bytes), int(1000 * time.time()) + 60_000
+    with contextlib.ExitStack() as stack:
+        hosts, begins = [stack.enter_context(lqwire.Connection(node.address)) for _ in range(HOSTS)], []
+        for first, host in enumerate(hosts):
+            host.send(b"".join(lqwire.acquire_frame(key, n, lease=255) for n, key in enumerate(keys[first::HOSTS])))
+            grants = host.receive_many(len(keys) // HOSTS)
+            begins.append(b"".join(lqwire.begin_run_frame(each.key, each.token, each.owner, launched_ms) for each in grants))
+        for host, frames in zip(hosts, begins):
+            host.send(frames)
+        for host in hosts:
+            assert {(answer.op, answer.code) for answer in host.receive_many(len(keys) // HOSTS)} == {("r", 0)}
 
 
 def catch_up(leader: lqcluster.Node, follower: lqcluster.Node, key_bytes: int) -> None:
@@ -53,10 +70,11 @@ def longest_turns_us(key_bytes: int) -> Iterator[tuple[str, int]]:
         admin = "%s:%d" % leader.admin
         phases: dict[str, Callable[[], object]] = {
             "making the records": lambda: lqruns.fill(leader.address, key_bytes),
-            "listings": lambda: list_all(admin),
-            "metrics": lambda: get(admin, "/metrics"),
             "snapshots": lambda: run_jobs(leader, key_bytes),
             "a follower catches up": lambda: catch_up(leader, cluster.followers()[0], key_bytes),
+            "metrics": lambda: get(admin, "/metrics"),
+            "listings": lambda: list_all(admin),
+            "all jobs begin": lambda: begin_all(leader, key_bytes),
         }
         for name, work in phases.items():
             work()

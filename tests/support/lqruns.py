@@ -10,9 +10,13 @@ NO_OFFSET = -2**31
 RECORDS, ROWS = 4096, 32
 
 
+def keys_of_fill(key_bytes):
+    return [(b"jobs/nightly-%d" % n).ljust(key_bytes, b"-") for n in range(RECORDS)]
+
+
 def fill(address, key_bytes=0):
     """Makes as many records as the servers keep, each with all its rows and the longest names. Holds none of their locks."""
-    keys = [(b"jobs/nightly-%d" % n).ljust(key_bytes, b"-") for n in range(RECORDS)]
+    keys = keys_of_fill(key_bytes)
     with lqwire.Connection(address) as c:
         c.send(lqwire.name_frame(b"w" * 100))
         for first in range(0, RECORDS, 128):

@@ -122,6 +122,17 @@ LQ_LOOP_TEST(the_newest_rows_are_never_merged, 22, 24)
     ck_assert_uint_eq(rows[21].count, _i == 22 ? 2 : 1);
 }
 
+LQ_TEST(rows_count_as_work_of_the_event_loop)
+{
+    uint64_t before;
+    for (unsigned i = 1; i <= LQ_PAST_RUNS_MAX; i++) {
+        run(1000 * i, 0);
+    }
+    before = lq_table_extra_work(rig.table);
+    attempt("begin 99000");
+    ck_assert_uint_eq(lq_table_extra_work(rig.table) - before, 4);
+}
+
 LQ_TEST(a_name_is_cut_at_a_character)
 {
     struct lq_past_run rows[LQ_PAST_RUNS_MAX];
