@@ -72,6 +72,22 @@ func TestASetSupersedesOrAbandonsAllItsLostGrants(t *testing.T) {
 	}
 }
 
+func TestASetIsAbandonedBehindThousandsOfOthers(t *testing.T) {
+	direct, c, first, second := setUpRoutes(t)
+	c.router.mu.Lock()
+	c.router.abandons = 4095 * maxKeys
+	c.router.mu.Unlock()
+	keys := []string{"a", "b", "c"}
+	ok(t, acquire(t, c, "k").Release())
+	first.deaf.Store(true)
+	result := beginSet(c, keys, Lease(4*time.Minute))
+	waitForCounts(t, direct, "c", 1, 0)
+	second.setDown(false)
+	first.setDown(true)
+	failsWith(t, receive(t, result), "; the client is abandoning the attempt", ErrUnknown)
+	ok(t, receive(t, beginSet(direct, keys, Wait(timeout))))
+}
+
 func TestEveryLinkedKeyIsExtendedAndReported(t *testing.T) {
 	t.Parallel()
 	endpoint, _ := serve(t)

@@ -68,6 +68,16 @@ class Chains(World):
         self.respond(frames.failure(first, frames.SUPERSEDED), frames.error(frames.SHUTTING_DOWN))
         self.assert_unknown()
 
+    def test_a_broken_connection_abandons_every_key_of_many_sets(self):
+        self.begin()
+        for number in range(65):
+            keys = [b"%d/%02d" % (number, each) for each in range(64)]
+            self.iterate(AcquireAll(LeaseSet(Lease(self.core, keys[0], 30_000, True), keys), 0, 1, self.now, b"").start)
+        self.respond(b"no frame")
+        self.run_until(self.now + 1)
+        self.assertEqual(len(self.of("Qn")), 3 + 65 * 64)
+        self.assertEqual({each.key for each in self.of("Qn")} - {each.key for each in self.of("Z")}, set())
+
     def test_the_error_is_about_the_key_that_could_not_be_confirmed(self):
         chain = self.begin(lease_ms=300_000)
         self.held_back += "X"

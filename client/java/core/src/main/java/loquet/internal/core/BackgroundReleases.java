@@ -4,7 +4,6 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.PriorityQueue;
@@ -26,8 +25,8 @@ final class BackgroundReleases {
         }
     }
 
-    /** The pending abandons, oldest first. */
-    final Set<Grant> abandons = new LinkedHashSet<>();
+    /** The pending abandons. */
+    final Set<Grant> abandons = new HashSet<>();
 
     private final Core core;
     private final Map<Route, Lane> lanes = new HashMap<>();
@@ -65,13 +64,10 @@ final class BackgroundReleases {
     }
 
     private void addAbandon(Grant grant) {
-        if (abandons.size() >= Limits.ABANDONS_MAX) {
-            Grant oldest = abandons.iterator().next();
-            abandons.remove(oldest);
-            lanes.get(Route.of(oldest)).waiting.remove(oldest);
+        if (abandons.size() < Limits.ABANDONS_MAX) {
+            abandons.add(grant);
+            add(grant);
         }
-        abandons.add(grant);
-        add(grant);
     }
 
     /** Ends the abandons of a closed core. Unlike its releases, they are neither reported nor passed on. */

@@ -205,7 +205,10 @@ class ClaimTest {
 
     @Test
     void pendingAbandonsAreBoundedAndEndWithTheClient() {
-        for (int i = 0; i < Limits.ABANDONS_MAX + 10; i++) {
+        for (int i = 0; i < Limits.ABANDONS_MAX - Limits.RELEASES_MAX - 10; i++) {
+            core.releases.abandons.add(new Grant("earlier", i, null, 0, 0));
+        }
+        for (int i = 0; i < Limits.RELEASES_MAX + 20; i++) {
             acquire(0);
         }
         scene.frozen.addAll(core.config.endpoints());

@@ -7,7 +7,10 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.IntStream;
 import loquet.internal.core.Failure.Kind;
 import loquet.internal.core.Scene.Sent;
 import loquet.internal.wire.Frame;
@@ -67,6 +70,27 @@ class LinkTest {
         scene.run(() -> first.connection().lost("reset"));
         scene.grant(take("Q a").get(0));
         take("Q b", "Z b", "Z c");
+    }
+
+    @Test
+    void aBrokenConnectionAbandonsEveryKeyOfManySets() {
+        for (int i = 0; i < 100; i++) {
+            String prefix = i + "/";
+            List<String> keys = IntStream.range(0, 64).mapToObj(each -> prefix + each).sorted().toList();
+            scene.start(new AcquireAll(scene.core, keys, Scene.terms(0, 30_000, true), scene.losses::add));
+        }
+        Set<String> stranded = new HashSet<>();
+        scene.inbox.forEach(each -> stranded.add(each.frame().key()));
+        assertEquals(6400, stranded.size());
+        Connection broken = scene.inbox.get(0).connection();
+        scene.inbox.clear();
+        scene.run(() -> broken.lost("reset"));
+        while (!scene.inbox.isEmpty()) {
+            Sent abandon = scene.take('Z');
+            stranded.remove(abandon.frame().key());
+            scene.respond(abandon, 'Z');
+        }
+        assertEquals(0, stranded.size());
     }
 
     @Test
