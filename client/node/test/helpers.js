@@ -50,6 +50,7 @@ function start(t, program, args, { cwd, env } = {}) {
   once(child, 'close').then(() => (closed = true));
   t.after(() => child.kill('SIGKILL'));
   return {
+    pid: child.pid,
     kill: (signal) => child.kill(signal),
     waitForOutput: (pattern) => until(() => pattern.exec(output) ?? (closed && assert.fail(`ended with: ${output}`))),
     async succeeds() {

@@ -5,21 +5,19 @@ const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const test = require('node:test');
 const { Slot } = require('../lib/stand-in-slot');
-const { block, certify, folder, serve, serveTls, start } = require('./helpers');
+const { certify, folder, serve, serveTls, start } = require('./helpers');
 
-const LEASE = 2000;
-const STEP = LEASE + 200;
+/** Returns an expression that loads a module in a program. */
+const load = (name) => `require(${JSON.stringify(require.resolve(name))})`;
 
-/** Runs a program that has `Client`, `block` and `job`, which holds a lock through a step that outlasts its lease. */
-function program(t, endpoints, text, { flags = [], env } = {}) {
-  const source = `const { Client } = require(${JSON.stringify(require.resolve('..'))}); ${block}
-    const job = (client, key = 'k') => client.using(key, { lease: ${LEASE} }, () => block(${STEP}))
-      .then(() => console.log('kept'), (error) => console.log(error.message));
+/** Runs a program that has `Client` and the exports of long-steps.js. `limits` replace those of the package. */
+function program(t, endpoints, text, { flags = [], env, limits = {} } = {}) {
+  const source = `Object.assign(${load('../lib/limits')}, ${JSON.stringify(limits)});
+    const { LEASE, TRUSTED, elapse, blockUntil, step, job } = ${load('./long-steps')}, { Client } = ${load('..')};
     (async () => { ${text} })();`;
   return start(t, process.execPath, [...flags, '-e', source], { env: { LOQUET_ENDPOINTS: endpoints, ...env } });
 }
 
-// This comes first, so that it gets a new page, which no thread reads.
 test('a late result counts neither for the next lock in its slot nor for another lease', () => {
   let page;
   const take = () => Slot.take(0, { key: 'k'.repeat(50), token: 1n }, (added) => (page = added));
@@ -40,42 +38,47 @@ test('a late result counts neither for the next lock in its slot nor for another
 });
 
 test('check() sees the renewals without yielding, for many locks, long keys and a scheduled job', async (t) => {
-  const { client } = await serve(t);
-  const keys = Array.from({ length: 1500 }, (_, index) => String(index).padEnd(index % 340, '€'));
-  const locks = await Promise.all(keys.map((key) => client.acquire(key, { lease: 2 * LEASE })));
-  await client.scheduled('job', { oncePer: 60_000, at: 'any', lease: 2 * LEASE }, (lock) => {
-    for (const end = performance.now() + 2 * STEP; performance.now() < end; block(50)) {
-      for (const { check } of [lock, ...locks]) check();
-    }
-  });
-  assert.ok((await Promise.all(locks.map((lock) => lock.release()))).every(Boolean));
+  const child = program(t, (await serve(t)).endpoints, `const client = new Client();
+    const keys = Array.from({ length: 1500 }, (_, index) => String(index).padEnd(index % 340, '€'));
+    const locks = await Promise.all(keys.map((key) => client.acquire(key, { lease: LEASE })));
+    await client.scheduled('job', { oncePer: 60_000, at: 'any', lease: LEASE }, (lock) => {
+      step(lock, ...locks);
+      console.log('kept');
+    });
+    console.log(String((await Promise.all(locks.map((lock) => lock.release()))).every(Boolean)));`);
+  assert.equal(await child.succeeds(), 'kept\ntrue\n');
 });
 
 test('a forced release during a step is a certain loss', async (t) => {
   const { client, endpoints } = await serve(t);
-  const child = program(t, endpoints, `await new Client().using('k', { lease: 3000 }, ({ token, check }) => {
-    require('fs').writeSync(1, token + '\\n');
-    for (let steps = 0; steps < 1000; steps++, block(20)) check();
+  const child = program(t, endpoints, `await new Client().using('k', { lease: LEASE }, (lock) => {
+    fs.writeSync(1, lock.token + '\\n');
+    blockUntil(() => step(lock));
   }).catch((error) => console.log(error.certain))`);
   await client.release('k', (await child.waitForOutput(/\d+\n/))[0]);
   assert.match(await child.succeeds(), /^\d+\ntrue\n$/);
 });
 
 test('a loss says that the thread has failed too', async (t) => {
-  const { client, server } = await serve(t);
-  const lock = await client.acquire('k', { lease: LEASE });
-  server.kill('SIGKILL');
-  block(STEP);
-  assert.throws(lock.check, /blocked for \d.*; the thread .* reached no server/);
+  const { endpoints, server } = await serve(t);
+  const child = program(t, endpoints, `await job(new Client(), () => {
+    process.kill(${server.pid}, 'SIGKILL');
+    elapse(LEASE / 2);
+    blockUntil(() => ${load('../lib/stand-in-slot')}.pages[0].overdue[0]);
+    elapse(LEASE / 2);
+  });
+  process.exit();`);
+  assert.match(await child.succeeds(), /blocked for \d.*; the thread .* reached no server/);
 });
 
 test('a shortened lease is kept, and a minimum hold is not prolonged', async (t) => {
-  const { client } = await serve(t);
-  const shortened = await client.acquire('short', { lease: 200_000 });
-  const floor = await client.acquire('floor', { lease: LEASE, keepAtLeast: 3000 });
-  await shortened.renew({ lease: LEASE });
-  block(3500);
-  for (const lock of [shortened, floor]) assert.ok(lock.held && lock.remaining < LEASE, lock.key);
+  const child = program(t, (await serve(t)).endpoints, `const client = new Client();
+    const shortened = await client.acquire('short', { lease: 250_000 });
+    const floor = await client.acquire('floor', { lease: LEASE, keepAtLeast: 250_000 });
+    await shortened.renew({ lease: LEASE });
+    step(shortened, floor);
+    console.log([shortened, floor].map(({ held, remaining }) => held && remaining <= TRUSTED).join());`);
+  assert.equal(await child.succeeds(), 'true,true\n');
 });
 
 test('all clients share one thread, which only a renewed lock starts, and which preloads nothing', async (t) => {
@@ -86,7 +89,7 @@ test('all clients share one thread, which only a renewed lock starts, and which 
     process.on('worker', () => threads++);
     await new Client().acquire('manual', { renew: false });
     await new Client().election('leader').campaign('');
-    await new (require(${JSON.stringify(require.resolve('../testing'))}).FakeServer)().client().acquire('fake');
+    await new (${load('../testing')}.FakeServer)().client().acquire('fake');
     await new Promise(setImmediate);
     console.log('threads: ' + threads);
     for (let count = 0; count < 20; count++) await new Client().using('k', () => {});
@@ -95,17 +98,14 @@ test('all clients share one thread, which only a renewed lock starts, and which 
   assert.equal(await child.succeeds(), 'preloaded\nthreads: 0\nkept\nthreads: 1\n');
 });
 
-/** Shortens the thread's periods. */
-const HURRY = `Object.assign(require(${JSON.stringify(require.resolve('../lib/limits'))}),
-  { STAND_IN_REFRESH_MS: 50, STAND_IN_IDLE_MS: 50 });`;
-
 test('an unused thread ends, and the next lock starts another', async (t) => {
-  const child = program(t, (await serve(t)).endpoints, `${HURRY}
+  const child = program(t, (await serve(t)).endpoints, `
     const client = new Client(), alive = setTimeout(() => {}, 60_000);
-    const [[worker]] = await Promise.all([events.once(process, 'worker'), client.using('k', () => {})]);
-    await events.once(worker, 'exit');
+    const ended = events.once(process, 'worker').then(([worker]) => events.once(worker, 'exit'));
+    await client.using('k', () => {});
+    await ended;
     clearTimeout(alive);
-    await job(client);`);
+    await job(client);`, { limits: { STAND_IN_REFRESH_MS: 50, STAND_IN_IDLE_MS: 50 } });
   assert.equal(await child.succeeds(), 'kept\n');
 });
 
@@ -113,17 +113,23 @@ test('a thread that starts late renews on time, and with a clock of its own it c
   const { endpoints } = await serve(t);
   const ownClock = 'const real = performance, zero = real.now(); '
     + 'Object.defineProperty(globalThis, "performance", { value: { timeOrigin: 1, now: () => real.now() - zero } });';
-  // A lease of 6 s is relied on for 4.8 s, and due for renewal after 2 s.
-  await Promise.all([[3000, '', 4800], [1000, ownClock, 3800]].map(async ([delay, clock, most]) => {
-    const child = program(t, endpoints, `const threads = require('worker_threads'), { Worker } = threads;
-      threads.Worker = function (source, options) {
-        return new Worker('(' + block + ')(${delay}); ${clock}' + source, options);
+  // The thread starts a second after the last heartbeat, so a clock that counts from that heartbeat is a second behind.
+  const cases = [['', 'lock.remaining + performance.now() + 2 >= startedAt + TRUSTED'],
+    [ownClock, 'lock.remaining <= TRUSTED - 1000']];
+  await Promise.all(cases.map(async ([clock, isRight], key) => {
+    const child = program(t, endpoints, `const { Worker } = worker_threads, gate = new Int32Array(new SharedArrayBuffer(4));
+      worker_threads.Worker = function (source, options) {
+        const wait = 'Atomics.wait(require("worker_threads").workerData.gate, 0, 0);';
+        return new Worker(wait + '${clock}' + source, { ...options, workerData: { ...options.workerData, gate } });
       };
-      const lock = await new Client().acquire('k${delay}', { lease: 6000 });
-      block(4900);
-      console.log(String(lock.remaining));`);
-    const remaining = Number(await child.succeeds());
-    assert.ok(remaining > 0 && remaining <= most, `${remaining} ms are left`);
+      const lock = await new Client().acquire('k${key}', { lease: LEASE });
+      const unrenewed = lock.remaining + performance.now() + 2, startedAt = performance.now() + 1000;
+      blockUntil(() => performance.now() >= startedAt);
+      Atomics.store(gate, 0, 1);
+      Atomics.notify(gate, 0);
+      blockUntil(() => performance.now() + lock.remaining > unrenewed);
+      console.log(String(${isRight}));`, { limits: { RENEW_INTERVAL_MAX_MS: 100 } });
+    assert.equal(await child.succeeds(), 'true\n', isRight);
   }));
 });
 
@@ -134,13 +140,13 @@ test('where threads are forbidden, the first loss in a step says so', async (t) 
   const child = program(t, (await serve(t)).endpoints, `${flag ? '' : 'worker_threads.Worker = undefined;'}
     const client = new Client({ logger: { info() {}, error() {}, warn: console.log } });
     await client.using('quick', () => console.log('quick'));
-    for (const key of ['a', 'b']) await job(client, key);`, { flags });
+    for (let count = 0; count < 2; count++) await job(client, () => elapse(LEASE));`, { flags });
   assert.match(await child.succeeds(),
     /^quick\nloquet: locks are not renewed while .* cannot run \(.+\n(lock '.' may no .* blocked for [\d.]+ s\n){2}$/);
 });
 
 test('a small address space, in which a thread would abort the process, gets none', async (t) => {
-  const source = `new (require(${JSON.stringify(require.resolve('..'))}).Client)()
+  const source = `new (${load('..')}.Client)()
     .using('k', () => timers.promises.setTimeout(500)).then(() => console.log('done'))`;
   const child = start(t, 'sh', ['-c', 'ulimit -v 1200000; exec "$@"', 'sh', process.execPath, '-e', source],
     { env: { LOQUET_ENDPOINTS: (await serve(t)).endpoints } });
@@ -149,18 +155,21 @@ test('a small address space, in which a thread would abort the process, gets non
 
 test('the thread trusts the store of the system, and gets the files that have changed', async (t) => {
   const dir = certify(folder(), '--client', 'web=*', '--client', 'idle=other/*');
-  const env = { LOQUET_TLS_CERT: `${dir}/current.pem`, SSL_CERT_FILE: `${dir}/ca.pem` };
   const [web, idle] = ['web', 'idle'].map((name) => (
     ['cert', 'key'].map((part) => fs.readFileSync(`${dir}/${name}/${part}.pem`)).join('\n')));
+  const env = { LOQUET_TLS_CERT: `${dir}/current.pem`, SSL_CERT_FILE: `${dir}/ca.pem`, WITHOUT_RIGHTS: idle };
   fs.writeFileSync(env.LOQUET_TLS_CERT, web);
-  const child = program(t, (await serveTls(t, dir)).endpoints, `${HURRY}
-    await new Client().using('k', { lease: ${LEASE} }, async ({ check }) => {
-      block(${STEP});
-      check();
-      console.log('kept');
-      require('fs').writeFileSync(process.env.LOQUET_TLS_CERT, process.env.WITHOUT_RIGHTS);
-      await new Promise((resolve) => setTimeout(resolve, 100));
-      block(${STEP});
-    }).catch((error) => console.log(error.message));`, { env: { ...env, WITHOUT_RIGHTS: idle } });
+  const { endpoints, server } = await serveTls(t, dir);
+  const child = program(t, endpoints, `await job(new Client(), async (lock) => {
+    step(lock);
+    console.log('kept');
+    fs.writeFileSync(process.env.LOQUET_TLS_CERT, process.env.WITHOUT_RIGHTS);
+    await timers.promises.setTimeout(100); // The timer that rereads the file is due earlier.
+    elapse(LEASE / 2);
+    blockUntil(() => fs.existsSync(${JSON.stringify(`${dir}/denied`)}));
+    elapse(LEASE / 2);
+  });`, { env, limits: { STAND_IN_REFRESH_MS: 50 } });
+  await server.waitForOutput(/name=idle .*right=/);
+  fs.writeFileSync(`${dir}/denied`, '');
   assert.match(await child.succeeds(), /^kept\n.*reached no server that would renew it\n$/);
 });
