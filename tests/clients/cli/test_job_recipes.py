@@ -373,6 +373,14 @@ class Units(SystemdCase):
         self.host.sh("systemctl start other-host", status=1)
         self.assertEqual(self.host.show("ExecMainStatus", "other-host"), "70")
 
+    def test_the_timers_job_hangs(self):
+        self.host.write("/srv/app/nightly", "#!/bin/sh\nexec sleep 60")
+        self.host.add_unit("nightly.service", self.units["nightly.service"].replace("TimeoutStartSec=6h", "TimeoutStartSec=2s"))
+        self.host.add_unit("other-host.service", self.units["nightly.service"])
+        self.host.sh("systemctl start nightly", status=1)
+        self.host.sh("systemctl start other-host", status=1)
+        self.assertEqual((self.host.show("Result", "nightly"), self.host.show("ExecMainStatus", "other-host")), ("timeout", "70"))
+
     def test_jobs_stop_before_the_server_on_their_machine(self):
         # systemd sends TERM until it finds no new process in the unit, so the handler's own commands must ignore it.
         handler = 'trap "" TERM; sleep 0.5; loquet ping && echo served >>/run/notes; exit'
