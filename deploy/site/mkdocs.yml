@@ -71,6 +71,7 @@ nav:
       - reference/setup.md
       - reference/options.md
       - reference/metrics.md
+      - reference/alerts.md
       - reference/http-api.md
       - reference/admin-api.md
       - C headers:

@@ -19,6 +19,7 @@ MODULES = {
     "admin-api": "admin_api_reference",
     "http-api": "http_api_reference",
     "metrics": "metrics_reference",
+    "alerts": "alert_reference",
     "options": "option_reference",
     "commands": "command_reference",
     "setup": "setup_reference",
