@@ -10,11 +10,12 @@ from tests.support.lqmanual import covers
 from tests.support.lqprograms import BUILD
 
 PAGE = "docs/start/tutorial.md"
-HELD = 75
+HELD, STALE = 75, 76
 # What differs between runs. A long lease is extended after its grant, which shows as a renewal unless both share a millisecond.
 VARIABLE = {
     "TOKEN": r"\d{16}",
     "TIME": r"(?<![\d.])\d+(\.\d)? (ms|s|min)\b",
+    "FILE": r"/\S*\.fence",
     "never": "TIME ago",
     "LEADER": r"node \d leads in term \d+",
     " ": " +",
@@ -28,7 +29,7 @@ def normalize(output):
 
 
 class Tutorial(Case):
-    @covers(PAGE, "Build Loquet", "Acquire a lock", "Wait for a lock", "Use a semaphore")
+    @covers(PAGE, "Build Loquet", "Acquire a lock", "Wait for a lock", "Reject a stale write", "Use a semaphore")
     @covers(PAGE, "Keep locks across a crash", "Start a three-node cluster", "Survive a failover", "Clean up")
     @isolated
     def test_from_the_source_to_a_failover(self):
@@ -41,6 +42,7 @@ class Tutorial(Case):
         with own_cluster_configured(shell):
             self.acquire(shell)
             self.wait_in_the_queue(shell)
+            self.reject_a_stale_write(shell)
             self.use_a_semaphore(shell)
             self.crash_the_server(shell)
             self.fail_over(shell)
@@ -66,6 +68,11 @@ class Tutorial(Case):
         shell.block("Wait for a lock", "loquet release")
         self.assertEqual(pathlib.Path("bob").read_text(), "Bob has the lock\n")
 
+    def reject_a_stale_write(self, shell):
+        self.assertShown(shell.block("Reject a stale write", "alice="))
+        (late,) = lqmanual.block(PAGE, "Reject a stale write", "loquet fence").commands
+        self.assertShown(shell.type(late, STALE))
+
     def use_a_semaphore(self, shell):
         first, second, third = lqmanual.block(PAGE, "Use a semaphore", "loquet acquire --name worker-1").commands
         self.assertShown(shell.type(first) + shell.type(second) + shell.type(third, HELD))
@@ -74,7 +81,7 @@ class Tutorial(Case):
         commands = lqmanual.commands_under(PAGE, "Keep locks across a crash")
         said = [shell.type(command, 137 if "-KILL" in command else 0) for command in commands]
         self.assertShown("".join(said))
-        self.assertEqual([path for path in ("loquet-tutorial", ".local/state/loquet") if pathlib.Path(path).exists()], [])
+        self.assertEqual([*pathlib.Path().glob("loquet-tutorial*"), *pathlib.Path().glob(".local/state/loquet")], [])
 
     def fail_over(self, shell):
         self.assertShown(shell.section("Start a three-node cluster"))
