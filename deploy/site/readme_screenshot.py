@@ -1,34 +1,38 @@
-"""Takes the README's screenshot of the web UI, on a temporary three-node cluster on loopback.
+"""Takes the README's screenshot of the web UI's view of jobs, on a temporary three-node cluster on loopback.
 
-Needs the packages of `deploy/install-deps.sh admin`. The binaries come from build/release unless LOQUETD and LOQUET
+Needs the packages of `deploy/install-deps.sh admin`. The binaries come from the newest build unless LOQUETD and LOQUET
 are set."""
 
 import argparse
 import contextlib
-import json
+import itertools
 import os
 import subprocess
 import sys
 import tempfile
 import time
-import urllib.request
 from pathlib import Path
 
 from tests import ROOT
 from tests.server.page.pagecase import start_browser
+from tests.support import lqruns
+from tests.support.lqwait import wait_until
 
-LOQUET = os.environ.get("LOQUET") or f"{os.environ.get('LQ_BUILD') or ROOT / 'build'}/release/client/cli/loquet"
-SCREEN = {"width": 1280, "height": 752, "deviceScaleFactor": 1, "mobile": False}
+SCREEN = {"width": 1180, "height": 582, "deviceScaleFactor": 1, "mobile": False}
 MAX_BYTES = 120_000
 
-# Key, options, holders and waiters. Every client has a name, because the default name includes the host name.
-LOCKS: list[tuple[str, list[str], list[str], list[str]]] = [
-    ("leader/scheduler", ["--lease=4m"], ["scheduler-1"], ["scheduler-2", "scheduler-3"]),
-    ("gpus/trainer", ["--lease=10m", "--pool=0,1,2,3"], ["train-1", "train-2", "train-3"], ["train-4", "train-5", "train-6"]),
-    ("catalog/index", ["--lease=5m", "--shared"], ["search-1", "search-2"], []),
-    ("deploy/production", ["--lease=15m"], ["ci-runner-7"], []),
+HOUR_MS, DAY_MS = 3_600_000, 86_400_000
+HOSTS = ("web-1", "web-2", "web-3")
+SUCCEEDED, FAILED, LOST, MISSED, RUNNING = ".xl-r"
+EXIT_CODES = {SUCCEEDED: 0, FAILED: 3, LOST: None}
+# Key, period, a due time after midnight in UTC, and one character for each run, the latest last.
+JOBS = [
+    ("billing/invoices", DAY_MS, 2 * HOUR_MS, "...........x.......x"),
+    ("crm/export", DAY_MS, HOUR_MS, "..................--"),
+    ("db/backup", DAY_MS, 3 * HOUR_MS, "......-.........l..."),
+    ("reports/weekly", 7 * DAY_MS, 6 * HOUR_MS, "............"),
+    ("search/reindex", HOUR_MS, 0, "...................r"),
 ]
-BUSY_KEYS = ["orders/1042", "billing/invoices", "orders/1042", "cache/prices", "orders/1042", "billing/invoices"]
 
 
 def run(*command: str | Path) -> str:
@@ -47,46 +51,36 @@ def start_cluster(folder: str, cleanup: contextlib.ExitStack) -> str:
     return run(script, "page", run(script, "leader"))
 
 
-def reserve_item(url: str) -> None:
-    """Uses the admin API, because `loquet reserve` would put the user and the host name into the picture."""
-    body = json.dumps({"pool": ["0", "1", "2", "3"], "item": "3", "by": "ops", "reason": "fan failed"}).encode()
-    request = urllib.request.Request(f"{url}v1/lock/reserve?key=gpus/trainer", body, {"Content-Type": "application/json"})
-    urllib.request.urlopen(request, timeout=30).close()
-
-
-def start_clients(cleanup: contextlib.ExitStack) -> None:
-    for key, options, holders, waiters in LOCKS:
-        for name in holders:
-            run(LOQUET, "acquire", f"--name={name}", *options, key)
-        for name in waiters:
-            waiter = cleanup.enter_context(subprocess.Popen([LOQUET, "acquire", f"--name={name}", "--wait=5m", *options, key]))
-            cleanup.callback(waiter.kill)
-        time.sleep(2)
-
-
-def generate_traffic(seconds: float) -> None:
-    deadline = time.monotonic() + seconds
-    while time.monotonic() < deadline:
-        for key in BUSY_KEYS:
-            run(LOQUET, "release", key, run(LOQUET, "acquire", "--lease=30", "--name=api-1", key))
+def record_runs(cleanup: contextlib.ExitStack) -> None:
+    """Speaks the wire protocol, because `loquet run` cannot date a run in the past."""
+    address, port = os.environ["LOQUET_ENDPOINTS"].partition(",")[0].split(":")
+    hosts = itertools.cycle([cleanup.enter_context(lqruns.Host((address, int(port)), name)) for name in HOSTS])
+    now_ms = int(1000 * time.time())
+    for key, period_ms, offset_ms, results in JOBS:
+        latest_ms = now_ms - (now_ms - offset_ms) % period_ms
+        for number, (result, host) in enumerate(zip(results, hosts), 1):
+            host.launched_ms = latest_ms - (len(results) - number) * period_ms
+            host.next_ms = host.launched_ms + period_ms
+            if result == RUNNING:
+                host.begin(key)
+            elif result != MISSED:
+                host.run(key, EXIT_CODES[result])
 
 
 def take_screenshot() -> bytes:
     with contextlib.ExitStack() as cleanup:
         folder = cleanup.enter_context(tempfile.TemporaryDirectory())
         url = start_cluster(folder, cleanup)
-        run(LOQUET, "snapshot", "save", f"{folder}/backup")  # without a backup, the page shows a warning
-        reserve_item(url)
-        start_clients(cleanup)
+        # Without a backup, the page shows a warning.
+        run(os.environ.get("LOQUET") or "loquet", "snapshot", "save", f"{folder}/backup")
+        record_runs(cleanup)
         browser = start_browser(folder)
         cleanup.callback(browser.quit)
         browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", SCREEN)
         browser.execute_cdp_cmd("Emulation.setScrollbarsHidden", {"hidden": True})
-        browser.get(url)
-        generate_traffic(seconds=62)  # the charts cover one minute
-        text = browser.find_element("tag name", "body").text
-        if missing := [words for words in (*(key for key, *_ in LOCKS), "with item", "Item 3", "Latest backup") if words not in text]:
-            sys.exit(f"readme_screenshot: the web UI does not show {', '.join(missing)}")
+        browser.execute_cdp_cmd("Emulation.setTimezoneOverride", {"timezoneId": "UTC"})
+        browser.get(f"{url}#view=jobs")
+        wait_until("the web UI shows all jobs", lambda: len(browser.find_elements("css selector", "#job-list .strip")) == len(JOBS), 30)
         png: bytes = browser.get_screenshot_as_png()
     return png
 

@@ -5,6 +5,7 @@ import pathlib
 import re
 import shutil
 import socket
+import sys
 
 from tests.deploy.site.lqshell import Case, Shell, isolated, own_cluster_configured, run
 from tests.support import lqmanual
@@ -20,6 +21,12 @@ JOB = """#include <loquet.h>
 static void work(uint64_t token) { puts(token > 0 ? "worked" : "no token"); fflush(stdout); getchar(); }
 static void stop_working(struct loquet_ticket *ticket, enum loquet_loss loss, void *context) {}
 int main(void) { \n%s }
+"""
+# Starts the Python example, and ends once that waits for the lock. Outside the job's session, the example does not delay the release.
+MAKE_REPORT = f"""#!/bin/sh
+setsid {sys.executable} -B report.py >second 2>&1 &
+until loquet who --json report | jq -e '.waiters == 1' >/dev/null; do sleep 0.1; done
+echo "$LOQUET_TOKEN" >first
 """
 
 
@@ -72,6 +79,19 @@ def run_the_example(case, shell):
 
 
 class Readme(Case):
+    @covers(PAGE, "Loquet")
+    @isolated
+    def test_the_command_and_the_program_take_turns(self):
+        pathlib.Path("report.py").write_text(lqmanual.block(PAGE, "Loquet", "import").text)
+        pathlib.Path("make-report").write_text(MAKE_REPORT)
+        shell = Shell(PAGE)
+        shell.type(f"chmod +x make-report; export PYTHONPATH='{ROOT}/client/python/src'; loquetd --log-level warn &")
+        shell.until("loquet ping")
+        shell.block("Loquet", "loquet run")
+        shell.until("grep -q '[0-9]$' second")
+        first, second = shell.type("cat first second").splitlines()
+        self.assertGreater(int(second.removeprefix("writing the report with token ")), int(first))
+
     @covers(PAGE, "Quick start", "Example")
     @covers(BUILDING, "Build from source")
     @covers(LIBRARY, "Compiling and linking")
