@@ -1,7 +1,8 @@
 """A Celery task that runs one job per customer at a time, and at most two per tenant, across all workers.
 
-Give the client the keys customers/* and tenants/*, set CELERY_BROKER_URL, and run `celery --app tasks worker`. Send a job with
-`bill.delay(tenant, customer, invoice)`. `loquet who tenants/acme` then lists the workers that are busy with that tenant.
+Install loquet and Celery, which is `celery[redis]` for a Redis broker. Give the client the keys customers/* and tenants/*, set
+CELERY_BROKER_URL, and run `celery --app tasks worker`. Send a job with `bill.delay(tenant, customer, invoice)`. `loquet who tenants/acme`
+then lists the workers that are busy with that tenant.
 
 You supply send_invoice. It must be safe to repeat, because a job runs again if its worker is killed or loses a lock. Let it call
 lock.check() between steps, and fence its writes with lock.token.

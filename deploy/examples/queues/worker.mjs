@@ -1,8 +1,9 @@
 // A BullMQ worker that runs one job per customer at a time, and at most two per tenant, across all workers.
 //
-// Give the client the keys customers/* and tenants/*, set REDIS_URL, and run `node worker.mjs`. Send a job to the queue
-// "bills" with `queue.add('bill', { tenant, customer, invoice })`. `loquet who tenants/acme` then lists the workers that
-// are busy with that tenant.
+// Install loquet, bullmq and ioredis, which BullMQ 6 does not bring with it. Give the client the keys customers/* and
+// tenants/*, set REDIS_URL, and run `node worker.mjs`. Send a job to the queue "bills" with
+// `queue.add('bill', { tenant, customer, invoice })`. `loquet who tenants/acme` then lists the workers that are busy with
+// that tenant.
 //
 // You supply sendInvoice. It must be safe to repeat, because a job runs again if its worker is killed or loses a lock.
 // Let it pass on lock.signal, and fence its writes with lock.token.

@@ -69,3 +69,13 @@ class Cron(JobCase):
         self.assertEqual(hosts_at(3, 15, 1, changed(MONTHLY, "0 2 1 * *", "@reboot"))[0][0], 0)
         self.assertEqual(hosts_at(4, 1, 2), [SILENT] * 2)
         self.assertEqual(read("billed"), "2021-03-01 02:00\n2021-04-01 02:00\n")
+
+    @isolated
+    def test_a_daily_job_runs_on_the_nights_when_the_clocks_change(self):
+        self.begin()
+        script("nightly", '#!/bin/sh\ndate "+%F %H %Z" >>/srv/app/nights')
+        for month, day, hour in ((3, 28, 0), (10, 30, 23)):  # 01:59:52 in Berlin
+            clock = clocks.WallClock("/srv/app", 100 * month + day)
+            clock.jump(calendar.timegm((2021, month, day, hour, 59, 52)) - int(time.time()))
+            self.assertEqual(self.cron_with(CRONTAB, {**clock.environment(), "TZ": "Europe/Berlin"}).outcome(), SILENT)
+        self.assertEqual(read("nights"), "2021-03-28 03 CEST\n2021-10-31 02 CEST\n")
