@@ -383,6 +383,7 @@ class Driver:
         for key, events in self.selector.select(wait):
             if key.data is self:
                 self.ending = True
+                self.selector.unregister(key.fileobj)  # It stays readable, so the loop would spin.
             elif not getattr(key.data, "is_dead", False):
                 key.data.ready(events)
         now = time.monotonic_ns()
