@@ -15,6 +15,7 @@ from time import monotonic as now
 from typing import NamedTuple
 from urllib.parse import quote, unquote
 
+from tests import BYTECODE
 from tests.clients.conformance.suite_paths import BUILD, C_BUILD, HERE, ROOT
 
 TIMEOUT = 15  # seconds to wait for any expected event
@@ -63,7 +64,8 @@ class Driver:
         self.name, self.folder, self.entry = name, folder, entry
         self.out = BUILD / "conformance" / name
         self.environment = {key: value for key, value in os.environ.items() if not key.startswith("LOQUET_")}
-        self.environment["PYTHONDONTWRITEBYTECODE"] = "1"
+        # Many cases start a driver of their own. Compiling the Python client would take most of that time.
+        self.environment.update(PYTHONDONTWRITEBYTECODE="", PYTHONPYCACHEPREFIX=str(BYTECODE))
         self.environment.update({key: self._fill(value) for key, value in entry.get("env", {}).items()})
 
     def _fill(self, text):
