@@ -7,16 +7,16 @@ The default is all drivers. See tests/clients/conformance/README.md.
 
 import argparse
 import asyncio
+import hashlib
 import itertools
 import os
 import sys
-import zlib
 from time import monotonic as now
 
 from tests.clients.conformance import suite_paths  # noqa: F401
 from tests.clients.conformance import cases  # noqa: F401
 
-from tests.clients.conformance.case_fixture import CASES, Scene, is_final, together, until
+from tests.clients.conformance.case_fixture import CASES, Scene, Weight, is_final, together, until
 from tests.clients.conformance.driver_process import Inconclusive, Program, Failure, drivers
 from tests.support import junit
 from tests.support.lqprocess import allow_all_files
@@ -28,30 +28,18 @@ TRIES = 4
 TRACE_LINES = 40
 
 
-class Run:
-    """Runs cases concurrently in one driver process."""
+class Machine:
+    """What the cases of all drivers share."""
 
-    def __init__(self, program, monitor, report):
-        self.program, self.monitor, self.report = program, monitor, report
-        self.throttled_until = 0
-        self.start_mutex, self.probing = asyncio.Lock(), asyncio.Lock()
+    def __init__(self, monitor):
+        self.monitor, self.throttled_until = monitor, 0
+        self.starting, self.probing = asyncio.Lock(), asyncio.Lock()
 
-    async def play(self, case):
-        """Runs one test case and returns its fixture (a Scene), which lists any problems."""
-        async with self.start_mutex:  # Cases start one at a time, and more slowly on a busy machine.
+    async def turn(self):
+        """Waits until a case may start. Cases start one at a time, and more slowly on a busy machine."""
+        async with self.starting:
             is_busy = now() < self.throttled_until or self.monitor.longest_since(now() - 1)
             await asyncio.sleep(START_EVERY * (10 if is_busy else 1))
-            echo = await self.program.echo().gives("ok", "unsupported")
-            if echo.ended - echo.began > STALL:
-                self.throttled_until = now() + 1
-        scene = Scene(self.program)
-        await scene.play(case)
-        return scene
-
-    async def last(self, act):
-        """Waits until every test case that is queued to start has started, then calls `act`."""
-        async with self.start_mutex:
-            act()
 
     async def stall_since(self, moment):
         """Returns the longest stall since `moment`, in seconds. If there was none, returns the current CPU scheduling delay."""
@@ -60,6 +48,25 @@ class Run:
         # Measure one at a time, because concurrent measurements would see each other's CPU load.
         async with self.probing:
             return self.monitor.longest_since(moment) or await asyncio.to_thread(cpu_wait, STALL)
+
+
+class Run:
+    """Runs cases concurrently in one driver process."""
+
+    def __init__(self, program, machine, report):
+        self.program, self.machine, self.report = program, machine, report
+        self.starting = asyncio.Lock()  # Only one case of each driver asks for a turn, so the drivers alternate.
+
+    async def play(self, case):
+        """Runs one test case and returns its fixture (a Scene), which lists any problems."""
+        async with self.starting:
+            await self.machine.turn()
+            echo = await self.program.echo().gives("ok", "unsupported")
+            if echo.ended - echo.began > STALL:
+                self.machine.throttled_until = now() + 1
+        scene = Scene(self.program)
+        await scene.play(case)
+        return scene
 
     async def check(self, case):
         """Runs a case and records the result."""
@@ -76,39 +83,37 @@ class Run:
             if all(isinstance(each, Inconclusive) for each in scene.problems):
                 retries.append(f"attempt {len(retries) + 1} was inconclusive ({problem})")
                 continue
-            stall = await self.stall_since(scene.began)
+            stall = await self.machine.stall_since(scene.began)
             if stall < STALL:
                 break
             retries.append(f"attempt {len(retries) + 1} failed after a machine stall of {stall:.2f} s ({problem.splitlines()[-1]})")
         self.report.add(title, [problem, case.rule, *retries, *scene.trace[-TRACE_LINES:]])
 
 
-async def run_driver(driver, chosen, monitor, report, all_begun):
+async def run_driver(driver, chosen, machine, report):
+    if not chosen:
+        return
     began = now()
+    # Shuffle deterministically, so that CPU-heavy cases do not run back to back, or in several drivers at once.
+    chosen = sorted(chosen, key=lambda case: hashlib.sha256(f"{driver.name}/{case.name}".encode()).digest())
     try:
         async with Program(driver) as program:
-            run = Run(program, monitor, report)
-            await together([*map(run.check, chosen), run.last(all_begun.set)])
+            await together(map(Run(program, machine, report).check, chosen))
     except Failure as failure:
-        all_begun.set()
         report.add(driver.name, [str(failure)])
     print(f"{driver.name}: finished in {now() - began:.0f} s", flush=True)
 
 
 async def run_drivers(chosen_drivers, chosen, monitor, report):
-    """Runs all drivers. Each driver starts as soon as the previous driver has started its last case. The heavy cases run
-    afterward, one at a time.
-    """
+    """Runs all drivers side by side, which evens out the load of the slow and the fast ones. The heavy cases run afterward."""
     monitor.watch_event_loop()
-    tasks, light = [], [case for case in chosen if not case.is_heavy]
-    for driver in chosen_drivers if light else []:
-        all_begun = asyncio.Event()
-        tasks.append(asyncio.create_task(run_driver(driver, light, monitor, report, all_begun)))
-        await all_begun.wait()
-    await together(tasks)
+    machine = Machine(monitor)
+    for weight in Weight.LIGHT, Weight.HEAVY_UNTIMED:
+        group = [case for case in chosen if case.weight is weight]
+        await together(run_driver(driver, group, machine, report) for driver in chosen_drivers)
     for driver, case in itertools.product(chosen_drivers, chosen):
-        if case.is_heavy:
-            await run_driver(driver, [case], monitor, report, asyncio.Event())
+        if case.weight is Weight.HEAVY:
+            await run_driver(driver, [case], machine, report)
 
 
 def main():
@@ -128,8 +133,6 @@ def main():
         print("\n".join(f"{case.name:56} {case.rule}" for case in chosen))
         return 0
     allow_all_files()
-    # Shuffle deterministically, so that CPU-heavy cases do not run back to back.
-    chosen.sort(key=lambda case: zlib.crc32(case.name.encode()))
     chosen_drivers = drivers(options.names)
     if options.build:
         return 0

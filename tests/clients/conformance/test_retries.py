@@ -8,9 +8,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from tests.clients.conformance.case_fixture import Case, Skipped, between, each_to_its_end, together, until
+from tests.clients.conformance.case_fixture import Case, Skipped, Weight, between, each_to_its_end, together, until
 from tests.clients.conformance.driver_process import Call, Inconclusive, Late, Program, drivers, need
-from tests.clients.conformance.run import Run
+from tests.clients.conformance.run import Machine, Run
 from tests.support import frames, junit
 
 VERDICTS = {}  # play -> the expected verdict
@@ -168,9 +168,9 @@ async def verdict(program, play, stall):
         return stall
 
     attempts, report = [play], junit.Report("verdict")
-    run = Run(program, SimpleNamespace(longest_since=lambda moment: 0), report)
-    run.stall_since = stall_since
-    await run.check(Case(play.__name__, "", first_attempt_only, {}, False))
+    machine = Machine(SimpleNamespace(longest_since=lambda moment: 0))
+    machine.stall_since = stall_since
+    await Run(program, machine, report).check(Case(play.__name__, "", first_attempt_only, {}, Weight.LIGHT))
     return ", ".join(report.counts)
 
 

@@ -6,7 +6,7 @@ from time import monotonic as now
 from .claims import granted
 from .real_server import Observer
 
-from tests.clients.conformance.case_fixture import POLL, case, sleep_until, took, until
+from tests.clients.conformance.case_fixture import POLL, Weight, case, sleep_until, took, until
 from tests.clients.conformance.driver_process import Late, need
 from tests.clients.conformance.scripted_server import LEVEL
 from tests.support import frames
@@ -144,7 +144,7 @@ async def not_ready(s, when, verb):
     await granted(s, call, request)
 
 
-@case("Waits are granted that span the creation of a real cluster, and a restart of all its nodes", is_heavy=True)
+@case("Waits are granted that span the creation of a real cluster, and a restart of all its nodes", weight=Weight.HEAVY_UNTIMED)
 async def real_cluster(s):
     async def start_slowly(call):
         first, *others = cluster.nodes.values()

@@ -5,7 +5,7 @@ from time import monotonic as now
 
 from .leases import still_held
 
-from tests.clients.conformance.case_fixture import case, sleep_until, until
+from tests.clients.conformance.case_fixture import Weight, case, sleep_until, until
 from tests.clients.conformance.driver_process import need
 from tests.support import frames
 
@@ -18,7 +18,7 @@ async def hold_sets(client, count, lease):
     return [await call.gives("ok") for call in calls]
 
 
-@case("A client watches at most 512 locks, and the others take the watches that become free", is_heavy=True)
+@case("A client watches at most 512 locks, and the others take the watches that become free", weight=Weight.HEAVY)
 async def watches_are_capped(s):
     s.serve("AKR")
     s.on["O"] = lambda watch: None  # An event would only cause a renewal.

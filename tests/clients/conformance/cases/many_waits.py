@@ -8,7 +8,7 @@ from time import monotonic as now
 
 from .quotas import CONNECTION_QUOTA
 
-from tests.clients.conformance.case_fixture import case, until
+from tests.clients.conformance.case_fixture import Weight, case, until
 from tests.clients.conformance.driver_process import Late, need
 
 WAITING_CONNECTIONS = 64
@@ -36,7 +36,7 @@ async def queue_and_grant(s, client, count):
     return collections.Counter(request.conn for request in waits)
 
 
-@case("Thousands of waits are spread over about 64 connections", is_heavy=True)
+@case("Thousands of waits are spread over about 64 connections", weight=Weight.HEAVY)
 async def thousands(s):
     count = s.program.driver.entry.get("waits", 2000)
     await s.listen()
