@@ -31,6 +31,7 @@ class Job:
         self.reports.mkdir()
         self.limit_s = limit_s
         self.charged_s = 0.0  # time counted toward the time limit, `limit_s`
+        self.idle_s = 0.0
         self.n_progress_lines = 0
         self.started = time.monotonic()
         self.mark = f"{os.getpid()}-{part.name}"
@@ -105,4 +106,5 @@ class Job:
         cases = [case for path in sorted(self.reports.glob("*.xml")) for case in junit_reader.read(path.name, path.read_bytes())]
         result = results.evaluate(self.part, cases, self.process.returncode, problem)
         result.elapsed_s, result.cpu_s = time.monotonic() - self.started, usage.ru_utime + usage.ru_stime if pid else 0
+        result.idle_s = self.idle_s
         return result

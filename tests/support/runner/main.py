@@ -94,6 +94,11 @@ def passed_earlier(parts: list[Part], settings: Settings, source: str) -> dict[P
     return {part: result for part, result in found.items() if part not in left}
 
 
+def idle_seconds() -> float:
+    """Returns how long the cores together have been idle since the machine started."""
+    return float(pathlib.Path("/proc/uptime").read_text().split()[1])
+
+
 def run(parts: list[Part], settings: Settings) -> dict[Part, Result]:
     source, is_unchanged = settings.fingerprint(), True
     done = passed_earlier(parts, settings, source) if settings.resumes else {}
@@ -108,9 +113,11 @@ def run(parts: list[Part], settings: Settings) -> dict[Part, Result]:
                     done[part] = check_skips(part, result, settings)
                 else:
                     jobs.append(start(part, waiting, settings))
-            before = time.monotonic()
+            before, idle_before = time.monotonic(), idle_seconds()
             time.sleep(0.1)
+            idle_share = (idle_seconds() - idle_before) / max(1, len(jobs))
             for job in list(jobs):
+                job.idle_s += idle_share
                 job.charged_s += (time.monotonic() - before) * plan.cpu_share(job.part, [other.part for other in jobs])
                 for line in job.new_progress():
                     show_progress(job, line)

@@ -26,6 +26,7 @@ class Result:
     did_run: bool = True
     elapsed_s: float = dataclasses.field(default=0, compare=False)
     cpu_s: float = dataclasses.field(default=0, compare=False)
+    idle_s: float = dataclasses.field(default=0, compare=False)  # of the cores, divided among the parts that ran meanwhile
 
     def having(self, outcome: str) -> list[Case]:
         return [case for case in self.cases if case.outcome == outcome]
@@ -96,7 +97,7 @@ def failure_lines(part: Part, result: Result) -> list[str]:
 
 
 def timings(results: dict[Part, Result]) -> list[str]:
-    """Returns the longest parts of a long run, and the two sums that bound its duration.
+    """Returns the longest parts of a long run, the two sums that bound its duration, and when the cores were idle.
 
     A batch part counts with its CPU time, because it waits while other parts run.
     """
@@ -105,9 +106,12 @@ def timings(results: dict[Part, Result]) -> list[str]:
     seconds = {part: result.cpu_s if part.kind == "batch" else result.elapsed_s for part, result in results.items()}
     longest = sorted(seconds, key=lambda part: -seconds[part])[:LONGEST_PARTS]
     serial_s = sum(seconds[part] for part in results if "timed" not in BESIDE[part.kind])
+    idlest = sorted(results, key=lambda part: -results[part].idle_s)[:MAX_NAMES]
     return [
         "Longest parts: " + ", ".join(f"{part.name} {seconds[part]:.0f} s{' CPU' if part.kind == 'batch' else ''}" for part in longest),
         f"Parts that exclude each other: {serial_s:.0f} s. All parts: {sum(result.cpu_s for result in results.values()):.0f} s CPU",
+        f"Idle cores: {sum(result.idle_s for result in results.values()):.0f} s, most during "
+        + ", ".join(f"{part.name} {results[part].idle_s:.0f} s" for part in idlest),
     ]
 
 

@@ -193,10 +193,12 @@ def test_only_tests_count_as_passed():
 def test_the_ten_longest_parts_are_named():
     done = {part(f"p{i}", kind="light"): results.Result(elapsed_s=i, cpu_s=1) for i in range(8)}
     assert results.timings(done) == []
-    done |= {part(kind, kind=kind): results.Result(elapsed_s=50, cpu_s=20) for kind in ("batch", "timed", "heavy", "alone")}
+    done |= {part(kind, kind=kind): results.Result(elapsed_s=50, cpu_s=20, idle_s=5)
+             for kind in ("batch", "timed", "heavy", "alone")}
     assert results.timings(done) == [
         "Longest parts: timed 50 s, heavy 50 s, alone 50 s, batch 20 s CPU, p7 7 s, p6 6 s, p5 5 s, p4 4 s, p3 3 s, p2 2 s",
-        "Parts that exclude each other: 150 s. All parts: 88 s CPU"]
+        "Parts that exclude each other: 150 s. All parts: 88 s CPU",
+        "Idle cores: 20 s, most during batch 5 s, timed 5 s, heavy 5 s, alone 5 s, p0 0 s"]
 
 
 def test_the_summary_stays_short():
