@@ -6,7 +6,7 @@
 #   (no option)     the quick run: unit tests, simulated clusters, and a real one under faults
 #   --all           everything that CI runs
 #   --release       also the slow parts; --long is another name for it
-#   --platforms     builds and tests on other distributions, processors and language versions
+#   --platforms     the Debian packages, a virtual machine, valgrind, and other distributions, processors and language versions
 #   --soak MINUTES  failover tests, the simulator and the fuzzers on fresh seeds, for about that long. Builds and
 #                   each part's first round always finish. A part stops at its first failure.
 #   --only NAME     only this part or group, and its dependencies; NAME may be a pattern such as 'static-*'
