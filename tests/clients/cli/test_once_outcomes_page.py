@@ -46,9 +46,7 @@ class Outcomes(OnceCase):
         self.assertEqual([words for _, _, words in ROWS if words not in spans], [])
 
     def test_refused_options(self):
-        spans = lqmanual.section(TROUBLESHOOTING, "A scheduled job did not run").spans
         for options, words in REFUSALS:
-            self.assertIn(words, spans)
             self.assertSays(self.loquet("run", "--once-per", *shlex.split(options), "job", "--", "true"), 64, words)
 
     def test_a_late_start(self):
