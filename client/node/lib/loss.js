@@ -7,7 +7,6 @@ const { TRUSTED_FRACTION } = require('./limits');
 
 const NOT_HELD = 'its lease expired, or another client released it';
 const HELD_TOO_LONG = 'it has reached its maximum hold time (maxHold)';
-const STAND_IN_FAILED = 'the thread that renews for a blocked event loop reached no server that would renew it';
 
 /**
  * Returns the time at which a lock is declared lost. This leaves the application a tenth of the lease, at most one
@@ -41,4 +40,4 @@ function lossError(key, why, certain) {
   return new LostError(`lock '${key}' ${certain ? 'is no longer' : 'may no longer be'} held: ${why}`, { key, certain });
 }
 
-module.exports = { HELD_TOO_LONG, NOT_HELD, STAND_IN_FAILED, endOfLease, isLongStall, lossError, whyExpired };
+module.exports = { HELD_TOO_LONG, NOT_HELD, endOfLease, isLongStall, lossError, whyExpired };

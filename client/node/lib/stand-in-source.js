@@ -9,7 +9,7 @@
 const SOURCE = String.raw`
 'use strict';
 
-const { parentPort, workerData: { clock, heartbeat, headerSizes, limits } } = require('node:worker_threads');
+const { parentPort, workerData: { clock, heartbeat, isUp, headerSizes, limits } } = require('node:worker_threads');
 
 const pages = [];
 const clients = new Map();
@@ -20,6 +20,7 @@ let offset = clock.timeOrigin === performance.timeOrigin ? clock.offset : -Infin
 
 const now = () => performance.now() + offset;
 
+Atomics.store(isUp, 0, 1);
 parentPort.on('message', ({ page, id, settings }) => {
   if (page) pages.push(page);
   clients.get(id)?.links.forEach(close);

@@ -109,6 +109,73 @@ test('an unused thread ends, and the next lock starts another', async (t) => {
   assert.equal(await child.succeeds(), 'kept\n');
 });
 
+test('the thread ends soon after its last client has closed, and not before', async (t) => {
+  const child = program(t, (await serve(t)).endpoints, `const alive = setTimeout(() => {}, 600_000);
+    let threads = 0;
+    const ended = events.once(process, 'worker').then(([worker]) => events.once(worker, 'exit'));
+    process.on('worker', () => threads++);
+    const [first, last] = [new Client(), new Client()];
+    for (const client of [first, last]) await client.using('k', () => {});
+    await first.close();
+    await timers.promises.setTimeout(50); // The timers that would end the thread are due earlier.
+    await timers.promises.setTimeout(50);
+    await job(last);
+    await last.close();
+    await ended;
+    clearTimeout(alive);
+    console.log('threads: ' + threads);`,
+  { limits: { STAND_IN_REFRESH_MS: 20, STAND_IN_CLOSED_MS: 20, STAND_IN_IDLE_MS: 600_000 } });
+  assert.equal(await child.succeeds(), 'kept\nthreads: 1\n');
+});
+
+for (const [how, failing] of Object.entries({
+  'at once': 'throw new Error("EMFILE")',
+  'later': 'return new Worker("throw new Error()", options).on("exit", () => (hasEnded = true))',
+})) {
+  for (const [cause, limits, retry] of [
+    ['the next lock', { STAND_IN_REFRESH_MS: 600_000 }, "await new Client().using('next', () => {})"],
+    ['a timer', { STAND_IN_REFRESH_MS: 20 }, 'while (starts < 2) await timers.promises.setTimeout(5)'],
+  ]) {
+    test(`after a start that fails ${how}, ${cause} starts a thread for the earlier locks`, async (t) => {
+      const child = program(t, (await serve(t)).endpoints, `const { Worker } = worker_threads;
+        let starts = 0, hasEnded = ${how === 'at once'};
+        worker_threads.Worker = function (source, options) {
+          if (++starts === 1) ${failing};
+          return new Worker(source, options);
+        };
+        await job(new Client(), async (lock) => {
+          while (!hasEnded) await timers.promises.setTimeout(5);
+          ${retry};
+          step(lock);
+        });`, { limits });
+      assert.equal(await child.succeeds(), 'kept\n');
+    });
+  }
+}
+
+test('a thread that never starts is not tried for each lock', async (t) => {
+  const child = program(t, (await serve(t)).endpoints, `let starts = 0;
+    worker_threads.Worker = function () { throw new Error('start ' + ++starts); };
+    const client = new Client();
+    await client.using('k', () => elapse(1000));
+    for (let count = 0; count < 100; count++) await client.using('k', () => {});
+    console.log(String(starts));`);
+  const starts = Number(await child.succeeds());
+  assert.ok(starts >= 2 && starts < 20, `${starts} starts`);
+});
+
+test('in a deleted directory, a loss says why before the blocked loop has heard of the failed start', async (t) => {
+  const gone = `${folder()}/gone`;
+  fs.mkdirSync(gone);
+  const child = program(t, (await serve(t)).endpoints, `const { Worker } = worker_threads;
+    // Not every version of Node.js needs the directory.
+    worker_threads.Worker = function (_, options) { return new Worker('throw new Error()', options); };
+    process.chdir(${JSON.stringify(gone)});
+    fs.rmdirSync(process.cwd());
+    await job(new Client(), () => elapse(LEASE));`);
+  assert.match(await child.succeeds(), /^lock 'k' .* the thread .* cannot run \(the working directory .* deleted\)$/m);
+});
+
 test('a thread that starts late renews on time, and with a clock of its own it counts conservatively', async (t) => {
   const { endpoints } = await serve(t);
   const ownClock = 'const real = performance, zero = real.now(); '
@@ -133,7 +200,7 @@ test('a thread that starts late renews on time, and with a clock of its own it c
   }));
 });
 
-test('where threads are forbidden, the first loss in a step says so', async (t) => {
+test('where threads are forbidden, each loss in a step says so, and the first is logged', async (t) => {
   const flag = ['--permission', '--experimental-permission'].find((name) => process.allowedNodeEnvironmentFlags.has(name));
   const flags = flag ? [flag, '--allow-fs-read=*', '--no-warnings'] : [];
   if (process.allowedNodeEnvironmentFlags.has('--allow-net')) flags.push('--allow-net');
@@ -142,7 +209,7 @@ test('where threads are forbidden, the first loss in a step says so', async (t) 
     await client.using('quick', () => console.log('quick'));
     for (let count = 0; count < 2; count++) await job(client, () => elapse(LEASE));`, { flags });
   assert.match(await child.succeeds(),
-    /^quick\nloquet: locks are not renewed while .* cannot run \(.+\n(lock '.' may no .* blocked for [\d.]+ s\n){2}$/);
+    /^quick\nloquet: locks are not renewed while .* cannot run \(.+\n(lock .* blocked .* cannot run \(.+\n){2}$/);
 });
 
 test('a small address space, in which a thread would abort the process, gets none', async (t) => {
