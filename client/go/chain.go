@@ -9,7 +9,6 @@ package loquet
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 )
 
@@ -100,20 +99,18 @@ func (rt *router) releaseGrants(r *request, token uint64, lease time.Duration, f
 func (a *acquisition) takeChain(ctx context.Context, r *request) (*Lock, *Error) {
 	h, confirms := r.chain, a.needsConfirmation(r)
 	locks, errs := make([]*Lock, h.granted()), make([]*Error, h.granted())
-	var calls sync.WaitGroup
-	take := func(i int) {
-		defer calls.Done()
+	take := func(i int) bool {
 		locks[i], errs[i] = a.take(ctx, r, h.keys[i], h.tokens[i], confirms)
+		return errs[i] == nil
 	}
-	for i := range locks {
-		if calls.Add(1); confirms {
-			go take(i) // In turn, the last leases could expire before their renewals.
-		} else {
+	if confirms {
+		a.fanOut.runOrGiveUp(len(locks), take) // In turn, the last leases could expire before their renewals.
+	} else {
+		for i := range locks {
 			take(i)
 		}
 	}
-	calls.Wait()
-	failed := slices.Index(locks, nil)
+	failed := slices.IndexFunc(errs, func(err *Error) bool { return err != nil })
 	if failed < 0 {
 		a.linked = locks[1:]
 		return locks[0], nil

@@ -101,6 +101,7 @@ type Client struct {
 	locks     heldLocks
 	scheduler scheduler
 	renewals  renewalQueue
+	fanOut    fanOut
 	late      lateReleases
 	lastCalls sync.Map // for each key with a run record, the launch of the latest call of Scheduled that ran or skipped
 	isClosing atomic.Bool

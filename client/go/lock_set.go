@@ -9,13 +9,13 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 )
 
 // A LockSet holds several keys. The loss of one key is the loss of the set: renewal stops, and the other keys stay held
 // until Release is called or their leases expire. Any goroutine may use a LockSet.
 type LockSet struct {
+	client *Client
 	locks  []*Lock // sorted by key
 	ctx    context.Context
 	cancel context.CancelCauseFunc
@@ -44,7 +44,7 @@ func (c *Client) LockAll(ctx context.Context, keys []string, options ...Option) 
 	if o.pool != nil {
 		return nil, fail(ErrInvalid, "a pool cannot be combined with several keys: acquire it separately")
 	}
-	s := &LockSet{}
+	s := &LockSet{client: c}
 	s.ctx, s.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	if err := s.acquire(ctx, c, keys, o); err != nil {
 		s.rollBack()
@@ -73,7 +73,7 @@ func (s *LockSet) acquire(ctx context.Context, c *Client, keys []string, o acqui
 	waiting, stopWaiting := context.WithCancelCause(ctx)
 	defer stopWaiting(nil)
 	deadline := time.Now().Add(o.wait)
-	cancelSet := s.cancel // The locks must not refer to s; see stopper.
+	cancelSet := s.cancel // The locks must not refer to s; see states.
 	o.manual, o.maxHold, o.minHold, o.provisional = false, 0, minHold{}, true
 	onEnd := func(cause error) {
 		cancelSet(cause)
@@ -140,13 +140,19 @@ func (s *LockSet) rollBack() {
 	sleep(released, cancelMargin)
 }
 
-// stopper returns a function that ends the renewal of all keys. It refers neither to s nor to its Lock values, which
-// would keep the client from noticing that the application has dropped them.
-func (s *LockSet) stopper() func() {
+// states returns the locks for work in the background. A reference to s or to its Lock values would keep the client from
+// noticing that the application has dropped them.
+func (s *LockSet) states() []*lockState {
 	states := make([]*lockState, len(s.locks))
 	for i, l := range s.locks {
 		states[i] = l.lockState
 	}
+	return states
+}
+
+// stopper returns a function that ends the renewal of all keys.
+func (s *LockSet) stopper() func() {
+	states := s.states()
 	return func() {
 		for _, l := range states {
 			l.stopRenewing()
@@ -190,30 +196,43 @@ func (s *LockSet) Renew(ctx context.Context, lease time.Duration) error {
 	if err := s.Err(); err != nil {
 		return err
 	}
-	return s.each(func(l *Lock) error { return l.Renew(ctx, lease) })
+	errs := make([]error, len(s.locks))
+	s.client.fanOut.runOrGiveUp(len(s.locks), func(i int) bool {
+		errs[i] = s.locks[i].Renew(ctx, lease)
+		return errs[i] == nil
+	})
+	return worstOf(errs)
 }
 
 // Release frees all keys, even if the set was lost. See [Lock.Release].
 func (s *LockSet) Release() error {
 	loss := s.Err()
-	if err := s.each((*Lock).Release); !errors.Is(loss, ErrLost) {
-		return err
+	s.endAsReleased()
+	errs, deadline := make([]error, len(s.locks)), time.Now().Add(requestTimeout)
+	s.client.fanOut.run(len(s.locks), func(i int) {
+		errs[i] = s.locks[i].releaseWithin(max(time.Until(deadline), time.Nanosecond))
+	})
+	if !errors.Is(loss, ErrLost) {
+		return worstOf(errs)
 	}
 	return loss
 }
 
-// each calls f for all locks concurrently, and returns one of the errors. A loss takes precedence.
-func (s *LockSet) each(f func(*Lock) error) (worst error) {
-	errs := make([]error, len(s.locks))
-	var calls sync.WaitGroup
-	for i := range s.locks {
-		calls.Add(1)
-		go func(i int) {
-			defer calls.Done()
-			errs[i] = f(s.locks[i])
-		}(i)
+// endAsReleased ends all locks before the first release is sent, so that none counts as lost while it awaits its turn.
+func (s *LockSet) endAsReleased() {
+	for _, l := range s.locks {
+		if l.minHold.keep > 0 { // No renewal may begin while those in flight get their moment.
+			l.stopRenewing()
+		}
 	}
-	calls.Wait()
+	deadline := time.Now().Add(deadlineMargin)
+	for _, l := range s.locks {
+		l.endAsReleased(time.Until(deadline))
+	}
+}
+
+// worstOf returns one of the errors, or nil. A loss takes precedence.
+func worstOf(errs []error) (worst error) {
 	for _, err := range errs {
 		if worst == nil || errors.Is(err, ErrLost) && !errors.Is(worst, ErrLost) {
 			worst = err

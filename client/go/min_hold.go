@@ -45,14 +45,13 @@ func (l *lockState) nextLease(now time.Duration) time.Duration {
 // beginMinHold starts the hold of all keys, and renews those whose leases began before it.
 func (s *LockSet) beginMinHold(h minHold, now time.Duration) {
 	h.began = now
-	for i, l := range s.locks {
+	states := s.states()
+	for _, l := range states {
 		l.mu.Lock()
 		l.minHold = h
 		l.mu.Unlock()
-		if i < len(s.locks)-1 {
-			go l.lockState.renewForMinHold()
-		}
 	}
+	go s.client.fanOut.run(len(states)-1, func(i int) { states[i].renewForMinHold() })
 }
 
 func (l *lockState) renewForMinHold() {
@@ -69,9 +68,9 @@ func (l *lockState) renewForMinHold() {
 
 // endAfterRenewal ends the lock as released. A renewal in flight first gets a moment, because it would extend the minimum
 // hold if it arrived last.
-func (l *lockState) endAfterRenewal() {
+func (l *lockState) endAfterRenewal(patience time.Duration) {
 	l.stopRenewing()
-	timer := time.AfterFunc(deadlineMargin, func() { l.end(ErrReleased) })
+	timer := time.AfterFunc(patience, func() { l.end(ErrReleased) })
 	defer timer.Stop()
 	l.renewalSlot <- struct{}{}
 	l.end(ErrReleased)
@@ -80,9 +79,9 @@ func (l *lockState) endAfterRenewal() {
 
 // leaveToExpire sets the lease to the rest of the hold. If it may last longer, a release follows when the hold ends. The
 // caller must have set l.release.isBusy.
-func (l *lockState) leaveToExpire(lease time.Duration) outcome {
+func (l *lockState) leaveToExpire(lease, timeout time.Duration) outcome {
 	c := l.client
-	got := l.callRelease(requestFrame{op: opRelease, number: l.token, key: l.key, minHold: &l.minHold}, lease)
+	got := l.callRelease(requestFrame{op: opRelease, number: l.token, key: l.key, minHold: &l.minHold}, lease, timeout)
 	if got.op == opNotHeld || got.op == opRelease {
 		return got
 	}

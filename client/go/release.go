@@ -32,21 +32,34 @@ var errInBackground = errors.New("continues in the background")
 // lease plus an hour or until a later [Client.Close] returns. Release returns [ErrLost] if the lock was already lost,
 // which includes closing its client, but still frees the key. It never frees a key before [KeepAtLeast] has passed.
 func (l *Lock) Release() error {
+	l.endAsReleased(deadlineMargin)
+	return l.releaseWithin(requestTimeout)
+}
+
+// endAsReleased ends the lock, unless it is lost. During a minimum hold, it waits up to patience for a renewal in flight.
+func (l *lockState) endAsReleased(patience time.Duration) {
+	l.mu.Lock()
+	now := l.client.router.leaseClock()
+	l.remaining(now)
+	l.mu.Unlock()
+	if l.minHold.rest(now) > 0 {
+		l.endAfterRenewal(patience)
+	} else {
+		l.end(ErrReleased)
+	}
+}
+
+// releaseWithin does the rest of Release for a lock that has ended. The timeout must be positive.
+func (l *lockState) releaseWithin(timeout time.Duration) error {
 	l.mu.Lock()
 	for l.release.isBusy {
 		l.release.callEnded.Wait()
 	}
 	l.release.isBusy = true
 	now, lease := l.client.router.leaseClock(), l.longestLease
-	l.remaining(now)
 	l.mu.Unlock()
 
-	if l.minHold.rest(now) > 0 {
-		l.endAfterRenewal()
-	} else {
-		l.end(ErrReleased)
-	}
-	server, err := l.sendRelease(lease)
+	server, err := l.sendRelease(lease, timeout)
 	l.release.calls++
 	isFirst := l.release.calls == 1
 
@@ -67,14 +80,14 @@ func (l *Lock) Release() error {
 
 // sendRelease frees the key unless a server has already responded, and returns the result of Release. The lock must
 // have ended, and the caller must have set l.release.isBusy.
-func (l *lockState) sendRelease(lease time.Duration) (*server, *Error) {
+func (l *lockState) sendRelease(lease, timeout time.Duration) (*server, *Error) {
 	var got outcome
 	cause := context.Cause(l.ctx)
 	if !errors.Is(cause, ErrNotHeld) && !l.isReleaseDone() {
 		if l.minHold.rest(l.client.router.leaseClock()) > 0 {
-			got = l.leaveToExpire(lease)
+			got = l.leaveToExpire(lease, timeout)
 		} else {
-			got = l.callRelease(requestFrame{op: opRelease, number: l.token, key: l.key}, lease)
+			got = l.callRelease(requestFrame{op: opRelease, number: l.token, key: l.key}, lease, timeout)
 		}
 	}
 	switch {
@@ -93,13 +106,13 @@ func (l *lockState) isReleaseDone() bool {
 }
 
 // callRelease sends the release q, and leaves it to the background if no server responds in time.
-func (l *lockState) callRelease(q requestFrame, lease time.Duration) outcome {
+func (l *lockState) callRelease(q requestFrame, lease, timeout time.Duration) outcome {
 	rt, state, began := l.client.enterForRelease(), &l.release, time.Now()
-	got := l.releaseThrough(rt, q, requestTimeout)
+	got := l.releaseThrough(rt, q, timeout)
 	if got.isTransient() && rt != nil && rt.isClosing() { // Close is ending that router, so continue in another.
 		rt.exit()
 		rt = l.client.enterLateRouter()
-		if left := requestTimeout - time.Since(began); left > 0 {
+		if left := timeout - time.Since(began); left > 0 {
 			got = l.releaseThrough(rt, q, left)
 		}
 	}
