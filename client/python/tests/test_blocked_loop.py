@@ -12,6 +12,7 @@ from loquet._core.lease import Cover
 from loquet._core.release import Release
 from loquet._core.renewal import Renewal
 from loquet._core.stand_in import Overdue, patience
+from loquet._io.stand_in import StandIn
 from loquet.testing import FakeServer
 from support import Case, until
 from test_asyncio import in_a_loop
@@ -76,6 +77,21 @@ class BlockedLoop(Case):
                 await lock.lost.wait()
             await asyncio.sleep(0)
         self.assertEqual(sum("cannot start a thread" in line for line in logs.output), 1)
+
+    @in_a_loop
+    async def test_the_next_lock_tries_again_to_start_the_thread(self, client):
+        with mock.patch("loquet._io.stand_in._Thread.add", side_effect=[False, True]):
+            await (await client.lock("a", wait=30)).release()
+            async with client.lock("b", wait=30):
+                self.assertTrue(client._driver._stand_in.has_thread)
+
+    def test_a_lasting_shortage_of_threads_causes_few_attempts(self):
+        stand_in = StandIn(driver := mock.Mock(), mock.Mock(), mock.Mock(), bool, bool)
+        with mock.patch("loquet._io.stand_in._Thread.add", return_value=False) as add:
+            for milliseconds in range(10_000):
+                driver.core.scheduler.now = milliseconds / 1000
+                stand_in.enlist()
+        self.assertIn(add.call_count, range(20, 40))
 
     def test_clients_share_one_thread_which_ends_and_a_forked_child_has_its_own(self):
         self.finish(self.start(f"""

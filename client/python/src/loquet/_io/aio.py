@@ -200,8 +200,6 @@ class AsyncDriver(Driver):
     def _on_timer(self, due: float) -> None:
         if due == self._timer_due:
             self._timer_due = inf
-            if not self._stand_in.has_thread:
-                self._stand_in.is_enlisted = False  # A thread may be available by now.
             self._iterate(None if self._must_poll else ())
 
     def call_later(self, seconds: float, function: Callable[[], None]) -> asyncio.TimerHandle | None:

@@ -28,6 +28,7 @@ from .driver import Driver, NetworkFactory
 from .network import start_thread
 
 _TICK = 0.1  # Two of them fit between the renewal and the loss of the shortest lease.
+_RETRY_MAX = 0.5  # the longest pause after a failed start; shorter than TIMER_DELAY_MAX, so that an idle loop tries at each timer
 _PARKED = 1.0  # The thread then ends, because Python 3.12 and later warn of a fork in a process with threads.
 
 
@@ -76,11 +77,20 @@ class StandIn:
         self._overdue = Overdue()
         self._missed, self._blocked_at = -inf, inf  # when an iteration was due that has not come, and when that counts as blocked
         self._needed_at = -inf
+        self._failing_since, self._retry_at = inf, -inf  # for starting the thread
 
     def enlist(self) -> None:
-        """Makes the thread look after the loop until it has no more locks."""
+        """Makes the thread look after the loop until it has no more locks. If there is none, the loop's next iteration calls again."""
+        time = self._loop.core.scheduler.now
+        if time < self._retry_at:
+            return
         self.is_enlisted = True
         self.has_thread = not uwsgi.forks_unsafely() and _threads.setdefault(os.getpid(), _Thread()).add(self)
+        if self.has_thread:
+            self._failing_since = inf
+        else:  # The pause grows with the shortage, because some versions of CPython leak memory with each failed start.
+            self.is_enlisted, self._failing_since = False, min(self._failing_since, time)
+            self._retry_at = time + min(time - self._failing_since, _RETRY_MAX)
 
     def tick(self) -> bool:
         """Returns False once there is nothing to look after."""
