@@ -145,16 +145,42 @@ class FastApi(AppCase):
 
 
 class Celery(AppCase):
-    def test_prefork(self):
-        """Workers are replaced after three jobs, so the parent also forks while its client is in use."""
+    def launch(self, module, *options):
+        """Returns the worker and the producer."""
         broker = self.folder / "redis"
         self.start(shutil.which("redis-server"), "--port", 0, "--unixsocket", broker, "--save", "")
         self.until("the broker listens", broker.exists)
         self.environment.update(BROKER=f"redis+socket://{broker}", C_FORCE_ROOT="1")
-        worker = self.start(BIN / "celery", "--app", "celery_app", "worker", "--pool", "prefork", "--concurrency", 3,
-                            "--max-tasks-per-child", 3, "--without-gossip", "--without-mingle", "--without-heartbeat")
-        producer = self.start(PYTHON, "celery_app.py")
+        worker = self.start(BIN / "celery", "--app", module, "worker", "--pool", "prefork", *options,
+                            "--without-gossip", "--without-mingle", "--without-heartbeat")
+        return worker, self.start(PYTHON, f"{module}.py")
+
+    def test_prefork(self):
+        """Workers are replaced after three jobs, so the parent also forks while its client is in use."""
+        worker, producer = self.launch("celery_app", "--concurrency", 3, "--max-tasks-per-child", 3)
         self.exercise(in_turn(producer.stdin), lambda: [self.finish(producer), self.finish(worker, signal.SIGTERM)])
+
+    def hit_soft_limit(self, producer, task):
+        """Returns the key that the task held when it reached its limit. A busy machine may need a longer limit to get that far."""
+        for limit in (1.5, 4.5, 13.5):
+            key = f"{task}/{limit}"
+            print(task, key, limit, file=producer.stdin, flush=True)
+            self.until(f"{key} ends", lambda: self.events("limit", "lost", key=key))
+            if [each["event"] for each in self.events("enter", "limit", "lost", key=key)] == ["enter", "limit"]:
+                return key.encode()
+        self.check(False, f"{task} never reached its limit under the lock")
+
+    def test_soft_time_limit_with_asyncio(self):
+        """Follows the advice of docs/programs/python.md. Without it, the stopped loop must keep its lock, since it may run again."""
+        worker, producer = self.launch("celery_asyncio", "--concurrency", 1)
+        kept, bounded, fresh = [self.hit_soft_limit(producer, task) for task in ("kept_loop", "kept_loop_with_max_hold", "asyncio_run")]
+        renewed_after = self.observer.look(kept).held + LEASE_MS + 200
+        self.until("asyncio.run has released its key", lambda: not self.observer.look(fresh).holders)
+        self.until("max_hold has freed its key", lambda: not self.observer.look(bounded).holders)
+        self.until("a lease has passed", lambda: not (seen := self.observer.look(kept)).holders or seen.held > renewed_after)
+        self.check(self.observer.look(kept).holders == 1, "the stopped loop did not keep its lock")
+        self.finish(producer)
+        self.finish(worker, signal.SIGTERM)
 
 
 class Freezegun(AppCase):
