@@ -3,6 +3,7 @@
 import argparse
 import contextlib
 import http.client
+import itertools
 import math
 import shutil
 import subprocess
@@ -161,20 +162,35 @@ class Harness:
 
     def alternate(self, plan: dict[str, Variants], rounds: int, score: Callable = reports.rate, most_s: float = math.inf,
                   between_rounds: Callable[[], None] = lambda: None) -> dict:  # fmt: skip
-        """Measures each series of `plan` once per round, in reverse order in every other round, and returns the series (see
-        reports.py). The first round tries all variants, and the others repeat the one with the highest score. A series whose first
-        round fails is not repeated. No round starts after `most_s` seconds, unless --rounds was given."""
+        """Measures each series of `plan` once per round, in the order of order_of(), and returns the series (see reports.py).
+        The first round tries all variants, and the others repeat the one with the highest score. A series whose first round
+        fails is not repeated. No round starts after `most_s` seconds, unless --rounds was given."""
         deadline = time.monotonic() + most_s
         found = {key: first_round(key, variants, score) for key, variants in plan.items()}
         for number in range(1, self.options.rounds or rounds):
             if not self.options.rounds and time.monotonic() > deadline:
                 break
             between_rounds()
-            for key in reversed(plan) if number % 2 else plan:
+            for key in order_of(list(plan), number):
                 if found[key]["runs"]:
                     result = attempt(key, plan[key][found[key]["variant"]])
                     found[key]["failures" if isinstance(result, str) else "runs"].append(result)
         return found
+
+
+def rotated(rivals: list[str], number: int) -> list[str]:
+    """Returns their order in a round. Each takes every place, and follows each other one equally often, because a run can slow the
+    next. This is a Williams square, which for an odd count needs its mirror image too."""
+    count = len(rivals)
+    steps = [(place + 1) // 2 * (1 if place % 2 else -1) % count for place in range(count)]
+    order = [rivals[steps.index((step + number) % count)] for step in steps]
+    return order[::-1] if count % 2 and number // count % 2 else order
+
+
+def order_of(keys: list[str], number: int) -> list[str]:
+    """Neighbors with the same case, after the first slash, stay together and rotate. The cases run backward in every other round."""
+    cases = [list(rivals) for _, rivals in itertools.groupby(keys, lambda key: key.partition("/")[2])]
+    return [key for rivals in (reversed(cases) if number % 2 else cases) for key in rotated(rivals, number)]
 
 
 def attempt(what: str, run: Callable[[], dict]) -> dict | str:
