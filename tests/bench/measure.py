@@ -1,4 +1,4 @@
-"""Measures every figure in the documentation, in about 95 minutes on two cores, and prints the tables and goals.
+"""Measures every figure in the documentation, in about 105 minutes on two cores, and prints the tables and goals.
 
 Each section's raw results are kept in FOLDER/SECTION.json. The output covers every section found there, so --only repeats one
 section and keeps the others. With --only, --write-docs rewrites only those sections. If another system fails, its cells say so.
@@ -25,6 +25,7 @@ from tests.bench import docs_writer, lqbench
 from tests.bench.goals import Goals
 from tests.bench.harness import TROUBLE, Harness
 from tests.bench.reports import number, rate
+from tests.bench.sections.calls import LOADS
 from tests.bench.sections.machine import origin
 from tests.support import lqprograms
 from tests.support.lqprocess import allow_all_files
@@ -38,7 +39,7 @@ PAGES = {
     "machine": BENCHMARKS, "throughput": BENCHMARKS, "latency": BENCHMARKS, "connections": RESULTS, "failover": BENCHMARKS,
     "delay": BENCHMARKS, "progress": BENCHMARKS, "holding": RESULTS, "disks": BENCHMARKS, "fleet": RESULTS, "isolation": RESULTS,
     "release": None, "standalone": RESULTS, "durable": RESULTS, "tls": RESULTS, "http": RESULTS, "waiters": RESULTS,
-    "watchers": RESULTS, "notice": RESULTS, "calls": BENCHMARKS, "capacity": SIZING, "values": SIZING,
+    "watchers": RESULTS, "notice": RESULTS, "calls": BENCHMARKS, "records": RESULTS, "capacity": SIZING, "values": SIZING,
 }  # fmt: skip
 SECTIONS = {name: importlib.import_module("tests.bench.sections." + name) for name in (*PAGES, "background")}
 SUMMARIZED = ("throughput", "delay")  # in the README
@@ -68,14 +69,15 @@ def parse() -> argparse.Namespace:
     add("--write-docs", nargs="?", const=root, type=pathlib.Path, metavar="ROOT", help="update the tables in the documentation")
     add("--out", type=pathlib.Path, default=root / "build/bench-results", metavar="FOLDER", help="for raw results (build/bench-results)")
     add("--dir", help="directory for the servers' data, on the disk to measure (TMPDIR)")
-    add("--without", choices=(*OTHERS, "baseline"), action="append", default=[], metavar="SYSTEM",
-        help="leave out %s, or baseline (the previous release)" % ", ".join(OTHERS))  # fmt: skip
+    add("--without", choices=(*OTHERS, "baseline", "twin"), action="append", default=[], metavar="SYSTEM",
+        help="leave out %s, baseline (the previous release), or twin (its copy in calls)" % ", ".join(OTHERS))  # fmt: skip
     add("--etcd", default=str(root / "build/rivals/etcd"), metavar="PROGRAM", help="the etcd binary (build/rivals/etcd)")
     add("--nats", default=str(root / "build/rivals/nats-server"), metavar="PROGRAM", help="the NATS binary (build/rivals/nats-server)")
     baseline = "build/baseline/%s/bin/loquetd" % PREVIOUS_RELEASE
     add("--baseline", default=str(root / baseline), metavar="PROGRAM", help="an optimized loquetd to compare with (%s)" % baseline)
     add("--client", action="append", metavar="DRIVER",
         help="measure only this library, named as in tests/clients/conformance; calls also knows 'command' (all)")  # fmt: skip
+    add("--load", choices=LOADS, action="append", metavar="LOAD", help="in calls, measure only this load: " + ", ".join(LOADS))
     add("--nodes", type=int, choices=(1, 3), default=1, help="in calls, one durable server as for Redis, or a cluster (1)")
     add("--rounds", type=int, help="rounds of every measurement (by section); in progress, the number of kills")
     add("--time-factor", type=float, default=1, metavar="X", help="multiplies the duration of every run (1)")

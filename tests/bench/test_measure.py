@@ -59,6 +59,8 @@ class Measure(unittest.TestCase):
         self.assertRegex(text, r"\| Python \| \d+ / \d+ \| [\d.]+ / [\d.]+ \| [\d.]+ / [\d.]+ \|\n")
         self.assertRegex(text, r"\| Loquet (\| [\d,.]+ / [\d,.]+ ){2}\|\n\| etcd \| failed \| failed \|\n")
         self.assertRegex(text, r"\| 2 s, Loquet (\| [\d,.]+ ){3}\| \d+ \+ \d+ \|\n")
+        self.assertRegex(done.stdout, r"\| Python, 64: lock with a wait (\| [\d.]+ / [\d.]+ ){2}\|")
+        self.assertRegex(text, r"(\| `loquet (runs|show)[^|]* (\| [\d,.]+ ){3}\|\n){5}")
 
         before = {path.name: path.read_text() for path in out.iterdir()}
         self.assertEqual(run(*options, "--only", "standalone").stderr, "")
@@ -68,14 +70,16 @@ class Measure(unittest.TestCase):
 
     def test_calls_in_every_language(self):
         root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        done = run("--only", "calls", "--rounds", 1, "--time-factor", 0.01, "--baseline", own_baseline(root), "--out", root / "out")
+        done = run("--only", "calls", "--rounds", 1, "--time-factor", 0.01, "--size-factor", 0.005, "--baseline", own_baseline(root),
+                   "--without", "twin", "--out", root / "out")  # fmt: skip
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         compared = r"\| [\d,.]+: \*\*[\d.]+×\*\* \([\d.–]+\) "
-        for sides, ending, rows in ((2, r"\| [Rr]ed", 30), (1, r"\| [Rr]ed", 5), (0, r"(?:\|  ){3}\|", 6)):
-            found = re.findall(r"\| (?:1|64) \| [\d,.]+ (?:%s){%d}%s" % (compared, sides, ending), done.stdout)
+        for sides, ending, rows in ((2, r"\| [Rr]ed", 46), (2, r"\| ShedLock", 4), (1, r"\| [Rr]ed", 5), (0, r"(?:\|  ){3}\|", 8)):
+            found = re.findall(r"\| (?:1|64) (?:\| [\d,.]+ ){2}(?:\| [\d.]+× )?(?:%s){%d}%s" % (compared, sides, ending), done.stdout)
             self.assertEqual(len(found), rows, done.stdout)
-        self.assertEqual(len(re.findall(r"at once: [\w ]+ over \d", done.stdout)), 39, done.stdout)
-        self.assertEqual(len(re.findall(r"at once: [\w ]+ over durable Redis", done.stdout)), 8, done.stdout)
+        self.assertEqual(len(re.findall(r"\d: [\w ]+ over \d", done.stdout)), 75, done.stdout)
+        self.assertRegex(done.stdout, r"\| Node.js, 4000: lock at a fixed rate (\| [\d.]+ ){3}\|")
+        self.assertEqual(len(re.findall(r"\d: [\w ]+ over durable Redis", done.stdout)), 8, done.stdout)
 
     def test_a_lock_without_a_value_meets_its_memory_goal(self):
         """This runs at full scale, because memory does not depend on the machine's load."""

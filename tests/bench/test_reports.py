@@ -1,7 +1,9 @@
 """Tests the verdicts and output of measure.py on synthetic results."""
 
 import argparse
+import collections
 import io
+import itertools
 import json
 import pathlib
 import random
@@ -26,6 +28,18 @@ def run(rate=1, p50=500, p95=2000, cpu=10, kernel=0, **changes):
 
 def series(*runs, failures=()):
     return {"runs": list(runs), "failures": list(failures)}
+
+
+def timed(*rates, **more):
+    """Returns a series of the section "calls"."""
+    runs = ({"calls": 2 * each, "seconds": 2, "cpu_s": 2, **more} for each in rates)
+    return series(*runs) | {"nodes": 3, "rounds": len(rates), "seconds": 2, "baseline": "0.1.0", "rival": "redsync 4"}
+
+
+def judged_calls(data):
+    with redirect_stdout(io.StringIO()):
+        measure.SECTIONS["calls"].judge(data, goals := Goals())
+    return [(good, value, limit) for good, _, value, limit in goals.rows]
 
 
 def show(section, data):
@@ -160,6 +174,18 @@ class Rounds(unittest.TestCase):
         self.assertEqual("".join(self.order), "abcd ca ac")
         self.assertEqual((data["theirs"]["variant"], reports.median(data["theirs"]["runs"], reports.rate)), ("c", 3))
 
+    def test_each_system_takes_every_place_and_follows_every_other_equally_often(self):
+        for count in range(2, 8):
+            keys = ["%d/%s" % (system, case) for case in "ab" for system in range(count)]
+            rounds = [harness.order_of(keys, number) for number in range(2 * count)]
+            self.assertEqual(rounds[0], keys)
+            cases = {"".join(key[-1] for key in order) for order in rounds}
+            self.assertEqual(cases, {"a" * count + "b" * count, "b" * count + "a" * count})
+            orders = [[key for key in order if key.endswith("a")] for order in rounds]
+            places = collections.Counter(pair for order in orders for pair in enumerate(order))
+            neighbors = collections.Counter(pair for order in orders for pair in itertools.pairwise(order))
+            self.assertEqual((list(places.values()), list(neighbors.values())), ([2] * count**2, [2] * count * (count - 1)))
+
     def test_all_systems_connect_their_clients_alike(self):
         section = measure.SECTIONS["throughput"]
         for load in section.LOADS.keys() - {"Pipelined"}:
@@ -228,23 +254,30 @@ class Docs(unittest.TestCase):
             self.assertEqual(self.page.read_text(), text % (reports.table(["", head], [["a", "3"], *kept]), origin))
 
     def test_calls_are_ratios_of_medians_and_show_a_loss(self):
-        def timed(*rates):
-            runs = [{"calls": 2 * each, "seconds": 2} for each in rates]
-            return {"runs": runs, "failures": [], "nodes": 3, "rounds": 3, "seconds": 2, "baseline": None, "rival": "redsync 4"}
-
-        text = measure.SECTIONS["calls"].render({"loquet/go/scheduled/1": timed(100, 200, 600), "redis/go/lock/1": timed(400, 800, 300)})
-        self.assertIn("| Go | 1 | 200 |  | 400: **0.50×** (0.25–2.00) | redsync 4 |", text)
+        data = {"loquet/go/scheduled/1": timed(100, 200, 600), "loquet/go/lock/1": timed(800), "redis/go/lock/1": timed(400, 800, 300)}
+        text = measure.SECTIONS["calls"].render(data)
+        self.assertIn("| Go | 1 | 200 | 5,000 | 0.25× |  | 400: **0.50×** (0.25–2.00) | redsync 4 |", text)
         self.assertIn("Loquet is a cluster of three nodes", text)
 
-    def test_calls_under_contention_or_in_a_busy_process_are_judged_but_not_published(self):
-        def timed(calls):
-            return series({"calls": calls, "seconds": 1}) | {"nodes": 1, "rounds": 1, "seconds": 1, "baseline": "0.1.0", "rival": ""}
+    def test_a_call_is_compared_with_a_plain_lock_only_if_the_rival_lacks_it(self):
+        rates = {"loquet/java/skip": 100, "loquet/java/wait": 100, "loquet/java/set": 100, "redis/java/skip": 200, "redis/java/lock": 400}
+        text = measure.SECTIONS["calls"].render({key + "/1": timed(rate) for key, rate in rates.items()})
+        self.assertEqual(re.findall(r"(\d+): \*\*", text), ["400", "200"])
 
+    def test_calls_under_contention_or_in_a_busy_process_are_judged_but_not_published(self):
         data = {"loquet/go/contended/64": timed(777), "baseline/go/contended/64": timed(777),
                 "loquet/go/busy/64": timed(777), "baseline/go/busy/64": timed(999)}  # fmt: skip
-        measure.SECTIONS["calls"].judge(data, goals := Goals())
-        self.assertEqual([(good, value) for good, _, value, _ in goals.rows], [(True, "1.000"), (False, "0.778")])
+        self.assertEqual(judged_calls(data), [(True, "1.000", "≥ 0.970"), (False, "0.778", "≥ 0.970")])
         self.assertNotIn("777", measure.SECTIONS["calls"].render(data))
+
+    def test_a_library_may_lose_only_as_much_as_its_identical_sides_differ(self):
+        rates = {"node/lock/1": (85, 100, 125), "node/lock/64": (75, 100, 100), "go/lock/1": (85, 100, 90)}
+        data = {f"{side}/{case}": timed(rate) for case in rates for side, rate in zip(("loquet", "baseline", "twin"), rates[case])}
+        self.assertEqual(judged_calls(data), [(True, "0.850", "≥ 0.800"), (False, "0.750", "≥ 0.800"), (False, "0.850", "≥ 0.900")])
+
+    def test_at_a_fixed_rate_a_longer_latency_is_a_loss(self):
+        data = {"loquet/node/open/1000": timed(1000, p50_ms=2, p99_ms=9), "baseline/node/open/1000": timed(1000, p50_ms=1, p99_ms=9)}
+        self.assertEqual(judged_calls(data), [(False, "0.500", "≥ 0.970")])
 
     def test_the_manual_has_every_mark(self):
         for name, path in {**measure.PAGES, "summary": "README.md", "libraries": "README.md"}.items():

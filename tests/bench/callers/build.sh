@@ -1,5 +1,5 @@
 #!/bin/bash
-# Installs one language's pinned Redis library into build/callers/LANGUAGE, and builds its program for the section "calls" of
+# Installs one language's pinned Redis libraries into build/callers/LANGUAGE, and builds its program for the section "calls" of
 # measure.py. With SOURCE, the source tree of the previous release, it also builds with that release's library. It repeats
 # only what is out of date.
 #

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"runtime"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -34,20 +35,31 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func scheduled(client *loquet.Client, key string) {
-	job := func(context.Context, loquet.Run) error { return nil }
-	if !must(client.Scheduled(ctx, key, time.Second, job, loquet.At("any"), loquet.Wait(30*time.Second))) {
-		log.Fatal("the job was skipped")
-	}
-}
-
 func loquetCalls(address string) calls {
 	client := must(loquet.New(loquet.Config{Endpoints: address}))
+	wait := func(keys []string) { check(must(client.Acquire(ctx, keys[0], loquet.Wait(30*time.Second))).Release()) }
+	options := []loquet.Option{loquet.Wait(30 * time.Second)}
+	if at := os.Getenv("CALLERS_AT"); at != "" {
+		options = append(options, loquet.At(at))
+	}
+	runsJob := func(key string, oncePer time.Duration) bool {
+		return must(client.Scheduled(ctx, key, oncePer, func(context.Context, loquet.Run) error { return nil }, options...))
+	}
 	return calls{
 		"lock":      func(keys []string) { check(must(client.Acquire(ctx, keys[0])).Release()) },
-		"contended": func(keys []string) { check(must(client.Acquire(ctx, keys[0], loquet.Wait(30*time.Second))).Release()) },
+		"wait":      wait,
+		"contended": wait,
 		"set":       func(keys []string) { check(must(client.LockAll(ctx, keys)).Release()) },
-		"scheduled": func(keys []string) { scheduled(client, keys[0]) },
+		"scheduled": func(keys []string) {
+			if !runsJob(keys[0], time.Second) {
+				log.Fatal("the job was skipped")
+			}
+		},
+		"skip": func(keys []string) {
+			if runsJob(keys[0], 24*time.Hour) && runsJob(keys[0], 24*time.Hour) {
+				log.Fatal("the job ran twice")
+			}
+		},
 	}
 }
 
@@ -62,6 +74,23 @@ func redisCalls(address string) calls {
 		}
 	}
 	return calls{"lock": lock, "set": lock}
+}
+
+type record struct {
+	id   int
+	tags []string
+}
+
+var kept []*record
+
+func age(objects int) {
+	runtime.GC()
+	for n := range objects {
+		if each := (&record{n, []string{strconv.Itoa(n)}}); n%10 == 0 {
+			kept = append(kept, each)
+		}
+	}
+	runtime.GC()
 }
 
 type run struct {
@@ -94,6 +123,11 @@ func main() {
 		var r run
 		if _, err := fmt.Scanln(&r.name, &r.keys, &r.callers, &r.spinners, &r.seconds, &r.most, &r.prefix); err != nil {
 			return
+		}
+		if r.name == "age" {
+			age(r.most)
+			fmt.Println(0, 0)
+			continue
 		}
 		var group sync.WaitGroup
 		var count atomic.Int64

@@ -1,4 +1,7 @@
 import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Scanner;
@@ -11,18 +14,30 @@ import java.util.stream.IntStream;
 import loquet.LockOptions;
 import loquet.LoquetClient;
 import loquet.ScheduleOptions;
+import net.javacrumbs.shedlock.core.DefaultLockingTaskExecutor;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.LockingTaskExecutor;
+import net.javacrumbs.shedlock.provider.redis.jedis4.JedisLockProvider;
 import org.redisson.Redisson;
 import org.redisson.api.RLock;
 import org.redisson.api.RedissonClient;
 import org.redisson.config.Config;
+import redis.clients.jedis.JedisPool;
 
 /**
- * Times calls through Loquet's library or Redisson. See ../../call_timer.py for the protocol. The arguments are "loquet" or
- * "redis", and an address. The class path selects Loquet's release.
+ * Times calls through Loquet's library, or Redisson and ShedLock. See ../../call_timer.py for the protocol. The arguments are
+ * "loquet" or "redis", and an address. The class path selects Loquet's release.
  */
 public final class Callers {
+    private static final Duration WAIT = Duration.ofSeconds(30);
+    private static final List<Object> KEPT = new ArrayList<>();
+
     private interface Call {
         void on(List<String> keys) throws InterruptedException;
+    }
+
+    private interface Scheduler {
+        boolean runsJob(String key, Duration oncePer) throws InterruptedException;
     }
 
     private record Timing(String name, int keys, int callers, int spinners, double seconds, int most, String prefix, long began) {
@@ -42,27 +57,55 @@ public final class Callers {
         }
     }
 
+    private static Map<String, Call> withScheduling(Map<String, Call> locks, Scheduler scheduler) {
+        Map<String, Call> calls = new HashMap<>(locks);
+        calls.put("scheduled", keys -> {
+            if (!scheduler.runsJob(keys.get(0), Duration.ofSeconds(1))) {
+                throw new IllegalStateException("the job was skipped");
+            }
+        });
+        calls.put("skip", keys -> {
+            if (scheduler.runsJob(keys.get(0), Duration.ofDays(1)) && scheduler.runsJob(keys.get(0), Duration.ofDays(1))) {
+                throw new IllegalStateException("the job ran twice");
+            }
+        });
+        return calls;
+    }
+
     private static Map<String, Call> loquetCalls(String address) {
         LoquetClient client = LoquetClient.builder().endpoints(address).build();
-        return Map.of(
+        Call wait = keys -> client.lock(keys.get(0), LockOptions.defaults().withWait(WAIT)).close();
+        String at = System.getenv("CALLERS_AT");
+        ScheduleOptions options = (at.isEmpty() ? ScheduleOptions.defaults() : ScheduleOptions.defaults().withAt(at)).withWait(WAIT);
+        Map<String, Call> locks = Map.of(
             "lock", keys -> client.lock(keys.get(0)).close(),
-            "contended", keys -> client.lock(keys.get(0), LockOptions.defaults().withWait(Duration.ofSeconds(30))).close(),
-            "set", keys -> client.lockAll(keys, LockOptions.defaults()).close(),
-            "scheduled", keys -> {
-                ScheduleOptions options = ScheduleOptions.defaults().withAt("any").withWait(Duration.ofSeconds(30));
-                if (!client.scheduled(keys.get(0), Duration.ofSeconds(1), options, run -> { })) {
-                    throw new IllegalStateException("the job was skipped");
-                }
-            });
+            "wait", wait,
+            "contended", wait,
+            "set", keys -> client.lockAll(keys, LockOptions.defaults()).close());
+        return withScheduling(locks, (key, oncePer) -> client.scheduled(key, oncePer, options, run -> { }));
+    }
+
+    private static Scheduler shedLock(String address) {
+        JedisPool pool = new JedisPool("redis://" + address);
+        pool.setMaxTotal(64); // The default is eight connections, for which 64 callers would queue.
+        pool.setMaxIdle(64);
+        LockingTaskExecutor executor = new DefaultLockingTaskExecutor(new JedisLockProvider(pool));
+        return (key, oncePer) -> {
+            AtomicBoolean hasRun = new AtomicBoolean();
+            Runnable job = () -> hasRun.set(true);
+            executor.executeWithLock(job, new LockConfiguration(Instant.now(), key, oncePer.plus(WAIT), oncePer));
+            return hasRun.get();
+        };
     }
 
     private static Map<String, Call> redisCalls(String address) {
         Config config = new Config();
         config.useSingleServer().setAddress("redis://" + address);
         RedissonClient client = Redisson.create(config);
-        return Map.of(
+        Map<String, Call> locks = Map.of(
             "lock", keys -> takeAndRelease(client.getLock(keys.get(0))),
             "set", keys -> takeAndRelease(client.getMultiLock(keys.stream().map(client::getLock).toArray(RLock[]::new))));
+        return withScheduling(locks, shedLock(address));
     }
 
     private static void takeAndRelease(RLock lock) {
@@ -70,11 +113,28 @@ public final class Callers {
         lock.unlock();
     }
 
+    private static void age(int objects) {
+        System.gc();
+        Object[] recent = new Object[10];
+        for (int n = 0; n < objects; n++) {
+            recent[n % 10] = Map.of("id", n, "tags", List.of(Integer.toString(n)));
+            if (n % 10 == 0) {
+                KEPT.add(recent[0]);
+            }
+        }
+        System.gc();
+    }
+
     private static void serve(Map<String, Call> calls) throws Exception {
         ExecutorService threads = Executors.newCachedThreadPool();
         for (Scanner input = new Scanner(System.in); input.hasNext();) {
             Timing timing = new Timing(input.next(), input.nextInt(), input.nextInt(), input.nextInt(),
                 Double.parseDouble(input.next()), input.nextInt(), input.next(), System.nanoTime());
+            if (timing.name().equals("age")) {
+                age(timing.most());
+                System.out.println("0 0");
+                continue;
+            }
             AtomicBoolean isOver = new AtomicBoolean();
             for (int i = 0; i < timing.spinners(); i++) {
                 threads.execute(() -> {

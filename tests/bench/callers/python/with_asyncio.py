@@ -10,6 +10,8 @@ import sys
 import time
 from collections.abc import Awaitable, Callable
 
+from common import AT, DAY, age, require_hiredis
+
 Calls = dict[str, Callable[[list[str]], Awaitable[None]]]
 
 
@@ -22,7 +24,7 @@ def loquet_calls(address: str) -> Calls:
         async with client.lock(keys[0]):
             pass
 
-    async def contended(keys: list[str]) -> None:
+    async def wait(keys: list[str]) -> None:
         async with client.lock(keys[0], wait=30):
             pass
 
@@ -33,16 +35,24 @@ def loquet_calls(address: str) -> Calls:
     async def job() -> bool:
         return True
 
+    def runs_job(key: str, once_per: int) -> Awaitable[bool | None]:
+        return client.scheduled(key, once_per=once_per, at=AT, wait=30)(job)()
+
     async def scheduled(keys: list[str]) -> None:
-        if not await client.scheduled(keys[0], once_per=1, at="any", wait=30)(job)():
+        if not await runs_job(keys[0], 1):
             raise RuntimeError("the job was skipped")
 
-    return {"lock": lock, "contended": contended, "set": lock_all, "scheduled": scheduled}
+    async def skip(keys: list[str]) -> None:
+        if await runs_job(keys[0], DAY) and await runs_job(keys[0], DAY):
+            raise RuntimeError("the job ran twice")
+
+    return {"lock": lock, "wait": wait, "contended": wait, "set": lock_all, "scheduled": scheduled, "skip": skip}
 
 
 def redis_calls(address: str) -> Calls:
     import redis.asyncio
 
+    require_hiredis()
     client = redis.asyncio.Redis.from_url("redis://" + address)
 
     async def lock(keys: list[str]) -> None:
@@ -68,6 +78,9 @@ async def spin() -> None:
 async def time_calls(calls: Calls, line: str) -> tuple[int, float]:
     name, *numbers, prefix = line.split()
     keys, callers, spinners, seconds, most = map(json.loads, numbers)
+    if name == "age":
+        age(most)
+        return 0, 0
     spinning = [asyncio.create_task(spin()) for _ in range(spinners)]
     call, began = calls[name], time.monotonic()
 

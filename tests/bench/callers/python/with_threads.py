@@ -12,7 +12,23 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
-Calls = dict[str, Callable[[list[str]], None]]
+from common import AT, DAY, age, require_hiredis
+
+Calls = dict[str, Callable[[list[str]], object]]
+
+
+def scheduling_calls(runs_job: Callable[[str, int], object]) -> Calls:
+    """`runs_job` takes a key and a period in seconds."""
+
+    def scheduled(keys: list[str]) -> None:
+        if not runs_job(keys[0], 1):
+            raise RuntimeError("the job was skipped")
+
+    def skip(keys: list[str]) -> None:
+        if runs_job(keys[0], DAY) and runs_job(keys[0], DAY):
+            raise RuntimeError("the job ran twice")
+
+    return {"scheduled": scheduled, "skip": skip}
 
 
 def loquet_calls(address: str) -> Calls:
@@ -24,7 +40,7 @@ def loquet_calls(address: str) -> Calls:
         with client.lock(keys[0]):
             pass
 
-    def contended(keys: list[str]) -> None:
+    def wait(keys: list[str]) -> None:
         with client.lock(keys[0], wait=30):
             pass
 
@@ -32,16 +48,16 @@ def loquet_calls(address: str) -> Calls:
         with client.lock_all(keys):
             pass
 
-    def scheduled(keys: list[str]) -> None:
-        if not client.scheduled(keys[0], once_per=1, at="any", wait=30)(lambda: True)():
-            raise RuntimeError("the job was skipped")
+    def runs_job(key: str, once_per: int) -> bool | None:
+        return client.scheduled(key, once_per=once_per, at=AT, wait=30)(lambda: True)()
 
-    return {"lock": lock, "contended": contended, "set": lock_all, "scheduled": scheduled}
+    return {"lock": lock, "wait": wait, "contended": wait, "set": lock_all, **scheduling_calls(runs_job)}
 
 
 def redis_calls(address: str) -> Calls:
     import redis
 
+    require_hiredis()
     client = redis.Redis.from_url("redis://" + address)
 
     def lock(keys: list[str]) -> None:
@@ -57,17 +73,22 @@ def redis_calls(address: str) -> Calls:
 
 
 def command_calls(address: str, program: str) -> Calls:
-    def run(keys: list[str], *options: str) -> None:
+    def run(keys: list[str], *options: str) -> bool:
         also = ["--also=" + key for key in keys[1:]]
-        if subprocess.check_output([program, "run", "--endpoints", address, *options, *also, keys[0], "/bin/echo"]) != b"\n":
-            raise RuntimeError("the job was skipped")
+        return subprocess.check_output([program, "run", "--endpoints", address, *options, *also, keys[0], "/bin/echo"]) == b"\n"
 
-    return {"lock": run, "set": run, "scheduled": lambda keys: run(keys, "--once-per=1s", "--at=any", "--wait=1")}
+    def runs_job(key: str, once_per: int) -> bool:
+        return run([key], f"--once-per={once_per}s", "--wait=1", *([f"--at={AT}"] if AT else []))
+
+    return {"lock": run, "set": run, **scheduling_calls(runs_job)}
 
 
 def time_calls(calls: Calls, line: str) -> tuple[int, float]:
     name, *numbers, prefix = line.split()
     keys, callers, spinners, seconds, most = map(json.loads, numbers)
+    if name == "age":
+        age(most)
+        return 0, 0
     call, began, is_over = calls[name], [], threading.Event()
     barrier = threading.Barrier(callers + spinners, lambda: began.append(time.monotonic()))
 
