@@ -54,6 +54,14 @@ static bool check_empty(const struct lq_health_node *node, struct lq_init_plan *
                            "with loquet cluster join. " REPAIR,
                            status->node, node->admin, status->cluster_id);
     }
+    if (lq_json_is_text(creation_of(node), "state", "forbidden")) {
+        return set_verdict(
+            plan, LQ_INIT_REFUSE,
+            "cluster %s already exists, and node %" PRIu32 " at %s cannot join it, because "
+            "it cannot prove that it has not lost its disk. Once the cluster has a leader, "
+            "run: loquet member replace %" PRIu32,
+            status->cluster_id, status->node, node->admin, status->node);
+    }
     if (existing != NULL) {
         return set_verdict(plan, LQ_INIT_REFUSE,
                            "a running node of cluster %s is contacting node %" PRIu32

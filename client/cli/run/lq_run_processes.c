@@ -23,6 +23,8 @@ void lq_run_output_signaled(const struct lq_run *run, const struct lq_run_report
                             enum lq_run_cause cause)
 {
     const struct lq_run_signaled *signaled = &report->signaled[cause];
+    const char *remedy =
+        report->ends_after_success ? ". To keep a daemon, use --leave-daemons" : "";
     char processes[LQ_RUN_PROCESSES_MAX], grace[LQ_DURATION_TEXT_MAX];
 
     if (signaled->processes.n == 0 || run->cli->json) {
@@ -38,7 +40,7 @@ void lq_run_output_signaled(const struct lq_run *run, const struct lq_run_report
         break;
     case LQ_RUN_LEFTOVER_TERM:
         lq_out_warn("sent TERM to %s, which the command left running%s", processes,
-                    run->cli->leaves_daemons ? " when it was stopped" : "");
+                    run->cli->leaves_daemons ? " when it was stopped" : remedy);
         break;
     case LQ_RUN_LEFTOVER_KILL:
         lq_out_warn("killed %s, which outlived the command and the grace period of %s. To allow "
@@ -68,7 +70,9 @@ void lq_run_output_left(const struct lq_run *run, const struct lq_run_report *re
 
     if (report->left.n > 0 && !run->cli->json) {
         lq_run_describe_processes(&report->left, processes);
-        lq_out_warn("the command left %s running, without the lock", processes);
+        lq_out_warn("the command left %s running, without the lock. Such a process can keep the "
+                    "caller's pipe open, unless you redirect its output",
+                    processes);
     }
 }
 

@@ -27,6 +27,7 @@ HOLDER = os.path.join(os.path.dirname(os.path.abspath(__file__)), "holder.py")
 PATIENCE = 10.0  # seconds to wait for anything that must come; costs time only when a test fails
 SLACK = 2.0  # loose upper bound of what happens "at once", on a busy machine
 TERM, KILL = signal.SIGTERM, signal.SIGKILL
+AS_UNIT = ("sh", "-c", 'SYSTEMD_EXEC_PID=$$ exec "$@"', "-")  # makes loquet a systemd unit's main process
 
 
 def program():

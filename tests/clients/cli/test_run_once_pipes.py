@@ -27,7 +27,15 @@ class Pipes(ScriptCase):
                 with self.subTest(line=line, shell=shell):
                     status, mail, _ = self.cron("b", line % RUN.replace(" job", " --quiet job"), shell)
                     self.assertEqual(status, code)
-                    self.assertRegex(mail, r"^loquet: 'job' is already done.*empty result.*script.*2>&1.*\n$")
+                    self.assertRegex(mail, r"^loquet: 'job' is already done.*empty result.*2>&1.*script.*\n$")
+
+    def test_a_script_that_is_redirected_to_a_log_is_told_the_cure(self):
+        self.cron("a", RUN)
+        self.script("night.sh", RUN + "; exit")
+        status, mail, _ = self.cron("b", "./night.sh >night.log")
+        self.assertEqual(status, 64)
+        self.assertRegex(mail, r"its calling script.*empty result\. If the output is a log, add 2>&1, as in >FILE 2>&1")
+        self.assertEqual(self.cron("b", "./night.sh >night.log 2>&1")[:2], (0, ""))
 
     def test_host_that_has_waited_for_the_run_says_so_too(self):
         connection, token = self.take("job")
