@@ -81,7 +81,7 @@ void lq_core_cancel(struct lq_core *core, struct lq_operation *request, uint64_t
 
 void lq_operation_limit_deadline(struct lq_core *core, struct lq_operation *request, uint64_t by_ms)
 {
-    if (request->phase == LQ_PHASE_QUEUED || request->phase == LQ_PHASE_SENT) {
+    if (request->phase != LQ_PHASE_DONE) {
         request->step_by_ms = lq_earlier(request->step_by_ms, by_ms);
         lq_operation_set_timer(core, request);
     }
