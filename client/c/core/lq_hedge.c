@@ -70,7 +70,7 @@ static void hedge(struct lq_core *core, struct lq_operation *request, uint64_t n
     attempt->hedge.request = request;
     lq_list_append(&request->hedge.attempts, &attempt->all);
     connection->n_awaited++;
-    request->phase = LQ_PHASE_QUEUED;
+    lq_phase_move(&request->phase, LQ_PHASE_QUEUED);
     request->failures_seen = core->selection.failures;
     lq_operation_renumber(core, request);
     lq_operation_set_timer(core, request);

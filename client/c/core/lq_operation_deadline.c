@@ -13,10 +13,10 @@
  * deadline" rule in docs/internals/protocol.md. */
 static void cancel(struct lq_core *core, struct lq_operation *request, uint64_t until_ms)
 {
-    LQ_CHECK(request->phase == LQ_PHASE_SENT && request->step == LQ_OP_ACQUIRE);
+    LQ_CHECK(request->step == LQ_OP_ACQUIRE);
     lq_connection_cancel(request->connection, request);
     request->outcome.why = LQ_WHY_RESPONSE_TIMEOUT;
-    request->phase = LQ_PHASE_CANCELING;
+    lq_phase_move(&request->phase, LQ_PHASE_CANCELING);
     request->step_by_ms = until_ms;
     lq_operation_set_timer(core, request);
     lq_router_refresh(core, request->connection);
@@ -121,7 +121,7 @@ static void continue_wait(struct lq_core *core, struct lq_operation *request, ui
         return;
     }
     lq_connection_leave_placeholder(request)->is_replaced = true;
-    request->phase = LQ_PHASE_QUEUED;
+    lq_phase_move(&request->phase, LQ_PHASE_QUEUED);
     request->failures_seen = core->selection.failures;
     lq_operation_renumber(core, request);
     lq_operation_set_timer(core, request);

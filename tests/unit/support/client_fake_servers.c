@@ -555,6 +555,24 @@ void serve_all(void)
 
 /* ---- Faults. */
 
+static void crash_server(size_t address, uint64_t ms)
+{
+    model.down_ms[address] = model.now_ms + ms;
+    for (int i = 0; i < model.n_conns; i++) {
+        if (model.conns[i].address == address) {
+            break_conn(i);
+        }
+    }
+    fault(ms + 6000);
+}
+
+void crash_all_servers(void)
+{
+    for (size_t address = 0; address < model.n_addresses; address++) {
+        crash_server(address, 500);
+    }
+}
+
 void break_something(void)
 {
     size_t address = (size_t)below(model.n_addresses);
@@ -572,13 +590,7 @@ void break_something(void)
         fault(ms + 6000);
         break;
     case 3:
-        model.down_ms[address] = model.now_ms + ms;
-        for (int i = 0; i < model.n_conns; i++) {
-            if (model.conns[i].address == address) {
-                break_conn(i);
-            }
-        }
-        fault(ms + 6000);
+        crash_server(address, ms);
         break;
     case 4:
         if (model.n_conns > 0) {

@@ -32,6 +32,9 @@
 #define MODEL_TOKENS    UINT64_C(0x0A00000000000A0A)
 #define MODEL_LEASE_MAX 600000 /* the servers' max_lease */
 
+#define MODEL_SERIES       4 /* campaigns and sets in one round */
+#define MODEL_SERIES_CALLS 4 /* of each, beyond MODEL_CALLS */
+
 extern const char *const model_keys[MODEL_KEYS];
 
 /* One request that the simulated application makes to the client. For an acquire, this struct also
@@ -41,6 +44,7 @@ struct call {
     struct lq_pool_request pool_request;
     struct lq_operation *request; /* valid while the request is in progress */
     struct call *of;              /* for a release or renewal, the acquire that it refers to */
+    struct series *series;        /* the campaign or set that the acquire is part of, or NULL */
     struct lq_lease lease;
     struct lq_holder holder; /* the holder that was reported to the caller */
     uint64_t submitted_ms, deadline_ms;
@@ -166,6 +170,7 @@ struct model {
     bool is_secure;        /* connections simulate a TLS handshake */
     bool steady;           /* no server loses its leader in this simulation run */
     bool is_renewing;      /* in this simulation run, holders renew often before they release */
+    bool has_series;       /* the application also has campaigns, sets, and releases that pause */
     bool is_named;         /* the client has a name */
     uint8_t level;         /* the cluster's feature level */
     uint64_t raise_ms;     /* until this time, `level` is below LQ_LEVEL_MIN; or 0 */
@@ -182,7 +187,7 @@ struct model {
     uint64_t frozen_ms[MODEL_ADDRESSES], down_ms[MODEL_ADDRESSES];
     uint64_t unready_ms[MODEL_ADDRESSES];    /* the server is not ready until this time */
     uint64_t ready_from_ms[MODEL_ADDRESSES]; /* the server has been ready since this time */
-    struct call calls[MODEL_CALLS];
+    struct call calls[MODEL_CALLS + MODEL_SERIES * MODEL_SERIES_CALLS];
     size_t n_calls;
     struct conn conns[MODEL_CONNS];
     int n_conns;
@@ -195,6 +200,7 @@ struct model {
     uint64_t n_continued;               /* attempts that an unlimited wait gave up */
     uint64_t n_counts, n_lists;         /* locks with several slots, and those that sent a list */
     uint64_t n_slots, n_mismatches, n_checks[2]; /* outcomes; checks by whether the token held */
+    uint64_t n_campaigns_repeated, n_sets_held;
     struct observed observed[MODEL_KEYS];
     struct call *by_token[MODEL_ATTEMPTS];
     struct call *by_owner[MODEL_ATTEMPTS];
@@ -348,5 +354,7 @@ void serve_all(void);
 /* ---- Faults. */
 
 void break_something(void);
+
+void crash_all_servers(void);
 
 #endif

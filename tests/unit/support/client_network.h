@@ -9,6 +9,15 @@ extern struct lq_core *core;
 
 struct lq_connection *connection_of(int i);
 
+/* ---- The application's calls. */
+
+struct call *new_call(enum lq_goal goal);
+
+/* Records the request of a call that has its `deadline_ms`, and when its outcome is due. */
+void track(struct call *call, struct lq_operation *request);
+
+void give_up(struct call *call);
+
 /* ---- Data that the client sends to the servers. */
 
 void write_out(int index);
