@@ -30,11 +30,28 @@ static int next(const char *at, ucs4_t *ret_character)
     return *at == '\0' ? 0 : u8_mbtoucr(ret_character, bytes, strnlen(at, 4));
 }
 
+/* Returns the length of the printable ASCII at the start of `text`. It needs no escape, and takes a
+ * column per byte. Long listings are nearly all such text, and decoding it would dominate them. */
+static size_t plain_len(const char *text)
+{
+    size_t len = 0;
+    while (text[len] >= ' ' && text[len] <= '~') {
+        len++;
+    }
+    return len;
+}
+
 void lq_text_escape(char *ret_text, size_t cap, const char *text)
 {
-    char *to = ret_text, *end = ret_text + cap;
+    size_t n_plain = plain_len(text);
+    char *to, *end = ret_text + cap;
     ucs4_t character;
     int len;
+
+    n_plain = n_plain < cap ? n_plain : cap - 1;
+    memmove(ret_text, text, n_plain); /* a caller may pass text that is already in `ret_text` */
+    to = ret_text + n_plain;
+    text += n_plain;
     while ((len = next(text, &character)) != 0) {
         char shown[LQ_TEXT_ESCAPED_MAX + 1];
         if (len < 0) {
@@ -73,8 +90,9 @@ bool lq_text_needs_escape(const char *text)
 
 size_t lq_text_width(const char *text)
 {
-    int width = u8_strwidth((const uint8_t *)text, "UTF-8");
-    return width < 0 ? 0 : (size_t)width;
+    size_t n_plain = plain_len(text);
+    int width = u8_strwidth((const uint8_t *)text + n_plain, "UTF-8");
+    return n_plain + (width < 0 ? 0 : (size_t)width);
 }
 
 size_t lq_text_fit(const char *text, size_t width)

@@ -37,6 +37,14 @@ LQ_TEST(text_is_truncated_at_a_character_boundary)
     ck_assert_str_eq(shown, "caf");
     lq_text_escape(shown, 4, "a\x1b");
     ck_assert_str_eq(shown, "a");
+    lq_text_escape(shown, 4, " ~a");
+    ck_assert_str_eq(shown, " ~a");
+    lq_text_escape(shown, 4, " ~ab");
+    ck_assert_str_eq(shown, " ~a");
+    lq_text_escape(shown, 8, "~\x7f");
+    ck_assert_str_eq(shown, "~\\x7f");
+    lq_text_escape(shown, 8, " \x1f");
+    ck_assert_str_eq(shown, " \\x1f");
     lq_text_escape(shown, 1, "a");
     ck_assert_str_eq(shown, "");
 }
