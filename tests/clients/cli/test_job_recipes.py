@@ -148,7 +148,7 @@ class Scripts(ScriptCase):
 
     def test_a_scripts_program_cleans_up_after_a_loss(self):
         self.script("backup.sh", f"echo $LOQUET_TOKEN >token; {SERVICE} 0.7 notes; true")
-        run = self.shell(lqmanual.block(RUN, "Keep the command from being killed").text)
+        run = self.shell("loquet run --on-lost signal nightly -- ./backup.sh")
         self.until(self.noted, "the job runs")
         self.assertEqual(self.shell("loquet release nightly $(cat token)").end()[0], 0)
         self.assertSays(run.end(), 76, lqmanual.span(RUN, "Lock loss", "loquet:"))
