@@ -10,7 +10,33 @@ from tests.support import lqadmin, lqcluster, lqpki, lqruns
 SOURCE = "the HELP and TYPE lines of /metrics"
 INTRODUCTION = """# Metrics reference
 
-[Monitoring](../operate/monitoring.md#write-your-own-queries) explains how to scrape and aggregate these."""
+[Monitoring](../operate/monitoring.md#scrape-the-nodes) explains how to scrape these.
+
+## Write your own queries
+
+Scrape every node, and combine the nodes' values according to the kind of metric:
+
+- **A counter that its description calls "cluster-wide"** counts the same events on every node, so take the median of the nodes' rates. The
+  maximum would show false peaks when a node catches up.
+
+  ```promql
+  quantile by (cluster) (0.5, rate(loquet_grants_total[5m]))
+  ```
+
+- **For a gauge**, such as the number of keys in use, take the maximum.
+
+  ```promql
+  max by (cluster) (loquet_locks)
+  ```
+
+- **A counter of requests** covers only the node's own clients, so add the nodes up.
+
+  ```promql
+  sum by (cluster) (rate(loquet_requests_total[5m]))
+  ```
+
+To see whether jobs lose their locks, watch `loquet_lost_locks_total` rather than `loquet_expiries_total`, because many expiries are
+intended. A lock counts as lost when its holder tries to renew or release it after it has expired, so the metric misses a holder that has died."""
 # The values of these labels depend on the deployment, or are listed elsewhere.
 OPEN_LABELS = {"version", "cluster_id", "node", "instance_id", "peer", "which", "status", "code", "key"}
 

@@ -14,7 +14,7 @@ PAGE = "docs/start/how-locks-work.md"
 
 
 class LockBasics(Case):
-    @covers(PAGE, "Keys and holders", "Waiting for a lock", "Fencing tokens")
+    @covers(PAGE, "Keys and holders", "Fencing tokens")
     @isolated
     def test_the_examples_print_what_the_pages_show(self):
         self.shell = Shell(PAGE)
@@ -26,18 +26,17 @@ class LockBasics(Case):
         self.set_the_lease()
         self.use_the_library()
 
-    def assertShown(self, block, status=0):
+    def assertShown(self, block):
         (command,) = block.commands
-        self.assertEqual(normalize(self.shell.type(command, status)), normalize(block.text.partition("\n")[2]))
+        self.assertEqual(normalize(self.shell.type(command)), normalize(block.text.partition("\n")[2]))
 
     def take_turns(self):
         self.shell.filled["sleep 120"] = "sh -c 'touch started; until loquet show report | grep -q POSITION; do sleep 0.1; done' &"
         self.shell.block("Keys and holders", "loquet run")
         self.shell.until("test -e started")
         self.assertShown(lqmanual.block(PAGE, "Keys and holders", "$ loquet who"))
-        refused, waiting = lqmanual.section(PAGE, "Waiting for a lock").blocks
-        self.assertShown(refused, HELD)
-        self.assertShown(waiting)
+        self.shell.type("loquet run report -- true", HELD)
+        self.shell.type(f"loquet run {lqmanual.span(PAGE, 'Waiting for a lock', '--wait')} report -- true")
 
     def run_once(self):
         """--verbose prints the message that a user gets on a terminal."""

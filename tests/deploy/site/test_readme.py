@@ -61,21 +61,9 @@ def at_the_top_of_the_source(page):
 
 
 def assert_shown(case, shown, said):
-    """In `shown`, a line "..." stands for any lines, and a token for any token."""
-    pattern = re.sub(r"\d{16}", r"\\d{16}", r"(.*\n)*".join(map(re.escape, (shown.rstrip("\n") + "\n").split("...\n"))))
+    """In `shown`, a line "..." stands for any lines."""
+    pattern = r"(.*\n)*".join(map(re.escape, (shown.rstrip("\n") + "\n").split("...\n")))
     case.assertRegex(said, rf"\A{pattern}\Z")
-
-
-def run_the_example(case, shell):
-    (block,) = lqmanual.section(PAGE, "Example").blocks
-    shell.type("path=$PATH")
-    said = "".join(f"$ {command}\n{shell.type(command)}" for command in block.commands)
-    assert_shown(case, block.text, said)
-    first, second = re.findall(r"\d{16}", said)
-    case.assertLess(int(first), int(second))
-    shell.type("test ! -e ~/.local/state/loquet && test ! -e build/cluster && PATH=$path")
-    shell.type(said.rpartition("forget the cluster: ")[2])
-    case.assertNotIn("LOQUET_CONFIG", shell.variables())
 
 
 class Readme(Case):
@@ -92,7 +80,7 @@ class Readme(Case):
         first, second = shell.type("cat first second").splitlines()
         self.assertGreater(int(second.removeprefix("writing the report with token ")), int(first))
 
-    @covers(PAGE, "Quick start", "Example")
+    @covers(PAGE, "Quick start")
     @covers(BUILDING, "Build from source")
     @covers(LIBRARY, "Compiling and linking")
     @isolated
@@ -106,8 +94,6 @@ class Readme(Case):
         shell.filled["./tests/run.sh"] = "./tests/run.sh --list"
         with own_cluster_configured(shell):
             self.take_the_tour(shell)
-        with own_cluster_configured(shell):
-            run_the_example(self, shell)
         for command in lqmanual.commands_under(BUILDING, "Build from source"):
             shell.type(command, seconds=500)
         shell.type("loquetd &")

@@ -1,4 +1,4 @@
-"""Runs the commands in the CLI, HTTP API and protocol documentation."""
+"""Runs the commands in the CLI, admin API and protocol documentation."""
 
 import itertools
 import json
@@ -14,7 +14,7 @@ from tests.support.lqmanual import covers
 PAGE = "docs/jobs/run.md"
 COMMANDS, ADMIN_API = "docs/reference/commands.md", "docs/reference/admin-api.md"
 ELECTIONS = "docs/programs/libraries.md"
-INSPECTING, HTTP = "docs/operate/troubleshooting.md", "docs/programs/http.md"
+INSPECTING = "docs/operate/troubleshooting.md"
 TOKEN = "1798150000000042"
 # In the order in which the test runs them.
 NAMES = """run runs forget acquire renew release fence check leader watch who locks show why top force-release reserve unreserve
@@ -218,20 +218,6 @@ class WithoutAClient(Case):
     def test_http(self):
         shell = single_server(ADMIN_API)
         self.assertIn(shell.type("loquet acquire --lease 10m nightly-report").strip(), shell.section("Admin API reference"))
-
-    @covers(HTTP, "Try it")
-    @isolated
-    def test_three_requests(self):
-        shell = Shell(HTTP)
-        shell.section("HTTP API")
-        acquire, *others = lqmanual.section(HTTP, "Try it").blocks
-        grant = shell.type(*acquire.commands)
-        assert_transcript(acquire, grant)
-        self.assertIn('"error":"held"', shell.type(*acquire.commands))
-        shell.filled = {json.loads(acquire.text.splitlines()[1])["token"]: json.loads(grant)["token"]}
-        for block in others:
-            assert_transcript(block, shell.type(*block.commands))
-        self.assertIn('"token"', shell.type(*acquire.commands))
 
     @covers("docs/internals/protocol.md", "Frames")
     @isolated

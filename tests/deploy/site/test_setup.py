@@ -194,7 +194,7 @@ class Cluster(SetupCase):
         for alert in ("LoquetTest", "LoquetNoCluster"):
             self.shell.until(f"grep '^Subject: .*FIRING.*{alert}' mail")
         self.shell.type("grep 'RCPT TO:<ops@example.org>' mail")
-        for query in lqmanual.recipes(GUIDE, "Write your own queries"):
+        for query in lqmanual.recipes("docs/reference/metrics.md", "Write your own queries"):
             self.shell.until(f"promtool query instant http://127.0.0.1:9090 {shlex.quote(query)} | grep '=>'")
         sink.communicate(timeout=120)
 

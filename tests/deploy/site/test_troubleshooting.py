@@ -9,7 +9,7 @@ from tests.support import lqmanual
 from tests.support.lqmanual import covers, span
 
 PAGE = "docs/operate/troubleshooting.md"
-BUSY, NO_CONNECTION, NO_LEADER = "An acquire waits or is busy", "A client cannot connect", "There is no leader, or a node is not ready"
+NO_CONNECTION, NO_LEADER =  "A client cannot connect", "There is no leader, or a node is not ready"
 HOSTS = "127.0.0.1,127.0.0.2,127.0.0.3"
 NODE = """node_id = {0}; data_dir = "data{0}"; listen = "127.0.0.{0}:7311"; peer = "127.0.0.{0}:7312"; admin = "127.0.0.{0}:7313";
 initial_cluster = "1=127.0.0.1:7312,2=127.0.0.2:7312,3=127.0.0.3:7312"; create_delay_ms = 0;
@@ -51,10 +51,9 @@ class Symptoms(Case):
     def test_a_held_lock(self):
         self.single("--lock-quota 1")
         self.shell.type("loquet renew --lease 4m nightly $(loquet acquire --name web-3 --lease 4m nightly)")
-        self.assertIn(span(PAGE, BUSY, "has reached its lock quota (lock_quota)"),
-                      self.shell.type("loquet acquire --lease 30 other", status=75))
+        self.assertIn("has reached its lock quota (lock_quota)", self.shell.type("loquet acquire --lease 30 other", status=75))
         self.assertIn("100% of its lock_quota", self.shell.type("loquet status"))
-        shown = self.shell.type(span(PAGE, BUSY, "loquet show").replace("KEY", "nightly"))
+        shown = self.shell.type(span(PAGE, "A lock is stuck", "loquet show").replace("KEY", "nightly"))
         for column in (span(PAGE, "A lock is stuck", "RENEWED"), span(PAGE, "A lock is stuck", "LEFT")):
             self.assertIn(column, shown)
         self.assertIn("HOLDER TOKEN HELD FOR LEASE LEFT RENEWED NODE\nweb-N (N) N N N N N ago N\n", normalize(shown))

@@ -1,22 +1,21 @@
-"""Follows the README's example and then the tutorial, and checks what the tutorial says and shows at each step."""
+"""Follows the tutorial, and checks what it says and shows at each step."""
 
 import pathlib
 import re
 
-from tests.deploy.site.lqshell import Case, Shell, isolated, own_cluster_configured, until
-from tests.deploy.site.test_readme import at_the_top_of_the_source, run_the_example
+from tests.deploy.site.lqshell import Case, Shell, isolated, own_cluster_configured
+from tests.deploy.site.test_readme import at_the_top_of_the_source
 from tests.support import lqmanual
 from tests.support.lqmanual import covers
 from tests.support.lqprograms import BUILD
 
 PAGE = "docs/start/tutorial.md"
 HELD, STALE = 75, 76
-# What differs between runs. A long lease is extended after its grant, which shows as a renewal unless both share a millisecond.
+# What differs between runs.
 VARIABLE = {
     "TOKEN": r"\d{16}",
     "TIME": r"(?<![\d.])\d+(\.\d)? (ms|s|min)\b",
     "FILE": r"/\S*\.fence",
-    "never": "TIME ago",
     "LEADER": r"node \d leads in term \d+",
     " ": " +",
 }
@@ -38,7 +37,6 @@ class Tutorial(Case):
         shell.filled = {"$PWD/build": f"'{BUILD}'", 'the lock" &': 'the lock" >~/bob &'}
         for command in lqmanual.commands_under(PAGE, "Build Loquet"):
             shell.type(command, seconds=500)
-        run_the_example(self, shell)
         with own_cluster_configured(shell):
             self.acquire(shell)
             self.wait_in_the_queue(shell)
@@ -63,7 +61,8 @@ class Tutorial(Case):
 
     def wait_in_the_queue(self, shell):
         shell.block("Wait for a lock", "loquet run")
-        self.assertShown(until("Bob to wait", lambda: "bob" in (shown := shell.block("Wait for a lock", "loquet show")) and shown))
+        shell.until("loquet show report | grep bob")
+        self.assertShown(shell.block("Wait for a lock", "loquet locks"))
         self.assertEqual(pathlib.Path("bob").read_text(), "")
         shell.block("Wait for a lock", "loquet release")
         self.assertEqual(pathlib.Path("bob").read_text(), "Bob has the lock\n")
