@@ -16,8 +16,8 @@ INTRODUCTION = """# Metrics reference
 
 Scrape every node, and combine the nodes' values according to the kind of metric:
 
-- **A counter that its description calls "cluster-wide"** counts the same events on every node, so take the median of the nodes' rates. The
-  maximum would show false peaks when a node catches up.
+- **A counter that its description calls "cluster-wide"** counts the same events on every node, so take the median of the nodes' rates.
+  The maximum would show false peaks when a node catches up.
 
   ```promql
   quantile by (cluster) (0.5, rate(loquet_grants_total[5m]))
@@ -36,7 +36,8 @@ Scrape every node, and combine the nodes' values according to the kind of metric
   ```
 
 To see whether jobs lose their locks, watch `loquet_lost_locks_total` rather than `loquet_expiries_total`, because many expiries are
-intended. A lock counts as lost when its holder tries to renew or release it after it has expired, so the metric misses a holder that has died."""
+intended. A lock counts as lost when its holder tries to renew or release it after it has expired, so the metric misses a holder that
+has died."""
 # The values of these labels depend on the deployment, or are listed elsewhere.
 OPEN_LABELS = {"version", "cluster_id", "node", "instance_id", "peer", "which", "status", "code", "key"}
 

@@ -16,14 +16,13 @@ from pathlib import Path
 from tests import ROOT
 from tests.server.page.pagecase import start_browser
 from tests.support import lqruns
-from tests.support.lqwait import wait_until
 
 SCREEN = {"width": 1180, "height": 582, "deviceScaleFactor": 1, "mobile": False}
 MAX_BYTES = 120_000
 
 HOUR_MS, DAY_MS = 3_600_000, 86_400_000
 HOSTS = ("web-1", "web-2", "web-3")
-SUCCEEDED, FAILED, LOST, MISSED, RUNNING = ".xl-r"
+SUCCEEDED, FAILED, LOST, MISSED, RUNNING = ".", "x", "l", "-", "r"
 EXIT_CODES = {SUCCEEDED: 0, FAILED: 3, LOST: None}
 # Key, period, a due time after midnight in UTC, and one character for each run, the latest last.
 JOBS = [
@@ -80,7 +79,8 @@ def take_screenshot() -> bytes:
         browser.execute_cdp_cmd("Emulation.setScrollbarsHidden", {"hidden": True})
         browser.execute_cdp_cmd("Emulation.setTimezoneOverride", {"timezoneId": "UTC"})
         browser.get(f"{url}#view=jobs")
-        wait_until("the web UI shows all jobs", lambda: len(browser.find_elements("css selector", "#job-list .strip")) == len(JOBS), 30)
+        browser.implicitly_wait(30)
+        browser.find_element("css selector", f"#job-list tr:nth-child({len(JOBS)}) .strip")
         png: bytes = browser.get_screenshot_as_png()
     return png
 

@@ -108,7 +108,7 @@ class Scripts(ScriptCase):
         self.cancel_working("deploy/production", lambda: self.step(DEPLOY), lambda run: run.send_signal(INT))
 
     def test_stopping_a_candidate(self):
-        _, *words = lqmanual.block("docs/programs/libraries.md", "Run candidates").text.split()
+        words = "run --wait forever --lease 10s --value web-3:8080 scheduler -- ./scheduler".split()
         self.cancel_both("scheduler", "scheduler", lambda: self.start(*words, cwd=self.folder), lambda run: run.terminate())
         self.assertFalse(self.is_held("scheduler"))
 

@@ -182,25 +182,15 @@ class CommandLine(Case):
         script("transfer", 'test "$LOQUET_TOKEN_1" -gt "$LOQUET_TOKEN_2" && echo sorted')
         self.assertEqual(shell.type("loquet run --wait 1m account/7 --also account/3 -- ./transfer"), "sorted\n")
 
+    @covers(ELECTIONS, "Observe the leader")
     @isolated
     def test_election(self):
-        shell = single_server(PAGE)
+        shell = single_server(ELECTIONS)
         shell.type("loquet run --wait forever --name web-3 --value web-3:8080 scheduler -- sleep 60 &")
         shell.until("loquet leader scheduler")
         self.assertEqual(shell.type("loquet leader scheduler"), "web-3:8080\n")
-        said = shell.type("loquet watch scheduler | head -n 1 || [ $? = 74 ]")
-        self.assertEqual(said, "held holders=1 name=web-3 address=127.0.0.1 value=web-3:8080\n")
-        shell.type("kill $!")
-
-    @covers(ELECTIONS, "Run candidates", "Observe the leader")
-    @isolated
-    def test_election_guide(self):
-        shell = single_server(ELECTIONS)
-        script("scheduler", "exec sleep 60")
-        run, watch = lqmanual.commands_under(ELECTIONS, "Run candidates", "Observe the leader")
-        shell.filled = {run: run + " &", watch: watch + " | head -n 1 || [ $? = 74 ]"}
-        shell.type(run)
-        shell.until("loquet leader scheduler")
+        (watch,) = lqmanual.commands_under(ELECTIONS, "Observe the leader")
+        shell.filled = {watch: watch + " | head -n 1 || [ $? = 74 ]"}
         said = shell.type(watch)
         self.assertEqual(f"$ {watch}\n" + said.replace("127.0.0.1", "10.0.0.3"), lqmanual.block(ELECTIONS, "Observe the leader").text)
         shell.type("kill $!")

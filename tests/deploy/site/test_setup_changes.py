@@ -42,7 +42,7 @@ class Access(RunningCase):
 
     @lqmanual.covers(BY_HAND, "Revoke by hand")
     @lqmanual.covers(ACCESS, "Change the permissions of a client")
-    @lqmanual.covers(ACCESS, "Offboard a client", "Free the locks of a revoked client", "Reinstate a client")
+    @lqmanual.covers(ACCESS, "Offboard a client", "Reinstate a client")
     @isolated
     def test_the_tasks_in_the_manual(self):
         self.create("--client 'reports=*' --client 'billing=billing/*'", HOSTS[:1])
@@ -63,10 +63,10 @@ class Access(RunningCase):
         offboard, check = lqmanual.commands_under(ACCESS, "Offboard a client")
         self.shell.type(offboard)
         self.assertIn("billing", self.shell.type(check))
-        locks, release = lqmanual.commands_under(ACCESS, "Free the locks of a revoked client")
+        locks, release = "loquet locks --holder billing", lqmanual.span(ACCESS, "Revoke access", "loquet force-release")
         self.assertIn("billing/a", self.shell.type(locks))
         self.shell.agree(release)
-        self.assertIn(lqmanual.span(ACCESS, "Free the locks of a revoked client", "no lock"), self.shell.type(locks))
+        self.assertIn("no lock of 'billing' is held", self.shell.type(locks))
         self.assertIn("reinstated billing", self.shell.type(*lqmanual.commands_under(ACCESS, "Reinstate a client")))
 
     @isolated

@@ -9,7 +9,7 @@ from tests.support import lqmanual
 from tests.support.lqmanual import covers, span
 
 PAGE = "docs/operate/troubleshooting.md"
-NO_CONNECTION, NO_LEADER =  "A client cannot connect", "There is no leader, or a node is not ready"
+NO_CONNECTION, NO_LEADER = "A client cannot connect", "There is no leader, or a node is not ready"
 HOSTS = "127.0.0.1,127.0.0.2,127.0.0.3"
 NODE = """node_id = {0}; data_dir = "data{0}"; listen = "127.0.0.{0}:7311"; peer = "127.0.0.{0}:7312"; admin = "127.0.0.{0}:7313";
 initial_cluster = "1=127.0.0.1:7312,2=127.0.0.2:7312,3=127.0.0.3:7312"; create_delay_ms = 0;
