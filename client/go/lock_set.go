@@ -206,11 +206,11 @@ func (s *LockSet) Renew(ctx context.Context, lease time.Duration) error {
 
 // Release frees all keys, even if the set was lost. See [Lock.Release].
 func (s *LockSet) Release() error {
-	loss := s.Err()
-	s.endAsReleased()
+	began, loss := s.client.router.leaseClock(), s.Err()
+	s.endAsReleased(began)
 	errs, deadline := make([]error, len(s.locks)), time.Now().Add(requestTimeout)
 	s.client.fanOut.run(len(s.locks), func(i int) {
-		errs[i] = s.locks[i].releaseWithin(max(time.Until(deadline), time.Nanosecond))
+		errs[i] = s.locks[i].releaseWithin(began, max(time.Until(deadline), time.Nanosecond))
 	})
 	if !errors.Is(loss, ErrLost) {
 		return worstOf(errs)
@@ -219,15 +219,14 @@ func (s *LockSet) Release() error {
 }
 
 // endAsReleased ends all locks before the first release is sent, so that none counts as lost while it awaits its turn.
-func (s *LockSet) endAsReleased() {
+func (s *LockSet) endAsReleased(began time.Duration) {
 	for _, l := range s.locks {
 		if l.minHold.keep > 0 { // No renewal may begin while those in flight get their moment.
 			l.stopRenewing()
 		}
 	}
-	deadline := time.Now().Add(deadlineMargin)
 	for _, l := range s.locks {
-		l.endAsReleased(time.Until(deadline))
+		l.endAsReleased(began)
 	}
 }
 

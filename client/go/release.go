@@ -32,31 +32,31 @@ var errInBackground = errors.New("continues in the background")
 // lease plus an hour or until a later [Client.Close] returns. Release returns [ErrLost] if the lock was already lost,
 // which includes closing its client, but still frees the key. It never frees a key before [KeepAtLeast] has passed.
 func (l *Lock) Release() error {
-	l.endAsReleased(deadlineMargin)
-	return l.releaseWithin(requestTimeout)
+	began := l.client.router.leaseClock()
+	l.endAsReleased(began)
+	return l.releaseWithin(began, requestTimeout)
 }
 
-// endAsReleased ends the lock, unless it is lost. During a minimum hold, it waits up to patience for a renewal in flight.
-func (l *lockState) endAsReleased(patience time.Duration) {
+// endAsReleased ends the lock, unless it was lost when the call of Release began.
+func (l *lockState) endAsReleased(began time.Duration) {
 	l.mu.Lock()
-	now := l.client.router.leaseClock()
-	l.remaining(now)
+	l.remaining(began)
 	l.mu.Unlock()
-	if l.minHold.rest(now) > 0 {
-		l.endAfterRenewal(patience)
+	if l.minHold.rest(began) > 0 {
+		l.endAfterRenewal(began + deadlineMargin - l.client.router.leaseClock())
 	} else {
 		l.end(ErrReleased)
 	}
 }
 
 // releaseWithin does the rest of Release for a lock that has ended. The timeout must be positive.
-func (l *lockState) releaseWithin(timeout time.Duration) error {
+func (l *lockState) releaseWithin(began, timeout time.Duration) error {
 	l.mu.Lock()
 	for l.release.isBusy {
 		l.release.callEnded.Wait()
 	}
 	l.release.isBusy = true
-	now, lease := l.client.router.leaseClock(), l.longestLease
+	lease := l.longestLease
 	l.mu.Unlock()
 
 	server, err := l.sendRelease(lease, timeout)
@@ -69,7 +69,7 @@ func (l *lockState) releaseWithin(timeout time.Duration) error {
 	l.mu.Unlock()
 
 	if l.client.events != nil && isFirst && context.Cause(l.ctx) == ErrReleased {
-		event := l.event(EventReleased, server, err, now-l.acquiredAt)
+		event := l.event(EventReleased, server, err, began-l.acquiredAt)
 		if err != nil && err.Kind == ErrLost {
 			event.Kind = EventLost
 		}
