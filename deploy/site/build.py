@@ -36,9 +36,9 @@ def collect() -> site_pages.Site:
     return site
 
 
-def narrow_search(site: site_pages.Site, path: Path) -> None:
+def narrow_search(searched: list[str], path: Path) -> None:
     """Edits the finished index, because the theme in Debian 12 ignores `search: {exclude: true}` in a page's front matter."""
-    kept = {name.removesuffix(".md") + ".html" for name, page in site.pages.items() if SEARCHED.fullmatch(page.origin)}
+    kept = {name.removesuffix(".md") + ".html" for name in searched}
     index = json.loads(path.read_text(encoding="utf-8"))
     index["docs"] = [entry for entry in index["docs"] if urllib.parse.unquote(entry["location"].partition("#")[0]) in kept]
     path.write_text(json.dumps(index), encoding="utf-8")
@@ -51,10 +51,12 @@ def build(work: Path) -> Path:
         sys.exit("\n".join(f"site: {problem}" for problem in problems))
     site.write(work / "pages")
     shutil.copy(HERE / "site.css", work / "pages")
-    (work / "mkdocs.yml").write_text(json.dumps({"INHERIT": str(HERE / "mkdocs.yml"), "docs_dir": "pages"}))
+    searched = [name for name, page in site.pages.items() if SEARCHED.fullmatch(page.origin)]
+    settings = {"docs_dir": "pages", "hooks": [str(HERE / "raw_html.py")], "extra": {"searched": searched}}
+    (work / "mkdocs.yml").write_text(json.dumps({"INHERIT": str(HERE / "mkdocs.yml"), **settings}))
     # Do not pass --quiet, because it would hide warnings from strict mode.
-    subprocess.run([sys.executable, "-m", "mkdocs", "build"], cwd=work, check=True, capture_output=True, text=True)
-    narrow_search(site, work / "site/search/search_index.json")
+    subprocess.run([sys.executable, "-B", "-m", "mkdocs", "build"], cwd=work, check=True, capture_output=True, text=True)
+    narrow_search(searched, work / "site/search/search_index.json")
     (work / "site" / MARK).touch()
     return work / "site"
 

@@ -15,6 +15,8 @@ from markdown_it import MarkdownIt
 from markdown_it.token import Token
 from pygments import formatters, highlight, lexers, util  # type: ignore[import]
 
+import raw_html
+
 IMAGES = (".png", ".svg", ".jpg")
 
 
@@ -61,7 +63,7 @@ class Page:
 
 
 def as_html(tokens: Sequence[Token]) -> str:
-    return str(MARKDOWN.renderer.render(tokens, MARKDOWN.options, {})).replace("<pre>", '<pre class="highlight">')
+    return raw_html.wrap(MARKDOWN.renderer.render(tokens, MARKDOWN.options, {}).replace("<pre>", '<pre class="highlight">'))
 
 
 class Site:
