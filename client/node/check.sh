@@ -32,6 +32,9 @@ if ! cmp -s "$here/package-lock.json" "$tools/installed.json"; then
     cp "$here/package-lock.json" "$tools/installed.json"
 fi
 
+# From here on nothing uses the network. With these, every start of node would spend most of its time reading the machine's CAs.
+unset NODE_EXTRA_CA_CERTS SSL_CERT_DIR
+
 failed=0
 step() {
     "$@" || failed=$((failed + 1))

@@ -64,7 +64,9 @@ class Driver:
         self.name, self.folder, self.entry = name, folder, entry
         self.out = BUILD / "conformance" / name
         self.environment = {key: value for key, value in os.environ.items() if not key.startswith("LOQUET_")}
-        # Many cases start a driver of their own. Compiling the Python client would take most of that time.
+        # Many cases start a driver of their own. Most of that time would go to compiling the Python client, or to Node.js
+        # reading the machine's CAs.
+        self.environment.pop("NODE_EXTRA_CA_CERTS", None)
         self.environment.update(PYTHONDONTWRITEBYTECODE="", PYTHONPYCACHEPREFIX=str(BYTECODE))
         self.environment.update({key: self._fill(value) for key, value in entry.get("env", {}).items()})
 
