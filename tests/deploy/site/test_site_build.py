@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import urllib.parse
 
 import yaml
@@ -43,10 +44,18 @@ def page_of(link):
     return link.replace("README.md", "index.md").replace("../", "source/")
 
 
-def copy_of_the_source():
-    os.mkdir("copy")
-    run("cp", "-r", *(path for path in ROOT.iterdir() if path.name != ".git" and not path.name.startswith("build")), "copy")
-    return pathlib.Path("copy")
+def source_with_empty_pages():
+    """Returns a source tree whose site is quick to build: each page of the menu has only a title."""
+    copy = pathlib.Path("copy")
+    for folder in ("deploy/site", "client/c/include"):
+        shutil.copytree(ROOT / folder, copy / folder)
+    paths = [f"docs/{name}".replace("docs/source/", "").replace("index.md", "README.md").replace("contents.md", "README.md")
+             for name in pages_of(MENU) if not name.startswith("api/")]
+    for path in paths:
+        (copy / path).parent.mkdir(parents=True, exist_ok=True)
+        (copy / path).write_text("# Title\n")
+    (copy / "README.md").write_text("# Title\n\n" + " ".join(f"[page]({path})" for path in paths))  # A link adds a file outside docs/.
+    return copy
 
 
 class Site(Case):
@@ -125,7 +134,7 @@ class Site(Case):
 
     @isolated
     def test_faults_fail_the_build(self):
-        copy = copy_of_the_source()
+        copy = source_with_empty_pages()
         build, page = copy / "deploy/site/build.py", copy / "docs/new.md"
         page.write_text("# New\n\n[a](gone.md), [b](start/guarantees.md#sometimes), [c](../../bin)\n")
         said = run(build, "out", status=1)
@@ -134,6 +143,6 @@ class Site(Case):
         page.unlink()
         with (copy / "deploy/site/mkdocs.yml").open("a") as menu:
             menu.write("  - new.md\n")
-        self.assertIn("strict mode", run(build, "out", status=1))
+        self.assertRegex(run(build, "out", status=1), r"(?s)new\.md.* 1 warnings? in strict mode")
         self.assertFalse(os.path.exists("out"))
         self.assertIn("contains other files", run(build, copy / "docs", status=1))
