@@ -10,7 +10,7 @@ const { setImmediate: turn } = require('node:timers/promises');
 const { inspect } = require('node:util');
 const { Claim } = require('../lib/claim');
 const { noLeader } = require('../lib/failures');
-const { ABANDONS_MAX, RELEASES_MAX } = require('../lib/limits');
+const { KEYS_MAX, RELEASES_MAX } = require('../lib/limits');
 const { Router } = require('../lib/router');
 const { Table } = require('../lib/testing/table');
 const { FakeServer } = require('../testing');
@@ -142,27 +142,41 @@ for (const isReachable of [true, false]) {
   });
 }
 
-test('abandons take turns in an outage, the oldest are dropped, and a claim cannot be inspected', async () => {
+/** Makes `count` abandons at once in an outage. Returns those that then wait for a server, which tests answer. */
+async function abandonInOutage(count, claim = new Claim({})) {
   const router = new Router([{ host: '127.0.0.1', port: 1, label: 'unused' }], { name: '', events: {} });
-  const claim = new Claim({});
   const inBackground = [];
   router.submit = (request) => (request.purpose === 'hint' ? inBackground.push(request)
     : request.settle({ failure: noLeader('unused') }));
-  for (let owner = 0n; owner < ABANDONS_MAX + 1000; owner++) {
-    await router.releases.abandon(claim, { key: 'k', lease: HOUR, owner });
-  }
+  for (let owner = 0n; owner < count; owner++) router.releases.abandon(claim, { key: 'k', lease: HOUR, owner });
   await turn();
-  inBackground.splice(0, inBackground.length - RELEASES_MAX); // These were dropped while they had their turn.
-  const owners = [];
-  for (; inBackground.length > 0; await turn()) {
+  return inBackground;
+}
+
+test('the keys of a hundred full sets are all abandoned, in turns, and a claim cannot be inspected', async () => {
+  const claim = new Claim({});
+  const owners = new Set();
+  for (const inBackground = await abandonInOutage(100 * KEYS_MAX, claim); inBackground.length > 0; await turn()) {
     assert.ok(inBackground.length <= RELEASES_MAX);
     for (const request of inBackground.splice(0)) {
-      owners.push(Number(request.render().id));
+      owners.add(request.render().id);
       request.settle({ response: { op: 'Z' } });
     }
   }
-  assert.deepEqual([owners.length, Math.min(...owners)], [ABANDONS_MAX, 1000]);
+  assert.equal(owners.size, 100 * KEYS_MAX);
   assert.doesNotMatch(inspect(claim, { showHidden: true }), /Array|Buffer/);
+});
+
+test('abandons beyond the limit are dropped', async (t) => {
+  const child = start(t, process.execPath, ['-e', `require('../lib/limits').ABANDONS_MAX = 300;
+    const { Claim } = require('../lib/claim'), { Router } = require('../lib/router');
+    const { noLeader } = require('../lib/failures'), HOUR = ${HOUR}, turn = timers.promises.setImmediate;
+    (${abandonInOutage})(400).then(async (inBackground) => {
+      let count = 0;
+      for (; inBackground.length > 0; await turn(), count++) inBackground.pop().settle({ response: { op: 'Z' } });
+      console.log(String(count));
+    });`], { cwd: __dirname });
+  assert.equal(await child.succeeds(), '300\n');
 });
 
 test('the fake table follows the rules of claims', () => {
