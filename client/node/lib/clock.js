@@ -10,6 +10,7 @@
 const { os, perfHooks: { performance } } = require('./builtins').builtins();
 const { Entry, Heap } = require('./heap');
 const { BACKOFF_MAX_MS, BACKOFF_MIN_MS, DAY_MS, STALL_MIN_MS } = require('./limits');
+const { List } = require('./list');
 const { after, immediately, startTimer } = require('./real-timers');
 
 /** Bound now, so that a later mock of performance.now has no effect. */
@@ -178,12 +179,28 @@ class Alarm {
 /** @param {number} ms @returns {Promise<void>} */
 const sleep = (ms) => new Promise((resolve) => after(resolve, ms, true));
 
-/** @type {WeakMap<AbortSignal, Set<() => void>>} */
-const listeners = new WeakMap();
+class Subscription {
+  /** @type {object | undefined} */ list;
+  /** @type {Subscription | undefined} */ previous;
+  /** @type {Subscription | undefined} */ next;
+
+  /** @param {() => void} listener */
+  constructor(listener) {
+    this.listener = listener;
+  }
+}
+
+/** @type {WeakMap<AbortSignal, List<Subscription>>} */
+const subscriptions = new WeakMap();
 
 /** @this {AbortSignal} */
 function notifyListeners() {
-  listeners.get(this)?.forEach((listener) => listener());
+  const all = subscriptions.get(this);
+  this.removeEventListener('abort', notifyListeners);
+  for (let first; (first = all?.first);) {
+    all?.delete(first);
+    first.listener();
+  }
 }
 
 /**
@@ -193,14 +210,15 @@ function notifyListeners() {
  * @param {() => void} listener
  */
 function onAbort(signal, listener) {
-  const all = listeners.get(signal) ?? new Set();
+  const all = subscriptions.get(signal) ?? new List();
+  const subscription = new Subscription(listener);
   if (all.size === 0) {
-    listeners.set(signal, all);
+    subscriptions.set(signal, all);
     signal.addEventListener('abort', notifyListeners);
   }
-  all.add(listener);
+  all.add(subscription);
   return () => {
-    if (all.delete(listener) && all.size === 0) signal.removeEventListener('abort', notifyListeners);
+    if (all.delete(subscription) && all.size === 0) signal.removeEventListener('abort', notifyListeners);
   };
 }
 

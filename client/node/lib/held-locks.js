@@ -4,6 +4,7 @@
 const { Alarm, beatListeners, checkForStall, lastStall, now, onAbort } = require('./clock');
 const { Heap } = require('./heap');
 const { immediately } = require('./real-timers');
+const { YoungMap } = require('./young-map');
 
 /**
  * @import {Entry} from './heap'
@@ -11,9 +12,10 @@ const { immediately } = require('./real-timers');
  */
 
 class HeldLocks {
-  /** @type {Map<string, Lease[]>} */ #byKey = new Map();
+  /** @type {YoungMap<string, Lease[]>} */ #byKey = new YoungMap();
   /** @type {Heap<Lease>} */ #timers = new Heap();
-  /** @type {Set<Lease>} the leases that keep the process alive */ #attended = new Set();
+  /** The number of leases that keep the process alive. */
+  #attended = 0;
   #alarm = new Alarm((readAt) => this.#tick(readAt));
   #alarmAt = Infinity;
   /** @type {(() => void) | undefined} */ #cancelCheck;
@@ -26,7 +28,7 @@ class HeldLocks {
 
   /** @param {AbortSignal} closing */
   constructor(closing) {
-    onAbort(closing, () => [...this.#byKey.values()].flat().forEach((lease) => lease.onClose()));
+    onAbort(closing, () => this.#byKey.values().flat().forEach((lease) => lease.onClose()));
   }
 
   /** The number of keys. */
@@ -56,9 +58,10 @@ class HeldLocks {
     if (at < this.#alarmAt) this.#setAlarm();
   }
 
-  /** @param {Lease} lease Keeps the process alive until the lease ends. */
+  /** @param {Lease} lease Keeps the process alive until the lease ends. Call this at most once. */
   attend(lease) {
-    if (this.#attended.add(lease).size === 1) this.#setAlarm();
+    lease.isAttended = true;
+    if (++this.#attended === 1) this.#setAlarm();
   }
 
   /** @param {Entry<Lease>} timer that of the lease that has ended */
@@ -70,7 +73,7 @@ class HeldLocks {
     if (leases.length === 1) this.#byKey.delete(lease.key);
     else leases.splice(index, 1);
     this.#timers.delete(timer);
-    if ((this.#attended.delete(lease) && this.#attended.size === 0) || this.#byKey.size === 0) this.#setAlarm();
+    if ((lease.isAttended && --this.#attended === 0) || this.#byKey.size === 0) this.#setAlarm();
     if (this.#byKey.size > 0) return;
     this.#cancelCheck?.();
     this.#cancelCheck = undefined;
@@ -79,7 +82,7 @@ class HeldLocks {
   #setAlarm() {
     const { first } = this.#timers;
     this.#alarmAt = first?.at ?? Infinity;
-    if (first) this.#alarm.set(first.at, this.#attended.size > 0);
+    if (first) this.#alarm.set(first.at, this.#attended > 0);
     else this.#alarm.clear();
   }
 

@@ -1,7 +1,9 @@
 // The requests that a connection has sent, until their responses arrive.
 'use strict';
 
+const { List } = require('./list');
 const { isResponseTo } = require('./wire');
+const { YoungMap } = require('./young-map');
 
 /**
  * @import {Request} from './request'
@@ -9,18 +11,15 @@ const { isResponseTo } = require('./wire');
  */
 
 class PendingRequests {
-  /** @type {Set<Request>} those that a caller is still waiting for */ awaited = new Set();
+  /** @type {List<Request>} those that a caller is still waiting for */ awaited = new List();
   /**
    * All of them, including abandoned ones, by ID and oldest first.
-   * @type {Map<bigint | undefined, Request[]>}
+   * @type {YoungMap<bigint | undefined, Request[]>}
    */
-  #byId = new Map();
+  #byId = new YoungMap();
 
   /** @param {bigint | undefined} id @param {Request} request */
   add(id, request) {
-    // V8 keeps the outgrown tables of a long-lived collection, and the requests in them, until a full garbage collection.
-    // Starting afresh lets a burst of requests die young.
-    if (this.#byId.size === 0) this.#forget();
     this.awaited.add(request);
     if (!this.#byId.get(id)?.push(request)) this.#byId.set(id, [request]);
   }
@@ -36,21 +35,18 @@ class PendingRequests {
     const index = same.findIndex(({ frame, chain }) => chain?.accept(response) ?? (frame && isResponseTo(response, frame)));
     if (index < 0) return undefined;
     if (same[index].chain && !same[index].chain.response) return same[index];
-    const [request] = same.splice(index, 1);
-    if (same.length === 0) this.#byId.delete(response.id);
+    const request = same[index];
+    if (same.length === 1) this.#byId.delete(response.id);
+    else same.splice(index, 1);
     this.awaited.delete(request);
     return request;
   }
 
   takeAll() {
-    const requests = [...this.#byId.values()].flat();
-    this.#forget();
+    const requests = this.#byId.values().flat();
+    this.#byId = new YoungMap();
+    for (const request of requests) this.awaited.delete(request);
     return requests;
-  }
-
-  #forget() {
-    this.awaited = new Set();
-    this.#byId = new Map();
   }
 }
 
