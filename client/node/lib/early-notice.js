@@ -86,7 +86,7 @@ class EarlyNotices {
     const mode = lease.isExclusive ? WATCH_CHANGES : WATCH_FORCED;
     this.#active.set(lease, stop);
     const refusal = await keepWatching(this.#router,
-      { key: lease.key, mode, signal: stop.signal, isEarlyNotice: true, onEvent: () => lease.doubt() });
+      { key: lease.key, mode, signal: stop.signal, isEarlyNotice: true, onEvent: () => lease.renewer.doubt() });
     if (!refusal || stop.signal.aborted) return;
     this.delete(lease);
     if (refusal.type === BusyError) this.#lower(Math.min(this.#limit, Math.max(this.#active.size, 1)));

@@ -23,7 +23,7 @@ class HeldLocks {
   /** Stays subscribed between locks, because a Set that changes with every lock burdens the garbage collector. */
   #onBeat = (/** @type {boolean} */ stalled) => {
     if (this.#byKey.size === 0) beatListeners.delete(this.#onBeat);
-    else if (stalled) for (const { item } of this.#timers.upTo(now() + lastStall())) item.renewIfDue();
+    else if (stalled) for (const { item } of this.#timers.upTo(now() + lastStall())) item.renewer.renewIfDue();
   };
 
   /** @param {AbortSignal} closing */
@@ -52,7 +52,7 @@ class HeldLocks {
     });
   }
 
-  /** @param {Entry<Lease>} timer @param {number} at when to call the lease's `tick` */
+  /** @param {Entry<Lease>} timer @param {number} at when to call `tick` on the lease's clock */
   schedule(timer, at) {
     this.#timers.set(timer, at);
     if (at < this.#alarmAt) this.#setAlarm();
@@ -89,7 +89,7 @@ class HeldLocks {
   /** @param {number} readAt */
   #tick(readAt) {
     this.#alarmAt = -Infinity;
-    for (const { item } of this.#timers.upTo(now())) item.tick(readAt);
+    for (const { item } of this.#timers.upTo(now())) item.clock.tick(readAt);
     this.#setAlarm();
   }
 }
