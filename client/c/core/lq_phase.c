@@ -4,7 +4,7 @@
 
 #define TO(phase) (1U << LQ_PHASE_##phase)
 
-static const unsigned permitted[] = {
+const unsigned lq_phase_moves[] = {
     [LQ_PHASE_QUEUED] = TO(QUEUED) | TO(SENT) | TO(GRANTED) | TO(DONE),
     [LQ_PHASE_SENT] = TO(QUEUED) | TO(CANCELING) | TO(GRANTED) | TO(DONE),
     [LQ_PHASE_CANCELING] = TO(QUEUED) | TO(DONE),
@@ -15,6 +15,6 @@ static const unsigned permitted[] = {
 
 void lq_phase_move(enum lq_phase *phase, enum lq_phase next)
 {
-    LQ_CHECK((permitted[*phase] & (1U << next)) != 0);
+    LQ_CHECK((lq_phase_moves[*phase] & (1U << next)) != 0);
     *phase = next;
 }

@@ -36,7 +36,10 @@ enum lq_phase {
     LQ_PHASE_DONE, /* the outcome is waiting to be taken */
 };
 
-/* Changes a request's phase. Aborts unless the diagram has that move. */
+/* For each phase, the phases that may follow it, as bits. */
+extern const unsigned lq_phase_moves[LQ_PHASE_DONE + 1];
+
+/* Changes a request's phase. Aborts unless that move is permitted. */
 void lq_phase_move(enum lq_phase *phase, enum lq_phase next);
 
 #endif
