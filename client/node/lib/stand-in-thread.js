@@ -103,10 +103,9 @@ function ensure() {
   }
 }
 
-/** Returns why the thread does not run, or undefined if it does. A blocked loop has yet to hear of a failed start. */
-function whyDown() {
-  if (isUp()) return undefined;
-  return thread && isDirectoryDeleted() ? NO_DIRECTORY : failure?.why ?? 'it has not started';
+/** Returns why the thread is not up, if that is known. A blocked loop has yet to hear of a start that has failed. */
+function whyFailed() {
+  return thread && isDirectoryDeleted() ? NO_DIRECTORY : failure?.why;
 }
 
 /** @param {import('./stand-in-slot').Page} page */
@@ -137,4 +136,4 @@ function addUser() {
   };
 }
 
-module.exports = { addUser, ensure, forget, share, tell, whyDown };
+module.exports = { addUser, ensure, forget, isUp, share, tell, whyFailed };

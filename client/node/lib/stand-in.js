@@ -52,8 +52,9 @@ class StandIn {
 
   /** @param {Slot} slot Returns why the thread has not kept a lock that a blocked event loop has lost, if that is known. */
   explainLoss(slot) {
-    const why = thread.whyDown();
-    if (why === undefined) return slot.isOverdue ? 'reached no server that would renew it' : undefined;
+    if (thread.isUp()) return slot.isOverdue ? 'reached no server that would renew it' : undefined;
+    const why = thread.whyFailed();
+    if (why === undefined) return 'had not started'; // The whole process may have been stopped, so this needs no warning.
     const text = `locks are not renewed while the event loop is blocked, because the thread for that cannot run (${why}). `
       + 'Remove that cause, or choose a longer lease';
     // The lock has yet to end, so a logger must not see it now.

@@ -176,6 +176,13 @@ test('in a deleted directory, a loss says why before the blocked loop has heard 
   assert.match(await child.succeeds(), /^lock 'k' .* the thread .* cannot run \(the working directory .* deleted\)$/m);
 });
 
+test('a loss names a thread that was still starting, and no warning says that it cannot run', async (t) => {
+  const child = program(t, (await serve(t)).endpoints, `const { Worker } = worker_threads;
+    worker_threads.Worker = function (_, options) { return new Worker('setInterval(() => {}, 1000)', options); };
+    await job(new Client(), () => elapse(LEASE));`);
+  assert.match(await child.succeeds(), /^lock 'k' .* the thread .* had not started\n$/);
+});
+
 test('a thread that starts late renews on time, and with a clock of its own it counts conservatively', async (t) => {
   const { endpoints } = await serve(t);
   const ownClock = 'const real = performance, zero = real.now(); '
