@@ -1,5 +1,6 @@
 """Namespaces of a run's own: network, mounts and processes. What is made in them ends with the run, whatever happens to it."""
 
+import functools
 import os
 import re
 import subprocess
@@ -15,6 +16,7 @@ def is_inside():
     return bool(os.environ.get(MARK))
 
 
+@functools.cache
 def way():
     """Further arguments for unshare, or None if namespaces cannot be had."""
     for extra in WAYS:

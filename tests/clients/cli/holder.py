@@ -7,13 +7,15 @@ others leave the group for sessions of their own, and their parent for good, as 
 each of the others ends, and another one goes on; `undumpable`: hidepid hides all of them, as it does ssh-agent.
 """
 
-import ctypes
 import os
-import signal
 import struct
 import sys
-import threading
 import time
+
+if sys.argv[3:]:  # Only the WORDs need these, which triple the cost of a start.
+    import ctypes
+    import signal
+    import threading
 
 SIGNALS = ("TERM", "INT", "HUP", "QUIT", "USR1", "USR2", "CONT")
 

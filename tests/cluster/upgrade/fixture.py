@@ -5,8 +5,9 @@ addresses, so whatever runs a cluster on them needs a network namespace of its o
 """
 
 import json
+import lzma
 import os
-import tarfile
+import subprocess
 from pathlib import Path
 
 from tests.support.lqprocess import run
@@ -29,12 +30,9 @@ def versions(since="0.1.0", until=None):
 
 def unpack(version, part, folder):
     """Unpacks the contents of a part into `folder`, and returns its facts."""
-    with tarfile.open(FOLDER / f"{version}.tar.xz") as archive:
-        archive.extraction_filter = lambda member, _: member  # keeps the modes and links
-        members = [member for member in archive if member.name.startswith(part + "/")]
-        for member in members:
-            member.name = member.name.removeprefix(part + "/")
-        archive.extractall(folder, members)
+    archive = lzma.decompress((FOLDER / f"{version}.tar.xz").read_bytes())
+    os.makedirs(folder, exist_ok=True)
+    subprocess.run(["tar", "-xpf-", "--no-same-owner", "--strip-components=1", "-C", folder, part], input=archive, check=True)
     return json.loads(Path(folder, "facts.json").read_text())
 
 

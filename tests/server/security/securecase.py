@@ -1,4 +1,5 @@
 """The base class for the security tests. It provides a CA, and servers whose TLS and ACL files a test can change."""
+import functools
 import pathlib
 import signal
 import ssl
@@ -60,10 +61,14 @@ class SecureCase(lqcase.LoquetCase):
         self.assertEqual(c.probe().op, "I")
         return c
 
+    def asker(self, server, files):
+        """Returns ask() for one caller. It reads the files only once, which costs more than a request."""
+        admin = lqadmin.AdminServer()
+        admin.admin, admin.tls = server.admin, files and files.context()
+        return functools.partial(admin.ask, timeout=lqadmin.PATIENCE)
+
     def ask(self, server, files, method, path, body=None):
-        asker = lqadmin.AdminServer()
-        asker.admin, asker.tls = server.admin, files and files.context()
-        return asker.ask(method, path, body, timeout=lqadmin.PATIENCE)
+        return self.asker(server, files)(method, path, body)
 
     def run_loquet(self, files, *words, timeout=60, **variables):
         """Runs the CLI with the certificate in `files`, or without TLS if that is None."""

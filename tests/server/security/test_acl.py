@@ -95,19 +95,20 @@ class Routes(SecureCase):
         self.write(rights=RULES)
         node = self.cluster().start().followers()[0]
         for name, files in [(name, self.ca.client(name)) for name in NAMES] + [("no-certificate", self.ca.wrong("none")), ("no-tls", None)]:
+            ask = self.asker(node, files)
             for method, path, right, what in ROUTES:
-                status, body = self.ask(node, files, method, path, {"token": "1"} if method == "POST" else None)
+                status, body = ask(method, path, {"token": "1"} if method == "POST" else None)
                 self.assertIn(status, (200, 400, 409) if may(name, right, what) else (403,), (name, path, body))
                 if status == 403 and body and name in NAMES:
                     self.assertIn(f"{name} lacks the right '{right}' on " + ("any" if what == "any" else f"'{what}'"), body["message"])
-            self.assertEqual(self.ask(node, files, "GET", "/livez"), (200, "ok\n"))
-            wait_until("it is ready", lambda: self.ask(node, files, "GET", "/readyz")[0] == 200)
+            self.assertEqual(ask("GET", "/livez"), (200, "ok\n"))
+            wait_until("it is ready", lambda: ask("GET", "/readyz")[0] == 200)
 
     def test_the_backup_permission_adds_only_backups_to_see(self):
         self.write(rights=RULES + "backup archive *\n")
-        node, files = self.cluster().start().followers()[0], self.ca.client("archive")
+        ask = self.asker(self.cluster().start().followers()[0], self.ca.client("archive"))
         for method, path, right, _ in ROUTES:
-            status = self.ask(node, files, method, path, {"token": "1"} if method == "POST" else None)[0]
+            status = ask(method, path, {"token": "1"} if method == "POST" else None)[0]
             self.assertEqual(status == 403, right != "see" and not path.startswith("/v1/snapshot"), path)
 
     def test_unauthorized_keys_are_hidden(self):
