@@ -2,6 +2,7 @@
 
     seconds = N     the time limit of each of its tests
     spread = True   each test gets its own setUpClass, and with -n the tests run side by side; otherwise they share a process
+    first = True    its tests take long, so they start before the others
     alone = True    with -n, no other test runs at the same time
 
 With LOQUET_ADDRESS=HOST:PORT[,HOST:PORT...], the tests that need a server of their own are deselected: see lqcase.py.
@@ -85,7 +86,7 @@ def pytest_collection_modifyitems(config, items):
     if lqcase.ADDRESSES:
         config.hook.pytest_deselected(items=[item for item in items if lqcase.needs_own_server(item.cls, item.function)])
         items[:] = [item for item in items if not lqcase.needs_own_server(item.cls, item.function)]
-    items.sort(key=lambda item: bool(attribute(item, "alone")))
+    items.sort(key=lambda item: (bool(attribute(item, "alone")), not attribute(item, "first")))
     for item in items:
         if isinstance(attribute(item, "seconds"), (int, float)):
             item.add_marker(pytest.mark.timeout(item.cls.seconds))

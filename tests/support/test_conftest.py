@@ -69,6 +69,11 @@ class Conftest(unittest.TestCase):
                 test_b = test_a
                 """)[0])
 
+    def test_a_class_can_start_first(self):
+        first = "class First(unittest.TestCase):\n first = True\n def test_b(self): os.mkdir('began')"
+        status, output, _ = self.pytest("\ndef test_a(self): os.rmdir('began')", more=first)
+        self.assertEqual(status, 0, output)
+
     def test_a_test_that_runs_alone_overlaps_with_no_other(self):
         alone = "class Alone(unittest.TestCase):\n alone = True\n def test_b(self): time.sleep(0.5); assert not os.path.exists('busy')"
         status, output, _ = self.pytest("""

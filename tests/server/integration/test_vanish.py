@@ -32,7 +32,7 @@ def inside(namespace):
 
 
 class VanishedHost(LoquetCase):
-    spread = True
+    spread = first = True
     starts_server = False
     near, far = "10.77.0.1", "10.77.0.2"
 
