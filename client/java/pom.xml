@@ -19,7 +19,7 @@
 
   <properties>
     <!-- The version of every module. -->
-    <revision>0.14.0</revision>
+    <revision>0.15.0</revision>
     <!-- The adapters are built against these versions. `check.sh previous` tests the same jars with the previous major versions. -->
     <shedlock.version>7.12.0</shedlock.version>
     <spring-integration.version>7.2.1</spring-integration.version>

@@ -12,7 +12,7 @@ spec:
     seccompProfile: {type: RuntimeDefault}
   containers:
     - name: lock-test
-      image: registry.example.org/loquet:0.14.0
+      image: registry.example.org/loquet:0.15.0
       command: [loquet, run, --wait, 1m, billing/test, --, echo, one at a time]
       securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
       env:

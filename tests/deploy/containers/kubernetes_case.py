@@ -48,7 +48,7 @@ class KubernetesCase(Case):
     def begin(self, more_controllers=(), family=socket.AF_INET):
         threading.excepthook = fail_at_once
         self.addCleanup(show_logs)
-        self.kubelet = Kubelet({"registry.example.org/loquet:0.14.0": Image()}, family)
+        self.kubelet = Kubelet({"registry.example.org/loquet:0.15.0": Image()}, family)
         self.api, self.shell = ControlPlane(more_controllers, family), Shell(PAGE)
         # Python can crash if it exits while one of the kubelet's threads is inside OpenSSL.
         self.addCleanup(self.api.busy.acquire)
