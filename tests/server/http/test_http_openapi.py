@@ -4,6 +4,7 @@ import os
 import ssl
 import subprocess
 
+from tests import BYTECODE
 from tests.server.http.httpcase import APPS, HTTP, ROOT, Clients, SecureCase, Standalone, acquire, bearer, http_address, request, token_line
 
 SCHEMATHESIS = APPS / "schemathesis/bin/schemathesis"
@@ -11,7 +12,9 @@ SCHEMATHESIS = APPS / "schemathesis/bin/schemathesis"
 # valid only for schemathesis.
 SEED = os.environ.get("LQ_HTTP_SEED") or "1"
 EXAMPLES = os.environ.get("LQ_HTTP_EXAMPLES") or "20"
-HOOKS = {"SCHEMATHESIS_HOOKS": "fresh_claims", "PYTHONPATH": str(ROOT / "tests/server/http"), "PYTHONDONTWRITEBYTECODE": "1"}
+HOOKS = {"SCHEMATHESIS_HOOKS": "fresh_claims", "PYTHONPATH": str(ROOT / "tests/server/http")}
+# Bytecode and tables of Unicode take a third of a run to compute.
+CACHES = {"PYTHONPYCACHEPREFIX": str(BYTECODE), "HYPOTHESIS_STORAGE_DIRECTORY": str(APPS / "schemathesis/hypothesis")}
 CONFIG = """
 # A watch never ends, and has only one event while its key does not change.
 max-stream-events = 1
@@ -23,7 +26,7 @@ expected-statuses = [200, 409, 429]
 
 
 class Description(Clients, SecureCase):
-    spread = True
+    first = True  # and not spread, so that only one test fills the CACHES
     seconds = 220
 
     def check(self, scheme, flags, *arguments, tls=None, **headers):
@@ -45,7 +48,8 @@ class Description(Clients, SecureCase):
             [SCHEMATHESIS, "run", "openapi.json", "--url=%s://%s:%d" % (scheme, *http_address(self.server)), "--checks=all", "--mode=all",
              f"--seed={SEED}", f"--max-examples={EXAMPLES}", "--generation-database=none", "--output-sanitize=false", "--no-shrink",
              "--suppress-health-check=too_slow", "--no-color", *arguments],
-            cwd=self.folder, env={"HOME": str(self.folder), "LANG": "C.UTF-8", **HOOKS}, capture_output=True, text=True, check=False)
+            cwd=self.folder, env={"HOME": str(self.folder), "LANG": "C.UTF-8", **CACHES, **HOOKS}, capture_output=True, text=True,
+            check=False)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.assertIn("Tested: %d" % len(description["paths"]), done.stdout)
         self.assertIn("API Links:    3 covered", done.stdout)
@@ -75,6 +79,6 @@ class Description(Clients, SecureCase):
              "--checks=status_code_conformance,content_type_conformance,response_schema_conformance", "--mode=all", f"--seed={SEED}",
              "--max-examples=5", "--generation-database=none", "--no-shrink", "--suppress-health-check=all", "--no-color",
              "--exclude-tag=Cluster", "--exclude-tag=Backups"],
-            cwd=self.folder, env={"HOME": str(self.folder), "LANG": "C.UTF-8"}, capture_output=True, text=True, check=False)
+            cwd=self.folder, env={"HOME": str(self.folder), "LANG": "C.UTF-8", **CACHES}, capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.assertRegex(done.stdout, r"Tested: 2\d")
