@@ -19,10 +19,11 @@ BLOCK = re.compile(r"<!-- measured: (\w+) -->((?:(?!<!--).)*)<!-- end -->", flag
 COMMON, CAPTION = "Unless noted, figures were measured with ", "\n\nMeasured with "
 
 # Only loads that are the same for every system. Each one pipelines at the depth that suits it.
+# The clients connect to the leader in every row, so that no row picks the placement with the better ratio.
 SUMMARY_ROWS = {
     **{load: load for load in CONNECTED},
     "2 ms, 64 connections, leader": "64 connections, 2 ms round trip between nodes",
-    "30 ms, 64 connections, all nodes": "64 connections on all nodes, 30 ms round trip",
+    "30 ms, 64 connections, leader": "64 connections, 30 ms round trip between nodes",
 }
 
 

@@ -315,8 +315,8 @@ class Docs(unittest.TestCase):
             calls = {f"{side}/go/lock/64": series({"calls": n, "seconds": 1}) | {"nodes": nodes, "rival": "redsync 4"}
                      for side, n in (("loquet", 900), ("redis-durable", 120), ("redis", 5000))}
             self.assertEqual(docs_writer.libraries(calls).rpartition("\n")[2], row)
-        distant = {measure.SECTIONS["delay"].key("loquet", 30, "64 connections", "all nodes"): series(run(700))}
-        self.assertIn("on all nodes, 30 ms round trip | 700 |", docs_writer.summary(distant))
+        distant = {measure.SECTIONS["delay"].key("loquet", 30, "64 connections", "leader"): series(run(700))}
+        self.assertIn("30 ms round trip between nodes | 700 |", docs_writer.summary(distant))
         self.assertIn("| Loquet |  |  | 900 (500–1,000) |", measure.SECTIONS["throughput"].render(data))
 
     def test_a_page_without_marks_is_left_alone(self):
