@@ -7,10 +7,12 @@ import subprocess
 import sys
 from pathlib import Path
 
+from tests.clients.conformance import driver_process
 from tests.cluster.upgrade.upgradecase import HERE, RELEASE, TODAY, Load
 from tests.support.lqwait import wait_until
 
 JAVA = ["java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData"]
+JAVAC = ["javac", *("-J" + option for option in JAVA[1:]), "--release", "17", "-XDstringConcat=inline", "-encoding", "UTF-8"]
 
 
 def library_path(version):
@@ -62,12 +64,18 @@ class DriverLoad(Load):
 def drivers(folder):
     """Returns the release's conformance drivers as {name: driver.json entry}. Each driver appears twice: with that
     release's client library, and with the current library."""
-    # The Node.js, Go and Java drivers find their library by a relative path, so copy them next to the current client/.
+    # The Node.js driver finds its library by a relative path, so copy the drivers next to the current client/. Go gets the
+    # real path, under which its cache knows the library.
     tree, place = Path(folder, "tree"), "tests/clients/conformance/drivers"
     shutil.copytree(RELEASE.source / place, tree / place)
     (tree / "client").symlink_to(TODAY.source / "client")
-    subprocess.run(["go", "build", "-buildvcs=false", "-o", tree / "lq_conformance_go", "."], cwd=tree / place / "go", check=True)
-    subprocess.run([tree / place / "java/build.sh", tree], check=True)
+    go = tree / place / "go"
+    subprocess.run(["go", "mod", "edit", f"-replace=loquet={TODAY.source}/client/go"], cwd=go, check=True)
+    subprocess.run(["go", "build", "-buildvcs=false", "-ldflags=-w", "-o", tree / "lq_conformance_go", "."], cwd=go, check=True)
+    # The current driver's jar has the library. The release's classes come first in the class path, and hide that driver.
+    jar = driver_process.drivers(["java"])[0].out / "driver.jar"
+    sources = sorted((tree / place / "java/conformance").glob("*.java"))
+    subprocess.run([*JAVAC, "-cp", jar, "-d", tree / "classes", *sources], check=True)
 
     found, bin_dir = {}, Path(RELEASE.loquet).parent
     for library, root, built in ((RELEASE, RELEASE.source, bin_dir), (TODAY, tree, tree)):
@@ -79,7 +87,7 @@ def drivers(folder):
             "asyncio": [sys.executable, root / place / "python/with_asyncio.py"],
             "node": ["node", root / place / "node/driver.js"],
             "go": [built / "lq_conformance_go"],
-            "java": [*JAVA, "-cp", built / "driver.jar", "conformance.Main"],
+            "java": [*JAVA, "-cp", f"{tree}/classes:{jar}" if library is TODAY else built / "driver.jar", "conformance.Main"],
         }
         for language, command in commands.items():
             entry = {"run": [str(word) for word in command], "env": environment, "scheduled": language != "c", "any_time": any_time}
