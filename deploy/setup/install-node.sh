@@ -54,11 +54,7 @@ usage() {
 
 # field FOLDER NAME: prints a value from a manifest, or nothing.
 field() {
-    local line
-    [ -e "$1/manifest" ] || return 0
-    while IFS= read -r line || [ -n "$line" ]; do
-        [[ $line != "$2 "* ]] || printf '%s\n' "${line#* }"
-    done <"$1/manifest"
+    [ ! -e "$1/manifest" ] || sed -n "s/^$2 //p" "$1/manifest"
 }
 
 # ---- Checking the bundle.
@@ -73,8 +69,7 @@ unpack() {
         [[ $file != tls/tokens || $(field "$new" format) != 1 ]] || { : >"$new/$file" && continue; }
         files+=("$file")
         tar -xOf "$work/archive" "$file" >"$new/$file" 2>/dev/null || refuse "$source is incomplete: copy it again"
-        [[ $file != manifest || $(field "$new" format) == [12] ]] ||
-            refuse "$source has an unknown format: copy it again, or upgrade this machine's packages"
+        [[ $(field "$new" format) == [12] ]] || refuse "$source has an unknown format: copy it again, or upgrade this machine's packages"
     done
     [ "$(cd "$new" && sha256sum "${files[@]}" | sort)" = "$(sort "$work/sums")" ] || refuse "$source is damaged: copy it again"
     node=$(field "$new" node) host=$(field "$new" host)
