@@ -9,7 +9,7 @@ const test = require('node:test');
 const { setImmediate: turn } = require('node:timers/promises');
 const { inspect } = require('node:util');
 const { Claim } = require('../lib/claim');
-const { noLeader } = require('../lib/failures');
+const { CLOSED, noLeader } = require('../lib/failures');
 const { KEYS_MAX, RELEASES_MAX } = require('../lib/limits');
 const { Router } = require('../lib/router');
 const { Table } = require('../lib/testing/table');
@@ -165,6 +165,23 @@ test('the keys of a hundred full sets are all abandoned, in turns, and a claim c
   }
   assert.equal(owners.size, 100 * KEYS_MAX);
   assert.doesNotMatch(inspect(claim, { showHidden: true }), /Array|Buffer/);
+});
+
+test('a closed client makes no request for the abandons that still wait', async () => {
+  const router = new Router([{ host: '127.0.0.1', port: 1, label: 'unused' }], { name: '', events: {} });
+  const sent = [];
+  router.submit = (request) => sent.push(request);
+  for (let owner = 0n; owner < 4 * RELEASES_MAX; owner++) {
+    router.releases.abandon(new Claim({}), { key: 'k', lease: HOUR, owner });
+  }
+  router.isClosed = true;
+  router.submit = (request) => {
+    sent.push(request);
+    request.settle({ failure: CLOSED });
+  };
+  for (const request of sent.splice(0)) request.settle({ failure: CLOSED });
+  await router.close();
+  assert.equal(sent.length, 0);
 });
 
 test('abandons beyond the limit are dropped', async (t) => {
