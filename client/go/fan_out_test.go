@@ -36,6 +36,9 @@ func TestTheGoroutinesForKeysAreBounded(t *testing.T) {
 	if !eventually(timeout, func() bool { return begun.Load() == maxFanOut+1 && f.lent.Load() == maxFanOut }) {
 		t.Error(begun.Load(), "calls are running")
 	}
+	if begun.Load() < 100*maxKeys {
+		t.Error("a hundred full sets need several round trips, which can outlast a short lease on a slow link")
+	}
 	close(gate)
 	if receive(t, done); begun.Load() != 2*maxFanOut || f.lent.Load() != 0 {
 		t.Fatal(begun.Load(), "calls were made, and", f.lent.Load(), "goroutines are missing")
