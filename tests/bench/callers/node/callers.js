@@ -29,10 +29,8 @@ function loquetCalls(address, folder) {
 
 function redisCalls(address) {
   const [Redis, Redlock] = [require('ioredis'), require('redlock')];
-  // Automatic pipelining speeds up a crowd, but would only delay a single caller.
-  const [plain, pipelined] = [false, true].map((enableAutoPipelining) => (
-    new Redlock([new Redis(`redis://${address}`, { enableAutoPipelining })])));
-  const lock = async (keys, callers) => (await (callers > 1 ? pipelined : plain).lock(keys, 30_000)).unlock();
+  const redlock = new Redlock([new Redis(`redis://${address}`)]);
+  const lock = async (keys) => (await redlock.lock(keys, 30_000)).unlock();
   return { lock, set: lock };
 }
 
@@ -79,7 +77,7 @@ async function timeClosedLoop(calls, { name, keys, callers, spinners, seconds, m
   await Promise.all(Array.from({ length: callers }, async (_, caller) => {
     const own = Array.from({ length: keys }, (_, i) => `${prefix}${name === 'contended' ? 0 : caller}/${i}`);
     for (let n = caller; n < most; n += callers) {
-      await call(name === 'scheduled' ? [prefix + n] : own, callers);
+      await call(name === 'scheduled' ? [prefix + n] : own);
       count++;
       if (elapsed() >= seconds) break;
     }
