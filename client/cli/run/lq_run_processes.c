@@ -23,8 +23,9 @@ void lq_run_output_signaled(const struct lq_run *run, const struct lq_run_report
                             enum lq_run_cause cause)
 {
     const struct lq_run_signaled *signaled = &report->signaled[cause];
-    const char *remedy =
-        report->ends_after_success ? ". To keep a daemon, use --leave-daemons" : "";
+    const char *remedy = report->ends_after_success
+                             ? ". In a unit of Type=forking, --leave-daemons keeps the daemon"
+                             : "";
     char processes[LQ_RUN_PROCESSES_MAX], grace[LQ_DURATION_TEXT_MAX];
 
     if (signaled->processes.n == 0 || run->cli->json) {
