@@ -59,7 +59,8 @@ static bool check_empty(const struct lq_health_node *node, struct lq_init_plan *
             plan, LQ_INIT_REFUSE,
             "cluster %s already exists, and node %" PRIu32 " at %s cannot join it, because "
             "it cannot prove that it has not lost its disk. Once the cluster has a leader, "
-            "run: loquet member replace %" PRIu32,
+            "run loquet member replace %" PRIu32
+            ". If most nodes cannot join, follow docs/operate/disaster-recovery.md",
             status->cluster_id, status->node, node->admin, status->node);
     }
     if (existing != NULL) {

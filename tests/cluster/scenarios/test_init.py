@@ -193,7 +193,7 @@ class Init(Case):
         shutil.rmtree(node.data_dir)
         shutil.move(node.data_dir + "-copy", node.data_dir)
         self.assertStates([node.start()], "forbidden")
-        self.assertRegex(self.init(self.first, code=78)["message"], "node 1 .* cannot join .*: loquet member replace 1$")
+        self.assertRegex(self.init(self.first, code=78)["message"], "node 1 .* cannot join .* member replace 1.*disaster-recovery")
         for each in self.first:
             each.kill()
         self.assertStates([node.start()], "forbidden")
