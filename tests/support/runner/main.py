@@ -9,6 +9,7 @@ import math
 import os
 import pathlib
 import random
+import shutil
 import signal
 import subprocess
 import sys
@@ -16,6 +17,7 @@ import time
 from collections.abc import Callable, Container
 from typing import NoReturn
 
+from tests import BYTECODE
 from tests.support.lqseed import SEED
 from tests.support.runner import passes, plan, results
 from tests.support.runner.job import Job
@@ -181,6 +183,7 @@ def main() -> int:
         allowed_skips=(ROOT / "tests/skips.txt").read_text() if options.strict else None,
         soak_until=started + 60 * (options.soak or 0))
     settings.logs.mkdir(parents=True, exist_ok=True)
+    shutil.rmtree(BYTECODE, ignore_errors=True)  # Python misses an edit that keeps a file's size and its time in seconds.
     done = run(parts, settings)
     seeds = "fresh seeds" if options.soak else f"LQ_SEED={SEED}"
     hint = " This was the quick run; CI runs --all." if is_quick else ""
