@@ -375,7 +375,7 @@ class Units(SystemdCase):
 
     def test_the_timers_job_hangs(self):
         self.host.write("/srv/app/nightly", "#!/bin/sh\nexec sleep 60")
-        self.host.add_unit("nightly.service", self.units["nightly.service"].replace("TimeoutStartSec=6h", "TimeoutStartSec=2s"))
+        self.host.add_unit("nightly.service", self.units["nightly.service"].replace("TimeoutStartSec=6h", "TimeoutStartSec=5s"))
         self.host.add_unit("other-host.service", self.units["nightly.service"])
         self.host.sh("systemctl start nightly", status=1)
         self.host.sh("systemctl start other-host", status=1)
