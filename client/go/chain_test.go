@@ -139,8 +139,11 @@ func TestASetEndsInTimeAlthoughItsLinksCannotBeWritten(t *testing.T) {
 	c, _ := setUp(t)
 	c.router.dialSocket = func(ctx context.Context, address string) (net.Conn, error) {
 		socket, err := dialTCP(ctx, address)
+		if err != nil {
+			return nil, err
+		}
 		open, cancel := context.WithCancel(background)
-		return cloggedConn{socket, open, cancel}, err
+		return cloggedConn{socket, open, cancel}, nil
 	}
 	ok(t, acquire(t, c, "warm-up", WaitForever()).Release())
 	keys := make([]string, maxKeys)
