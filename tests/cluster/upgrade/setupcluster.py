@@ -8,6 +8,8 @@ from tests.cluster.upgrade.fixture import SETUP_HOME, SETUP_HOSTS
 from tests.support import lqprocess
 from tests.support.lqwait import wait_until
 
+COMMAND_SECONDS = 120  # The test's own limit would not say which command hangs.
+
 
 class SetupCluster(contextlib.ExitStack):
     """Runs loquet and loquetd from the folder `programs`, and the scripts of the tree `source`. Closing it kills the nodes."""
@@ -18,7 +20,7 @@ class SetupCluster(contextlib.ExitStack):
         self.options = {"cwd": SETUP_HOME, "env": {**variables, "PATH": f"{programs}:{os.environ['PATH']}"}}
 
     def run(self, *words, **options):
-        return lqprocess.run(*words, **self.options, **options)
+        return lqprocess.run(*words, timeout=COMMAND_SECONDS, **self.options, **options)
 
     def loquet(self, *words, **options):
         return self.run("loquet", *words, **options)
@@ -39,6 +41,7 @@ class SetupCluster(contextlib.ExitStack):
 
     def wait_healthy(self):
         def is_healthy():
-            return subprocess.run(["loquet", "status"], capture_output=True, check=False, **self.options).returncode == 0
+            done = subprocess.run(["loquet", "status"], capture_output=True, check=False, timeout=COMMAND_SECONDS, **self.options)
+            return done.returncode == 0
 
         wait_until("the cluster is healthy", is_healthy, 60, 0.2)
