@@ -222,7 +222,8 @@ test('where threads are forbidden, each loss in a step says so, and the first is
 test('a small address space, in which a thread would abort the process, gets none', async (t) => {
   const source = `new (${load('..')}.Client)()
     .using('k', () => timers.promises.setTimeout(500)).then(() => console.log('done'))`;
-  const kilobytes = parseInt(process.versions.node, 10) >= 26 ? 1600000 : 1200000; // enough for Node.js itself, but not for a thread
+  // This is enough for Node.js itself, but not for a thread.
+  const kilobytes = parseInt(process.versions.node, 10) >= 26 ? 1600000 : 1200000;
   const child = start(t, 'sh', ['-c', `ulimit -v ${kilobytes}; exec "$@"`, 'sh', process.execPath, '-e', source],
     { env: { LOQUET_ENDPOINTS: (await serve(t)).endpoints } });
   assert.equal(await child.succeeds(), 'done\n');
